@@ -47,6 +47,7 @@ pub mod machine;
 pub mod matrix;
 #[cfg(feature = "ssr")]
 mod page;
+mod root;
 pub mod scenes;
 pub mod stage;
 pub mod steps;
@@ -55,7 +56,7 @@ pub mod steps;
 #[cfg(feature = "hydrate")]
 pub fn hydrate() {
     components::run_view::hydrate();
-    scenes::hydrate();
+    scenes::ROOT.hydrate();
 }
 
 #[cfg(feature = "ssr")]

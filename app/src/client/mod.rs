@@ -6,14 +6,17 @@ use locks::event::Event;
 use locks::packed::unpack_text;
 use serde_json::Value;
 use wasm_bindgen::prelude::*;
-use wasm_bindgen_futures::JsFuture;
 
 use crate::components::view_state::{Notice, ViewState};
 
+mod changes;
 mod drive;
+pub(crate) mod http;
 mod stream;
 
+pub(crate) use changes::on_change;
 pub(crate) use drive::drive;
+use http::{Body, send};
 pub(crate) use stream::Listener;
 
 /// Number of events per request when the log is fetched.
@@ -67,70 +70,14 @@ pub(crate) fn copy_to_clipboard(text: &str) {
     _ = window().navigator().clipboard().write_text(text);
 }
 
-struct Response {
-    status: u16,
-    text: String,
-}
-
-/// The content of a request.
-#[derive(Clone, Copy)]
-enum Body<'a> {
-    Json(&'a str),
-    /// The fields of a form, encoded as in an address. The server answers with JSON instead of a page.
-    Form(&'a str),
-}
-
-/// Send one request. An error means that the server was not reached.
-async fn send(method: &str, path: &str, body: Option<Body<'_>>) -> Result<Response, Notice> {
-    let unreachable = |_: JsValue| Notice {
-        title: "The lab did not answer".to_owned(),
-        detail: "Is it still running? Start it again, then reload this page.".to_owned(),
-    };
-    let init = web_sys::RequestInit::new();
-    init.set_method(method);
-    if let Some(Body::Json(text) | Body::Form(text)) = body {
-        init.set_body(&JsValue::from_str(text));
-    }
-    let request = web_sys::Request::new_with_str_and_init(path, &init).map_err(unreachable)?;
-    let json = "application/json";
-    match body {
-        None => {}
-        Some(Body::Json(_)) => request.headers().set("content-type", json).map_err(unreachable)?,
-        Some(Body::Form(_)) => {
-            request.headers().set("content-type", "application/x-www-form-urlencoded").map_err(unreachable)?;
-            request.headers().set("accept", json).map_err(unreachable)?;
-        }
-    }
-    let response = JsFuture::from(window().fetch_with_request(&request)).await.map_err(unreachable)?;
-    let response: web_sys::Response = response.dyn_into().map_err(unreachable)?;
-    let text = JsFuture::from(response.text().map_err(unreachable)?).await.map_err(unreachable)?;
-    Ok(Response { status: response.status(), text: text.as_string().unwrap_or_default() })
-}
-
-/// The notice for a refused request, from the problem details (RFC 9457) if the server sent them.
-fn refusal(response: &Response) -> Notice {
-    let problem = js_sys::JSON::parse(&response.text).ok();
-    let field = |name: &str| js_sys::Reflect::get(problem.as_ref()?, &JsValue::from_str(name)).ok()?.as_string();
-    Notice {
-        title: field("title").unwrap_or_else(|| format!("The lab answered with status {}", response.status)),
-        detail: field("detail").unwrap_or_default(),
-    }
-}
-
 /// Send an action to the run. If the run refuses it, show the reason as a notice.
 pub(crate) fn post_action(state: ViewState, action: Value) {
     let path = format!("/api/runs/{}/actions", state.id.get_value());
     leptos::task::spawn_local(async move {
-        let notice = match send("POST", &path, Some(Body::Json(&action.to_string()))).await {
-            Ok(response) if response.status < 300 => {
-                state.confirm(&action);
-                None
-            }
-            Ok(response) => Some(refusal(&response)),
-            Err(notice) => Some(notice),
-        };
-        if notice.is_some() {
-            state.refused.update(|n| *n += 1);
+        let notice = send("POST", &path, Body::Json(&action.to_string())).await.err();
+        match notice {
+            None => state.confirm(&action),
+            Some(_) => state.refused.update(|n| *n += 1),
         }
         state.notice.set(notice);
     });
@@ -138,27 +85,7 @@ pub(crate) fn post_action(state: ViewState, action: Value) {
 
 /// Fetch text. The callback is boxed, not generic, so that this function is compiled only once.
 pub(crate) fn fetch_text(path: String, then: Box<dyn FnOnce(Result<String, Notice>)>) {
-    leptos::task::spawn_local(async move {
-        then(match send("GET", &path, None).await {
-            Ok(response) if response.status < 300 => Ok(response.text),
-            Ok(response) => Err(refusal(&response)),
-            Err(notice) => Err(notice),
-        });
-    });
-}
-
-/// Send a form. The callback gets the server's answer.
-pub(crate) fn post_form(path: &str, fields: &[(&str, String)], then: Box<dyn FnOnce(Result<String, Notice>)>) {
-    let encoded = |text: &str| String::from(js_sys::encode_uri_component(text));
-    let body = fields.iter().map(|(name, value)| format!("{name}={}", encoded(value))).collect::<Vec<_>>().join("&");
-    let path = path.to_owned();
-    leptos::task::spawn_local(async move {
-        then(match send("POST", &path, Some(Body::Form(&body))).await {
-            Ok(response) if response.status < 300 => Ok(response.text),
-            Ok(response) => Err(refusal(&response)),
-            Err(notice) => Err(notice),
-        });
-    });
+    leptos::task::spawn_local(async move { then(send("GET", &path, Body::Empty).await) });
 }
 
 /// Fetch the log page by page until it reaches the events that the stream delivered, then call `then`.
@@ -168,16 +95,12 @@ pub(crate) fn fetch_log(state: ViewState, then: impl FnOnce() + 'static) {
         let mut after = 0;
         loop {
             let path = format!("/api/runs/{id}/log?after={after}&limit={PAGE}&packed=true");
-            let page = match send("GET", &path, None).await {
-                Ok(response) if response.status < 300 => {
-                    unpack_text::<Vec<Event>>(&response.text).map_err(|_| Notice {
-                        title: "The log cannot be read".to_owned(),
-                        detail: "This page may be older than the lab. Reload it.".to_owned(),
-                    })
-                }
-                Ok(response) => Err(refusal(&response)),
-                Err(notice) => Err(notice),
-            };
+            let page = send("GET", &path, Body::Empty).await.and_then(|text| {
+                unpack_text::<Vec<Event>>(&text).map_err(|_| Notice {
+                    title: "The log cannot be read".to_owned(),
+                    detail: "This page may be older than the lab. Reload it.".to_owned(),
+                })
+            });
             match page {
                 Ok(events) => {
                     let empty = events.is_empty();

@@ -77,7 +77,7 @@ pub(crate) fn main(of: StepScenes) -> String {
     html.class("main", "lesson-scenes")
         .attr("id", "main")
         .attr("data-step", &number.to_string())
-        .raw(&crate::scenes::render(of.page));
+        .raw(&leptos::prelude::RenderHtml::to_html(crate::scenes::ROOT.render(of.page)));
     if let Some(text) = Lesson::step(number) {
         html.class("div", "read more");
         let below = text.parts.iter().skip_while(|part| !matches!(part, Part::Scene(_)));

@@ -213,20 +213,15 @@ impl SceneState {
         }
         self.is_busy.set(true);
         let path = format!("/lesson/{}", self.page(|page| page.step));
-        client::post_form(
-            &path,
-            &fields,
-            Box::new(move |answer| {
-                self.is_busy.set(false);
-                match answer {
-                    Ok(text) => match serde_json::from_str(&text) {
-                        Ok(learned) => self.take(learned),
-                        Err(error) => self.fail(format!("The lab's answer cannot be read: {error}. Reload the page.")),
-                    },
-                    Err(notice) => self.fail(format!("{}: {}", notice.title, notice.detail)),
-                }
-            }),
-        );
+        let fields = fields.into_iter().map(|(name, value)| (name.to_owned(), value)).collect();
+        leptos::task::spawn_local(async move {
+            let answer = client::http::json("POST", &path, client::http::Body::Form(&fields)).await;
+            self.is_busy.set(false);
+            match answer {
+                Ok(learned) => self.take(learned),
+                Err(notice) => self.fail(format!("{}: {}", notice.title, notice.detail)),
+            }
+        });
     }
 
     fn fail(self, error: String) {

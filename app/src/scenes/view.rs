@@ -15,7 +15,7 @@ use dock::Dock;
 use picture::Picture;
 use table::Table;
 
-pub(crate) fn scene_page(page: ScenePage) -> impl IntoView {
+pub(crate) fn scene_page(page: ScenePage) -> AnyView {
     let intro = page.intro.clone();
     let state = SceneState::new(page);
     provide_context(state);

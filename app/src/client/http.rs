@@ -1,0 +1,91 @@
+//! HTTP requests to the server. A request that fails returns a notice for the reader.
+
+use leptos::prelude::*;
+use serde::de::DeserializeOwned;
+use wasm_bindgen::prelude::*;
+use wasm_bindgen_futures::JsFuture;
+
+use crate::components::view_state::Notice;
+
+const JSON: &str = "application/json";
+
+/// The names and values of a form's fields. A name may occur several times.
+pub(crate) type Fields = Vec<(String, String)>;
+
+#[derive(Clone, Copy)]
+pub(crate) enum Body<'a> {
+    Empty,
+    Json(&'a str),
+    Form(&'a Fields),
+    /// A JSON file that the reader chose. The bytes are sent unchanged, so that the server can detect their encoding.
+    File(&'a web_sys::File),
+}
+
+/// Sends a request and returns the text of the response. Routes that can answer with a page or with its data send the
+/// data, because the request accepts only JSON.
+pub(crate) async fn send(method: &str, path: &str, body: Body<'_>) -> Result<String, Notice> {
+    let unreachable = |_: JsValue| Notice {
+        title: "The lab did not answer".to_owned(),
+        detail: "Is it still running? Start it again, then reload this page.".to_owned(),
+    };
+    let request = request(method, path, body).map_err(unreachable)?;
+    let response = JsFuture::from(window().fetch_with_request(&request)).await.map_err(unreachable)?;
+    let response: web_sys::Response = response.dyn_into().map_err(unreachable)?;
+    let text = JsFuture::from(response.text().map_err(unreachable)?).await.map_err(unreachable)?;
+    let text = text.as_string().unwrap_or_default();
+    if response.ok() { Ok(text) } else { Err(refusal(response.status(), &text)) }
+}
+
+/// Like [`send`], but parses the response as JSON.
+pub(crate) async fn json<T: DeserializeOwned>(method: &str, path: &str, body: Body<'_>) -> Result<T, Notice> {
+    serde_json::from_str(&send(method, path, body).await?).map_err(|error| Notice {
+        title: "The lab's answer cannot be read".to_owned(),
+        detail: format!("{error}. Reload the page."),
+    })
+}
+
+/// The fields that the browser would send for a submitted form, including the pressed button.
+pub(crate) fn form_fields(event: &web_sys::SubmitEvent) -> Fields {
+    let data = web_sys::FormData::new_with_form(&event_target(event));
+    let entries = data.ok().and_then(|data| js_sys::try_iter(&data).ok().flatten());
+    let fields = entries.into_iter().flatten().filter_map(|entry| {
+        let entry: js_sys::Array = entry.ok()?.unchecked_into();
+        Some((entry.get(0).as_string()?, entry.get(1).as_string()?))
+    });
+    let button = event
+        .submitter()
+        .and_then(|button| Some((button.get_attribute("name")?, button.get_attribute("value").unwrap_or_default())));
+    fields.chain(button).collect()
+}
+
+fn request(method: &str, path: &str, body: Body<'_>) -> Result<web_sys::Request, JsValue> {
+    let (init, headers) = (web_sys::RequestInit::new(), web_sys::Headers::new()?);
+    init.set_method(method);
+    headers.set("accept", JSON)?;
+    let content = match body {
+        Body::Empty => None,
+        Body::Json(text) => Some((JSON, JsValue::from_str(text))),
+        Body::File(file) => Some((JSON, file.into())),
+        Body::Form(fields) => {
+            let form = web_sys::UrlSearchParams::new()?;
+            fields.iter().for_each(|(name, value)| form.append(name, value));
+            Some(("application/x-www-form-urlencoded", form.into()))
+        }
+    };
+    if let Some((content_type, content)) = content {
+        headers.set("content-type", content_type)?;
+        init.set_body(&content);
+    }
+    init.set_headers(&headers);
+    web_sys::Request::new_with_str_and_init(path, &init)
+}
+
+/// The notice for a refused request, from the problem details (RFC 9457) if the server sent them.
+fn refusal(status: u16, text: &str) -> Notice {
+    let problem: serde_json::Value = serde_json::from_str(text).unwrap_or_default();
+    let field = |name: &str| problem[name].as_str().map(str::to_owned);
+    Notice {
+        title: field("title").unwrap_or_else(|| format!("The lab answered with status {status}")),
+        detail: field("detail").unwrap_or_default(),
+    }
+}
