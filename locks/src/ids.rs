@@ -104,7 +104,7 @@ pub type LockName = String;
 pub struct Token(pub String);
 
 impl Token {
-    /// The token for another try of the same acquisition, made from the same random bits.
+    /// Derives a new token from this one, for a retry of the acquisition.
     #[must_use]
     pub fn next(&self) -> Token {
         let mut text: Vec<char> = self.0.chars().collect();
@@ -271,8 +271,8 @@ impl Gate {
         "acquire", "renew", "release", "mint", "publish", "complete", "rescue", "look", "key", "ensure", "begin",
         "rollback", "expire", "confirm",
     ];
-    /// Commands that wait at their gate only if the set-up names that gate. They prepare, repeat or clean up. Because
-    /// they do not wait, an attempt's first gate is, under every strategy, the one before it asks for the lock.
+    /// Auxiliary commands, which wait at their gate only if the set-up lists it. As a result, an attempt first stops
+    /// right before it asks for the lock, whatever the strategy.
     pub const USUALLY_OPEN: [&'static str; 6] = ["renew", "mint", "look", "ensure", "begin", "rollback"];
 
     /// Whether this gate, named in a script, matches the gate that a replica reached. `send` matches any command.

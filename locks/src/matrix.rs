@@ -13,7 +13,8 @@ use crate::judge::{Finding, Verdict};
 pub enum Coverage {
     /// Every slot had exactly one effect.
     Covered,
-    /// A slot had a second, a stale or no effect. Without a guard, an overlap is enough.
+    /// A slot had a duplicate effect, a stale effect, or none. Without a guard, overlapping critical sections also
+    /// count as not covered.
     NotCovered,
     /// The failure cannot happen to this strategy.
     NotApplicable,
@@ -38,7 +39,8 @@ impl fmt::Display for Coverage {
     }
 }
 
-/// The limit of a covered cell. It is counted in leases, because the length of a lease is a setting.
+/// A time limit that applies when a lock covers a failure. The unit is one lease, because the lease length is
+/// configurable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Limit {
@@ -58,7 +60,7 @@ impl fmt::Display for Limit {
     }
 }
 
-/// The numbers from a cell's run.
+/// The figures measured in the run of one matrix cell.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Figures {
     /// Pairs of attempts that were in their critical sections at the same time.
@@ -75,7 +77,7 @@ pub struct Figures {
     pub undecided: usize,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub limit: Option<Limit>,
-    /// The stored run that shows what happens beyond the limit.
+    /// The id of the stored run in which the fault lasted longer than the lock's limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub limit_run: Option<String>,
 }

@@ -28,7 +28,7 @@ impl EventPattern {
         if self.replica.as_deref().is_some_and(|name| event.replica() != Some(name)) {
             return false;
         }
-        // Patterns use the names of the serialised log.
+        // Patterns use the field names of the event's JSON form.
         let Ok(Value::Object(written)) = serde_json::to_value(&event.kind) else { return false };
         written.get("kind").and_then(Value::as_str) == Some(&self.kind)
             && self

@@ -61,7 +61,7 @@ impl Part {
     }
 }
 
-/// The roles after the events that were pushed so far.
+/// Tracks each replica's role (holder, waiter or idle) as events are added.
 #[derive(Clone, Debug, Default)]
 pub struct Roles {
     parts: BTreeMap<AttemptId, Part>,

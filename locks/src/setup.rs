@@ -59,7 +59,7 @@ impl From<StrategyName> for String {
 pub enum Handler {
     #[default]
     Cooperative,
-    /// The handler continues, and sends its effect without the last check.
+    /// The handler ignores the request, and sends its effect without checking that it still holds the lock.
     Stubborn,
     /// The handler blocks the thread of the lock's state machine, so that nothing can ask it to stop.
     Blocking,
@@ -83,7 +83,7 @@ pub enum Clock {
 pub struct BrokenPart {
     /// The name, as `part/defect`.
     pub name: &'static str,
-    /// The difference, in one sentence for learners.
+    /// Explains the defect to learners, in one sentence.
     pub text: &'static str,
 }
 
@@ -96,19 +96,19 @@ pub const BROKEN_PARTS: &[BrokenPart] = &[BrokenPart {
            replicas never agree on which slot is due.",
 }];
 
-/// The gates that hold attempts until they are let go.
+/// Selects the gates (breakpoints) at which attempts stop until a step lets them pass.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Gated {
     /// Attempts wait at no gate.
     No,
-    /// Attempts wait at the usual gates, and at the further gates in this list. A further gate is one of
-    /// [`Gate::USUALLY_OPEN`], or the name of a command such as `release`, whose repetitions then wait too.
+    /// Attempts stop at the default gates, and at those in this list. An entry is either one of [`Gate::USUALLY_OPEN`],
+    /// or a command such as `release`, whose retries then stop at the gate too.
     Yes(Vec<String>),
 }
 
 impl Gated {
-    /// Whether an attempt waits at this gate. `retry`: the command is a repetition.
+    /// Whether an attempt waits at this gate. `retry` is true if the command is being retried.
     pub fn closed_at(&self, gate: &Gate, retry: bool) -> bool {
         let Gated::Yes(further) = self else { return false };
         match gate {
@@ -148,7 +148,7 @@ pub struct NodeSetup {
     pub maxmemory: Option<String>,
     /// `maxmemory-policy`, as Redis spells it.
     pub maxmemory_policy: Option<String>,
-    /// Whether to run the node as a cluster of one, so that it refuses what a cluster refuses.
+    /// Whether to run Redis as a single-node cluster, so that the restrictions of cluster mode apply.
     pub cluster: bool,
 }
 

@@ -8,7 +8,7 @@ use crate::error::LabError;
 pub(crate) fn postgres(variable: &'static str, url: &str) -> Result<PgConnectOptions, LabError> {
     let expected = "write it as postgres://user:password@host:5432/database";
     if !["postgres://", "postgresql://"].iter().any(|scheme| url.starts_with(scheme)) {
-        return Err(wrong(variable, url, "this is not the address of a Postgres", expected));
+        return Err(wrong(variable, url, "this is not a Postgres URL", expected));
     }
     url.parse().map_err(|error: sqlx::Error| wrong(variable, url, error, expected))
 }
@@ -32,7 +32,7 @@ fn wrong(variable: &'static str, url: &str, error: impl std::fmt::Display, to_do
     LabError::Config(unfit(variable, &[url], format_args!("{error}; {to_do}")))
 }
 
-/// The message for stores that run, but that the lab cannot use as they are.
+/// The error message for a store that is reachable, but unsuitable for the lab.
 pub(crate) fn unfit(variable: &'static str, urls: &[&str], why: impl std::fmt::Display) -> String {
     let urls: Vec<String> = urls.iter().map(|url| without_password(url)).collect();
     format!("{variable} ({}): {why}", urls.join(", "))

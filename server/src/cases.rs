@@ -61,7 +61,7 @@ pub fn scenarios() -> Result<Vec<Scenario>, String> {
 pub struct Caught<'a> {
     /// `strategy/mutant`, or the name of a broken part that belongs to no strategy.
     pub variant: String,
-    /// How it differs from the correct strategy.
+    /// How the variant differs from the correct strategy.
     pub text: &'static str,
     /// The scenarios with the correct strategy.
     pub by: Vec<&'a Scenario>,

@@ -54,7 +54,7 @@ impl DataDir {
         let root = chosen.map_or_else(default_data_dir, Path::to_owned);
         let root = std::path::absolute(&root).map_err(|error| LabError::DataDir { path: root, error })?;
         let dir = DataDir { root, has_store_user: user.is_some() };
-        // Check before creating anything, and check the created folders again below.
+        // Check access before creating anything. The created folders are checked again below.
         check_reachable(&dir.root, user)?;
         for folder in [dir.root.clone(), dir.labs(), dir.templates()] {
             dir.make(&folder)?;

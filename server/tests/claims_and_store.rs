@@ -198,7 +198,7 @@ fn row_lock_statements() -> impl Strategy<Value = RowLockStatement> {
         RowLockAction::Undo,
         RowLockAction::Rollback,
     ];
-    // Mostly the same lock, so that there are races.
+    // Pick the same lock most of the time, so that statements conflict.
     (select(vec!["one", "one", "one", "two"]), select(vec!["A", "B", "C"]), select(verbs))
         .prop_map(|(lock, host, action)| RowLockStatement { lock: lock.to_owned(), host: host.to_owned(), action })
 }

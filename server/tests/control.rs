@@ -82,7 +82,7 @@ async fn second_server_cannot_use_the_control_plane_but_can_run_scenarios() {
     arena.connect_postgres().await.unwrap();
     arena.close().await;
     first.close().await;
-    // The control plane is free now.
+    // No server uses the control plane any more, so another one can open it.
     second.control().await.unwrap().ping().await.unwrap();
     second.close().await;
 }

@@ -111,7 +111,7 @@ fn lease_statements_do_the_same_in_the_model_and_in_postgres() {
             sqlx::raw_sql("truncate locks, lock_epochs").execute(&mut *postgres).await.unwrap();
             let mut store = LeaseTables::default();
             for (n, statement) in series.iter().enumerate() {
-                // The model's clock starts late enough for a replica's clock that is hours behind.
+                // Start the model's clock well above zero, so that a replica's clock can be hours behind it.
                 let expected = statement.apply(&mut store, At(10 * HOUR_MS + n as u64));
                 let found = on_postgres(postgres, statement).await;
                 prop_assert_eq!(&found, &expected, "reply {} to {:?}", n, statement);

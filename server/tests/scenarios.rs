@@ -12,8 +12,7 @@ use locks::setup::StrategyName;
 use locks::strategy::{self, Mutant};
 use serde_json::Value;
 
-/// Runs mostly wait for time to pass, not for a core, so many can run at once. All of them still hold on a busy
-/// machine.
+/// How many scenarios run in parallel. Runs mostly sleep, so this can exceed the number of cores.
 const JOBS: usize = 10;
 
 /// All scenario files, by name.
@@ -65,7 +64,7 @@ fn every_file_holds() {
     assert_eq!(output.status.code(), Some(0), "{}", failed_runs(&output));
 }
 
-/// The output without the runs that held, so that the others can be found among a hundred.
+/// The output without the successful runs, so that failures are easy to find.
 fn failed_runs(output: &Output) -> String {
     let mut held = false;
     let rest = |line: &&str| {
@@ -77,8 +76,8 @@ fn failed_runs(output: &Output) -> String {
     output_text(output).lines().filter(rest).collect::<Vec<_>>().join("\n")
 }
 
-/// A file `x-wrong` has a mutant that must also break the expectations of file `x`. Another test checks that every
-/// mutant has such a pair of files.
+/// The broken variant in scenario `x-wrong` must make scenario `x` fail. Another test checks that every broken variant
+/// has such a pair of files.
 #[test]
 fn every_broken_mutant_is_caught() {
     let files = files();

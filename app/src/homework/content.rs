@@ -13,7 +13,6 @@ use locks::homework::{EXERCISES, Exercise};
 
 use crate::lesson::markup::{Markup, inline};
 
-/// The text of one exercise.
 #[derive(Debug, Default)]
 pub struct Text {
     /// The question as HTML.
@@ -22,11 +21,12 @@ pub struct Text {
     pub plain: String,
     /// The task as HTML.
     pub task: String,
-    /// Name and meaning (as HTML) of each parameter, result and right.
+    /// Name and description (as HTML) of each parameter, return value and permission of an answer.
     pub contract: Vec<(String, String)>,
     /// Key and title of everything that is checked, in order.
     pub schedules: Vec<(String, String)>,
-    /// Whether everything is checked at once. A failure then does not mean that the entries before it passed.
+    /// Whether all checks run at once instead of in order. If so, the checks listed before a failed one have not
+    /// necessarily passed.
     pub together: bool,
     /// The discussion as HTML.
     pub discussion: String,
@@ -81,7 +81,8 @@ pub(super) fn read(slug: &str, source: &str) -> (Text, Vec<String>) {
                 text.schedules = pairs(&body, &mut problems, |words, _| words.to_owned());
             }
             "discussion" => text.discussion = markup(&body.join("\n"), &mut problems),
-            other => problems.push(format!("there is no embed {other:?}; use contract, schedules or discussion")),
+            other => problems
+                .push(format!("unknown embed {other:?} in the exercise's text; use contract, schedules or discussion")),
         }
     }
     text.task = markup(&task.join("\n"), &mut problems);
@@ -93,7 +94,7 @@ pub(super) fn read(slug: &str, source: &str) -> (Text, Vec<String>) {
         ("discussion", text.discussion.is_empty()),
     ] {
         if missing {
-            problems.push(format!("the {what} is missing"));
+            problems.push(format!("the exercise's text has no {what}"));
         }
     }
     (text, problems)
@@ -108,7 +109,7 @@ fn markup(text: &str, problems: &mut Vec<String>) -> String {
     html
 }
 
-/// Converts one line, without a paragraph around it.
+/// Converts one line of Markdown to HTML, without a `<p>` around it.
 fn line(text: &str, problems: &mut Vec<String>) -> String {
     inline(&markup(text, problems))
 }
@@ -122,7 +123,8 @@ fn pairs(
     for line in lines.iter().filter(|line| !line.trim().is_empty()) {
         match line.split_once(" | ") {
             Some((key, words)) => found.push((key.trim().to_owned(), made(words.trim(), problems))),
-            None => problems.push(format!("a line must be `name | words`, not {line:?}")),
+            None => problems
+                .push(format!("each line of this embed must have the form `name | description`, but one is {line:?}")),
         }
     }
     found

@@ -6,21 +6,20 @@ use super::content::Text;
 use super::state::{Passed, Stand, Standing};
 use crate::html::Html;
 
-/// The main part of the page.
 pub(crate) fn main(standing: &Standing) -> String {
     let mut html = Html::new();
     html.class("main", "plain agenda").attr("id", "main").element("h1", "", "Homework");
     html.element(
         "p",
         "ink2",
-        "Write a lock. It is tested against what breaks locks: forced schedules on real Postgres and Redis, every \
-         interleaving of a model, and faults. A result claims only what was tested: \u{201c}no violation in N \
-         schedules\u{201d}, or the schedule that broke the lock.",
+        "Write a lock, and test it with forced races on real Postgres and Redis, with every interleaving of a model, \
+         and with faults. The result is either \u{201c}no violation in N schedules\u{201d}, or the schedule (the \
+         order of events) that broke your lock.",
     );
     html.class("p", "row");
     if let Some(next) = standing.next() {
         let begun = standing.exercises.values().any(|stand| stand.attempts > 0);
-        let says = if begun { format!("Go on with exercise {}", next.number) } else { "Begin".to_owned() };
+        let says = if begun { format!("Continue with exercise {}", next.number) } else { "Begin".to_owned() };
         html.class("a", "btn btn-main btn-l").attr("href", &format!("/homework/{}", next.slug)).text(&says).close();
     }
     html.class("a", "btn").attr("href", "/lesson/certificate").text("What you proved").close();

@@ -29,7 +29,6 @@ pub use page::ExercisePage;
 pub(crate) use result::passed_in_a_line;
 pub use state::{Passed, Stand, Standing, SubmissionView};
 
-/// A page of the homework.
 #[derive(Clone, Debug)]
 pub enum HomeworkPage {
     /// `/homework`

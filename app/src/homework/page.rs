@@ -9,7 +9,6 @@ use super::{editor, result, schedules};
 use crate::html::Html;
 use crate::stage::view::words;
 
-/// The data of an exercise's page.
 #[derive(Clone, Debug)]
 pub struct ExercisePage {
     pub exercise: &'static Exercise,
@@ -65,7 +64,6 @@ impl ExercisePage {
     }
 }
 
-/// The main part of the page.
 pub(crate) fn main(page: &ExercisePage) -> String {
     let mut html = Html::new();
     bar(&mut html, page);

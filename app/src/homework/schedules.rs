@@ -1,4 +1,4 @@
-//! The list of everything that is checked, with what the submission passed.
+//! Renders the list of an exercise's checks, and marks those that the submission passed.
 
 use locks::homework::{Failure, Graded};
 

@@ -7,7 +7,7 @@ use locks::homework::{EXERCISES, Exercise, Graded};
 /// The learner's progress with one exercise.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Stand {
-    /// The number of submissions, without those for which the lab failed.
+    /// The number of submissions, except those that could not be graded because of an internal error.
     pub attempts: u32,
     pub passed: Option<Passed>,
 }
@@ -19,7 +19,7 @@ pub struct Passed {
     pub at_ms: i64,
     /// The number of schedules without a violation.
     pub schedules: u32,
-    /// The number of the submission in the address of the exercise's page. `None`: the page cannot show the submission.
+    /// The submission's number, for the query parameter `attempt`. `None`: the page cannot show the submission.
     pub best: Option<u32>,
     /// The score, where lower is better. Only some exercises have one.
     pub score: Option<u32>,
@@ -53,7 +53,7 @@ impl Standing {
 pub struct SubmissionView {
     /// The submission's number among all submissions of the learner for this exercise, from 1.
     pub number: u32,
-    /// The submission's number among those that count, from 1. `None`: the lab failed, so it does not count.
+    /// The position among the graded submissions, from 1. `None`: an internal error prevented grading.
     pub counted: Option<u32>,
     /// The time of the submission, in milliseconds since the Unix epoch.
     pub at_ms: i64,

@@ -50,10 +50,10 @@ fn every_exercise_has_a_complete_text() {
 fn an_invalid_text_is_reported() {
     for (text, says) in [
         ("# Wrong", "first line must be"),
-        ("# Break it\n\n> Q?\n\n:::hint\n:::", "no embed"),
-        ("# Break it\n\n> Q?\n\n:::contract\na\n:::", "must be `name | words`"),
+        ("# Break it\n\n> Q?\n\n:::hint\n:::", "unknown embed"),
+        ("# Break it\n\n> Q?\n\n:::contract\na\n:::", "the form `name | description`"),
         ("# Break it\n\n> Q?\n\na <b>", "raw HTML"),
-        ("# Break it\n\n> Q?\n\na", "discussion is missing"),
+        ("# Break it\n\n> Q?\n\na", "has no discussion"),
     ] {
         let found = content::read("break", text).1.join("; ");
         assert!(found.contains(says), "{text}: {found}");
@@ -120,6 +120,6 @@ fn the_list_shows_the_progress() {
     let passed = Some(Passed { score: Some(9), ..Passed::default() });
     standing.exercises.insert("break".to_owned(), Stand { attempts: 1, passed });
     let html = super::list::main(&standing);
-    assert!(html.contains("href=\"/homework/lease\">Go on with exercise 2"), "{html}");
+    assert!(html.contains("href=\"/homework/lease\">Continue with exercise 2"), "{html}");
     assert!(html.contains("passed, 2 attempts") && html.contains("passed, best 9, 1 attempt"), "{html}");
 }

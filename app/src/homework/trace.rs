@@ -59,7 +59,7 @@ fn moves(html: &mut Html, lines: &[TraceLine]) {
     html.close().close().close();
 }
 
-/// Groups equal neighbours: start, end, value.
+/// Groups consecutive equal values. Returns start index, end index and value of each group.
 fn runs<T: PartialEq>(values: impl Iterator<Item = T>) -> Vec<(usize, usize, T)> {
     let mut runs: Vec<(usize, usize, T)> = Vec::new();
     for (at, value) in values.enumerate() {
@@ -82,7 +82,7 @@ fn picture(trace: &Trace, lines: &[TraceLine]) -> String {
         trace.len(),
         escaped(summary)
     );
-    // The last move breaks the rule.
+    // Highlight the last move, which is the one that breaks the rule.
     let last = (trace.len() - 1) * WIDE;
     _ = write!(
         svg,

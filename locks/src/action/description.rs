@@ -1,4 +1,4 @@
-//! What the program needs to know about an action besides its data.
+//! Metadata of actions: name, menu entry, timeline mark, and the replicas that they affect.
 
 use borsh::{BorshDeserialize, BorshSerialize};
 
@@ -7,8 +7,8 @@ use borsh::{BorshDeserialize, BorshSerialize};
 pub struct Description<'a> {
     /// The name in scenario files and in the log.
     pub name: &'static str,
-    /// The entry in a replica's menu, for actions that take only a replica. Entries for links and stores depend on
-    /// their state; the page makes them.
+    /// The entry in a replica's menu, for actions that take only a replica. The page builds the menus of links and
+    /// stores itself, because they depend on the current state.
     pub menu: Option<MenuEntry>,
     /// Icon and text on the timeline; `None`: the timeline does not show the action.
     pub mark: Option<(MarkKind, String)>,
@@ -45,7 +45,7 @@ pub enum MarkKind {
     Other,
 }
 
-/// Whose commands to a store may time out because of an action.
+/// The replicas whose store commands may time out because of an action.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Timeouts<'a> {
     None,

@@ -1,5 +1,5 @@
-//! `elapse = { ms = 1500 }`: let leases end sooner by this time. All expiries in stores become that much earlier, and
-//! the lease clocks of replicas are moved ahead by as much.
+//! `elapse = { ms = 1500 }`: skip time without waiting. Expiry times in the stores move earlier by `ms`, and the
+//! replicas' lease clocks move ahead by `ms`.
 
 use super::Description;
 #[cfg(feature = "scenario")]

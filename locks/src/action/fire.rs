@@ -1,4 +1,4 @@
-//! `fire = { schedule, to, again }`: give replicas a slot now.
+//! `fire = { schedule, to, again }`: trigger a scheduled job on the replicas now.
 
 use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};

@@ -23,7 +23,7 @@ pub(super) fn write(session: &BTreeMap<String, Value>) -> String {
 
 #[cfg(feature = "scenario")]
 pub(super) fn read(node: &Node, problems: &mut Problems) -> Option<Action> {
-    /// Keys that go with a statement, and the kind of value that each takes.
+    /// The optional keys of a `session` step that runs a statement, each with the type of its value.
     const OF_STATEMENTS: [(&str, &str); 4] =
         [("with", "a list"), ("until", "text"), ("sql", "text"), ("own", "a boolean")];
 

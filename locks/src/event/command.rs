@@ -1,4 +1,4 @@
-//! Commands of strategies to stores and their replies, word for word.
+//! The commands that strategies send to stores, and the replies, as they appear in the event log.
 
 use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};

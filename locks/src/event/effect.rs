@@ -9,7 +9,7 @@ use crate::guard::Guard;
 #[serde(rename_all = "snake_case")]
 pub enum WorkEnd {
     Done,
-    /// The handler was told to stop, and stopped.
+    /// The handler stopped early because it was asked to.
     Stopped,
     Failed,
 }

@@ -46,7 +46,7 @@ pub enum Fault {
     Restart {
         process: ProcessName,
     },
-    /// A Redis node's clock jumped. Ends at once, but the keys keep their new expiries.
+    /// A Redis node's clock jumped. The fault has no duration, but the keys keep their changed expiry times.
     NodeClock {
         node: Endpoint,
         shift_ms: i64,
@@ -55,7 +55,7 @@ pub enum Fault {
     Failover {
         node: Endpoint,
     },
-    /// The Postgres backends of a replica were terminated. Ends at once.
+    /// The Postgres backends of a replica were terminated. The fault has no duration.
     Terminate {
         replica: String,
     },

@@ -15,7 +15,7 @@ use crate::setup::{Setup, SetupChange};
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(tag = "kind", rename_all = "snake_case")]
 pub enum Kind {
-    // ---- the runner ----
+    // Events reported by the scenario runner.
     /// The run began. This is always the first event.
     Began {
         /// The run's id: 128 bits, hexadecimal.
@@ -97,7 +97,7 @@ pub enum Kind {
         why: EndReason,
     },
 
-    // ---- replicas: what they believe ----
+    // Events reported by replicas. They show a replica's own view, which may be outdated.
     /// The replica has opened its sessions, prepared its statements and set its timers.
     Ready,
     /// The replica's clocks have these offsets from now on.
@@ -107,8 +107,8 @@ pub enum Kind {
         /// How far the replica's lease clock was moved ahead.
         elapsed_ms: u64,
     },
-    /// A session was opened. The connection's first bytes tell the link the session's name. While the set-up changes,
-    /// two sessions with the same name may be open, so count them.
+    /// A replica opened a session (a named connection). During a change of the set-up, two sessions with the same name
+    /// may be open at once.
     SessionOpened {
         endpoint: Endpoint,
         /// The session's name within the replica: `settle-invoices/lock`, or `audit` for the replica's own session.
@@ -118,7 +118,7 @@ pub enum Kind {
         #[borsh(deserialize_with = "crate::packed::map::read")]
         settings: BTreeMap<String, String>,
     },
-    /// A session was lost or given up.
+    /// A session's connection was lost, or the replica closed it.
     SessionClosed {
         endpoint: Endpoint,
         session: String,
@@ -189,7 +189,7 @@ pub enum Kind {
         /// Time since the command was sent.
         took_us: u64,
     },
-    /// The strategy accepted a reply as a grant.
+    /// The strategy concluded from a reply that it has acquired the lock.
     Granted {
         attempt: AttemptId,
         lock: LockName,
@@ -235,7 +235,7 @@ pub enum Kind {
         /// The session in whose open transaction the effect is written; `None`: in the sink's own session.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         within: Option<String>,
-        /// The request, word for word.
+        /// The exact text of the request.
         text: String,
     },
     /// The sink answered, or the request timed out.
@@ -259,8 +259,8 @@ pub enum Kind {
         why: String,
     },
 
-    // ---- links: what passed ----
-    /// The first byte of a message was passed on.
+    // Events reported by links, the proxies between replicas and stores.
+    /// A link forwarded the first byte of a message.
     LinkPassed {
         /// `None` until the connection has sent its session's name.
         #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -274,11 +274,11 @@ pub enum Kind {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         attempt: Option<AttemptId>,
         direction: Direction,
-        /// How long the link kept the message.
+        /// How long the link delayed the message.
         kept_us: u64,
     },
 
-    // ---- stores: what they hold ----
+    // Events about the content of the stores.
     /// The state of a lock, read from the store between `at_us` and `until_us`.
     StoreSays {
         lock: LockName,
@@ -327,7 +327,7 @@ pub enum Kind {
         epoch: Option<u64>,
     },
 
-    // ---- sinks: what they accepted ----
+    // Events reported by sinks, which accept or reject effects.
     /// The sink accepted or rejected an effect.
     EffectSettled {
         attempt: AttemptId,

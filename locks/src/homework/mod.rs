@@ -81,7 +81,6 @@ impl Language {
     }
 }
 
-/// One exercise.
 #[derive(Debug)]
 pub struct Exercise {
     /// The exercises are numbered from 1, without gaps.
@@ -90,7 +89,7 @@ pub struct Exercise {
     pub slug: &'static str,
     pub title: &'static str,
     pub language: Language,
-    /// The answer that the learner starts with. Its grading must fail.
+    /// The initial text in the editor. It must not pass the grading.
     pub starter: &'static str,
     /// An answer that passes. It is shown to learners who have passed.
     pub model: &'static str,

@@ -12,7 +12,7 @@ pub struct BrokenRule<'a> {
 }
 
 impl BrokenRule<'_> {
-    /// The schedule's name before the dash. Schedules of one kind share it.
+    /// The part of the schedule's name before the dash, such as `5` for `5-2`. Variations of a schedule share it.
     pub fn kind(&self) -> &str {
         self.schedule.split('-').next().unwrap_or(self.schedule)
     }
@@ -21,7 +21,7 @@ impl BrokenRule<'_> {
 /// Why a rule was broken: a stable key, which is stored with results, and an explanation for the learner.
 pub type Reason = (&'static str, &'static str);
 
-/// Words of SQL statements that handle times without a time zone.
+/// SQL words that suggest that a statement uses timestamps without a time zone.
 pub const WITHOUT_ZONE: &[&str] = &["timestamp", "localtimestamp", "zone", "to_char", "date", "time"];
 
 /// Whether a SQL statement uses one of these names (in lower case) or parameters. Comments and quoted text are ignored.

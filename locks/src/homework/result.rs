@@ -77,8 +77,8 @@ pub struct Mistake {
 }
 
 impl Mistake {
-    /// Names a curly quote in the line of the error, or in the whole answer if the line is unknown. Text editors and web
-    /// pages put them in place of straight ones, and stores do not read them as quotes.
+    /// Adds a hint if the line of the error (or the whole answer, if the line is unknown) contains a curly quote.
+    /// Editors often insert curly quotes, but SQL and Lua accept only straight ones.
     pub fn explain_curly_quotes(mut self, answer: &str) -> Mistake {
         let lines = (1..).zip(answer.lines()).filter(|(number, _)| self.line.is_none_or(|line| line == *number));
         let mut quotes = lines.filter_map(|(number, line)| Some((number, line.chars().find(|c| "‘’“”".contains(*c))?)));
@@ -124,7 +124,7 @@ impl Graded {
         }
     }
 
-    /// Replaces the event log by the id of the run that contains it now.
+    /// Replaces the embedded event log with the id of the stored run that contains it.
     #[must_use]
     pub fn kept_as(mut self, run: Option<String>) -> Graded {
         if let Graded::Failed(failure) = &mut self {

@@ -13,7 +13,6 @@ use crate::ids::Endpoint;
 /// The time limit of a step that waits until a session is blocked, in milliseconds.
 const LIMIT_MS: u64 = 5000;
 
-/// One schedule of an exercise.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Schedule {
     /// A name such as `3`, `5-2` or `seed-17`. Schedules of one kind share the part before the dash.
@@ -71,7 +70,6 @@ pub enum Arg {
     Clock(i64),
 }
 
-/// One step of a schedule.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Step {
     /// Begins a transaction.
@@ -95,7 +93,7 @@ pub enum Step {
     Pass(Replica),
     /// Waits this many milliseconds.
     Wait(u64),
-    /// Moves every expiry this many milliseconds closer, instead of waiting.
+    /// Simulates waiting: moves every expiry time earlier by this many milliseconds.
     Elapse(i64),
     /// Runs a statement in the grader's administrative connection.
     Sql(String),

@@ -23,7 +23,7 @@ pub struct Tables {
     pub clear: &'static str,
     /// Selects the rows that the model starts from: one `jsonb` per row.
     pub read: &'static str,
-    /// Moves every expiry `$1` milliseconds closer.
+    /// The statement that moves every expiry time earlier by `$1` milliseconds.
     pub elapse: &'static str,
     /// What the learner's database role may do with the tables, as a phrase that the exercise's text
     /// must contain.
@@ -35,7 +35,8 @@ pub struct Tables {
 /// A gate inside a statement: after it reads a row, and before it locks or writes one.
 pub const LOOK: &str = "look";
 
-/// Installs the gate [`LOOK`] on a table: a row-level policy then asks the gate for each row that is read.
+/// Installs the gate [`LOOK`] on a table, as a row-level security policy that can block a statement at each row that it
+/// reads.
 pub fn install_look_gate(table: &str) -> Step {
     Step::Sql(format!("alter table {table} enable row level security"))
 }

@@ -120,7 +120,7 @@ fn check_takeovers(bound: Bound, takeovers: &[Option<u64>]) -> Checked {
         what: "takeover".to_owned(),
         expected: format!("{bound} ms"),
         observed: match takeovers {
-            [] => "no fault struck a holder".to_owned(),
+            [] => "no fault hit a lock holder".to_owned(),
             _ => takeovers.iter().map(shown).collect::<Vec<_>>().join(", "),
         },
         holds: !takeovers.is_empty() && takeovers.iter().all(|ms| ms.is_some_and(|ms| bound.holds(ms))),
@@ -146,7 +146,8 @@ fn check_outcomes(replica: &str, expected: &[Outcome], found: &Map<String, Vec<O
     }
 }
 
-/// The event that ended the attempt behind the outcome at this index, or that began it if it never ended.
+/// The last event of the replica's attempt at index `at`, in slot order: `finished`, or `slot_due` if the attempt never
+/// finished.
 fn last_event_of_attempt(replica: &str, at: usize, events: &[Event]) -> Option<u64> {
     let mut attempts: BTreeMap<(i64, &Slot, &AttemptId), u64> = BTreeMap::new();
     for event in events {
@@ -217,7 +218,7 @@ fn largest_group<'a>(of: &AtOnce, events: &[&'a Event]) -> Vec<&'a Event> {
     most.iter().map(|(_, event)| *event).collect()
 }
 
-/// Describes the event that comes closest to a missing one: the first of those that match most parts of the pattern.
+/// Describes the event that best matches the pattern, as a hint when an expected event is missing.
 fn nearest(expected: &ExpectEvent, events: &[Event]) -> String {
     let mut best: Option<(usize, &Event)> = None;
     for event in in_time(events).into_iter().filter(|event| !expected.event.matches(event)) {

@@ -32,7 +32,7 @@ pub const CATALOG: [&str; 3] = ["settle-invoices", "dispatch-orders", "send-dige
 /// The manual of the format, which `aegis format` prints.
 pub const FORMAT: &str = include_str!("../../../docs/scenarios.md");
 
-/// The size limit of a file. A thousand long steps fit.
+/// The maximum size of a scenario file. It is enough for a thousand long steps.
 pub const MAX_BYTES: usize = 512 * 1024;
 
 /// The default of a step's `limit_ms`.
@@ -51,7 +51,7 @@ pub struct Scenario {
     pub setup: Setup,
     pub steps: Vec<Step>,
     pub expect: Expect,
-    /// Set if the scenario is a schedule of homework. It runs in a sandbox, never on the lab's stores.
+    /// Set if the scenario tests a homework answer. It then runs in a sandbox, never on the lab's stores.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub homework: Option<Homework>,
 }
@@ -68,7 +68,7 @@ pub struct Homework {
 impl Scenario {
     /// Whether the scenario has any expectation or assertion. Without one, a run proves nothing.
     pub fn expects_something(&self) -> bool {
-        // The rules of an exercise are its expectations.
+        // A homework scenario always has expectations: the rules of its exercise.
         self.homework.is_some()
             || self.expect != Expect::default()
             || self.steps.iter().any(|step| matches!(step.action, Action::Assert(_)))
@@ -139,7 +139,7 @@ pub struct ExpectEvent {
     pub at_once: Option<AtOnce>,
 }
 
-/// Bounds the number of events within an interval of a given length, wherever in the run the interval lies.
+/// Limits the number of matching events in any time window of a given length.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AtOnce {
     /// The length of the interval.

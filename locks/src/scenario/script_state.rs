@@ -201,7 +201,7 @@ impl ScriptState {
 
     fn fire(&mut self, fire: &Fire) {
         if fire.again && !self.fired.contains(&fire.schedule) {
-            let what = format!("`{}` has no slot to fire again", fire.schedule);
+            let what = format!("`{}` cannot be fired again, because it was never fired", fire.schedule);
             self.add_problem("again", what, "`fire` it once without `again` first");
         }
         let to = match &fire.to {
@@ -234,7 +234,7 @@ impl ScriptState {
                 allowed: "`gated = true` in `[setup]`, or `wait`".to_owned(),
                 is_always: true,
             });
-            // Report this only once.
+            // Pretend that the run has gates, so that later steps do not repeat this error.
             self.setup.gated = Setup::default().gated;
             return;
         }
@@ -252,7 +252,11 @@ impl ScriptState {
                 }
                 Some(Status::Killed) => self.add_problem(name, format!("`{name}` is killed"), "`start` it first"),
                 Some(Status::Running) if !self.has_slot.contains(name) => {
-                    self.add_problem(name, format!("`{name}` has no slot"), "`fire` first");
+                    self.add_problem(
+                        name,
+                        format!("`{name}` cannot advance, because no slot was fired for it"),
+                        "`fire` first",
+                    );
                 }
                 _ => {}
             }
@@ -266,8 +270,8 @@ impl ScriptState {
         }
     }
 
-    /// After `role`, the name may refer to another replica. This is impossible while the current replica with this name
-    /// is paused or killed.
+    /// Checks a `role` step, which may reassign a name to another replica. The name of a paused or killed replica
+    /// cannot be reassigned.
     fn role(&mut self, role: &RoleStep) {
         if role.is != Role::Idle && self.fired.is_empty() {
             let what = format!("there is no {} before a slot is fired", role.is.name());
@@ -338,7 +342,11 @@ impl ScriptState {
     fn set(&mut self, change: &SetupChange) {
         self.setup.apply(change);
         if self.setup.cron && self.setup.gated != Gated::No {
-            self.add_problem("cron", "a gated run has no timers".to_owned(), "`gated = false` in `[setup]`");
+            self.add_problem(
+                "cron",
+                "timers (`cron = true`) cannot be used in a gated run".to_owned(),
+                "`gated = false` in `[setup]`",
+            );
         }
         if self.setup.margin_ms >= self.setup.lease_ms {
             let about = if change.margin_ms.is_some() { "margin_ms" } else { "lease_ms" };
@@ -417,7 +425,7 @@ impl ScriptState {
         self.held.clear();
     }
 
-    /// Changes the state of a store. Without a change, the store must be running.
+    /// Applies a change to a store's state. If no change is given, only checks that the store is running.
     fn store(&mut self, store: Endpoint, change: Option<Change>) {
         let status = self.stores.get(&store).copied().unwrap_or(Status::Running);
         let next = match change {

@@ -40,7 +40,7 @@ impl TomlTable {
     }
 }
 
-/// The value of an action as in its JSON form, but with a single name instead of a list that has only one.
+/// Writes an action's value like its JSON form, except that a list of one name becomes just that name.
 pub(crate) fn serialised(action: &Action) -> String {
     let action = serde_json::to_value(action).unwrap_or_default();
     let value = action.as_object().and_then(|fields| fields.values().next());

@@ -41,11 +41,11 @@ pub trait Strategy: Clone + Eq + Hash + Debug + Send + 'static {
     fn on(&mut self, now: At, input: Input) -> Vec<Output<Self::Op>>;
     /// The name of the current state. It must appear in `info().transitions`.
     fn state(&self) -> &'static str;
-    /// When the strategy needs an [`Input::Tick`]. The driver asks again after each input, so timers need no names.
+    /// When the strategy next needs an [`Input::Tick`]. The driver calls this again after each input.
     fn next_timer(&self) -> Option<At>;
 }
 
-/// A store command, both as the text that is sent and as its effect on a model of the store.
+/// A store command. It provides the text to send, and can simulate itself on a model of the store.
 pub trait Op: Clone + Eq + Hash + Debug + Send + 'static {
     /// The model of the store that tests and the model checker run the command on. The driver does not use it.
     type Store: Clone + Eq + Hash + Debug + Default;
@@ -103,13 +103,14 @@ pub enum Input {
     Tick,
     /// The attempt passed gate `enter` and is in its critical section. The handler is working.
     Entered { attempt: AttemptId },
-    /// The attempt passed gate `enter` after `not_after`, and did not enter.
+    /// The grant had expired (`not_after`) when the attempt passed gate `enter`, so it did not enter the critical
+    /// section.
     EnterRefused { attempt: AttemptId },
     /// The handler ended.
     WorkEnded { attempt: AttemptId, how: WorkEnd },
     /// The effect passed gate `effect` and is being sent.
     EffectSent { attempt: AttemptId },
-    /// `not_after` had passed at the last check, right before gate `effect`. The effect is not sent.
+    /// The effect is not sent, because the grant had expired (`not_after`) at the check before gate `effect`.
     EffectRefused { attempt: AttemptId },
     /// The sink answered, or the effect's timeout expired.
     EffectAnswered { attempt: AttemptId, answer: EffectAnswer },
@@ -155,8 +156,7 @@ pub enum Output<O> {
         op: O,
         /// The time limit for the answer, counted from the moment at which the command passes its gate.
         timeout_ms: u64,
-        /// Whether the command is a repetition. A repetition passes its gate at once, unless the set-up closes that
-        /// gate for repetitions too.
+        /// Whether the command is a retry. Retries do not wait at their gate, unless the set-up lists that gate.
         retry: bool,
     },
     /// Close a session's connection. The driver opens a new one.
@@ -180,8 +180,7 @@ pub enum Output<O> {
     Effect {
         attempt: AttemptId,
         epoch: Option<u64>,
-        /// The deadline for the last check. `None`: no check, because the grant does not expire or the handler is
-        /// stubborn.
+        /// The effect is refused after this time. `None`: the grant does not expire, or the handler ignores deadlines.
         not_after: Option<At>,
         /// For the sink `ledger`: write the effect in the transaction that is open on this session. If that connection
         /// was lost since its latest command, the effect is not sent.
@@ -208,7 +207,7 @@ pub enum Output<O> {
     },
 }
 
-/// A function over strategy types, for [`super::dispatch`].
+/// A callback that is generic over the strategy type. See [`super::dispatch`].
 pub trait Visitor {
     type Out;
     fn visit<S: Strategy>(self, mutant: Option<&'static str>) -> Self::Out;

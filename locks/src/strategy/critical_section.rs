@@ -48,9 +48,9 @@ enum SectionState {
     Working,
     /// The handler was asked to stop, and has not ended yet.
     Stopping,
-    /// The work is done. The strategy writes the slot's key before the effect may be sent.
+    /// The work is done. The strategy must write the slot's idempotency key before the effect is sent.
     Keying,
-    /// The attempt is at the last check or at gate `effect`.
+    /// The effect is about to be sent: the driver is checking the grant, or waits at gate `effect`.
     Effecting,
     /// The effect was sent and has no answer yet.
     Sent,
@@ -60,7 +60,6 @@ enum SectionState {
     Outside,
 }
 
-/// One attempt's critical section.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct CriticalSection {
     attempt: AttemptId,
@@ -68,21 +67,21 @@ pub(super) struct CriticalSection {
     epoch: Option<u64>,
     /// Whether the handler ignores requests to stop.
     stubborn: bool,
-    /// Whether the effect must wait until the strategy has written the slot's key.
+    /// Whether the effect must wait until the strategy has written the slot's idempotency key.
     needs_key: bool,
-    /// The session whose open transaction carries the effect.
+    /// The session in whose open transaction the effect is written.
     within: Option<Session>,
     has_sent_effect: bool,
     /// When the handler must stop. `None`: the grant does not expire, or the handler is stubborn.
     deadline: Option<At>,
-    /// Why the section must end early, if it must.
+    /// The reason for ending the critical section early, if any.
     stop_reason: Option<AttemptEnd>,
     /// How the attempt ends. `None`: not known yet, for example because the effect was not answered.
     end: Option<AttemptEnd>,
 }
 
 impl CriticalSection {
-    /// Ask the driver to enter. A `stubborn` handler has no deadline once it has started to work.
+    /// Ask the driver to enter the critical section. A `stubborn` handler ignores the deadline once it has started.
     pub fn enter<O>(attempt: AttemptId, grant: Grant, stubborn: bool, out: &mut Vec<Output<O>>) -> CriticalSection {
         let Grant { token, epoch, not_after, nodes } = grant;
         out.push(Output::Enter { attempt: attempt.clone(), token, epoch, not_after, nodes });
@@ -124,7 +123,8 @@ impl CriticalSection {
         }
     }
 
-    /// `None`: the attempt is still inside. `Some(None)`: it has left, but its end depends on the effect's answer.
+    /// The attempt's outcome after the critical section. `None`: it has not left yet. `Some(None)`: it has left, but
+    /// the sink has not answered.
     pub fn exit(&self) -> Option<Option<AttemptEnd>> {
         (self.state == SectionState::Outside).then_some(self.end)
     }
@@ -150,14 +150,15 @@ impl CriticalSection {
         self.deadline.filter(|_| self.stop_reason.is_none() && is_checked)
     }
 
-    /// The slot's key is written: send the effect.
+    /// Send the effect, now that the slot's idempotency key is written.
     pub fn key_written<O>(&mut self, out: &mut Vec<Output<O>>) {
         if self.state == SectionState::Keying {
             self.send_effect(out);
         }
     }
 
-    /// The slot's key cannot be written, so the effect is not sent, even if the handler is stubborn.
+    /// Drop the effect, because the slot's idempotency key could not be written. This also applies to a `stubborn`
+    /// handler.
     pub fn key_refused<O>(&mut self, end: AttemptEnd, out: &mut Vec<Output<O>>) {
         if self.state == SectionState::Keying {
             self.leave(Some(end), true, out);

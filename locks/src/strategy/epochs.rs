@@ -8,10 +8,10 @@
 //! has no such transaction, so its publish may arrive long after the grant was released. That is why a lease only
 //! replaces the epoch that it read when it minted.
 
-/// Draws a number that is higher than all numbers before it.
+/// Takes the next epoch from the sequence.
 pub(super) const MINT: &str = "select nextval('lock_epochs_minted')";
 
-/// Draws a number, and reads the published epoch.
+/// Takes the next epoch from the sequence, and reads the lock's published epoch.
 pub(super) const MINT_SEEING: &str = "\
 select nextval('lock_epochs_minted'),
        (select epoch from lock_epochs where name = $1::text) as seen";
@@ -24,7 +24,7 @@ on conflict (name) do update
    set epoch = excluded.epoch
  where published.epoch < excluded.epoch";
 
-/// Publishes an epoch, but only replaces the epoch that was read when this one was minted.
+/// Publishes an epoch by compare-and-set: only if the published epoch has not changed since [`MINT_SEEING`] read it.
 pub(super) const PUBLISH_OVER: &str = "\
 insert into lock_epochs as published (name, epoch)
 values ($1::text, $2::bigint)
@@ -58,7 +58,7 @@ mod statements {
         MintSeeing {
             lock: LockName,
         },
-        /// Publish `epoch` if `seen` is still published, and lower.
+        /// Publish `epoch`, but only if the published epoch is still `seen` and is lower than `epoch`.
         PublishOver {
             lock: LockName,
             epoch: u64,
@@ -70,7 +70,7 @@ mod statements {
     /// A model of the sequence `lock_epochs_minted` and the table `lock_epochs`.
     #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
     pub struct EpochTables {
-        /// The latest number drawn.
+        /// The last value of the sequence.
         pub minted: u64,
         pub published: BTreeMap<LockName, u64>,
     }

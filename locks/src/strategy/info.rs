@@ -18,7 +18,7 @@ pub struct Info {
     pub epochs: Epochs,
     /// Where the lock is stored. The observer reads it there, and pages show the place.
     pub lock_at: LockAt,
-    /// The stores that the strategy uses under every guard.
+    /// The stores that the strategy always needs, whichever guard is used.
     pub uses: &'static [Endpoint],
     /// The state machine's transitions: from, on, to. Empty without the feature `strategies`.
     pub transitions: &'static [(&'static str, &'static str, &'static str)],
@@ -39,7 +39,7 @@ pub type Commands = &'static [(&'static str, &'static str)];
 pub struct Mutant {
     /// The part of the name after the slash.
     pub name: &'static str,
-    /// The difference, in one sentence for learners.
+    /// Explains to learners how the variant differs from its strategy, in one sentence.
     pub text: &'static str,
     /// Whether the variant is broken on purpose. If so, a scenario must show the damage.
     pub broken: bool,
@@ -124,8 +124,8 @@ impl Info {
     }
 }
 
-/// Rows that only the server and the tests read. Without the feature `strategies` they are left out, because they would
-/// make up a hundredth of the browser's program.
+/// Returns the rows only with the feature `strategies`. The browser does not need them, and its program is about 1%
+/// smaller without them.
 pub(super) const fn machine_rows<T>(rows: &'static [T]) -> &'static [T] {
     if cfg!(feature = "strategies") { rows } else { &[] }
 }

@@ -231,7 +231,7 @@ mod commands {
                     }
                     count(is_ours)
                 }
-                // The model leaves the signal out, because nothing reads it.
+                // The model omits the key that wakes waiting replicas, because nothing reads it.
                 KeyAction::DeleteOwn | KeyAction::DeleteOwnAndSignal => {
                     if is_ours {
                         store.keys.remove(&place);

@@ -93,7 +93,7 @@ fn run_attempt<S: Strategy>(driver: &mut FakeDriver<S>, dice: &mut Dice) {
     panic!("the attempt does not end: {:?}, unanswered: {unanswered:?}", driver.strategy);
 }
 
-/// Possible replies to a look at a slot's row, in sets of four.
+/// Possible replies when a strategy reads a slot's row, in sets of four.
 fn slot_rows<O: Op>(sent: &[(CommandId, At, O)]) -> Vec<[Reply; 4]> {
     let token = sent.iter().rev().find_map(|(_, _, op)| {
         let wire = op.wire();
@@ -245,7 +245,7 @@ fn unknown_names_are_answered_with_the_known_ones() {
 
 #[test]
 fn unanswered_effect_ends_the_attempt_as_failed() {
-    // Only the end of a run leaves an attempt open.
+    // Outcome `open` is only for attempts that are unfinished when a run ends. A strategy never returns it.
     let mut driver = FakeDriver::<NoLock>::new(&setup(), None);
     driver.due();
     driver.entered();

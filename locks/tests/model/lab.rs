@@ -25,9 +25,9 @@ pub type Invariant<S> = (&'static str, fn(&Lab<S>, &World<S>) -> bool);
 /// The bounds of a check. A moment is the smallest step of the clock.
 #[derive(Clone)]
 pub struct Bounds {
-    /// The last moment.
+    /// The last clock step that the check explores.
     pub last_moment: u64,
-    /// The length of a moment. All clocks run at the same speed.
+    /// The length of one clock step. All clocks run at the same speed.
     pub moment_ms: u64,
     /// Whether replicas are never paused.
     pub no_pauses: bool,
@@ -249,7 +249,8 @@ where
                 sink.stale += u32::from(stale);
             }
         }
-        // The answer arrives at once. A late answer has the same results as an effect that arrives late.
+        // Deliver the sink's answer at once. Delaying it would add no new behaviour, because the effect itself can be
+        // delayed.
         if std::mem::take(&mut world.replicas[id.replica].effect_open) {
             let answer = EffectAnswer::Accepted;
             self.feed(world, id.replica, Input::EffectAnswered { attempt: self.attempt(id.replica), answer });

@@ -26,7 +26,7 @@ use crate::world::{Step, World};
 
 const RUNS: u32 = 1000;
 const STEPS: usize = 250;
-/// A replica may die in one of this many steps.
+/// On average, one step in this many allows a replica to crash.
 const DEATH_RARITY: u16 = 64;
 
 /// The settings that differ from run to run.

@@ -26,7 +26,7 @@ const LIMIT_MS: u64 = 10_000;
 #[derive(Debug)]
 pub struct NotScriptable(pub String);
 
-/// The parts of a scenario that do not follow from a path. `setup` has times that suit real stores.
+/// The parts of a scenario that cannot be derived from a counterexample. `setup` has times that suit real stores.
 pub struct ScenarioHeader {
     pub name: &'static str,
     pub title: &'static str,

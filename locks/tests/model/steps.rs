@@ -18,7 +18,8 @@ impl<S> Lab<S>
 where
     S: Strategy<Op: ModelCommand>,
 {
-    /// The step that a replica can take on its own now. The end of its work is not one, because work may take any time.
+    /// The step that a replica can take now without waiting for anything. Finishing the work does not count, because
+    /// work may take any time.
     pub fn own_step(&self, world: &World<S>, r: usize) -> Option<Step> {
         let replica = &world.replicas[r];
         match replica.position {

@@ -10,7 +10,6 @@ use locks::ids::{At, CommandId, Endpoint};
 use locks::machine::Outcome;
 use locks::strategy::{Op, Reply, Session, Strategy};
 
-/// The names of the replicas.
 pub const NAMES: [&str; 2] = ["A", "B"];
 /// The name of the only lock.
 pub const LOCK: &str = "settle-invoices";
@@ -49,7 +48,7 @@ pub struct Replica<S> {
     pub outcome: Option<Outcome>,
 }
 
-/// The gate at which an attempt waits, or its work.
+/// Where an attempt is: at a gate, or working.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Position {
     Nowhere,
@@ -130,7 +129,7 @@ pub struct Observations {
     pub entered_without_lock: bool,
     /// Whether a release or renewal changed another replica's grant.
     pub foreign_change: bool,
-    /// A replica waits for a lock that a dead replica may have held: which one, and since when.
+    /// The replica that waits for a lock which a crashed replica may hold, and the time when the wait began.
     pub awaits_lock_of_dead: Option<(usize, At)>,
 }
 
@@ -141,7 +140,7 @@ impl Observations {
     }
 }
 
-/// A step of the model. Numbers are places in [`World::replicas`].
+/// A step of the model. The numbers are indexes into [`World::replicas`].
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Step {
     /// The clock moves on by one moment.
@@ -157,7 +156,7 @@ pub enum Step {
     TimedOut(usize),
     EffectTimedOut(usize),
     Die(usize),
-    /// The fault in the bounds of the check.
+    /// The store fault that is configured for this check occurs.
     Fault,
     /// The node's replica receives everything that was written.
     CatchUp,

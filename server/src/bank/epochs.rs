@@ -41,7 +41,9 @@ impl LockedEpoch<'_> {
     pub(super) async fn unlock(mut self) {
         match sqlx::query("commit").execute(&mut *self.connection).await {
             Ok(_) => self.connection.give_back(),
-            Err(error) => tracing::debug!(%error, "the epoch could not be unlocked; its connection is closed"),
+            Err(error) => {
+                tracing::debug!(%error, "the bank could not unlock an epoch row; closing the connection")
+            }
         }
     }
 }

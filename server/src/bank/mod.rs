@@ -114,7 +114,7 @@ impl Bank {
         self.closing.cancel();
         self.tasks.close();
         if timeout(CLOSE_LIMIT, self.tasks.wait()).await.is_err() {
-            tracing::warn!("the bank was closed with settlements under way");
+            tracing::warn!("the bank shut down before all settlements were finished");
         }
     }
 }

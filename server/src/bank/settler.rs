@@ -60,8 +60,8 @@ impl Settler {
         let guards = self.guards();
         let (mut connection, seen) = match read.await {
             Ok(read) => read,
-            // Without its own database, the bank does not check the epoch either. Guards fail closed, so reject the
-            // settlement, although this cannot be recorded.
+            // The bank's own database is unavailable, so the epoch is not checked. Guards fail closed: reject the
+            // settlement, although the rejection cannot be recorded.
             Err(error) if guards.contains(&Guard::CurrentEpoch) => {
                 tracing::warn!(%error, attempt = %settlement.attempt, "rejected a settlement without recording it");
                 return Ok(BankReply::GuardUnreachable { guard_unreachable: Guard::CurrentEpoch });
@@ -112,7 +112,7 @@ impl Settler {
             Ok(Ok(locked)) => locked,
             failed => {
                 let error = failed.map(|failed| failed.err());
-                tracing::info!(?error, lock = settlement.lock, "the epoch could not be read");
+                tracing::info!(?error, lock = settlement.lock, "the bank could not read the lock's current epoch");
                 return (BankReply::GuardUnreachable { guard_unreachable: Guard::CurrentEpoch }, None);
             }
         };
@@ -181,7 +181,7 @@ async fn unlock(locked: Option<LockedEpoch<'_>>) {
     if let Some(locked) = locked
         && timeout(GUARD_LIMIT, locked.unlock()).await.is_err()
     {
-        tracing::debug!("the epoch was not unlocked in time; its connection is closed");
+        tracing::debug!("the bank timed out releasing its row lock on an epoch; closing the connection instead");
     }
 }
 

@@ -33,7 +33,7 @@ pub struct Submission {
 pub struct Standing {
     pub exercise: String,
     pub submissions: i64,
-    /// The submissions that count: all except those for which the lab failed.
+    /// The number of submissions, except those that could not be graded because of an internal error.
     pub attempts: i64,
     /// The number of the best submission that passed, counted from 1: the first one with the lowest score.
     pub best: Option<i64>,

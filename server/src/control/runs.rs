@@ -19,7 +19,6 @@ pub struct StoredRun {
     pub owner: Option<String>,
     /// The scenario's name, or `live`.
     pub name: String,
-    /// The scenario's title.
     pub title: String,
     /// The lesson step, exercise or matrix cell that the run belongs to.
     pub tag: Option<String>,

@@ -12,8 +12,8 @@ use locks::scenario::Scenario;
 use crate::lab::Lab;
 use crate::run::runner::{Finished, Outcome, run};
 
-/// Plays parts 1 and 2. Part 3 is the learner's explanation why part 1 is impossible behind a guard, so the moves of
-/// part 1 are also played behind that guard.
+/// Grades all three parts. Parts 1 and 2 run as scenarios. Part 3 asks why a guard defeats the moves of part 1, so
+/// those moves run again with the guard.
 pub(super) async fn grade(lab: &Lab, text: &str) -> Graded {
     let answer = match Answer::read(text) {
         Ok(answer) => answer,
@@ -34,7 +34,8 @@ pub(super) async fn grade(lab: &Lab, text: &str) -> Graded {
         Outcome::Held | Outcome::Failed if stale_effects(&verdict) == 0 => {}
         Outcome::Held | Outcome::Failed => {
             return Graded::LabFailed {
-                why: "the guard accepted a stale effect, which is an error in the lab".to_owned(),
+                why: "the guard current-epoch accepted a stale effect. This is a bug in the lab, not in your answer"
+                    .to_owned(),
             };
         }
         other => return Graded::LabFailed { why: cause(other) },
@@ -45,7 +46,10 @@ pub(super) async fn grade(lab: &Lab, text: &str) -> Graded {
             schedule: "3".to_owned(),
             title: "your moves of part 1, under the guard current-epoch".to_owned(),
             reason: "another reason".to_owned(),
-            why: format!("There is no stale effect, but not because of `{}`: {}", reason.name, reason.explanation),
+            why: format!(
+                "The guard prevented the stale effect, but `{}` is not the reason: {}",
+                reason.name, reason.explanation
+            ),
             expected: "The reason why the bank rejects A's effect.".to_owned(),
             observed: format!("`{}`. The run shows what the bank answered to A.", reason.name),
             steps: guarded.to_toml(),
@@ -88,9 +92,9 @@ fn missed_goal(part: &Part, scenario: &Scenario, finished: Finished) -> Option<G
             title: format!("your moves, under {}", part.strategy),
             reason: reason.to_owned(),
             why: why.to_owned(),
-            expected:
-                "Two accepted effects of the slot, one of them stale: it came after another replica got the lock."
-                    .to_owned(),
+            expected: "The bank accepts two effects for the slot, and one of them is stale: it arrives after another \
+                 replica got the lock."
+                .to_owned(),
             observed,
             steps: scenario.to_toml(),
             at: events.last().map_or(0, |event| event.seq),
@@ -107,9 +111,9 @@ fn missed_goal(part: &Part, scenario: &Scenario, finished: Finished) -> Option<G
             };
             Some(failed(reason, observed(&verdict)))
         }
-        // A move did not end. For example, a replica without a quorum never reaches its gate.
+        // A move could not be completed. For example, a replica without a quorum never reaches its gate.
         Outcome::Inconclusive(what) | Outcome::NotApplicable(what) => Some(failed(
-            ("a move did not end", "One of the moves never ended."),
+            ("a move did not end", "One of your moves could not be completed."),
             format!("{what}. {}", observed(&verdict)),
         )),
         Outcome::BadScenario(message) => {
@@ -119,7 +123,7 @@ fn missed_goal(part: &Part, scenario: &Scenario, finished: Finished) -> Option<G
     }
 }
 
-/// The number of certainly stale effects.
+/// The number of effects that the log proves to be stale.
 fn stale_effects(verdict: &Verdict) -> usize {
     verdict.stale_effects.iter().filter(|found| found.certain).count()
 }

@@ -115,20 +115,24 @@ fn missing_store(story: &Story, choice: &Choice) -> Option<Violation> {
     let uses = |postgres: bool| info.uses.iter().any(|endpoint| (*endpoint == Endpoint::Postgres) == postgres);
     if !story.has_postgres && uses(true) {
         let observed = format!("`{}` keeps its lock in Postgres.", info.name);
-        return violation("The story has no Postgres.", "A lock in Redis.", observed);
+        return violation("Postgres is not available in this story.", "A lock in Redis.", observed);
     }
     if let Some(guard) = choice.guard.filter(|guard| !story.has_postgres && guard.needs_epoch()) {
         let observed = format!("Guard `{guard}` compares epochs, which are generated in Postgres.");
-        return violation("The story has no Postgres.", "A guard that needs no epochs, or no guard.", observed);
+        return violation(
+            "Postgres is not available in this story.",
+            "A guard that needs no epochs, or no guard.",
+            observed,
+        );
     }
     if !story.has_redis && uses(false) {
         let observed = format!("`{}` keeps its lock in Redis.", info.name);
-        return violation("The story has no Redis.", "A lock in Postgres.", observed);
+        return violation("Redis is not available in this story.", "A lock in Postgres.", observed);
     }
     None
 }
 
-/// The first limit of the story that the run broke.
+/// The first requirement of the story that the run violated.
 fn broken_limit(story: &Story, finished: &Finished) -> Option<Violation> {
     let Finished { verdict, events, .. } = finished;
     let end = last_event(events);
@@ -158,10 +162,16 @@ fn broken_limit(story: &Story, finished: &Finished) -> Option<Violation> {
         let expected = "Three replicas work on three slots at a time: all 60 slots are done within 2 s.";
         let observed =
             "While A worked on its slot, B could not start the next slot: 60 slots of 50 ms take at least 3 s.";
-        return violation("too slow", "The slots wait for each other.", expected, observed.to_owned(), end);
+        return violation(
+            "too slow",
+            "Slots run one after the other, but this story needs them to run in parallel.",
+            expected,
+            observed.to_owned(),
+            end,
+        );
     }
     if story.needs_every_slot && !verdict.missed_slots.is_empty() {
-        let observed = "One slot has no effect.".to_owned();
+        let observed = "One of the slots has no accepted effect.".to_owned();
         return violation("missed", "A slot was missed.", "Each slot has an effect.", observed, end);
     }
     if let Some(max_ms) = story.max_takeover_ms {

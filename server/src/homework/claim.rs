@@ -59,7 +59,7 @@ impl Judge for Model {
         match step {
             Step::Begin(by) => _ = self.open.insert(*by, Vec::new()),
             Step::Rollback(by) => _ = self.open.remove(by),
-            // The grader had only locked its slots, so they are free again.
+            // The grader locked these slots without claiming them, so they are free again.
             Step::Commit(by) if by.is_grader => _ = self.open.remove(by),
             Step::Commit(by) => {
                 for claim in self.open.remove(by).unwrap_or_default() {
@@ -133,7 +133,7 @@ impl Model {
             true => "no row: no slot is free".to_owned(),
             false => format!("one row: the id {ids}"),
         };
-        // All slots that one statement claimed have its token.
+        // The token identifies all slots that this statement claimed.
         let has_token = |change: &&Change| {
             change.new.as_ref().is_some_and(|row| row.get("token").map(plain_text).as_ref() == Some(token))
         };

@@ -5,8 +5,8 @@
 
 use std::time::Duration;
 
-/// Code that ran for at least this long is to blame for its timeout. The model answer needs a tenth of this time, and
-/// an endless loop reaches it soon, even on a busy machine.
+/// A timeout counts as the learner's fault if the code used at least this much CPU time. The model answer needs a tenth
+/// of it, and an endless loop reaches it even on a busy machine.
 const MIN_RAN: Duration = Duration::from_millis(200);
 /// If a process waited longer than this for a processor, the machine is too busy.
 const MAX_WAITED: Duration = Duration::from_millis(500);
@@ -57,7 +57,7 @@ pub fn starvation(pid: u32, before: Option<CpuTime>) -> Option<String> {
 pub fn grader_delay(passed: Duration, scheduled: Duration) -> Option<String> {
     let late = passed.saturating_sub(scheduled);
     (late > MAX_LATE)
-        .then(|| format!("the machine is too busy: the grader was {} ms late with its steps", late.as_millis()))
+        .then(|| format!("the machine is too busy: the grader fell {} ms behind its schedule", late.as_millis()))
 }
 
 #[cfg(test)]

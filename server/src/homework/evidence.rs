@@ -92,11 +92,11 @@ impl Evidence {
             name: scenario.name.clone(),
             title: scenario.title.clone(),
             tag: Some(format!("homework/{}/{}", exercise.slug, schedule.name)),
-            // `finish` fills in the hash: only logs that are kept need it.
+            // `finish` computes the script hash later, because only stored logs need it.
             script: String::new(),
             wall_ms: chrono::Utc::now().timestamp_millis(),
             setup: Box::new(scenario.setup.clone()),
-            // Pages show the commands of a lock under the schedule with the same name.
+            // Name the schedule after the lock, because pages group a lock's commands by that name.
             catalog: vec![OfCatalog {
                 name: environment.lock.to_owned(),
                 cron: "*/5 * * * * *".to_owned(),
@@ -113,7 +113,6 @@ impl Evidence {
         self.scenario.to_toml()
     }
 
-    /// The learner's answer.
     pub fn answer(&self) -> &str {
         self.scenario.homework.as_ref().map_or("", |homework| &homework.answer)
     }
@@ -180,7 +179,7 @@ impl Evidence {
         self.replica(replica, Kind::Sent { attempt: None, lock, command });
     }
 
-    /// Notes the answer to the command that the replica sent last.
+    /// Records the answer to the replica's latest command.
     pub fn command_answered(&mut self, replica: &str, name: &str, reply: Reply) -> u64 {
         let (command, at) = self.pending.remove(replica).unwrap_or((CommandId(0), clock::now_us()));
         let took_us = clock::now_us().saturating_sub(at);
@@ -191,20 +190,20 @@ impl Evidence {
         self.replica(replica, Kind::Answered { attempt: None, lock, command, name: name.to_owned(), reply, took_us })
     }
 
-    /// Notes a command that no replica sent.
+    /// Records a command that the grader sent itself, not as a replica.
     pub fn outsider(&mut self, text: &str, answer: &str) {
         let to = self.endpoint;
         self.runner(Kind::Outsider { to, text: text.to_owned(), answer: answer.to_owned() });
     }
 
-    /// Notes a changed row. `None`: the row was deleted.
+    /// Records a changed row. `None`: the row was deleted.
     pub fn row(&mut self, table: &str, key: &str, row: Option<&serde_json::Map<String, Value>>) -> u64 {
         let row = row.map(|row| row.iter().map(|(name, value)| (name.clone(), value.clone())).collect());
         let source = Source::Store(self.endpoint);
         self.push(clock::now_us(), source, Kind::Row { table: table.to_owned(), key: key.to_owned(), row })
     }
 
-    /// Notes a changed Redis key. `None`: the key was deleted or has expired.
+    /// Records a changed Redis key. `None`: the key was deleted or has expired.
     pub fn key(&mut self, key: &str, value: Option<String>, pttl_ms: i64) -> u64 {
         let source = Source::Store(self.endpoint);
         self.push(clock::now_us(), source, Kind::Key { key: key.to_owned(), value, pttl_ms })

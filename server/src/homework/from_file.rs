@@ -85,7 +85,7 @@ impl Known<'_> {
                 let is = |step: &&Step| matches!(step, Step::Redis(parts) if command_line(parts) == *text);
                 self.all().find(is).cloned().ok_or(not_known)?
             }
-            _ => return Err("this is not a step of homework".to_owned()),
+            _ => return Err("this action is not allowed in a homework scenario".to_owned()),
         };
         match self.all().any(|known| discriminant(known) == discriminant(&step)) {
             true => Ok(step),

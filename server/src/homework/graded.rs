@@ -1,4 +1,4 @@
-//! Turns the end of a schedule into the result of grading.
+//! Converts the outcome of running a schedule to a grading result, and enforces the total time limit.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -77,12 +77,12 @@ pub async fn within_limit<E>(watch: &Watch, grading: impl Future<Output = Result
 fn timed_out(ran_us: u64) -> Graded {
     let limit = TOTAL_LIMIT.as_secs();
     if ran_us < TOTAL_LIMIT.as_micros() as u64 * SLOW_PERCENT / 100 {
-        let why = format!("the machine is too busy: not all schedules were played within {limit} s");
+        let why = format!("the machine is too busy: grading did not finish within {limit} s");
         return Graded::LabFailed { why };
     }
     Graded::YourError(Mistake {
         message: format!("all schedules together took more than {limit} s"),
-        still_running: Some("your code, which took long in many schedules".to_owned()),
+        still_running: Some("your code, which was slow in many schedules".to_owned()),
         ..Mistake::default()
     })
 }

@@ -119,7 +119,8 @@ impl Model {
                     return Err(Violation::new("answer", granted, row_in_words(row)));
                 };
                 if is_live {
-                    // Taking a live lease and only returning a row for it are different mistakes.
+                    // Distinguish two mistakes: the statement overwrote an unexpired lease, or it changed nothing but
+                    // returned a row.
                     let has_written = self.open.contains_key(&by) || !self.changes.is_empty();
                     let rule = if has_written { "taken" } else { "answer" };
                     let observed = format!("a row for {holder}: token {returned}, epoch {epoch}");

@@ -105,7 +105,7 @@ async fn grade_text(lab: &Arc<Lab>, exercise: &'static Exercise, text: &str) -> 
     let Ok(_place) = homework.queue.try_acquire() else {
         return failed(format!("{MAX_QUEUED} submissions are already being graded or waiting. Try again shortly"));
     };
-    let Ok(_permit) = homework.grading.acquire().await else { return failed("the lab is closing".to_owned()) };
+    let Ok(_permit) = homework.grading.acquire().await else { return failed("the lab is shutting down".to_owned()) };
     let (lab, text) = (lab.clone(), text.to_owned());
     // Grade in a separate task, so that the sandbox is removed even if this future is dropped.
     match tokio::spawn(async move { grade_in_sandbox(&lab, exercise, &text).await }).await {
@@ -222,7 +222,7 @@ mod tests {
             check(task.sql.exercise.slug, (task.sql.schedules)().len());
         }
         check(release::EXERCISE.slug, release::schedules(1).len());
-        // Each further script of an answer adds one schedule.
+        // An answer with several scripts gets one more schedule per additional script.
         assert_eq!(release::schedules(3).len(), release::schedules(1).len() + 2);
     }
 }

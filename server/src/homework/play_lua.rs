@@ -143,7 +143,7 @@ impl Play<'_> {
                 self.evidence.outsider(&command_line(parts), &answer);
             }
             Step::Wait(ms) => tokio::time::sleep(Duration::from_millis(*ms)).await,
-            _ => return Err(Stop::Lab("this exercise has no sessions".to_owned())),
+            _ => return Err(Stop::Lab("this exercise uses Redis, so it has no Postgres sessions".to_owned())),
         }
         self.read_keys().await?;
         let expired = self.count_expired().await?;
@@ -224,7 +224,7 @@ impl Play<'_> {
                 if self.sandbox.ends_within(END_LIMIT).await {
                     return Err(Stop::Crashed);
                 }
-                let message = "the answer was longer than 1 MB, and the server closed the connection".to_owned();
+                let message = "your script returned more than 1 MB, so Redis closed the connection".to_owned();
                 Err(Stop::Mistake(Mistake { message, ..Mistake::default() }))
             }
             Ok(response) => {
@@ -283,7 +283,7 @@ impl Play<'_> {
         all.arg("*");
         let mut keys = Keys::new();
         let mut names = self.query::<Vec<Vec<u8>>>(all).await?;
-        // Redis counts a key as expired only when it is read, so keys that are gone are read as well.
+        // Also read the keys that have disappeared, because Redis counts a key as expired only when it is accessed.
         names.extend(self.keys.keys().filter(|name| !names.contains(name)).cloned().collect::<Vec<_>>());
         if !names.is_empty() {
             let mut read = redis::pipe();

@@ -81,7 +81,6 @@ pub trait Judge: Send {
     fn check(&mut self, step: &Step, seen: &Observation) -> Result<(), Violation>;
 }
 
-/// An open session.
 struct Open {
     wire: Wire,
     /// The schedule has begun a transaction and not ended it.
@@ -104,7 +103,7 @@ struct Play<'a> {
     sessions: BTreeMap<Session, Open>,
     /// The rows as the event log has them, by table and key.
     logged: BTreeMap<(String, String), RowMap>,
-    /// How long the schedule has waited on purpose.
+    /// The total time spent in the schedule's own wait steps.
     waited: Duration,
 }
 
@@ -183,7 +182,9 @@ impl Play<'_> {
                 self.admin(sql).await?;
                 self.evidence.outsider(sql, "done");
             }
-            Step::Redis(_) => return Err(Stop::Lab("this exercise has no Redis".to_owned())),
+            Step::Redis(_) => {
+                return Err(Stop::Lab("this exercise uses Postgres, so it cannot run Redis commands".to_owned()));
+            }
         }
         if !matches!(step, Step::Begin(_) | Step::Set(..) | Step::Wait(_) | Step::Elapse(_) | Step::Sql(_)) {
             seen.changes = self.changes().await?;
@@ -214,10 +215,13 @@ impl Play<'_> {
                 },
             );
         }
-        self.sessions.get_mut(&session).ok_or_else(|| Stop::Lab("a session is missing".to_owned()))
+        self.sessions
+            .get_mut(&session)
+            .ok_or_else(|| Stop::Lab("the grader lost track of one of its Postgres sessions".to_owned()))
     }
 
-    /// Why the store no longer answers the grader: the learner's statement may have crashed the store.
+    /// Decides whether a lost connection to Postgres is an internal error, or a crash that the learner's statement may
+    /// have caused.
     fn lost(&self, why: String) -> Stop {
         match self.evidence.newest() {
             // The learner's statement has not run yet.
@@ -321,7 +325,7 @@ impl Play<'_> {
             Response::Copy => {
                 Err(Stop::Mistake(mistake("COPY reads from or writes to the client, which is not supported here")))
             }
-            Response::TooLong => Err(Stop::Mistake(mistake("the answer was longer than 1 MB"))),
+            Response::TooLong => Err(Stop::Mistake(mistake("your statement returned more than 1 MB"))),
             Response::Closed => Err(Stop::Crashed),
         }
     }
@@ -335,9 +339,9 @@ impl Play<'_> {
         }
     }
 
-    /// The lab's failure, if a statement timed out because the machine was busy.
+    /// Returns an internal error if the statement timed out only because the machine was busy.
     fn lab_timeout(&self, error: &ServerError, session: Session, passed: Duration) -> Option<Stop> {
-        // NOWAIT fails immediately, with the code of a timeout.
+        // NOWAIT fails immediately, but has the same SQLSTATE as a lock timeout.
         let timed_out = TIMED_OUT.contains(&error.code.as_str()) && error.message.contains("timeout");
         let open = self.sessions.get(&session).filter(|_| timed_out)?;
         let why = starvation(open.wire.pid(), open.cpu_time);
@@ -423,7 +427,7 @@ impl Play<'_> {
         Ok(changes)
     }
 
-    /// Notes the rows that the grader inserted or changed.
+    /// Logs the rows that the grader inserted or changed.
     fn note_rows(&mut self, state: &[RowMap]) {
         let Some((table, _)) = self.tables.keys.first() else { return };
         for row in state {
@@ -480,7 +484,7 @@ fn time_zone(name: &str) -> String {
     let ends =
         name.strip_prefix("summer time ends in ").and_then(|rest| rest.strip_suffix(" min")?.parse::<i32>().ok());
     let Some(in_min) = ends else { return name.to_owned() };
-    // POSIX gives the end in summer time, which is one hour ahead.
+    // A POSIX time zone states the end of daylight saving time in local time, which is still one hour ahead.
     let end = Utc::now() + chrono::Duration::minutes(i64::from(in_min) + 60);
     let begin = end - chrono::Duration::days(90);
     // `Jn` counts the days of a year without February 29.

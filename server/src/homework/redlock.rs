@@ -61,8 +61,8 @@ async fn with_run(lab: &Lab, failure: Failure, answer: &Answer) -> Failure {
     Failure { steps: format!("{}\n{}", commented(&failure.steps), scenario.to_toml()), evidence, at, ..failure }
 }
 
-/// Plays a scenario file until a run shows what it should. `None` if no try does. On a busy machine, a run may not reach
-/// its end, or a replica may read an answer that came too late before it notices its time-out.
+/// Runs a scenario, and retries until a run has the expected result. `None` if no run does. Retries are needed on a
+/// busy machine, where a run may not finish, or a replica may read a late answer before it notices its timeout.
 async fn play(
     lab: &Lab,
     file: &str,
@@ -73,7 +73,10 @@ async fn play(
     let mut scenario = match Scenario::parse(file) {
         Ok(scenario) => scenario,
         Err(problems) => {
-            tracing::error!(problems = Problem::render_all(&problems, "the scenario"), "invalid scenario of homework");
+            tracing::error!(
+                problems = Problem::render_all(&problems, "the scenario"),
+                "a built-in scenario of the exercise is invalid"
+            );
             return None;
         }
     };

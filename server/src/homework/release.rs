@@ -26,7 +26,7 @@ impl Judge for Model {
             }
             Step::Answer(_) => self.release(seen, true),
             _ => {
-                // The grader's own changes are always right.
+                // The grader made this change itself, so accept it without checking.
                 self.keys.clone_from(&seen.keys);
                 Ok(())
             }
@@ -83,7 +83,8 @@ impl Model {
                     return Err(Violation::new("not freed", "the key is gone, and the answer is 1", observed()));
                 }
                 Some((now, _)) if now != value => return Err(Violation::new("freed", unchanged, observed())),
-                // A release may shorten its own lease. A longer lease would stay if the replica died now.
+                // A release may shorten its own lease, but not extend it: if the replica crashed now, the others would
+                // wait longer.
                 Some((_, now)) if is_own && lasts_longer(*now, *expires) => {
                     let observed =
                         now.map_or("the key never expires".to_owned(), |_| "the key expires later".to_owned());

@@ -1,4 +1,4 @@
-//! Why playing a schedule stops before its end.
+//! The reasons why a schedule can stop early.
 
 use locks::homework::Mistake;
 

@@ -152,7 +152,7 @@ fn refusal(names: &Names, method: &Method, uri: &Uri, headers: &HeaderMap) -> Op
 pub async fn check(State(app): State<App>, request: Request, next: Next) -> Response {
     match refusal(&app.names, request.method(), request.uri(), request.headers()) {
         None => next.run(request).await,
-        // The styles and scripts of a normal page would be refused, too.
+        // Send bare HTML, because the browser's requests for styles and scripts would be refused too.
         Some(why) if wants_page(request.method(), request.uri().path(), request.headers()) => {
             let mut page = Html::new();
             page.element("title", "", "Refused").element("p", "", &why);
@@ -199,7 +199,7 @@ mod tests {
         let [everywhere, loopback] = [IpAddr::from([0, 0, 0, 0]), IpAddr::from([127, 0, 0, 1])];
         assert_eq!(listening_on(loopback), [loopback]);
         let names = Names::new(everywhere, &[]);
-        // A machine without a network has no such address.
+        // On a machine without a network, this list is empty.
         for address in listening_on(everywhere) {
             assert!(address.is_ipv4() && !address.is_loopback(), "{address} is no use to other machines");
             assert!(names.contains(&format!("{address}:3000")));

@@ -45,7 +45,7 @@ impl ApiError {
         ApiError::Lab(cause.into())
     }
 
-    /// Log what the response does not contain. Errors of the client are not logged.
+    /// Log the internal cause, which the response omits. Client errors are not logged.
     pub(super) fn log(&self, what: &str) {
         match self {
             ApiError::Lab(cause) => tracing::error!(error = %Causes(cause.as_ref()), "{what}"),

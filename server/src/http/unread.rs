@@ -48,7 +48,7 @@ pub async fn explain(request: Request, next: Next) -> Response {
     Response::from_parts(parts, body)
 }
 
-/// Does a browser open this address as a page?
+/// Whether the request comes from a browser that expects an HTML page.
 pub(super) fn wants_page(method: &Method, path: &str, headers: &HeaderMap) -> bool {
     let accepts = headers.get(header::ACCEPT).and_then(|accept| accept.to_str().ok()).unwrap_or_default();
     method == Method::GET && !path.starts_with("/api/") && accepts.contains("text/html")

@@ -15,7 +15,7 @@ use crate::protocol::control::PostgresLogin;
 /// Median round-trip times.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Cost {
-    /// Without a link, over the store's own socket.
+    /// The round-trip time of a direct connection to the store's socket.
     pub bare: Duration,
     pub linked: Duration,
 }

@@ -17,13 +17,12 @@ pub struct Delay {
 }
 
 impl Delay {
-    /// The maximum delay.
     pub(super) fn longest(&self) -> Duration {
         Duration::from_millis(self.ms.saturating_add(self.jitter_ms))
     }
 }
 
-/// The random series of one direction of one connection.
+/// Generates the random delays for one direction of one connection.
 #[derive(Clone, Debug)]
 pub(super) struct Jitter {
     stream: u64,

@@ -21,7 +21,7 @@ pub(super) enum End {
     Reset,
 }
 
-/// What to pass on now.
+/// What the proxy should do next with the queue.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Next<'a> {
     /// Wait until something arrives or the rules change.
@@ -53,9 +53,9 @@ pub(super) struct Flow {
     direction: Direction,
     queue: VecDeque<Queued>,
     bytes_queued: usize,
-    /// When the last queued chunk may pass. Later chunks may not pass earlier.
+    /// The earliest time for forwarding the last queued chunk. Later chunks must not overtake it.
     last_due_us: u64,
-    /// When bytes began to wait in the kernel, because the link must not read them yet.
+    /// Since when unread bytes have been waiting in the kernel's socket buffer.
     waiting_since_us: Option<u64>,
     has_ended: bool,
     jitter: Jitter,

@@ -50,19 +50,19 @@ pub struct Passed {
     pub direction: Direction,
     /// The time just before the byte was written, in microseconds of the machine's monotonic clock.
     pub at_us: u64,
-    /// How long the link kept the message, in microseconds.
+    /// How long the link delayed the message, in microseconds.
     pub kept_us: u64,
 }
 
 #[derive(Debug, thiserror::Error)]
 pub enum LinkError {
-    #[error("the thread for links could not be started: {0}")]
+    #[error("cannot start the thread that proxies the replicas' connections: {0}")]
     Start(#[source] io::Error),
     #[error("cannot open a port for the link from {replica} to {endpoint}: {source}")]
     Bind { replica: String, endpoint: Endpoint, source: io::Error },
     #[error("there is no link from {replica} to {endpoint}")]
     Unknown { replica: String, endpoint: Endpoint },
-    #[error("the thread for links has ended")]
+    #[error("the thread that proxies the replicas' connections has ended")]
     Ended,
 }
 
@@ -72,7 +72,7 @@ struct LinkId {
     endpoint: Endpoint,
 }
 
-/// Reports messages that passed.
+/// Reports each message that a link has forwarded.
 #[derive(Clone)]
 struct Reporter(mpsc::UnboundedSender<Passed>);
 

@@ -26,7 +26,7 @@ const CONNECT_LIMIT: Duration = Duration::from_secs(5);
 /// read the reply. Without this limit, the connections of all retries would stay open while a store is paused.
 const LAST_REPLY_LIMIT: Duration = Duration::from_secs(2);
 
-/// Numbers of a connection, from 1.
+/// The sequence numbers that identify a connection, counted from 1.
 #[derive(Clone, Copy)]
 pub(super) struct ConnectionNumber {
     /// Number on this link. Seeds the jitter, so the series is the same in each run however replicas interleave.
@@ -35,7 +35,7 @@ pub(super) struct ConnectionNumber {
     pub(super) overall: u64,
 }
 
-/// Counts a connection for as long as it may carry requests.
+/// A guard that keeps a connection counted while it may still carry requests.
 pub(super) struct RequestingConnection(Rc<watch::Sender<usize>>);
 
 impl RequestingConnection {
@@ -80,7 +80,7 @@ struct Connection {
     replica_closed: Notify,
 }
 
-/// Detects where a message begins: where the direction changes.
+/// Detects message boundaries: a new message begins whenever the traffic changes direction.
 struct Conversation {
     last: Option<Direction>,
     sniffer: Sniffer,
@@ -161,7 +161,7 @@ impl Connection {
         }
     }
 
-    /// Reads once, then passes on everything that may pass now.
+    /// Reads once, then forwards all bytes that no fault holds back.
     fn step(
         &self,
         direction: Direction,

@@ -11,7 +11,7 @@ pub struct Rules {
     pub cut: bool,
     /// Directions in which the link holds bytes back.
     pub hold: Hold,
-    /// Applies to bytes when they are read.
+    /// The delay for bytes that are read from now on.
     pub delay: Delay,
     /// How often the connections were reset. Each connection remembers the value from its start, and ends when the
     /// value changes.

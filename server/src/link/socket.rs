@@ -81,7 +81,7 @@ impl Socket {
         if let Socket::Tcp(stream) = &self
             && let Err(error) = stream.set_zero_linger()
         {
-            tracing::debug!(%error, "the socket is closed without a reset");
+            tracing::debug!(%error, "cannot reset the TCP connection; closing it normally instead");
         }
     }
 }

@@ -57,7 +57,12 @@ async fn accept(link: NewLink, upstreams: Upstreams, reporter: Reporter, accepte
     let requesting = Rc::new(requesting);
     let listener = match tokio::net::TcpListener::from_std(listener) {
         Ok(listener) => listener,
-        Err(error) => return tracing::error!(replica = %id.replica, endpoint = %id.endpoint, %error, "link not served"),
+        Err(error) => {
+            return tracing::error!(
+                replica = %id.replica, endpoint = %id.endpoint, %error,
+                "cannot listen on the link's proxy port"
+            );
+        }
     };
     let upstream = {
         let (upstreams, endpoint) = (upstreams, id.endpoint);
@@ -82,7 +87,10 @@ async fn accept(link: NewLink, upstreams: Upstreams, reporter: Reporter, accepte
                     ));
                 }
                 Err(error) => {
-                    tracing::warn!(replica = %id.replica, endpoint = %id.endpoint, %error, "cannot accept connection");
+                    tracing::warn!(
+                        replica = %id.replica, endpoint = %id.endpoint, %error,
+                        "the link's proxy cannot accept a connection"
+                    );
                     // If the process has no free file descriptors, the next `accept` would fail at once too.
                     sleep(Duration::from_millis(20)).await;
                 }

@@ -21,7 +21,7 @@ use crate::run::runner::{Outcome, run_cancellable, script_hash};
 #[derive(Clone, Debug)]
 pub struct Cell {
     pub fault: &'static Fault,
-    /// Possibly a mutant, for which there are no expected results.
+    /// The strategy to measure. It may be a variant, which has no expected results.
     pub strategy: StrategyName,
     pub guard: Option<Guard>,
 }
@@ -71,7 +71,8 @@ pub struct Trial {
     pub tag: String,
     /// The replica that the script disconnects from the sink on purpose.
     pub disconnected: Option<&'static str>,
-    /// The lock has no lease and ends by another timeout. If the lock survives the fault, that timeout is measured too.
+    /// Whether the lock ends by a timeout other than a lease. If the lock survives the fault, that timeout is measured
+    /// too.
     pub has_own_limit: bool,
     /// The scenario with a longer fault, to measure when the lock ends.
     pub longer: Option<Scenario>,
@@ -118,7 +119,7 @@ impl Trial {
             Coverage::Inconclusive => {
                 let why = longer.why.unwrap_or_else(|| "the order of two events is unknown".to_owned());
                 result.coverage = Coverage::Inconclusive;
-                result.why = Some(format!("it is unknown how long the lock holds: {why}"));
+                result.why = Some(format!("could not measure how long the lock survives this fault: {why}"));
             }
         }
         Ok(result)
@@ -223,7 +224,7 @@ impl Cell {
 }
 
 impl Measured {
-    /// How long the lock holds, if there is a limit.
+    /// The time limit within which the lock covers the fault, if there is one.
     pub fn limit(&self) -> Option<Limit> {
         self.figures.as_ref().and_then(|figures| figures.limit)
     }

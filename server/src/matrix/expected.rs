@@ -18,12 +18,13 @@ use serde::Deserialize;
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub struct Expected {
     without_guard: Coverage,
-    /// This field and the next two: the result behind the guard of that name, if it differs from `without_guard`.
+    /// The result with the guard `max-seen`, if it differs from `without_guard`. The next two fields do the same for
+    /// their guards.
     max_seen: Option<Coverage>,
     current_epoch: Option<Coverage>,
     unique_slot: Option<Coverage>,
     limit: Option<Limit>,
-    /// Guards that remove the limit of a covered cell.
+    /// The guards with which the fault is covered however long it lasts.
     #[serde(default)]
     no_limit_behind: Vec<Guard>,
     /// The reason, in one sentence.
@@ -31,7 +32,7 @@ pub struct Expected {
 }
 
 impl Expected {
-    /// The expected result behind a guard, or of the lock alone.
+    /// The expected result with this guard, or without any guard.
     pub fn behind(&self, guard: Option<Guard>) -> Coverage {
         let own = match guard {
             None => None,
@@ -122,7 +123,7 @@ mod tests {
         strategy::ALL.iter().map(|info| format!("### `{}`\n\n{}\n", info.name, info.about)).collect()
     }
 
-    /// Replace what stands between the two comments that mark a generated part of a page.
+    /// Replace the text between the two comments that mark a generated part of a page.
     fn with_generated(page: &str, part: &str, content: &str) -> String {
         let (begin, end) = (format!("<!-- begin {part} -->\n"), format!("<!-- end {part} -->"));
         let (before, rest) = page.split_once(&begin).unwrap_or_else(|| panic!("the page lacks {begin:?}"));

@@ -50,15 +50,15 @@ pub struct Fault {
     pub title: &'static str,
     /// The heading above the row.
     pub group: &'static str,
-    /// Is it also measured for the strategy without a lock?
+    /// Whether the fault is also measured for the strategy `none`.
     pub without_lock: bool,
-    /// Must run alone, because it starts many processes.
+    /// Whether the fault's script must run alone, because it starts many processes.
     pub heavy: bool,
     /// The replica that the script disconnects from the sink on purpose.
     pub disconnected: Option<&'static str>,
     /// The scripts with the lock locations that they are made for. The first match counts.
     scripts: &'static [(&'static [LockLocation], &'static str)],
-    /// A script with the same fault for several leases. It shows when a lock without a lease ends.
+    /// A script in which the fault lasts several leases. It measures when a lock without a lease times out.
     longer: Option<&'static str>,
 }
 
@@ -124,10 +124,10 @@ pub const ALL: &[Fault] = &[
         )
     },
     fault("crash-while-holding", "Crash while holding", PROCESSES, &[(ANY, script!("crash-while-holding"))]),
-    fault("crash-behind-effect", "Crash behind the effect", PROCESSES, &[(ANY, script!("crash-behind-effect"))]),
+    fault("crash-behind-effect", "Crash after the effect", PROCESSES, &[(ANY, script!("crash-behind-effect"))]),
     fault(
         "crash-behind-effect-ledger",
-        "Crash behind the effect, sink ledger",
+        "Crash after the effect, sink ledger",
         PROCESSES,
         &[(ANY, script!("crash-behind-effect-ledger"))],
     ),

@@ -1,6 +1,5 @@
-//! Finds out which replicas the faults of a race hit, from the run's event log. All lines of a race should show the
-//! same incident: a fault on the lock's holder must hit the holder, whichever replica that is. If the fault hit another
-//! replica, the line is not comparable.
+//! Finds out from the event log which replicas were hit by faults. A race runs one scenario under several strategies,
+//! and the results are comparable only if each fault hits a replica with the same role, such as the lock's holder.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -120,7 +119,7 @@ impl Reader {
         }
     }
 
-    /// After a step that should have advanced replicas past the lock, record those that did not get it.
+    /// Record the replicas that did not get the lock during an `advance` step that required it.
     fn advanced(&mut self, names: &[String], until: &Gate) {
         if !matches!(until, Gate::Enter | Gate::Effect | Gate::Leave) {
             return;

@@ -36,7 +36,7 @@ impl Script {
         }
     }
 
-    /// Must run alone, because it starts many processes.
+    /// Whether the job must run alone, because it starts many processes.
     pub fn is_heavy(&self) -> bool {
         matches!(self, Script::Fault(fault) if fault.heavy)
     }
@@ -75,7 +75,7 @@ fn with_strategy(scenario: &Scenario, strategy: &StrategyName, guard: Option<Gua
         Action::Set(change) => {
             change.strategy = None;
             change.guard = None;
-            // Remove steps that changed nothing else.
+            // Drop a `set` step that changed only the strategy or the guard.
             *change != SetupChange::default()
         }
         _ => true,
@@ -87,7 +87,7 @@ fn with_strategy(scenario: &Scenario, strategy: &StrategyName, guard: Option<Gua
 pub fn refusal(scenario: &Scenario) -> Option<String> {
     if scenario.homework.is_some() {
         return Some(
-            "This run is a homework schedule. It tests an answer, not a strategy, so it cannot be raced.".to_owned(),
+            "This run tests a homework answer, so it cannot be repeated with other lock strategies.".to_owned(),
         );
     }
     let actions = || scenario.steps.iter().map(|step| &step.action);

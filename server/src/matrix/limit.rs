@@ -6,7 +6,7 @@ use std::sync::Arc;
 use locks::event::{Event, Kind};
 use locks::matrix::{Figures, Limit};
 
-/// For how many leases the first holder kept the lock. `None`: no other replica got it.
+/// How long the first holder kept the lock, as a multiple of the lease. `None`: no other replica got the lock.
 pub fn held_for(events: &[Arc<Event>], lease_ms: u64) -> Option<u64> {
     let mut grants: Vec<(u64, &str)> = events
         .iter()

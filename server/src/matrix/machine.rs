@@ -23,7 +23,7 @@ fn unanswered_effect(events: &[Arc<Event>], disconnected: Option<&str>) -> Optio
         Kind::EffectAnswered { attempt, answer: EffectAnswer::Unknown | EffectAnswer::GuardUnreachable(_), .. }
             if Some(attempt.replica.as_str()) != disconnected =>
         {
-            Some(format!("the sink did not answer {attempt} in time, although no fault disturbed it"))
+            Some(format!("the sink did not answer {attempt} in time, although no fault was injected there"))
         }
         _ => None,
     })
@@ -36,7 +36,7 @@ fn unanswered_command(events: &[Arc<Event>]) -> Option<String> {
         Kind::Answered { attempt: Some(attempt), reply: Reply::Unknown, .. }
             if !disturbed.contains(attempt.replica.as_str()) =>
         {
-            Some(format!("the store did not answer {attempt} in time, although no fault disturbed it"))
+            Some(format!("the store did not answer {attempt} in time, although no fault was injected there"))
         }
         _ => None,
     })

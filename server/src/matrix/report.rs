@@ -134,7 +134,7 @@ fn describe(measured: &Measured) -> String {
     }
 }
 
-/// The coverage with its limit.
+/// The cell's result as text, including its time limit.
 fn word(coverage: Coverage, limit: Option<Limit>) -> String {
     limit.map_or_else(|| coverage.to_string(), |limit| format!("{coverage} {limit}"))
 }

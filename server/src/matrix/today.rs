@@ -17,7 +17,7 @@ static HASHES: LazyLock<Mutex<BTreeMap<Key, Option<String>>>> = LazyLock::new(Mu
 pub fn is_todays(script: &str, strategy: &str, guard: &str, hash: Option<&str>) -> bool {
     let Some(fault) = faults::find(script) else { return true };
     let key = (fault.name, strategy.to_owned(), guard.parse().ok());
-    // Safe after a panic: entries are inserted completely or not at all.
+    // A poisoned mutex is safe to use here, because a panic cannot leave an entry half written.
     let mut hashes = HASHES.lock().unwrap_or_else(PoisonError::into_inner);
     let today = hashes.entry(key).or_insert_with_key(|(_, strategy, guard)| {
         let cell = Cell { fault, strategy: strategy.as_str().into(), guard: *guard };

@@ -19,7 +19,7 @@ pub struct Settlement {
     /// Epoch of the grant, if the strategy has epochs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub epoch: Option<u64>,
-    /// Token of the grant, if the strategy has tokens. For people to read: no guard compares it.
+    /// Token of the grant, if the strategy has tokens. It is informational: no guard checks it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub token: Option<Token>,
 }

@@ -7,18 +7,17 @@ use locks::ids::{AttemptId, Endpoint, Gate, LockName, Slot};
 use locks::setup::Setup;
 use serde::{Deserialize, Serialize};
 
-/// One control line.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "control", rename_all = "snake_case")]
 pub enum Control {
-    /// Configures the replica. It connects, prepares its statements, binds the catalog and reports `ready`.
+    /// Configures the replica, which then connects, prepares its statements, sets its timers and reports `ready`.
     Hello {
         name: String,
-        /// Counts the processes of this replica, from 1.
+        /// 1 for the replica's first process, increased with each restart.
         incarnation: u32,
         /// The set-up of the run. The replica applies its own overrides.
         setup: Box<Setup>,
-        /// Ports of its links on 127.0.0.1.
+        /// The ports of the replica's links on 127.0.0.1.
         ports: BTreeMap<Endpoint, u16>,
         postgres: PostgresLogin,
         redis: RedisLogin,

@@ -9,7 +9,7 @@ use locks::ids::BadName;
 /// Request header that carries a [`SessionName`] to the bank.
 pub const SESSION_HEADER: &str = "x-aegis-session";
 
-/// The reason that a replica logs when it closes a session for good.
+/// The reason that a replica logs when it closes a session and will not reopen it.
 pub const NOT_NEEDED: &str = "no longer needed";
 
 /// Identifies a session across all replicas. Prints as `A.1/settle-invoices/lock`: replica, incarnation, session.
@@ -19,7 +19,7 @@ pub const NOT_NEEDED: &str = "no longer needed";
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct SessionName {
     pub replica: String,
-    /// Counts the processes of this replica, from 1.
+    /// 1 for the replica's first process, increased with each restart.
     pub incarnation: u32,
     /// The name within the replica, as in events: `settle-invoices/lock`, `audit`.
     pub session: String,

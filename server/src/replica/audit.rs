@@ -111,7 +111,7 @@ impl Audit {
         match answered.await {
             Ok(Reply::Rows { row, .. }) => match row.first() {
                 Some(Param::Text(json)) => serde_json::from_str(json).map_err(|error| error.to_string()),
-                _ => Err("the catalog has an unexpected format".to_owned()),
+                _ => Err("the catalog of schedules has an unexpected format".to_owned()),
             },
             Ok(reply) => Err(format!("{reply:?}")),
             Err(_) => Err("the session ended".to_owned()),

@@ -32,7 +32,7 @@ impl<O> Gates<O> {
         self.closed.closed_at(gate, retry)
     }
 
-    /// Opens all gates for good and returns what was waiting.
+    /// Opens all gates permanently, and returns the entries that were waiting.
     pub(super) fn open_all(&mut self) -> Vec<Waiting<O>> {
         self.closed = Gated::No;
         std::mem::take(&mut self.waiting)

@@ -56,7 +56,7 @@ impl RunningHandler {
         let _ = self.signals.send(Signal::Stop);
     }
 
-    /// Ends the work as if its time were over.
+    /// Makes the handler finish now, as if its work were done.
     pub(super) fn end(&self) {
         let _ = self.signals.send(Signal::End);
     }

@@ -90,7 +90,7 @@ fn read(lines: &mpsc::UnboundedSender<Control>) {
             // Sending fails only when the lock thread is about to end the process.
             Ok(control) => drop(lines.send(control)),
             Err(error) => {
-                output::error(format_args!("replica: not a control line: {error}"));
+                output::error(format_args!("replica: invalid control message on standard input: {error}"));
                 std::process::exit(i32::from(USAGE));
             }
         }

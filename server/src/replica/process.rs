@@ -1,5 +1,5 @@
-//! Executes control lines, binds the catalog and keeps one driver per schedule. After a change of the set-up, new
-//! drivers handle new attempts, and old drivers end with their attempts.
+//! The replica's main loop: handles control messages, sets the timers, and keeps one driver per schedule. After a
+//! change of the set-up, new drivers handle new attempts, and each old driver ends when its attempt does.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -138,7 +138,7 @@ impl Process {
                 self.context.emit_clocks();
                 self.send_to_all(|| Message::Elapsed);
             }
-            // Handled by `run`.
+            // `run` handles the shutdown before it calls this function.
             Control::Shutdown => {}
         }
         Ok(())
@@ -215,7 +215,7 @@ impl Process {
         });
     }
 
-    /// Binds the catalog: sets the timers and keeps a driver for each schedule in it.
+    /// Applies the catalog: sets a timer and keeps a driver for each schedule.
     fn bind(&mut self, catalog: &[Schedule]) -> Result<(), Error> {
         // Fire the slots that are due by the old timers before these are replaced.
         let now_ms = self.wall_ms();
@@ -309,7 +309,7 @@ impl Process {
             }
         };
         if timeout(END_LIMIT, all).await.is_err() {
-            tracing::warn!("{}: some locks may not have been released before the end", self.context.name);
+            tracing::warn!("{}: some locks may not have been released before the replica shut down", self.context.name);
         }
         Ok(())
     }

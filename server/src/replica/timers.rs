@@ -29,7 +29,7 @@ pub(super) struct Timers {
 struct Bound {
     schedule: String,
     timetable: Timetable,
-    /// How much later than in the catalog the schedule fires. 0 except in the broken variant.
+    /// The offset from the fire times in the catalog. It is 0, except in the broken variant `binder/process-start`.
     shift_ms: i64,
     /// The next fire time, in milliseconds since the Unix epoch. `None` if the schedule never fires again.
     next_ms: Option<i64>,
@@ -77,7 +77,7 @@ impl Timers {
         Timers { counts_from_ms: Some(from_ms), ..Timers::default() }
     }
 
-    /// Binds a new catalog. Invalid schedules are skipped, and their errors are returned.
+    /// Sets the timers for a new catalog. Invalid schedules are skipped, and their errors are returned.
     pub(super) fn bind(&mut self, catalog: &[Schedule], now_ms: i64) -> Vec<String> {
         let (mut bound, mut problems) = (Vec::new(), Vec::new());
         for schedule in catalog {

@@ -20,7 +20,7 @@ impl Aliases {
         swapped.map_or(replica, |(name, _)| name).to_owned()
     }
 
-    /// Makes `name` refer to `replica`, and the old name of `replica` refer to the replica that `name` stood for.
+    /// Makes `name` refer to `replica`, by swapping it with the name that `replica` had.
     pub fn exchange(&mut self, name: &str, replica: &str) {
         let (before, other) = (self.resolve(name), self.name_of(replica));
         self.0.insert(other, before);

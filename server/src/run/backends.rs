@@ -38,7 +38,11 @@ async fn terminate(env: &Environment, statement: &'static str, owner: &str) -> R
     let query = sqlx::query_scalar::<_, i64>(statement).bind(owner).fetch_one(&mut connection);
     let count = match timeout(TIMEOUT, query).await {
         Ok(count) => count.map_err(ActError::lab)?,
-        Err(_) => return Err(ActError::Inconclusive(format!("backends did not end within {TIMEOUT:?}"))),
+        Err(_) => {
+            return Err(ActError::Inconclusive(format!(
+                "the terminated Postgres backends did not exit within {TIMEOUT:?}"
+            )));
+        }
     };
     outsider::note(env, Endpoint::Postgres, statement.replace("$1", &format!("'{owner}'")), format!("{count} ended"));
     Ok(count)

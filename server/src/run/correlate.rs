@@ -10,8 +10,8 @@ use locks::action::Direction;
 use locks::event::{Kind, Reply};
 use locks::ids::{AttemptId, CommandId, Endpoint, SinkName};
 
-/// How long a message waits for the report of its command. Usually the wait ends earlier: replicas report events in
-/// order, so an event with a later time shows that there is no report.
+/// How long a message waits for the replica to report the matching command. Any later event of that replica ends the
+/// wait early, because replicas report in order.
 pub const PATIENCE_US: u64 = 2_000_000;
 
 /// A session of one replica process with a store or the bank.
@@ -77,7 +77,7 @@ struct Connection {
 /// Matches link messages with the commands that replicas report.
 #[derive(Default)]
 pub struct Correlator {
-    /// Commands that replicas have reported and no message has carried yet.
+    /// Commands that replicas have reported, but that no link has seen yet.
     announced: HashMap<SessionKey, Vec<Announced>>,
     /// The time of the latest event of each process.
     heard_us: HashMap<(String, u32), u64>,

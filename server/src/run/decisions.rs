@@ -12,7 +12,7 @@ use locks::setup::{Gated, Setup};
 
 use super::state::RunState;
 
-/// The maximum number of moves in a link.
+/// The maximum number of moves in a shared URL.
 const MAX_MOVES: usize = 200;
 
 /// The moves since the run began or was last reset.
@@ -24,11 +24,10 @@ pub struct Decisions {
     pub made: Vec<Decision>,
 }
 
-/// One move.
 #[derive(Clone, Debug)]
 pub struct Decision {
     pub action: Action,
-    /// The position in which the move was made.
+    /// The state of the run just before the move.
     pub before: Position,
     /// The time between the end of the previous move and the start of this one.
     pub thought: Duration,
@@ -61,12 +60,12 @@ impl Position {
         Position { replicas: replicas.collect(), expired: lock.is_some_and(|lock| lock.state == LockState::Expired) }
     }
 
-    /// Has a run whose current position is `now` reached this position?
+    /// Whether the run's current position `now` matches this recorded position.
     pub fn is_reached(&self, now: &Position) -> bool {
         self.lagging(now).next().is_none() && (now.expired || !self.expired)
     }
 
-    /// The replicas that do not wait at the same gates in `now`.
+    /// The replicas whose gates in `now` differ from this recorded position.
     pub fn lagging<'a>(&'a self, now: &'a Position) -> impl Iterator<Item = &'a str> {
         let lagging = self.replicas.iter().filter(|(name, waits)| now.replicas.get(*name) != Some(waits));
         lagging.map(|(name, _)| name.as_str())
@@ -74,12 +73,11 @@ impl Position {
 }
 
 impl Decisions {
-    /// A list without moves.
     pub fn new(from: Setup) -> Decisions {
         Decisions { from, made: Vec::new() }
     }
 
-    /// The link that repeats the moves, relative to the lab's address.
+    /// The relative URL that replays the moves.
     pub fn address(&self) -> String {
         let setup = scenario(self.from.clone(), Vec::new()).to_toml();
         let setup = setup.split_once("[setup]\n").map_or("", |(_, setup)| setup).trim_end();
@@ -88,12 +86,12 @@ impl Decisions {
     }
 }
 
-/// Reads a link made by [`Decisions::address`]: the set-up and the moves. They are checked like a scenario file.
+/// Parses the set-up and the moves of a URL made by [`Decisions::address`], and validates them like a scenario file.
 pub fn parse_address(setup: &str, moves: &str) -> Result<(Setup, Vec<Action>), String> {
     let mut text = format!("name = \"moves\"\ntitle = \"Moves\"\n\n[setup]\n{setup}\n");
     let words: Vec<&str> = moves.split(';').map(str::trim).filter(|word| !word.is_empty()).collect();
     if words.is_empty() || words.len() > MAX_MOVES {
-        return Err(format!("A link can have 1 to {MAX_MOVES} moves, but this one has {}.", words.len()));
+        return Err(format!("The URL must contain 1 to {MAX_MOVES} moves, but it has {}.", words.len()));
     }
     for word in words {
         let is_name = word.chars().all(|letter| letter.is_alphanumeric());
@@ -113,7 +111,7 @@ pub fn parse_address(setup: &str, moves: &str) -> Result<(Setup, Vec<Action>), S
     Ok((scenario.setup, scenario.steps.into_iter().map(|step| step.action).collect()))
 }
 
-/// A move as it is written in a link. One step of a single replica is just the replica's name.
+/// A move as it is written in a URL. One step of a single replica is just the replica's name.
 pub fn short_form(action: &Action) -> String {
     match action {
         Action::Advance(Advance { replica, until: None, .. }) if replica.len() == 1 => replica[0].clone(),

@@ -56,11 +56,10 @@ pub struct Plan {
     pub tag: Option<String>,
     /// SHA-256 of the script, in hexadecimal.
     pub script: String,
-    /// The initial set-up.
     pub setup: Setup,
     /// Numbers of the Redis nodes that get a replica (a second Redis process) at the start.
     pub pairs: BTreeSet<u8>,
-    /// Is it a live session?
+    /// Whether the run is a live session.
     pub live: bool,
 }
 
@@ -229,7 +228,7 @@ impl Environment {
         self.replicas.end().await;
         self.bank.close().await;
         if let Err(error) = self.observer.flush_notices().await {
-            tracing::warn!(%error, "the log may lack the last rows of the run");
+            tracing::warn!(%error, "the event log may be missing the run's last row changes");
         }
         self.log_writers.finish().await;
         self.traffic.flush();
@@ -279,7 +278,7 @@ impl EnvironmentParts {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Is it a live session, and not the run of a file?
+    /// Whether the run is a live session rather than a scenario file.
     pub fn is_live(&self) -> bool {
         self.plan.live
     }

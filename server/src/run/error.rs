@@ -14,7 +14,7 @@ pub enum ActError {
     #[error("there is no replica {name}; choose from {}", there.join(", "))]
     NoReplica {
         name: String,
-        /// All existing names.
+        /// The names of all existing replicas.
         there: Vec<String>,
     },
     #[error("there is already a replica {name}; choose another name")]
@@ -61,13 +61,13 @@ pub enum ActError {
     #[error("there is no schedule {name}; choose from {}", there.join(", "))]
     NoSchedule {
         name: String,
-        /// All existing names.
+        /// The names of all existing schedules.
         there: Vec<String>,
     },
     /// The step refers to the latest slot, but none was fired yet.
     #[error("no slot has been fired yet; fire one first")]
     NothingFired,
-    #[error("there is no move to take back yet")]
+    #[error("there is no move to undo yet")]
     NothingToTakeBack,
     /// The action has an invalid value.
     #[error("{0}")]

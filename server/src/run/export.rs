@@ -75,24 +75,24 @@ impl Export {
             return Err(ImportError::Log("its event numbers have gaps"));
         }
         if !export.events.first().is_some_and(|event| matches!(event.kind, Kind::Began { .. })) {
-            return Err(ImportError::Log("it does not begin with `began`"));
+            return Err(ImportError::Log("the first event is not `began`"));
         }
         if !export.events.last().is_some_and(|event| matches!(event.kind, Kind::Ended { .. })) {
-            return Err(ImportError::Log("it does not end with `ended`"));
+            return Err(ImportError::Log("the last event is not `ended`"));
         }
         if export.events.iter().any(|event| event.at_us > MAX_US || event.until_us.is_some_and(|us| us > MAX_US)) {
-            return Err(ImportError::Log("it has impossible event times"));
+            return Err(ImportError::Log("some event times are out of range"));
         }
         let replica = |event: &'_ Arc<Event>| event.replica().map(str::to_owned);
         if export.events.iter().filter_map(replica).collect::<BTreeSet<_>>().len() > Setup::MAX_REPLICAS {
-            return Err(ImportError::Log("it has events of more replicas than a lab can have"));
+            return Err(ImportError::Log("the log has more replicas than the lab supports"));
         }
         export.check_size()?;
         let mut judge = Judge::default();
         for event in &export.events {
             judge.push(event);
             if judge.attempts() > MAX_ATTEMPTS {
-                return Err(ImportError::Log("it has more attempts than a run of a lab can have"));
+                return Err(ImportError::Log("the log has more attempts than the lab supports"));
             }
         }
         export.verdict = judge.verdict();
@@ -102,13 +102,15 @@ impl Export {
     /// Refuses logs that are larger than those of a lab, because pages and the judge could not handle them.
     fn check_size(&self) -> Result<(), ImportError> {
         if self.events.len() > MAX_EVENTS {
-            return Err(ImportError::Log("it is longer than a run of a lab can be"));
+            return Err(ImportError::Log("the log has more events than the lab supports"));
         }
         for event in &self.events {
             match &event.kind {
                 Kind::Began { name, title, setup, catalog, .. } => {
                     if setup.replicas.len() > Setup::MAX_REPLICAS || catalog.len() > MAX_SCHEDULES {
-                        return Err(ImportError::Log("its set-up has more replicas or schedules than a lab can have"));
+                        return Err(ImportError::Log(
+                            "the set-up has more replicas or schedules than the lab supports",
+                        ));
                     }
                     if [name, title].into_iter().chain(&setup.replicas).any(|text| text.chars().count() > MAX_TEXT) {
                         return Err(ImportError::Log(
@@ -117,7 +119,7 @@ impl Export {
                     }
                 }
                 Kind::CatalogChanged { catalog } if catalog.len() > MAX_SCHEDULES => {
-                    return Err(ImportError::Log("its catalog has more schedules than a lab can have"));
+                    return Err(ImportError::Log("the catalog has more schedules than the lab supports"));
                 }
                 _ => {}
             }
@@ -128,13 +130,13 @@ impl Export {
     /// The events as a new run with the given id.
     pub fn with_run_id(self, id: RunId) -> Result<Vec<Arc<Event>>, ImportError> {
         let mut events = self.events;
-        let first = events.first_mut().ok_or(ImportError::Log("it is empty"))?;
+        let first = events.first_mut().ok_or(ImportError::Log("the log has no events"))?;
         let first = Arc::make_mut(first);
         let Kind::Began { run, wall_ms, .. } = &mut first.kind else {
-            return Err(ImportError::Log("it does not begin with `began`"));
+            return Err(ImportError::Log("the first event is not `began`"));
         };
         if !(0..MAX_WALL_MS).contains(wall_ms) {
-            return Err(ImportError::Log("it has an impossible start time"));
+            return Err(ImportError::Log("the start time is out of range"));
         }
         *run = id;
         // Postgres cannot store the character NUL in text.
@@ -202,7 +204,7 @@ mod tests {
     fn a_log_that_is_larger_than_a_lab_can_write_is_refused() {
         assert_eq!(refusal(began(), 3000), None);
         assert!(refusal(began(), MAX_ATTEMPTS as u64 + 1).unwrap().contains("more attempts"));
-        assert!(refusal(began(), MAX_EVENTS as u64).unwrap().contains("longer than a run"));
+        assert!(refusal(began(), MAX_EVENTS as u64).unwrap().contains("more events"));
         let with = |change: fn(&mut Setup, &mut String)| {
             let Kind::Began { run, name, mut title, tag, script, wall_ms, mut setup, catalog } = began() else {
                 unreachable!()

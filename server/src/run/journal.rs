@@ -47,7 +47,7 @@ impl Journal {
     pub fn discard(self) {
         self.task.abort();
         if let Err(error) = fs::remove_file(&self.path) {
-            tracing::warn!(path = %self.path.display(), %error, "the journal of a stored run could not be deleted");
+            tracing::warn!(path = %self.path.display(), %error, "cannot delete a saved run's temporary log file");
         }
     }
 }
@@ -102,7 +102,7 @@ impl InterruptedRun {
     /// Deletes the file. Call this when the run is stored in the database.
     pub fn discard(self) {
         if let Err(error) = fs::remove_file(&self.path) {
-            tracing::warn!(path = %self.path.display(), %error, "the journal of a stored run could not be deleted");
+            tracing::warn!(path = %self.path.display(), %error, "cannot delete a saved run's temporary log file");
         }
     }
 }

@@ -65,7 +65,7 @@ impl Log {
         self.lock().last().is_some_and(|event| matches!(event.kind, Kind::Ended { .. }))
     }
 
-    /// Ignores poisoning: an event is pushed as a whole, so a panic cannot leave the list half changed.
+    /// A poisoned lock is safe to use here, because a panic cannot leave an event half appended.
     fn lock(&self) -> MutexGuard<'_, Vec<Arc<Event>>> {
         self.events.lock().unwrap_or_else(PoisonError::into_inner)
     }

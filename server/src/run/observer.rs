@@ -89,7 +89,7 @@ impl Observer {
         drop(subscribing);
         // The channel closes when all nodes are subscribed. The run starts even if a subscription is missing.
         if timeout(SUBSCRIBE_LIMIT, all_subscribed.recv()).await.is_err() {
-            tracing::warn!("not every Redis node is observed yet");
+            tracing::warn!("starting the run without keyspace notifications from some Redis nodes");
         }
         Ok(Observer { pool, reader: arena.reader_options(), requests, marks, tasks })
     }

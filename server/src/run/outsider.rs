@@ -71,7 +71,7 @@ pub fn refused(command: &str, error: &redis::RedisError) -> ActError {
 
 pub fn command(words: &[&str]) -> Result<redis::Cmd, ActError> {
     let (name, arguments) =
-        words.split_first().ok_or_else(|| ActError::BadValue("an empty Redis command".to_owned()))?;
+        words.split_first().ok_or_else(|| ActError::BadValue("the Redis command is empty".to_owned()))?;
     let mut command = redis::cmd(name);
     for word in arguments {
         command.arg(*word);

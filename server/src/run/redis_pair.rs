@@ -33,7 +33,9 @@ pub async fn ready(env: &Environment, node: u8) -> Result<(), ActError> {
     let deadline = Instant::now() + COPY_LIMIT;
     while !(has_copied(env, node).await? && is_counted(env, node).await?) {
         if Instant::now() > deadline {
-            return Err(ActError::Lab(format!("the replica of redis-{node} did not copy it within {COPY_LIMIT:?}")));
+            return Err(ActError::Lab(format!(
+                "the replica of redis-{node} did not finish its initial sync within {COPY_LIMIT:?}"
+            )));
         }
         sleep(POLL_INTERVAL).await;
     }
@@ -55,7 +57,7 @@ async fn has_copied(env: &Environment, node: u8) -> Result<bool, ActError> {
     Ok(info.lines().any(|line| line.trim() == "master_link_status:up"))
 }
 
-/// Does the node count its replica as one that has acknowledged all writes?
+/// Whether the primary reports that its replica has acknowledged all writes.
 async fn is_counted(env: &Environment, node: u8) -> Result<bool, ActError> {
     let mut primary = outsider::connect(env, Endpoint::Redis(node)).await?;
     let mut asked = redis::pipe();

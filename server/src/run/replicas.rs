@@ -45,8 +45,8 @@ pub struct Replicas {
     state_watch: Arc<StateWatch>,
     traffic: Arc<Traffic>,
     handles: Mutex<BTreeMap<String, Handle>>,
-    /// The latest incarnation of every name, also of removed replicas. A name that is added again continues to count,
-    /// so that attempt ids are unique within a run.
+    /// The latest incarnation number of each replica name, including removed replicas. Numbering continues if a name is
+    /// reused, so attempt ids stay unique.
     incarnations: Mutex<BTreeMap<String, u32>>,
 }
 
@@ -62,7 +62,6 @@ struct Handle {
 }
 
 impl Replicas {
-    /// Creates an empty list of replicas.
     pub fn new(
         arena: Arc<Arena>,
         links: Links,
@@ -222,7 +221,7 @@ impl Replicas {
     async fn wait_delivered(&self, names: &[String]) {
         let all = names.iter().map(|name| self.links.wait_until_delivered(name));
         if timeout(DELIVERY_LIMIT, join_all(all)).await.is_err() {
-            tracing::info!("some messages of ended replicas have not arrived yet");
+            tracing::info!("timed out waiting for the last messages of replicas that have exited");
         }
     }
 
@@ -247,7 +246,7 @@ impl Replicas {
                 tracing::warn!(%name, %error, "a replica could not be killed");
             }
             if let Err(error) = self.wait_drained(&name, handle).await {
-                tracing::warn!(%name, %error, "the output of a replica was not read to its end");
+                tracing::warn!(%name, %error, "could not read the remaining output of a replica");
             }
         }
         self.wait_delivered(&self.names()).await;
@@ -268,7 +267,7 @@ impl Replicas {
     async fn wait_drained(&self, name: &str, mut handle: Handle) -> Result<(), ActError> {
         match timeout(DRAIN_LIMIT, handle.over.wait_for(|over| *over)).await {
             Ok(Ok(_)) => Ok(()),
-            _ => Err(ActError::Lab(format!("the output of {name} was not read to its end within {DRAIN_LIMIT:?}"))),
+            _ => Err(ActError::Lab(format!("could not read the remaining output of {name} within {DRAIN_LIMIT:?}"))),
         }
     }
 
@@ -288,7 +287,7 @@ impl Replicas {
         all.get(name).cloned().ok_or_else(|| ActError::NoReplica { name: name.to_owned(), there: there() })
     }
 
-    /// Ignores poisoning: handles are added and removed as a whole.
+    /// A poisoned mutex is safe to use here, because a panic cannot leave an entry half written.
     fn lock(&self) -> MutexGuard<'_, BTreeMap<String, Handle>> {
         self.handles.lock().unwrap_or_else(PoisonError::into_inner)
     }

@@ -84,7 +84,7 @@ const NO_GATES: &str = "without gates the timing is random, so this run proves n
 /// If a replica has more outcomes than this, they are counted instead of listed.
 const MAX_LISTED_OUTCOMES: usize = 8;
 
-/// The summary of many runs: how many held, and which did not.
+/// The summary line for several runs: how many met their expectations, and which did not.
 pub fn sum(runs: usize, held: usize, others: &[String]) -> String {
     let others = if others.is_empty() { String::new() } else { format!("; the others: {}", others.join(", ")) };
     format!("{held} of {runs} runs held{others}")

@@ -104,7 +104,7 @@ fn homework(events: &[Arc<Event>]) -> Option<Homework> {
         return None;
     }
     let mut runs_the_answer = false;
-    // Ordered by name: later parts of an answer have larger names.
+    // Sorting by name puts the parts of the answer in their original order.
     let mut scripts = BTreeMap::new();
     for event in events {
         match &event.kind {

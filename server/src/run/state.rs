@@ -122,7 +122,7 @@ impl ReplicaState {
         at_store.all(|(_, session)| session.open > 0 && session.opened_us >= since_us)
     }
 
-    /// Does the replica need an action to go on? It does if all its attempts have an outcome or wait at a gate.
+    /// Whether the replica is idle until the next action: each of its attempts has finished or waits at a gate.
     pub fn is_at_rest(&self) -> bool {
         self.fired.is_empty()
             && self.attempts.values().all(|attempt| attempt.outcome.is_some() || !attempt.at.is_empty())
@@ -283,8 +283,7 @@ impl RunState {
         stopped.map(|(endpoint, _)| *endpoint).collect()
     }
 
-    /// Have all running replicas received their replies? Then each attempt has an outcome, waits at a gate or is at
-    /// work.
+    /// Whether no running replica waits for a reply: each attempt has finished, waits at a gate, or is working.
     pub fn has_heard(&self) -> bool {
         let has_reply = |attempt: &AttemptState| {
             attempt.outcome.is_some() || !attempt.at.is_empty() || attempt.works_until_us.is_some()
@@ -293,7 +292,7 @@ impl RunState {
         running.all(|replica| replica.fired.is_empty() && replica.attempts.values().all(has_reply))
     }
 
-    /// Does every running replica need an action to go on?
+    /// Whether all running replicas are idle until the next action.
     pub fn is_at_rest(&self) -> bool {
         self.replicas.values().filter(|replica| replica.runs()).all(ReplicaState::is_at_rest)
     }

@@ -45,7 +45,8 @@ pub struct RunStore {
 struct LogCache {
     /// The most recently read log is the last one.
     logs: VecDeque<(RunId, Arc<Log>)>,
-    /// The number of deleted runs. If it changes while a log is loaded, that log may be deleted and is not cached.
+    /// Counts deleted runs. A log is not cached if this count changed while it was loading, because its run may be
+    /// gone.
     deleted: u64,
 }
 
@@ -81,7 +82,7 @@ impl RunStore {
         RunStore { lab, cache: Arc::default(), judging: Arc::default() }
     }
 
-    /// Ignores poisoning: entries are added and removed as a whole.
+    /// A poisoned mutex is safe to use here, because a panic cannot leave an entry half written.
     fn cache(&self) -> MutexGuard<'_, LogCache> {
         self.cache.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -94,7 +95,8 @@ impl RunStore {
     /// Stores a run that has ended and returns its id. Storing it again changes nothing.
     pub async fn save(&self, owner: Option<&str>, events: &[Arc<Event>]) -> Result<RunId, RunStoreError> {
         let broken = |what: &str| RunStoreError::Broken(what.to_owned());
-        let run = to_row(owner, events).ok_or_else(|| broken("it does not begin with `began` and end with `ended`"))?;
+        let run = to_row(owner, events)
+            .ok_or_else(|| broken("its event log must start with `began` and finish with `ended`"))?;
         let log = journal::to_json_lines(events).map_err(|error| broken(&error.to_string()))?;
         let log = String::from_utf8(log).map_err(|error| broken(&error.to_string()))?;
         let control = self.lab.control().await?;
@@ -147,7 +149,7 @@ impl RunStore {
             let (run_store, whose) = (self.clone(), owner.to_owned());
             let judging = tokio::spawn(async move {
                 if let Err(error) = run_store.judge_again(&whose).await {
-                    tracing::warn!(%error, "stored runs could not be judged again");
+                    tracing::warn!(%error, "could not recompute the verdicts of stored runs");
                 }
             });
             // After the timeout the task continues: dropping its handle does not stop it.

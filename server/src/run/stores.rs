@@ -29,7 +29,7 @@ pub struct Stores {
     links: Links,
     recorder: Recorder,
     state_watch: Arc<StateWatch>,
-    /// For each watched process: is its end expected, because a fault or a restart causes it?
+    /// For each watched process: whether its exit is expected, because of a fault or a restart.
     exit_expected: Mutex<BTreeMap<Endpoint, Arc<AtomicBool>>>,
     /// Stores that crashed and were not started again, each with a message.
     crashed: Arc<watch::Sender<BTreeMap<Endpoint, String>>>,
@@ -255,7 +255,7 @@ impl Stores {
         Some(Kind::Process { process: ProcessName::Store(endpoint), pid, incarnation, state })
     }
 
-    /// Ignores poisoning: flags are added and removed as a whole.
+    /// A poisoned mutex is safe to use here, because a panic cannot leave an entry half written.
     fn lock(&self) -> std::sync::MutexGuard<'_, BTreeMap<Endpoint, Arc<AtomicBool>>> {
         self.exit_expected.lock().unwrap_or_else(PoisonError::into_inner)
     }

@@ -22,7 +22,6 @@ pub struct Traffic {
 }
 
 impl Traffic {
-    /// Creates the writer for a log.
     pub fn new(recorder: Recorder) -> Traffic {
         Traffic { recorder, correlator: Mutex::default(), waiting: Notify::new() }
     }
@@ -89,7 +88,7 @@ impl Traffic {
         }
     }
 
-    /// Ignores poisoning: no call leaves the correlator half changed.
+    /// A poisoned mutex is safe to use here, because no call leaves the correlator half changed.
     fn lock(&self) -> MutexGuard<'_, Correlator> {
         self.correlator.lock().unwrap_or_else(PoisonError::into_inner)
     }

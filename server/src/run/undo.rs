@@ -85,7 +85,7 @@ impl StepRunner<'_> {
                 return Ok(());
             }
             for name in position.lagging(&at) {
-                // End the attempt's work now, because it had ended in this position.
+                // In the recorded position the work was already done, so finish it now.
                 self.env.replicas.tell(name, Control::EndWork)?;
             }
             if !waited && began.elapsed() >= PATIENCE {
@@ -95,7 +95,7 @@ impl StepRunner<'_> {
             if began.elapsed() >= LIMIT {
                 let behind: Vec<&str> = position.lagging(&at).collect();
                 return Err(ActError::Inconclusive(format!(
-                    "the earlier moves were repeated, but {} did not reach its earlier state",
+                    "undo failed: the earlier moves were replayed, but {} did not reach its earlier state",
                     if behind.is_empty() { "the lock".to_owned() } else { behind.join(", ") }
                 )));
             }

@@ -41,7 +41,7 @@ pub enum StoreError {
     #[error("{program} was not found. {install}")]
     Missing {
         program: &'static str,
-        /// How to install it.
+        /// Installation instructions for the missing program.
         install: String,
     },
     #[error("{program} is {found}, and the lab needs {needed} or newer. {install}")]
@@ -50,7 +50,7 @@ pub enum StoreError {
         program: String,
         found: String,
         needed: String,
-        /// How to install a newer one.
+        /// Installation instructions for a newer version.
         install: String,
     },
     #[error(
@@ -65,7 +65,7 @@ pub enum StoreError {
     Unreachable {
         folder: PathBuf,
         user: String,
-        /// The folder on the way that the user cannot enter.
+        /// The ancestor folder that the user cannot enter.
         barrier: PathBuf,
     },
     #[error(
@@ -77,14 +77,14 @@ pub enum StoreError {
     Died {
         what: String,
         exit: String,
-        /// The end of its log.
+        /// The last lines of the store's log.
         log: String,
     },
     #[error("{what} did not answer within {limit:?}. The end of its log:\n{log}")]
     Silent {
         what: String,
         limit: Duration,
-        /// The end of its log.
+        /// The last lines of the store's log.
         log: String,
     },
     #[error("{path}: {error}")]

@@ -237,7 +237,7 @@ mod tests {
             install(&top.path().join(version), &[("postgres", &text), ("initdb", "")])
         };
         let folders = [postgres("13.13"), postgres("16.2"), postgres("14.9")];
-        // A link to a program is the same program.
+        // A symbolic link must not count as a second installation.
         let linked = top.path().join("linked");
         fs::create_dir(&linked).unwrap();
         std::os::unix::fs::symlink(folders[0].join("postgres"), linked.join("postgres")).unwrap();

@@ -18,7 +18,7 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(2);
 /// Timeout for the lab's own connections.
 const ANSWER_LIMIT: Duration = Duration::from_secs(2);
 
-/// The first version of Redis whose port for other cluster nodes can be chosen.
+/// The first Redis version that has the setting `cluster-port`.
 const CLUSTER_PORT: (u32, u32) = (7, 0);
 
 #[derive(Clone, Debug)]
@@ -105,12 +105,12 @@ impl Node {
             // Nothing is kept on disk, so a restart loses all data.
             ("--save", ""),
             ("--appendonly", "no"),
-            // With 100, expired keys are reported within 10 ms instead of seconds. Higher values would keep a core busy
-            // for nothing, because the observer reads a key at the moment when it expires.
+            // With `hz` 100, expired keys are reported within 10 ms instead of seconds. A higher value would only waste
+            // CPU time, because the observer also reads each key when it expires.
             ("--hz", "100"),
             ("--notify-keyspace-events", "KEA"),
             ("--maxmemory-policy", policy),
-            // A replica gets its first copy without delay.
+            // Start a Redis replica's initial sync without delay.
             ("--repl-diskless-sync-delay", "0"),
         ];
         if let Some(most) = &self.setup.maxmemory {
@@ -143,7 +143,7 @@ fn port_below_a_free_one() -> std::io::Result<u16> {
             return Ok(port);
         }
     }
-    Err(std::io::Error::other("found no two free ports for a cluster node"))
+    Err(std::io::Error::other("could not find two free ports for a Redis cluster node"))
 }
 
 /// Makes the node a cluster of one that owns all keys.

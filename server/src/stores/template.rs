@@ -62,7 +62,7 @@ pub struct Recipe {
     pub logins: &'static str,
     /// Increase this when the template is created in a different way.
     pub format: &'static str,
-    /// Everything else that must change the hash.
+    /// Further inputs of the template's hash. If one changes, the template is created again.
     pub sources: Vec<Vec<u8>>,
     /// Fills the running cluster.
     pub fill: for<'a> fn(&'a Cluster) -> BoxFuture<'a, Result<(), StoreError>>,
@@ -169,7 +169,7 @@ fn remove_unused(folder: &Path, kind: &str, key: &str) {
             Err(_) => Ok(()),
         });
         if let Err(error) = removed {
-            tracing::warn!(template = %other.display(), %error, "an unused template could not be removed");
+            tracing::warn!(template = %other.display(), %error, "could not remove an unused Postgres template cluster");
         }
     }
 }

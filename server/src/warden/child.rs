@@ -35,8 +35,8 @@ pub fn main() -> ExitCode {
 }
 
 fn run() -> io::Result<()> {
-    // In its own session, Ctrl-C in a shell reaches only the server. `setsid` fails only for the leader of a process
-    // group, for example when the warden was started by hand.
+    // Start a new session, so that Ctrl-C in a shell reaches only the server. `setsid` fails only for the leader of a
+    // process group, for example when the warden was started by hand.
     let _ = nix::unistd::setsid();
     processes::become_subreaper()?;
     let line = UnixStream::from(io::stdin().as_fd().try_clone_to_owned()?);
@@ -235,12 +235,14 @@ impl Processes {
     fn check_stop(&mut self, stop: Stopping) -> Option<Stopping> {
         let request = stop.request;
         let Some(ManagedProcess { pid, exit: None }) = self.managed.get(&stop.process) else {
-            self.outbox
-                .push(WardenMessage::Failed { request, why: "the process ended instead of stopping".to_owned() });
+            self.outbox.push(WardenMessage::Failed {
+                request,
+                why: "the process exited while it was being paused".to_owned(),
+            });
             return None;
         };
         let root = pid.as_raw() as u32;
-        // The root must be stopped first. From then on it neither starts nor reaps children.
+        // Stop the parent process first, so that it cannot start or reap children while they are being stopped.
         if processes::all_threads_stopped(root) {
             let running: Vec<u32> = processes::descendants_of(root)
                 .into_iter()
@@ -257,7 +259,7 @@ impl Processes {
         if stop.since.elapsed() > STOP_LIMIT {
             self.outbox.push(WardenMessage::Failed {
                 request,
-                why: format!("the process did not stop within {STOP_LIMIT:?}"),
+                why: format!("the process could not be paused within {STOP_LIMIT:?}"),
             });
             return None;
         }
@@ -273,7 +275,9 @@ fn spawn(
     user: Option<&User>,
     descriptors: Option<[OwnedFd; 3]>,
 ) -> io::Result<u32> {
-    let missing = || io::Error::new(io::ErrorKind::InvalidInput, "the file descriptors did not arrive");
+    let missing = || {
+        io::Error::new(io::ErrorKind::InvalidInput, "the request to start a process came without its file descriptors")
+    };
     let [stdin, stdout, stderr] = descriptors.ok_or_else(missing)?;
     let mut command = Command::new(program);
     command.args(args).env_clear().envs(env.iter().map(|(key, value)| (key, value))).current_dir(folder);

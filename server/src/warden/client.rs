@@ -34,7 +34,7 @@ pub enum WardenError {
     Start { program: PathBuf, why: String },
     #[error("the warden died, and every store and replica with it. Start the lab again")]
     Gone,
-    #[error("the warden did not answer within {0:?}")]
+    #[error("the warden (the lab's process supervisor) did not answer within {0:?}")]
     Silent(Duration),
     /// The warden could not execute the request.
     #[error("{0}")]
@@ -289,7 +289,7 @@ async fn handle_messages(
         let was_received = pending.answers.remove(&request).is_some_and(|sender| sender.send(answer).is_ok());
         drop(pending);
         if is_spawn && !was_received {
-            // The caller has given up, and nobody else knows about the process.
+            // The caller no longer waits for the new process, so nobody else would ever end it.
             let warden = Warden { inner };
             tokio::spawn(async move { warden.request(Operation::Kill { process: request }).await });
         }
@@ -301,7 +301,7 @@ async fn handle_messages(
     // Reap the warden only now: by then its orphans have become children of this process.
     let ended = killed.run_until_cancelled(timeout(END_LIMIT, child.wait())).await;
     if !matches!(ended, Some(Ok(_))) {
-        tracing::error!(pid, "the warden did not end; killing it");
+        tracing::error!(pid, "the warden (process supervisor) did not exit; killing it");
         let _ = child.kill().await;
     }
     let left = tokio::task::spawn_blocking(move || {
@@ -310,8 +310,12 @@ async fn handle_messages(
     });
     match left.await {
         Ok(0) => {}
-        Ok(killed) => tracing::warn!(pid, killed, "the warden died before its processes; they were killed"),
-        Err(error) => tracing::error!(%error, "cleaning up after the warden failed"),
+        Ok(killed) => {
+            tracing::warn!(pid, killed, "the warden (process supervisor) died; its remaining processes were killed")
+        }
+        Err(error) => {
+            tracing::error!(%error, "could not kill the processes that the warden (process supervisor) left behind")
+        }
     }
     gone.cancel();
     if let Some(inner) = inner.upgrade() {

@@ -26,7 +26,7 @@ pub(crate) fn stat(pid: u32) -> Option<Stat> {
 }
 
 fn parse_stat(text: &str) -> Option<Stat> {
-    // The program's name is in parentheses and may contain anything, so fields are counted from the last one.
+    // The program's name is in parentheses and may contain anything, so fields are counted from the last `)`.
     let fields: Vec<&str> = text.rsplit_once(')')?.1.split_whitespace().collect();
     Some(Stat {
         state: fields.first()?.chars().next()?,

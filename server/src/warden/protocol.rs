@@ -137,19 +137,28 @@ impl Sender {
         let mut text = serde_json::to_vec(message)?;
         text.push(b'\n');
         if text.len() > MAX_MESSAGE_BYTES {
-            return Err(io::Error::new(io::ErrorKind::InvalidInput, "the message is too long"));
+            return Err(io::Error::new(
+                io::ErrorKind::InvalidInput,
+                "a message between server and warden exceeds the size limit",
+            ));
         }
         let send = || {
             let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(DESCRIPTORS))];
             let mut ancillary = SendAncillaryBuffer::new(&mut space);
             if !descriptors.is_empty() && !ancillary.push(SendAncillaryMessage::ScmRights(descriptors)) {
-                return Err(io::Error::new(io::ErrorKind::InvalidInput, "too many descriptors"));
+                return Err(io::Error::new(
+                    io::ErrorKind::InvalidInput,
+                    "too many file descriptors for one socket message",
+                ));
             }
             Ok(rustix::net::sendmsg(&self.socket, &[IoSlice::new(&text)], &mut ancillary, SendFlags::NOSIGNAL)?)
         };
         if self.socket.async_io(Interest::WRITABLE, send).await? < text.len() {
             self.shut();
-            return Err(io::Error::new(io::ErrorKind::WriteZero, "the other side does not read"));
+            return Err(io::Error::new(
+                io::ErrorKind::WriteZero,
+                "the socket between server and warden is full, because the receiver has stopped reading",
+            ));
         }
         Ok(())
     }
@@ -204,7 +213,8 @@ impl Receiver {
 
     /// The file descriptors of the message that was just received.
     pub(super) fn descriptors(&mut self) -> io::Result<[OwnedFd; DESCRIPTORS]> {
-        let missing = || io::Error::new(io::ErrorKind::InvalidData, "descriptors are missing");
+        let missing =
+            || io::Error::new(io::ErrorKind::InvalidData, "a socket message arrived without its file descriptors");
         let mut next = || self.descriptors.pop_front().ok_or_else(missing);
         Ok([next()?, next()?, next()?])
     }

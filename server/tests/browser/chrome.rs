@@ -51,7 +51,6 @@ const HELPERS: &str = "
     const hydrated = () => document.querySelector('.map .sto') !== null;
 ";
 
-/// A browser window.
 pub struct Chrome {
     pub client: Client,
     driver: Child,

@@ -29,7 +29,7 @@ async fn table_exercise_fails_then_passes() {
     chrome.press("Keep it, or let go").await;
     chrome.until("the editor", LIVE).await;
 
-    // Hand in the starter unchanged. The page shows the shortest way to a violation, as a table and as a picture.
+    // Submit the initial text unchanged. The page shows the shortest path to a violation, as a table and as a picture.
     chrome.press("Grade").await;
     chrome.until("the answer failed", "return document.querySelector('#h-result .viol-chip') !== null").await;
     chrome
@@ -49,7 +49,8 @@ async fn table_exercise_fails_then_passes() {
         }
     }
 
-    // Without the margin, both are inside. The failure is a run, which opens at that event.
+    // Without a margin, A and B are in the critical section together. The failure links to a run, which opens at that
+    // event.
     chrome.write(&keep::EXERCISE.model.replace("margin = 1", "margin = 0")).await;
     chrome.press("Grade").await;
     chrome
@@ -148,7 +149,7 @@ async fn exercise_on_a_real_store_fails_then_passes() {
         .await;
     chrome.keep("homework-release-failed").await;
 
-    // The failed schedule is a run, which opens at the event.
+    // The failure links to a run, which opens at the event that broke the rule.
     chrome.press("Open at event #").await;
     chrome
         .until("the run", "return location.pathname.startsWith('/runs/') && location.search.startsWith('?at=')")

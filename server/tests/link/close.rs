@@ -44,7 +44,8 @@ async fn held_replies_for_a_dead_replica_are_kept_until_the_hold_ends() {
     drop(other);
     peer.expect_end().await;
     other_peer.expect_end().await;
-    // Wait until a link without a hold has given up its connection. The held link must keep its own.
+    // Wait until the other link has dropped its half-closed connection. The link that holds replies back must still
+    // keep its connection.
     other_peer.wait_until_abandoned().await;
     peer.send(b"held").await;
     harness.links.let_go(A, STORE, Direction::Reply).unwrap();

@@ -70,7 +70,8 @@ impl ServerConnection {
             if state.expect("the socket should have a state").is_write_closed() {
                 return;
             }
-            // The state is known: wait for the next change without writing anything.
+            // Clear tokio's readiness flag without writing, so that the next wait blocks until the socket's state
+            // changes.
             let known = stream.try_io(Interest::WRITABLE, || Err::<(), _>(io::ErrorKind::WouldBlock.into()));
             known.expect_err("this closure always fails");
         }

@@ -16,8 +16,9 @@ pub const EXERCISE: Exercise = Exercise {
     model: include_str!("model.toml"),
     text: include_str!("text.md"),
     hints: [
-        "Let A wait at a point after which no code checks the lease again.",
-        "If you hold A's requests to h nodes, h - 2 of the other nodes must forget the lock.",
+        "Stop replica A after its last check of the lease, and before it sends its effect.",
+        "If you hold back A's requests to N Redis nodes, then N - 2 of the other nodes must lose A's key before B can \
+         get a quorum.",
         "Under the guard current-epoch, with which number does the sink compare the effect's epoch? Did B's grant change it?",
     ],
 };

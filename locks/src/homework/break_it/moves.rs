@@ -6,7 +6,7 @@ use crate::scenario::Scenario;
 use crate::scenario::read::node::{Node, Table, Value};
 use crate::scenario::read::problems::Problems;
 
-/// The parts of the exercise that the server plays.
+/// The parts of the exercise whose moves are run as scenarios.
 pub const PARTS: [Part; 2] = [
     Part { name: "part1", strategy: "redis-set-nx", can_elapse: true, fewest_moves: 4 },
     Part { name: "part2", strategy: "redlock", can_elapse: false, fewest_moves: 5 },
@@ -15,7 +15,7 @@ pub const PARTS: [Part; 2] = [
 /// The maximum number of moves in a part.
 const MAX_MOVES: usize = 20;
 
-/// Leases do not expire on their own while a run is played, however slow the machine is.
+/// The lease is so long that it never expires by itself during a run, even on a slow machine.
 const LEASE_MS: u64 = 600_000;
 
 /// The answers that can be chosen in part 3: why is there no stale effect behind the guard `current-epoch`?
@@ -26,11 +26,15 @@ const REASONS: [Reason; 5] = [
         explanation: "the bank compares with the epoch in the lock's row, and B's grant changed it",
     },
     Reason { name: "renewal", is_right: false, explanation: "A waits at the gate and does not renew its lease" },
-    Reason { name: "told", is_right: false, explanation: "A is not notified: it sends its effect" },
+    Reason {
+        name: "told",
+        is_right: false,
+        explanation: "A is never told that it lost the lock, so it still sends its effect",
+    },
     Reason {
         name: "written",
         is_right: false,
-        explanation: "that is the guard max-seen, which accepts a stale effect if it arrives first",
+        explanation: "this reason describes the guard max-seen, which accepts a stale effect that arrives first",
     },
     Reason {
         name: "once",
@@ -39,7 +43,6 @@ const REASONS: [Reason; 5] = [
     },
 ];
 
-/// One part of the exercise.
 #[derive(Debug)]
 pub struct Part {
     /// The name of this part's table in the learner's file.
@@ -59,7 +62,6 @@ pub struct Reason {
     pub explanation: &'static str,
 }
 
-/// The learner's answer.
 #[derive(Clone, Debug)]
 pub struct Answer {
     /// For each of [`PARTS`]: the scenario, and the number of moves.
@@ -75,7 +77,7 @@ struct Move {
 }
 
 impl Answer {
-    /// `Err`: the first mistake.
+    /// Parses the learner's answer. Fails with the first mistake in it.
     pub fn read(text: &str) -> Result<Answer, Mistake> {
         let mut problems = Problems::default();
         let root = Node::of_toml(text, &mut problems);
@@ -117,7 +119,7 @@ fn reason(node: &Node, problems: &mut Problems) -> Option<Reason> {
     };
     if found.is_none() {
         let names: Vec<String> = REASONS.iter().map(|reason| format!("`\"{}\"`", reason.name)).collect();
-        problems.add(&node.span, "`because` must be one of the reasons", names.join(", "));
+        problems.add(&node.span, "`because` must be one of the reasons that the exercise lists", names.join(", "));
     }
     found
 }
@@ -128,7 +130,11 @@ fn read_moves(node: &Node, problems: &mut Problems) -> Vec<Move> {
         return Vec::new();
     };
     if items.is_empty() || items.len() > MAX_MOVES {
-        problems.add(&node.span, format!("there are {} moves", items.len()), format!("1 to {MAX_MOVES}"));
+        problems.add(
+            &node.span,
+            format!("`moves` has an invalid number of entries: {}", items.len()),
+            format!("1 to {MAX_MOVES}"),
+        );
     }
     let mut moves = Vec::new();
     for item in items.iter().take(MAX_MOVES) {
@@ -140,7 +146,8 @@ fn read_moves(node: &Node, problems: &mut Problems) -> Vec<Move> {
     moves
 }
 
-/// The scenario of these moves. A move that is impossible at its place is reported with its position.
+/// Builds a scenario from the moves. A move that is impossible after the earlier ones is reported with its position in
+/// the file.
 fn scenario(part: &Part, moves: &[Move], problems: &mut Problems) -> Option<Scenario> {
     let mut text = format!(
         "name = \"homework-break-{}\"\ntitle = \"Break it: {}\"\n[setup]\nstrategy = \"{}\"\nreplicas = [\"A\", \"B\"]\n\

@@ -40,7 +40,7 @@ pub fn read(text: &str) -> Result<Vec<Choice>, Mistake> {
         (Some(read), None) => Ok(read),
         (_, Some(problem)) => Err(Mistake::of(problem)),
         // Should never happen: a reader that returns `None` also adds a problem.
-        (None, None) => Err(Mistake { message: "nothing is chosen".to_owned(), ..Mistake::default() }),
+        (None, None) => Err(Mistake { message: "the answer contains no choices".to_owned(), ..Mistake::default() }),
     }
 }
 
@@ -104,7 +104,11 @@ fn lease(node: &Node, problems: &mut Problems) -> Option<u64> {
     };
     if found.is_none() {
         let leases: Vec<String> = LEASES_MS.iter().map(u64::to_string).collect();
-        problems.add(&node.span, "`lease_ms` must be one of four values", leases.join(", "));
+        problems.add(
+            &node.span,
+            "`lease_ms` must be one of the lease lengths that the exercise offers",
+            leases.join(", "),
+        );
     }
     found
 }

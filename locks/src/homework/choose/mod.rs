@@ -17,7 +17,7 @@ pub const EXERCISE: Exercise = Exercise {
     model: include_str!("model.toml"),
     text: include_str!("text.md"),
     hints: [
-        "What does a duplicate cost in this story?",
+        "In this story, how much damage does a job cause if it runs twice?",
         "Which fault does the story name, and which strategy covers it?",
         "Which limit rules a choice out: takeover time, load, or price?",
     ],

@@ -1,6 +1,6 @@
-//! The stories: which stores each has, the faults that are played, and the limits that a choice must keep.
+//! The stories (use cases) of exercise `choose`. Each defines the available stores, the injected faults, and the
+//! requirements that the learner's choice must meet.
 
-/// One story.
 pub struct Story {
     /// The name of this story's table in the learner's file.
     pub name: &'static str,
@@ -11,7 +11,7 @@ pub struct Story {
     pub has_redis: bool,
     /// Another replica must get the lock within this time after a fault on the holder.
     pub max_takeover_ms: Option<u64>,
-    /// The most commands to Redis for one slot.
+    /// The maximum number of Redis commands per slot.
     pub max_redis_commands: Option<usize>,
     /// Whether critical sections must not overlap.
     pub forbids_overlaps: bool,

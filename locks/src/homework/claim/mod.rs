@@ -1,4 +1,4 @@
-//! Exercise 4: the statement that claims one due slot of a queue, exactly one under any query plan.
+//! Exercise 4: write a statement that claims exactly one due slot from a queue, under any query plan.
 
 mod reasons;
 pub mod schedules;
@@ -17,7 +17,7 @@ pub const EXERCISE: Exercise = Exercise {
     model: include_str!("model.sql"),
     text: include_str!("text.md"),
     hints: [
-        "A's claim is not committed yet. What does B's statement do meanwhile, and what does it do then?",
+        "While A's claim is not committed, what does B's statement do? And what does it do after A commits?",
         "FOR UPDATE SKIP LOCKED skips rows that another transaction has locked.",
         "Pick one row once: select id ... order by fire_at limit 1 for update skip locked in a CTE, and update the \
          row with that id.",

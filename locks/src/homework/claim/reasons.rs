@@ -25,15 +25,15 @@ pub fn reason(broken: &BrokenRule) -> Reason {
         (_, "twice") => ("claimed twice", "Two replicas were given the same slot."),
         ("17", "not due" | "unclaimed") if uses(broken.answer, WITHOUT_ZONE) => (
             "zone-less time",
-            "A time without a time zone is interpreted in the session's zone. Sessions in other zones are off by \
-             hours, and by one hour when summer time ends.",
+            "A timestamp without a time zone is interpreted in the session's zone. Sessions in other zones are off by \
+             hours, and by one hour when daylight saving time ends.",
         ),
         ("13", "unclaimed") => (
             "free slot not claimed",
-            "Another replica is claiming all slots but the last ones, and these are free. A statement that looks only \
-             at the first few rows finds none. Skip every locked row, however many there are.",
+            "Another replica has locked most slots, but the last ones are free. A statement that looks only at the \
+             first few rows misses them. Skip every locked row, however many there are.",
         ),
-        (_, "not due") => ("not due", "The slot is not due yet."),
+        (_, "not due") => ("not due", "The statement claimed a slot that is not due yet."),
         (_, "order") => (
             "not the earliest",
             "The statement must take the earliest slot that is due and free. Another slot was earlier, or this one was \

@@ -3,9 +3,9 @@ use std::collections::BTreeMap;
 use crate::homework::schedule::{Arg, Random, Replica, Schedule, Step, grader, learner};
 use crate::homework::sql::{LOOK, align_to_tenth, install_look_gate};
 
-/// The number of random series.
+/// The number of randomly generated schedules.
 const SEEDS: u64 = 30;
-/// The length of a random series.
+/// The number of steps in a randomly generated schedule.
 const SERIES_STEPS: usize = 25;
 
 /// Plan types that are disabled together, to force other query plans.
@@ -52,7 +52,7 @@ fn lock_above(by: Replica, id: i64) -> Step {
     Step::SendOwn(by, format!("{LOCK_ABOVE}{id} for update"))
 }
 
-/// The id above which this statement of the grader locks all slots.
+/// Extracts the id from a statement that [`lock_above`] built.
 pub fn locked_above(sql: &str) -> Option<i64> {
     sql.strip_prefix(LOCK_ABOVE)?.split(' ').next()?.parse().ok()
 }
@@ -357,7 +357,7 @@ fn random_series(seed: u64) -> Schedule {
                 next_id -= 1;
                 let state = if random.percent(80) { "due" } else { "claimed" };
                 let in_s = if random.percent(80) { -random.between(10, 800) } else { 3600 };
-                // All firing times differ, so that the earliest slot is certain.
+                // All firing times differ, so exactly one slot is the earliest.
                 steps.push(insert_slots(&[(next_id, in_s * 1000 - number as i64, state)]));
             }
             _ => steps.push(submit(by, number)),

@@ -25,12 +25,13 @@ pub fn reason(broken: &BrokenRule) -> Reason {
         ),
         ("2", "rejected") => (
             "own second write rejected",
-            "A holder may write more than once under its grant. An equal epoch is not too old.",
+            "A holder may write more than once while it has the lock. Accept a write that has the same epoch as the \
+             previous one.",
         ),
         ("11", "rejected") => (
             "rejected for an undone takeover",
-            "B's takeover was rolled back, so A was the newest holder all the time. Only the end of B's transaction \
-             tells whether there is a newer holder.",
+            "B's takeover was rolled back, so A was still the newest holder. Wait until B's transaction ends before \
+             you accept or reject A's write.",
         ),
         ("11", "accepted") => (
             "compared before it waited",
@@ -43,8 +44,8 @@ pub fn reason(broken: &BrokenRule) -> Reason {
         ),
         (_, "rejected") => (
             "current write rejected",
-            "The write carries the lock's newest epoch. An expired lease means that another replica may take over, not \
-             that one did.",
+            "The write carries the lock's newest epoch, so it must be accepted. Even after its lease has expired, a \
+             replica stays the newest holder until another one takes the lock.",
         ),
         (_, "slipped") => (
             "takeover slipped between check and commit",

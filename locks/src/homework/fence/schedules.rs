@@ -2,7 +2,7 @@ use std::collections::BTreeMap;
 
 use crate::homework::schedule::{Arg, Random, Replica, Schedule, Step, grader, learner};
 
-/// The number of random series.
+/// The number of randomly generated schedules.
 const SEEDS: u64 = 40;
 /// The number of grants and writes in a random series.
 const SERIES_STEPS: usize = 40;

@@ -10,7 +10,7 @@ use crate::homework::Failure;
 pub struct TraceLine {
     pub tick: u8,
     pub what: String,
-    /// What A is doing, and until when.
+    /// Replica A's state and deadline, as text.
     pub a: String,
     /// The store's row.
     pub row: String,
@@ -39,17 +39,21 @@ fn what_happens(by: Move, before: &State, state: &State) -> String {
     match by {
         Move::Tick => format!("time passes to tick {}", state.now),
         Move::Reaches(Answer::Ok) if is_asking => {
-            format!("A's request reaches the store: granted, to tick {}", state.expires)
+            format!("A's request reaches the store: the lock is granted until tick {}", state.expires)
         }
-        Move::Reaches(Answer::Ok) => format!("A's renewal reaches the store: extended to tick {}", state.expires),
-        Move::Reaches(Answer::Zero) => "A's renewal reaches the store: the row is not A's".to_owned(),
+        Move::Reaches(Answer::Ok) => {
+            format!("A's renewal reaches the store: the lease is extended until tick {}", state.expires)
+        }
+        Move::Reaches(Answer::Zero) => "A's renewal reaches the store: A no longer holds the lock".to_owned(),
         Move::Reaches(Answer::Error) => "A's renewal fails at the store, which changes nothing".to_owned(),
-        Move::ReachesLate => "a renewal that A had given up reaches the store".to_owned(),
+        Move::ReachesLate => "a renewal reaches the store after A has stopped waiting for the answer".to_owned(),
         Move::Reads(Answer::Ok) if is_asking => format!("A reads its grant and enters{}", a_continues(before, state)),
         Move::Reads(Answer::Ok) => format!("A reads `ok`{}", a_continues(before, state)),
         Move::Reads(Answer::Zero) => format!("A reads `zero`{}", a_continues(before, state)),
         Move::Reads(Answer::Error) => format!("A reads `error`{}", a_continues(before, state)),
-        Move::ReadsTooLate => "A reads its grant after its deadline, and does not enter".to_owned(),
+        Move::ReadsTooLate => {
+            "A learns only after its deadline that it got the lock, and does not enter the critical section".to_owned()
+        }
         Move::Due(Timer::Deadline) => format!("A's deadline is reached{}", a_continues(before, state)),
         Move::Due(Timer::RenewDue) => format!("a renewal is due{}", a_continues(before, state)),
         Move::Due(Timer::Timeout) => format!("A's call times out{}", a_continues(before, state)),
@@ -88,22 +92,24 @@ fn what_a_does(state: &State, table: &Table) -> String {
 fn row(state: &State) -> String {
     match state.row {
         Row::Empty => "free".to_owned(),
-        Row::HeldByA if state.now < state.expires => format!("A, to tick {}", state.expires),
+        Row::HeldByA if state.now < state.expires => format!("A, until tick {}", state.expires),
         Row::HeldByA => "A, expired".to_owned(),
-        Row::Deleted => format!("deleted; B waits to tick {}", state.expires),
+        Row::Deleted => format!("deleted; B waits until tick {}", state.expires),
         Row::HeldByB => "B".to_owned(),
     }
 }
 
-/// A violation as a result of grading.
+/// Converts a violation to the failure that the learner sees.
 pub(super) fn failure(violation: Violation, trace: &Trace, table: &Table) -> Failure {
     let lines = trace_lines(trace, table);
     let last = trace.last().map(|(_, state)| *state).unwrap_or_else(State::start);
     let (reason, why, expected, observed) = match violation {
         Violation::BothInside => {
             let expected = match last.a {
-                Phase::Renewing => "A leaves before the store lets B in, also while it waits for a renewal.",
-                _ => "A leaves before the store lets B in.",
+                Phase::Renewing => {
+                    "A leaves the critical section before B gets the lock, even if A is waiting for a renewal."
+                }
+                _ => "A leaves the critical section before B gets the lock.",
             };
             let believed = match (table.base, last.deadline > last.expires) {
                 (Base::Answered, true) => {
@@ -111,29 +117,32 @@ pub(super) fn failure(violation: Violation, trace: &Trace, table: &Table) -> Fai
                 }
                 _ => String::new(),
             };
-            let observed = format!("At tick {} B is inside, and A is still in {:?}.{believed}", last.now, last.a);
+            let observed = format!(
+                "At tick {} B is in the critical section, and A is still in state {:?}.{believed}",
+                last.now, last.a
+            );
             ("both inside", "A and B are in the critical section at the same time.", expected.to_owned(), observed)
         }
         Violation::IgnoredLoss => (
             "went on after \"not yours\"",
-            "The store answered that the row is not A's, and A continued.",
-            "A replica that reads `zero` has lost the lock, and stops immediately.".to_owned(),
-            format!("A read `zero` at tick {} and is in {:?}.", last.now, last.a),
+            "The store answered that A no longer holds the lock, but A kept working.",
+            "A replica whose renewal changes no row (`zero`) has lost the lock, and stops immediately.".to_owned(),
+            format!("A got the answer `zero` at tick {} and is still in state {:?}.", last.now, last.a),
         ),
         Violation::NeedlessRelease => (
             "let go without trouble",
             "Every call was answered within a tick, but A did not keep the lock.",
-            format!("Without trouble A is still inside at tick {MAX_CALM_TICK}."),
+            format!("If nothing fails, A is still in the critical section at tick {MAX_CALM_TICK}."),
             match trace.iter().any(|(_, state)| state.is_a_inside()) {
                 true => format!("A stopped at tick {}.", last.now),
-                false => format!("A never entered: its deadline had passed at tick {}.", last.now),
+                false => format!("A never entered the critical section: its deadline had passed at tick {}.", last.now),
             },
         ),
     };
     let steps: Vec<String> = lines.iter().zip(1..).map(|(line, n)| line.numbered(n)).collect();
     Failure {
         schedule: format!("{} moves", trace.len()),
-        title: format!("The shortest way there has {} moves", trace.len()),
+        title: format!("The shortest path to the violation has {} moves", trace.len()),
         reason: reason.to_owned(),
         why: why.to_owned(),
         expected,
@@ -152,10 +161,10 @@ impl TraceLine {
     }
 }
 
-/// What was explored, for an answer that passed.
+/// Tells the learner how many states were explored. Shown when an answer passes.
 pub(super) fn explored(states: u32) -> String {
     format!(
-        "All {states} states were explored: every order of events up to tick {MAX_TICK}, and every run without trouble \
-         up to tick {MAX_CALM_TICK}, with a lease of 6 ticks and at most two calls under way."
+        "All {states} states were explored: every order of events up to tick {MAX_TICK}, and every run without \
+         failures up to tick {MAX_CALM_TICK}, with a lease of 6 ticks and at most two calls in flight."
     )
 }

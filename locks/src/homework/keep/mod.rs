@@ -30,7 +30,7 @@ pub const EXERCISE: Exercise = Exercise {
     hints: [
         "A renewal timed out. What do you know about the lease now?",
         "Count a lease from before you asked for it, not from when you read the answer.",
-        "Both states need the deadline, or the time-out must fit into the margin.",
+        "Handle the deadline in both Holding and Renewing, or make the timeout fit into the margin.",
     ],
 };
 

@@ -19,9 +19,9 @@ pub const MAX_CALM_TICK: u8 = 40;
 pub enum Violation {
     /// A and B are in the critical section at the same time.
     BothInside,
-    /// A stays in the critical section although it has read that the row is not its own.
+    /// A stays in the critical section although the store has told it that it lost the lock.
     IgnoredLoss,
-    /// A left, or never entered, although every answer came within a tick.
+    /// A gave up the lock, or never used it, although the store answered every call within a tick.
     NeedlessRelease,
 }
 
@@ -31,9 +31,9 @@ pub type Trace = Vec<(Move, State)>;
 /// The result of a search.
 #[derive(Clone, Debug)]
 pub enum Outcome {
-    /// No rule is broken. The number of explored states.
+    /// No rule is broken. Contains the number of explored states.
     Passed(u32),
-    /// A broken rule, and the fewest moves to it.
+    /// A broken rule, and the shortest sequence of moves that breaks it.
     Violation(Violation, Trace),
 }
 
@@ -44,7 +44,7 @@ pub fn search(table: &Table) -> Outcome {
         Row::HeldByB => Some(Violation::BothInside),
         _ => state.has_read_zero.then_some(Violation::IgnoredLoss),
     };
-    // Once A has left, no rule can be broken any more.
+    // Once A has left the critical section, no rule can be broken any more.
     let next = |state: &State| match state.a {
         Phase::Stopped => Vec::new(),
         _ => state.moves(table).into_iter().filter(|(_, state)| state.now <= MAX_TICK).collect(),

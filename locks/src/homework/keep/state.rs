@@ -16,7 +16,7 @@ pub enum Phase {
     Holding,
     /// A is in its critical section, and waits for the answer to a renewal.
     Renewing,
-    /// A has left, or never entered.
+    /// A has left the critical section, or never entered it.
     Stopped,
 }
 
@@ -62,24 +62,24 @@ pub enum Timer {
     Timeout,
 }
 
-/// One thing that can happen.
+/// A transition of the model.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Move {
     /// One tick passes.
     Tick,
     /// A's call reaches the store, which answers.
     Reaches(Answer),
-    /// A call that A has given up reaches the store.
+    /// A call reaches the store after A has stopped waiting for its answer.
     ReachesLate,
     /// A reads the answer to its call.
     Reads(Answer),
-    /// A reads its grant after the deadline, and does not enter.
+    /// A learns only after its deadline that it got the lock, and does not enter the critical section.
     ReadsTooLate,
     /// One of A's timers expires.
     Due(Timer),
     /// An operator deletes the row.
     Deletes,
-    /// B takes over and enters.
+    /// B takes the lock and enters its critical section.
     TakesOver,
 }
 
@@ -88,13 +88,13 @@ pub struct State {
     /// The time, in ticks.
     pub now: u8,
     pub a: Phase,
-    /// The tick by which A must have left.
+    /// The tick by which A must have left the critical section.
     pub deadline: u8,
     /// Whether the deadline timer has expired and A did not leave. The timer expires only once.
     pub is_deadline_over: bool,
     /// When A sent its last call.
     pub sent: u8,
-    /// Whether A has read that the row is not its own.
+    /// Whether the store has told A that it lost the lock.
     pub has_read_zero: bool,
     pub call: Call,
     /// Whether a call that A has given up is still on its way to the store.
@@ -257,7 +257,7 @@ impl State {
             },
             Target::HoldingAnew => {
                 let deadline = self.new_deadline(table);
-                // An unchanged deadline does not expire twice.
+                // The deadline timer fires again only if the deadline has changed.
                 let is_deadline_over = self.is_deadline_over && deadline == self.deadline;
                 State { deadline, is_deadline_over, ..self.go(Target::Holding, table) }
             }

@@ -8,15 +8,15 @@ use crate::scenario::read::problems::Problems;
 /// What a holder does next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Target {
-    /// Nothing changes. A timer with this reaction is not used.
+    /// The replica ignores the event. A timer with this reaction is disabled.
     Ignore,
-    /// The replica stays inside, and waits until the next renewal is due.
+    /// The replica stays in the critical section, and waits until the next renewal is due.
     Holding,
     /// Like [`Target::Holding`], with a new deadline, counted from [`Base`].
     HoldingAnew,
-    /// The replica stays inside, and sends a renewal.
+    /// The replica stays in the critical section, and sends a renewal.
     Renewing,
-    /// The replica leaves.
+    /// The replica leaves the critical section.
     Stopped,
 }
 
@@ -66,7 +66,7 @@ pub struct Table {
 }
 
 impl Table {
-    /// `Err`: the first mistake.
+    /// Parses the learner's table. Fails with the first mistake in it.
     pub fn read(text: &str) -> Result<Table, Mistake> {
         let mut problems = Problems::default();
         let root = Node::of_toml(text, &mut problems);

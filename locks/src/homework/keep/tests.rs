@@ -45,7 +45,7 @@ fn right_answers_always_pass_with_the_same_result() {
         model(&[("Renewing.error", "\"Stopped\""), ("Renewing.timeout", "\"Stopped\"")]),
         // After a failed renewal, A sends the next one immediately.
         model(&[("Renewing.error", "\"Renewing\""), ("Renewing.timeout", "\"Renewing\"")]),
-        // A gives up a call before the margin is used up.
+        // A's call times out before the safety margin is used up.
         model(&[("timeout", "1"), ("Renewing.deadline", "\"-\"")]),
         model(&[("margin", "2"), ("renew_every", "1")]),
     ];

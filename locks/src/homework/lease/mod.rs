@@ -19,8 +19,8 @@ pub const EXERCISE: Exercise = Exercise {
     text: include_str!("text.md"),
     hints: [
         "Replicas' clocks differ. Whose clock must decide whether a lease is over?",
-        "One upsert is enough: its WHERE decides whether an existing row is taken over. And now() stands still while \
-         a transaction is open.",
+        "One upsert is enough: its WHERE clause decides whether an existing row is taken over. Note that now() does \
+         not advance within a transaction.",
         "on conflict (name) do update set ..., epoch = lease.epoch + 1 where lease.expires_at <= clock_timestamp()",
     ],
 };

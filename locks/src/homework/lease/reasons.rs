@@ -19,8 +19,8 @@ pub fn reason(broken: &BrokenRule) -> Reason {
         ),
         (_, "epoch") => (
             "epoch not increased",
-            "Each grant needs a larger epoch than every earlier grant of the same lock. Epochs tell old writers from \
-             new ones.",
+            "Each grant needs a larger epoch than every earlier grant of the same lock. Otherwise the writes of an \
+             old holder cannot be recognised.",
         ),
         ("5" | "6", _) if uses(&["$5"]) => (
             "application clock",
@@ -44,8 +44,8 @@ pub fn reason(broken: &BrokenRule) -> Reason {
         ),
         ("10", _) if uses(WITHOUT_ZONE) => (
             "zone-less time (one hour)",
-            "When summer time ends, one hour of local time happens twice. A timestamp without time zone cannot tell \
-             which of them is meant.",
+            "When daylight saving time ends, one hour of local time happens twice. A timestamp without time zone is \
+             ambiguous during that hour.",
         ),
         ("11" | "12", "taken") => (
             "both hold",

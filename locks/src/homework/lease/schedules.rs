@@ -1,7 +1,7 @@
 use crate::homework::schedule::{Arg, Random, Replica, Schedule, Step, learner};
 use crate::homework::sql::{LOOK, align_to_tenth, install_look_gate};
 
-/// The number of random series.
+/// The number of randomly generated schedules.
 const SEEDS: u64 = 40;
 /// The number of requests in a random series.
 const SERIES_STEPS: usize = 25;

@@ -1,4 +1,4 @@
-//! Checks an answer against properties, in a fixed order. The first numbers that break a property are reported.
+//! Checks a Redlock answer against a fixed list of properties, and reports the first inputs that violate one.
 
 use super::expression::{self, Expression, Type, Value, Wanted};
 use crate::homework::{Failure, Graded, Mistake};
@@ -27,14 +27,14 @@ const NODES: std::ops::RangeInclusive<i64> = 3..=9;
 const MAX_LEASE_MS: i64 = 60_000;
 /// The lease for checking timeouts.
 const LEASE_MS: i64 = 1500;
-/// How much of that lease must be left for the work if one node is dead.
+/// How much of [`LEASE_MS`] must be left for the work if one node is dead.
 const WORK_MS: i64 = 1150;
 /// How late slow nodes answer.
 const SLOW_REPLY_MS: i64 = 40;
 
 /// The number of random series of delays.
 const SEEDS: u64 = 50;
-/// The longest delay in such a series.
+/// The longest random delay of a node's reply.
 const MAX_DELAY_MS: u64 = 120;
 
 /// The learner's answer.
@@ -49,7 +49,7 @@ pub struct Answer {
     pub retry_jitter_ms: i64,
 }
 
-/// The numbers of one try to acquire the lock: nodes, grants, lease and elapsed time in milliseconds.
+/// The inputs of one attempt to acquire the lock: node count, granting nodes, lease and elapsed time in milliseconds.
 #[derive(Clone, Copy)]
 struct Try {
     n: i64,
@@ -97,7 +97,7 @@ impl Answer {
     }
 }
 
-/// Adds the numbers with which the computation failed.
+/// Adds the input values to the message of a failed computation.
 fn with_numbers(mistake: Mistake, numbers: &str) -> Mistake {
     Mistake { message: format!("{}, with {numbers}", mistake.message), ..mistake }
 }
@@ -182,7 +182,7 @@ fn quorums_overlap(answer: &Answer, checked: &mut u32) -> Checked {
                 return Ok(Some(failure(
                     "quorum",
                     "two disjoint quorums",
-                    "Two replicas hold the lock at the same time, each with other nodes.",
+                    "Two replicas hold the lock at the same time, each granted by different nodes.",
                     steps,
                     format!("At most one replica at a time can have a quorum of the {n} nodes."),
                     format!("A with {granted} nodes and B with {granted} others both have a quorum."),
@@ -204,12 +204,14 @@ fn majority_suffices(answer: &Answer, checked: &mut u32) -> Checked {
                 return Ok(Some(failure(
                     "majority",
                     "majority refused",
-                    "A majority of the nodes granted the lock, and the replica does not count as its holder.",
+                    "A majority of the nodes granted the lock, but your answer says that it was not acquired.",
                     format!("{}\nquorum = {quorum}\n", of.words()),
                     format!(
-                        "It holds the lock: {granted} of {n} nodes are a majority, and no other replica can have one."
+                        "The replica holds the lock: {granted} of {n} nodes are a majority, so no other replica can \
+                         have a majority."
                     ),
-                    "It does not hold the lock. If the other nodes were dead, no replica could ever get it.".to_owned(),
+                    "The replica does not hold the lock. If the other nodes were dead, no replica could ever get it."
+                        .to_owned(),
                 )));
             }
         }
@@ -228,7 +230,7 @@ fn leases() -> impl Iterator<Item = i64> {
     (10..=1200).chain((1200..=MAX_LEASE_MS).step_by(97))
 }
 
-/// The validity is not longer than a fast clock allows, and not much shorter.
+/// Checks that the validity is safe if a node's clock runs fast, and is not much shorter than necessary.
 fn validity_is_exact(answer: &Answer, checked: &mut u32) -> Checked {
     for of in tries() {
         let Try { lease, elapsed, .. } = of;
@@ -244,7 +246,8 @@ fn validity_is_exact(answer: &Answer, checked: &mut u32) -> Checked {
             return Ok(Some(failure(
                 "validity",
                 "trusted too long",
-                "The replica trusts the grant longer than all nodes are certain to keep it.",
+                "The validity is too long: the replica still relies on the lock when a node may already have expired \
+                 it.",
                 at,
                 format!(
                     "At most {max} ms: the lease of {lease} ms started before the first node was asked, {elapsed} ms \
@@ -270,7 +273,8 @@ fn validity_is_exact(answer: &Answer, checked: &mut u32) -> Checked {
     Ok(None)
 }
 
-/// Tries with all leases and many elapsed times. The numbers of nodes and grants must not matter.
+/// Generates test inputs for all leases and many elapsed times. The validity must not depend on the number of nodes or
+/// grants.
 fn tries() -> impl Iterator<Item = Try> {
     leases().flat_map(|lease| {
         let elapsed = [0, 1, 2, lease / 100, lease / 10, lease / 3, lease / 2, lease - 3, lease - 1, lease, 2 * lease];
@@ -292,8 +296,9 @@ fn validity_is_checked(answer: &Answer, checked: &mut u32) -> Checked {
                     "grant without validity",
                     "The lock counts as acquired although its lease has expired.",
                     format!("{}\nvalidity = {validity}\n", of.words()),
-                    "Not acquired: release it on all nodes, and try again.".to_owned(),
-                    "Acquired. The replica enters although the nodes may have granted the lock to another.".to_owned(),
+                    "The lock is not acquired: the replica releases it on all nodes and tries again.".to_owned(),
+                    "The lock counts as acquired, although the nodes may have granted it to another replica by now."
+                        .to_owned(),
                 )));
             }
         }
@@ -309,10 +314,10 @@ fn node_timeout(answer: &Answer, checked: &mut u32) -> Checked {
         return Ok(Some(failure(
             "slow nodes",
             "live nodes given up",
-            "All five nodes are alive and answer after 40 ms, but the replica gives them up.",
+            "All five nodes are alive and answer after 40 ms, but the replica's timeout expires first.",
             format!("all five nodes answer after {SLOW_REPLY_MS} ms\nnode_timeout_ms = {timeout}\n"),
-            format!("More than {SLOW_REPLY_MS} ms, so that the answers arrive in time."),
-            format!("No node has answered after {timeout} ms, so the try fails. All other tries fail, too."),
+            format!("A node timeout above {SLOW_REPLY_MS} ms, so that the answers arrive in time."),
+            format!("No node answers within the timeout of {timeout} ms, so the replica can never acquire the lock."),
         )));
     }
     let of = Try { n: 5, granted: 4, lease: LEASE_MS, elapsed: timeout };
@@ -344,18 +349,18 @@ fn retry_jitter(answer: &Answer, checked: &mut u32) -> Checked {
         false => failure(
             "retries in step",
             "retries in step",
-            "Three replicas split the nodes among them, again and again at every retry.",
+            "Three replicas always retry at the same moment. Each gets some of the nodes, and none gets a majority.",
             format!("{steps}retry_jitter_ms = {jitter}\n"),
-            "Each waits for another random time: more than 0 ms.".to_owned(),
-            "All wait equally long, and collide again.".to_owned(),
+            "A jitter above 0 ms, so that the replicas retry at different times.".to_owned(),
+            "All replicas wait equally long, so their retries collide again.".to_owned(),
         ),
         true => failure(
             "retries in step",
             "waits too long",
             "A retry may wait longer than a lease.",
             format!("{steps}retry_jitter_ms = {jitter}\n"),
-            format!("At most {LEASE_MS} ms, the lease."),
-            format!("Up to {jitter} ms, while the lock may be free."),
+            format!("A jitter of at most {LEASE_MS} ms, the length of the lease."),
+            format!("A retry waits up to {jitter} ms, although the lock may be free."),
         ),
     }))
 }
@@ -377,7 +382,7 @@ fn random_delays(answer: &Answer, checked: &mut u32) -> Checked {
         let of = Try { n: 5, granted: answered.count() as i64, lease, elapsed: timeout };
         let (acquired, validity) = (answer.acquired(&of)?, answer.validity(&of)?);
         *checked += 1;
-        // If the lease is almost over, both results are right.
+        // If the lease has almost expired, accept both "acquired" and "not acquired".
         let (is_valid, is_expired) = (98 * lease - 100 * timeout - 1000 > 0, max_validity(&of) <= 0);
         let expected = match of.granted >= 3 {
             true if is_valid => true,
@@ -386,11 +391,12 @@ fn random_delays(answer: &Answer, checked: &mut u32) -> Checked {
         };
         if acquired != expected {
             let delays_ms: Vec<String> = delays_ms.iter().map(i64::to_string).collect();
-            let says = |acquired| if acquired { "It holds the lock." } else { "It does not hold the lock." };
+            let says =
+                |acquired| if acquired { "The replica holds the lock." } else { "The replica does not hold the lock." };
             return Ok(Some(failure(
                 &format!("seed-{seed}"),
                 "counted wrongly",
-                "With these delays the answer contradicts what the nodes granted.",
+                "With these delays, your answer decides wrongly whether the lock is acquired.",
                 format!(
                     "the nodes answer after {} ms; node {} is dead\n{}\nvalidity = {validity}\n",
                     delays_ms.join(", "),

@@ -9,8 +9,8 @@ pub fn reason(broken: &BrokenRule) -> Reason {
         ),
         (_, "extended") => (
             "made its own lease longer",
-            "Between your two steps A's lock lasts longer than it was granted. If A dies there, all others wait \
-             longer. And A can be paused for longer than any lease, so it may still free another's lock.",
+            "Your first step extends A's lease. If A crashes before the second step, all other replicas wait longer. \
+             A can also be paused for longer than any lease, so it may still release another replica's lock.",
         ),
         ("13" | "13-2" | "13-3", "freed") => (
             "freed another's (look-alike token)",
@@ -18,7 +18,8 @@ pub fn reason(broken: &BrokenRule) -> Reason {
         ),
         ("14" | "14-2", "freed") => (
             "freed another's (look-alike token)",
-            "B's token differs from A's after a byte 0, where some functions end a string. Compare all bytes.",
+            "B's token differs from A's only after a NUL byte, which some functions treat as the end of the string. \
+             Compare all bytes.",
         ),
         ("6" | "6-2" | "7" | "8" | "8-2" | "9" | "11" | "15", "freed") => (
             "freed another's (look-alike token)",
@@ -26,20 +27,20 @@ pub fn reason(broken: &BrokenRule) -> Reason {
         ),
         ("12", "freed") => (
             "freed the newer grant of the same replica",
-            "The older and the newer grant belong to the same replica, but only the newer one holds the lock.",
+            "The replica acquired the lock a second time, with a new token. A release with its old token must not \
+             free the lock.",
         ),
         ("10" | "10-2", "freed") => ("freed another lock", "The script freed a lock that it was not asked to free."),
         (_, "freed") => ("freed another's", "A's lease had expired and B held the lock. A's release freed B's lock."),
-        (_, "lease") => (
-            "changed another's lease",
-            "B still holds the lock, but its lease now ends at another time than Redis granted.",
-        ),
+        (_, "lease") => {
+            ("changed another's lease", "B still holds the lock, but your script changed when B's lease expires.")
+        }
         (_, "made") => ("made a key", "A release must not create keys."),
-        (_, "not freed") => ("own lock not freed", "The lock was A's own, and A's release did not free it."),
+        (_, "not freed") => ("own lock not freed", "A held the lock, but its release did not free it."),
         _ => (
             "answer",
-            "Return the integer 1 if the lock was freed, and the integer 0 if it belonged to another. Nil, a string or \
-             a boolean is neither.",
+            "Return the integer 1 if the script freed the lock, and the integer 0 otherwise. Do not return nil, a \
+             string or a boolean.",
         ),
     }
 }

@@ -1,12 +1,12 @@
 use crate::homework::schedule::{Arg, Random, Replica, Schedule, Step, learner};
 
-/// The lock of most schedules.
+/// The lock key that most schedules use.
 const KEY: &str = "lock:settle";
 /// An unusual lease, to detect a script that changes the expiry of another replica's lock.
 const UNUSUAL_LEASE_MS: u64 = 47_123;
 /// A lease that does not expire while a schedule is played.
 const LEASE_MS: u64 = 60_000;
-/// The number of random series.
+/// The number of randomly generated schedules.
 const SEEDS: u64 = 200;
 
 /// Acquires the lock in the grader's connection. Without `lease_ms`, the lock never expires.

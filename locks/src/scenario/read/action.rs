@@ -28,7 +28,10 @@ pub(super) fn action(node: &Node, problems: &mut Problems) -> Option<Action> {
                 problems.add(&extra.span, what, format!("`{}` {place}", extra.key));
             }
             None => {
-                let what = format!("a second action, `{}`, in the step of `{}`", extra.key, entry.key);
+                let what = format!(
+                    "a step can have only one action, but this one has `{}` as well as `{}`",
+                    extra.key, entry.key
+                );
                 problems.add(&extra.span, what, "one action in each step: begin another `[[step]]`");
             }
         }

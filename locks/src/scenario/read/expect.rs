@@ -112,7 +112,8 @@ fn at_once(node: &Node, kind: Option<&str>, problems: &mut Problems) -> Option<A
     Some(AtOnce { ms: ms?, by: by.map_or(Some(None), |by| by.map(Some))?, count: count? })
 }
 
-/// Reads the name of a field. Accepts any name if the kind is unknown, because the kind is reported already.
+/// Reads the name of an event field. If the event kind is unknown, any name is accepted, because that error was already
+/// reported.
 fn field(node: &Node, kind: Option<&str>, problems: &mut Problems) -> Option<String> {
     let name = text(node, "by", problems)?;
     if let Some(known) = kind.and_then(fields_of).filter(|known| !known.contains(&name.as_str())) {
@@ -136,7 +137,7 @@ pub(crate) fn pattern(table: &mut Table<'_>, problems: &mut Problems) -> Option<
     let kind = text(kind_node, "kind", problems)?.to_ascii_lowercase();
     let Some(known) = fields_of(&kind) else {
         let kinds = || KINDS.iter().map(|(kind, _)| *kind);
-        let what = format!("no event is of kind {kind:?}{}", hint(&kind, kinds()));
+        let what = format!("unknown event kind {kind:?}{}", hint(&kind, kinds()));
         problems.add(&kind_node.span, what, list(kinds()));
         return None;
     };

@@ -39,10 +39,11 @@ pub(super) fn check_step(action: &Action, is_homework: bool, node: &Node, proble
     );
     if is_homework && !is_allowed {
         let allowed = "`session`, `wait` for `ms` or `blocked`, `elapse`, `sql`, `redis`";
-        problems.add(&key(), format!("`{}` is not a step of homework", action.name()), allowed);
+        problems.add(&key(), format!("`{}` is not allowed in a homework scenario", action.name()), allowed);
     }
     if !is_homework && !action.is_for_a_lab() {
-        let what = format!("`{}` is a step of homework, and this file has no `[homework]`", action.name());
+        let what =
+            format!("`{}` is only allowed in a homework scenario, and this file has no `[homework]`", action.name());
         problems.add(&key(), what, "`[homework]` with `exercise`, `schedule` and `answer`");
     }
 }

@@ -50,7 +50,8 @@ impl Scenario {
                     format!("`[[{name}]]`"),
                 );
             }
-            // If there are single brackets, report only them, because they cause the other errors.
+            // If a header such as `[step]` lacks its double brackets, report only that, because it causes the other
+            // errors.
             return Err(if lists.is_empty() { problems } else { lists }.in_text(text));
         }
         let scenario = scenario(&root, &mut problems);
@@ -167,8 +168,8 @@ fn steps<'n>(nodes: &'n [Node], problems: &mut Problems) -> Vec<(Step, &'n Node)
         .collect()
 }
 
-/// Applies all steps in order. A step that is impossible at its place is a problem. `steps` has those of `nodes` that
-/// could be read.
+/// Simulates the steps in order, and reports each one that is impossible after the earlier ones. `steps` contains only
+/// the `nodes` that were parsed successfully.
 fn check_script(setup: &Setup, nodes: &[Node], steps: &[(Step, &Node)], problems: &mut Problems) -> ScriptState {
     let mut script = ScriptState::new(setup);
     let mut steps = steps.iter().peekable();

@@ -214,7 +214,7 @@ impl<'n> Table<'n> {
         found
     }
 
-    /// Whether the table has this key. Does not make the key a known one.
+    /// Whether the table has this key. Does not mark the key as read.
     pub(crate) fn has(&self, key: &str) -> bool {
         self.find(key).is_some()
     }

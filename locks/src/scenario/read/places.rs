@@ -38,20 +38,20 @@ const EXPECT: [&str; 8] = [
     "event",
 ];
 
-/// The place of a key, in words; `None` if no table has it. Some names belong both to an action and to a value of the
-/// set-up. Outside of a step such a name is taken for the value.
+/// Describes where a key belongs in a scenario file. `None` if the key is unknown. A name that is both an action and a
+/// setting is treated as the setting.
 pub(super) fn place_of(key: &str) -> Option<&'static str> {
     let is_in = |keys: &[&str]| keys.iter().any(|known| known.eq_ignore_ascii_case(key));
     match () {
         () if is_in(&SETUP) => Some("below `[setup]`"),
         () if is_in(&EXPECT) => Some("below `[expect]`"),
         () if is_in(&TOP) => Some("at the top of the file, before the first line in brackets"),
-        () if super::action::is_action(key) => Some("in a step: the line before it is `[[step]]`"),
+        () if super::action::is_action(key) => Some("in a step, below a `[[step]]` line"),
         () => None,
     }
 }
 
-/// Like [`Table::done`], but the message for a misplaced key names its place.
+/// Like [`Table::done`], but the error for a misplaced key says where the key belongs.
 pub(super) fn done(table: Table<'_>, problems: &mut Problems) {
     table.done_with(problems, |name, key| {
         Some((format!("`{key}` does not belong in {name}"), format!("`{key}` {}", place_of(key)?)))

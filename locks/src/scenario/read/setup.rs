@@ -16,9 +16,9 @@ const ISOLATIONS: &[(&str, &str)] =
     &[("read committed", "read committed"), ("repeatable read", "repeatable read"), ("serializable", "serializable")];
 /// Gates that are open unless `gated` names them.
 const FURTHER_GATES: [&str; 7] = ["renew", "release", "mint", "look", "ensure", "begin", "rollback"];
-/// Broken parts that are not supported yet.
+/// Names for the setting `mutant` that are reserved, but not implemented.
 const PLANNED_PARTS: [&str; 1] = ["session/pooled"];
-/// Redis' policies for a full memory.
+/// The values of Redis' `maxmemory-policy`.
 const POLICIES: [&str; 8] = [
     "noeviction",
     "allkeys-lru",
@@ -94,7 +94,7 @@ pub(crate) fn set(node: &Node, problems: &mut Problems) -> Option<SetupChange> {
     Some(change)
 }
 
-/// The values that both `[setup]` and `set` have.
+/// Reads the settings that are valid both in `[setup]` and in a `set` step.
 fn change(table: &mut Table<'_>, problems: &mut Problems) -> SetupChange {
     SetupChange {
         strategy: table.get("strategy").and_then(|node| strategy_name(node, problems)),
@@ -122,8 +122,8 @@ fn cron(node: &Node, problems: &mut Problems) -> Option<bool> {
     }
     let every_s = interval_s(text);
     let allowed = format!(
-        "no `cron` if steps start the slots, with `fire`; if timers start them: `cron = true`, `every_s = {}` and \
-         `gated = false`",
+        "`cron = true`, `every_s = {}` and `gated = false` to start slots by timer; or remove `cron` and start slots \
+         with `fire` steps",
         every_s.unwrap_or(5)
     );
     problems.add(&node.span, "`cron` turns timers on or off and takes no cron expression", allowed);
@@ -167,7 +167,7 @@ fn gated(node: &Node, problems: &mut Problems) -> Option<Gated> {
     }
 }
 
-/// `mutant` names broken parts that belong to no strategy.
+/// Reads `mutant`: deliberate defects outside the lock strategies.
 fn broken_parts(node: &Node, problems: &mut Problems) -> Option<Vec<String>> {
     let known = || BROKEN_PARTS.iter().map(|part| part.name);
     one_or_list(node, "mutant", problems, |node, problems| {
@@ -227,7 +227,7 @@ fn memory(node: &Node, problems: &mut Problems) -> Option<String> {
     let number = &amount[..amount.len() - unit.len()];
     let is_valid = number.parse::<u32>().is_ok() && MEMORY_UNITS.iter().any(|known| known.eq_ignore_ascii_case(unit));
     if !is_valid {
-        problems.add(&node.span, format!("`maxmemory` is {amount:?}"), "as Redis spells it: `4mb`, `512kb`, `1048576`");
+        problems.add(&node.span, format!("`maxmemory` is {amount:?}"), "a size such as `4mb`, `512kb` or `1048576`");
     }
     is_valid.then_some(amount)
 }
@@ -267,6 +267,10 @@ pub(super) fn check_together(setup: &Setup, node: &Node, problems: &mut Problems
         problems.add(&at("replicas"), what, format!("{} at most", Setup::MAX_REPLICAS));
     }
     if setup.cron && setup.gated != Gated::No {
-        problems.add(&at("cron"), "a gated run has no timers", "`gated = false`, or `cron = false` and action `fire`");
+        problems.add(
+            &at("cron"),
+            "timers (`cron = true`) cannot be used in a gated run",
+            "`gated = false`, or `cron = false` and action `fire`",
+        );
     }
 }

@@ -152,7 +152,7 @@ fn wrong_keys_and_values_name_what_is_allowed() {
         allowed: `renew`, `release`, `mint`, `look`, `ensure`, `begin`, `rollback`
     "#);
     assert_snapshot!(script("cron = true", &[FIRE]), @r#"
-    bad.toml:4:1: a gated run has no timers
+    bad.toml:4:1: timers (`cron = true`) cannot be used in a gated run
         allowed: `gated = false`, or `cron = false` and action `fire`
     "#);
     assert_snapshot!(script("replicas = [\"A\", \"A\", \"b c\"]", &[FIRE]), @r#"
@@ -219,7 +219,7 @@ fn malformed_steps_are_refused() {
         allowed: every action
     "#);
     assert_snapshot!(steps(&["pause = \"A\"\nresume = \"A\""]), @r#"
-    bad.toml:9:1: a second action, `resume`, in the step of `pause`
+    bad.toml:9:1: a step can have only one action, but this one has `resume` as well as `pause`
         allowed: one action in each step: begin another `[[step]]`
     "#);
     assert_snapshot!(steps(&["puase = \"A\""]), @r#"
@@ -258,7 +258,7 @@ fn malformed_steps_are_refused() {
         allowed: `free`, `held`, `expired`
     "#);
     assert_snapshot!(steps(&["wait = { event = { kind = \"entred\" } }"]), @r#"
-    bad.toml:8:27: no event is of kind "entred", did you mean `entered`?
+    bad.toml:8:27: unknown event kind "entred", did you mean `entered`?
         allowed: `began`, `set`, `catalog_changed`, `step_began`, `step_ended`, `slot_fired`, `process`, `fault_began`, `fault_ended`, `outsider`, `trouble`, `ended`, `ready`, `clock_set`, `session_opened`, `session_closed`, `slot_due`, `task`, `strategy`, `gate_reached`, `gate_passed`, `sent`, `answered`, `granted`, `extended`, `entered`, `stop_asked`, `work_ended`, `effect_sent`, `effect_answered`, `left`, `finished`, `link_passed`, `store_says`, `row`, `key`, `audited`, `effect_settled`
     "#);
     assert_snapshot!(steps(&["wait = { event = { kind = \"entered\", epok = 1 } }"]), @r#"
@@ -312,7 +312,7 @@ fn impossible_steps_are_refused() {
         allowed: `start` it first
     "#);
     assert_snapshot!(steps(&["kill = \"A\"", "start = \"A\"", advance]), @r#"
-    bad.toml:12:23: `A` has no slot
+    bad.toml:12:23: `A` cannot advance, because no slot was fired for it
         allowed: `fire` first
     "#);
     assert_snapshot!(steps(&["heal = { replica = \"A\", endpoint = \"postgres\" }"]), @r#"bad.toml:8:36: the link of `A` to postgres is not cut"#);
@@ -337,7 +337,7 @@ fn impossible_steps_are_refused() {
         allowed: `fire` first
     "#);
     assert_snapshot!(script("", &[advance]), @r#"
-    bad.toml:6:23: `A` has no slot
+    bad.toml:6:23: `A` cannot advance, because no slot was fired for it
         allowed: `fire` first
     "#);
     assert_snapshot!(script("gated = false", &[FIRE, advance]), @r#"
@@ -345,11 +345,11 @@ fn impossible_steps_are_refused() {
         allowed: `gated = true` in `[setup]`, or `wait`
     "#);
     assert_snapshot!(script("", &["fire = { schedule = \"send-digests\", again = true }"]), @r#"
-    bad.toml:6:37: `send-digests` has no slot to fire again
+    bad.toml:6:37: `send-digests` cannot be fired again, because it was never fired
         allowed: `fire` it once without `again` first
     "#);
     assert_snapshot!(steps(&["set = { cron = true }"]), @r#"
-    bad.toml:8:9: a gated run has no timers
+    bad.toml:8:9: timers (`cron = true`) cannot be used in a gated run
         allowed: `gated = false` in `[setup]`
     "#);
 }
@@ -427,7 +427,7 @@ fn actions_on_stores_check_their_stores() {
     "#);
     assert_snapshot!(steps(&["postgres = \"kill\"", "postgres = \"pause\""]), @"bad.toml:10:1: postgres is killed");
     assert_snapshot!(steps(&["cut = { replica = \"A\", endpoint = \"redis-1/replica\" }"]), @r#"
-    bad.toml:8:19: a replication link belongs to no replica
+    bad.toml:8:19: a Redis replication link does not take the key `replica`
         allowed: `{ endpoint = "redis-1/replica" }` alone
     "#);
     for good in [
@@ -478,8 +478,8 @@ fn files_of_homework_read_back() {
 fn a_file_has_steps_of_homework_or_of_the_lab() {
     for step in &OF_HOMEWORK[..4] {
         let problems = steps(&[step]);
-        let expected = "bad.toml:8:1: `session` is a step of homework, and this file has no `[homework]`\n    allowed: \
-                    `[homework]` with `exercise`, `schedule` and `answer`";
+        let expected = "bad.toml:8:1: `session` is only allowed in a homework scenario, and this file has no \
+                        `[homework]`\n    allowed: `[homework]` with `exercise`, `schedule` and `answer`";
         assert_eq!(problems.trim(), expected);
     }
     let read = |head: &str, step| {
@@ -491,7 +491,7 @@ fn a_file_has_steps_of_homework_or_of_the_lab() {
     bad.toml:5:12: `exercise` is "keep"
         allowed: `release`, `lease`, `claim`, `fence`
     bad.toml:6:12: `schedule` must be text, not a number
-    bad.toml:12:1: `pause` is not a step of homework
+    bad.toml:12:1: `pause` is not allowed in a homework scenario
         allowed: `session`, `wait` for `ms` or `blocked`, `elapse`, `sql`, `redis`
     "#);
 }
@@ -500,7 +500,7 @@ fn a_file_has_steps_of_homework_or_of_the_lab() {
 fn wrong_settings_of_a_node_are_refused() {
     assert_snapshot!(script("[setup.node.redis-1]\nmaxmemory = \"4 megs\"\nmaxmemory_policy = \"lru\"", &[FIRE]), @r#"
     bad.toml:5:13: `maxmemory` is "4 megs"
-        allowed: as Redis spells it: `4mb`, `512kb`, `1048576`
+        allowed: a size such as `4mb`, `512kb` or `1048576`
     bad.toml:6:20: `maxmemory_policy` is "lru"
         allowed: `noeviction`, `allkeys-lru`, `allkeys-lfu`, `allkeys-random`, `volatile-lru`, `volatile-lfu`, `volatile-random`, `volatile-ttl`
     "#);
@@ -517,7 +517,7 @@ fn json_is_read_like_files() {
     assert_snapshot!(read(json!({"set": {"strategy": "none", "guard": "unique-slot"}})), @r#"set = { strategy = "none", guard = "unique-slot" }"#);
     assert_snapshot!(read(json!({"fire": {"schedule": "settle-invoices"}})), @r#"fire = { schedule = "settle-invoices" }"#);
     assert_snapshot!(read(json!({"fire": {"schedule": "settle"}})), @r#"`schedule` is "settle" (allowed: `settle-invoices`, `dispatch-orders`, `send-digests`)"#);
-    assert_snapshot!(read(json!({"pause": "A", "kill": "B"})), @r#"a second action, `pause`, in the step of `kill` (allowed: one action in each step: begin another `[[step]]`)"#);
+    assert_snapshot!(read(json!({"pause": "A", "kill": "B"})), @r#"a step can have only one action, but this one has `pause` as well as `kill` (allowed: one action in each step: begin another `[[step]]`)"#);
     assert_snapshot!(read(json!("pause")), @r#"a step must be a table with one action, not text (allowed: a table such as `{ pause = "A" }`)"#);
     assert_snapshot!(read(json!({"elapse": {"ms": 3}})), @"elapse = { ms = 3 }");
     assert_snapshot!(read(json!({"pause": null})), @r#"`pause` must be a replica's name, not null (allowed: a name, or a list of names)"#);

@@ -45,8 +45,8 @@ fn line(text: &str) -> &str {
 struct Tidy<'t> {
     out: String,
     rest: &'t str,
-    /// Whether the next word is the first one of a table's header. Such a word gets lower case, because the tables of a
-    /// list must have the same name.
+    /// Whether the next word starts a table header. It is then lower-cased, so that `[[Step]]` and `[[step]]` form one
+    /// list.
     header: bool,
 }
 

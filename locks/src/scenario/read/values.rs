@@ -79,13 +79,13 @@ pub(crate) fn word<T: Copy>(node: &Node, name: &str, words: &[(&str, T)], proble
     found
 }
 
-/// A name with its own parser. Case does not matter. `near` are the names that may be suggested.
+/// Reads a name through its type's parser, ignoring case. `near` lists the names to suggest after a typo.
 fn parsed<T: FromStr<Err = BadName>>(node: &Node, name: &str, near: &[&str], problems: &mut Problems) -> Option<T> {
     let text = text(node, name, problems)?;
     text.to_ascii_lowercase()
         .parse()
         .map_err(|bad: BadName| {
-            // `wanted` is for example "a gate: send, enter": the type, and the allowed names.
+            // `wanted` has the form "a gate: send, enter". Split it into the type and the allowed names.
             let (what, allowed) = bad.wanted.split_once(": ").unwrap_or((bad.wanted, ""));
             let near = hint(&text, near.iter().copied());
             problems.add(&node.span, format!("`{name}`: {text:?} is not {what}{near}"), allowed);
@@ -183,7 +183,7 @@ pub(crate) fn links(table: &mut Table<'_>, problems: &mut Problems) -> Option<Li
     let of_pair = |endpoint: &Endpoint| matches!(endpoint, Endpoint::RedisReplica(_));
     if let Some(all) = endpoint.as_ref().filter(|all| all.iter().all(of_pair)) {
         if let Some(node) = table.get("replica") {
-            let what = "a replication link belongs to no replica";
+            let what = "a Redis replication link does not take the key `replica`";
             problems.add(&node.span, what, "`{ endpoint = \"redis-1/replica\" }` alone");
         }
         return Some(Links { replica: Vec::new(), endpoint: all.clone() });

@@ -15,7 +15,7 @@ pub(super) enum PendingCall {
     InFlight(QuorumCall<ChangeReply>),
 }
 
-/// A grant that is not in use yet.
+/// A lock that was granted, before the attempt enters its critical section.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct ReceivedGrant {
     /// When the replica sent the request. The lease is counted from here.
@@ -43,10 +43,10 @@ impl From<Option<AttemptEnd>> for AfterRelease {
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Phase {
-    /// Drawing an epoch.
+    /// Waiting for a new epoch from the Postgres sequence.
     Minting(CommandId),
     Acquiring(QuorumCall<AcquireReply>),
-    /// Granted. The strategy needs one more answer before the grant counts.
+    /// The lock was granted, but a second command must confirm it.
     Confirming(CommandId, ReceivedGrant),
     /// Granted. The epoch is being published.
     Publishing(CommandId, ReceivedGrant),
@@ -59,7 +59,7 @@ pub(super) enum Phase {
     Releasing {
         after: AfterRelease,
         call: PendingCall,
-        /// Whether `call` is still the last renewal. The release follows its answer.
+        /// Whether `call` is a renewal that is still in flight. The release is sent after its answer.
         is_renewal: bool,
         /// The stores that have not confirmed the release.
         remaining: Vec<usize>,
@@ -76,9 +76,9 @@ pub(super) struct LeaseAttempt {
     pub tries: u16,
     /// How often a newer epoch was published before this attempt's own.
     pub overtaken: u16,
-    /// The epoch that was minted for the current try.
+    /// The epoch taken from the sequence for the current try.
     pub minted: Option<u64>,
-    /// The epoch that was published when `minted` was drawn.
+    /// The lock's published epoch at the time when `minted` was taken from the sequence.
     pub published: Option<u64>,
     /// The attempt sends no `acquire` after this time.
     pub give_up_at: At,

@@ -1,4 +1,4 @@
-//! What a lease strategy defines, the settings of a lease, and how its replies are read.
+//! The trait that lease strategies implement, with the types for their settings and replies.
 
 use std::fmt::Debug;
 use std::hash::Hash;
@@ -21,7 +21,7 @@ pub struct LockRequest {
 pub enum AcquireReply {
     /// Granted, with its epoch if the store counts epochs.
     Granted(Option<u64>),
-    /// Certainly not granted, with the reason.
+    /// The lock was definitely not granted. Contains the reason.
     NotGranted(&'static str),
     /// The command never reached the store.
     NotSent,
@@ -34,17 +34,17 @@ pub enum AcquireReply {
 pub struct Defects {
     /// Treats an unanswered `acquire` as a grant.
     pub takes_timeout_for_grant: bool,
-    /// Trusts its grant for ever.
+    /// The holder keeps working after its lease has expired.
     pub ignores_deadline: bool,
     /// Counts the lease from the reply instead of from the request.
     pub counts_lease_from_reply: bool,
     /// Repeats a release after the store answered that the lock belongs to somebody else.
     pub retries_foreign_release: bool,
-    /// Repeats its tries without jitter.
+    /// The replica retries without random jitter.
     pub skips_jitter: bool,
     /// Does not release the lock after a cancel.
     pub keeps_lock_when_cancelled: bool,
-    /// Does not release what a failed try has acquired.
+    /// After a failed acquisition, the replica does not release the lock on the stores that granted it.
     pub keeps_lock_after_failed_try: bool,
 }
 

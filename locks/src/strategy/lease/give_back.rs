@@ -14,7 +14,7 @@ use crate::strategy::critical_section::{AttemptEnd, end_after_answer};
 const MOST_TRIES: u16 = 3;
 
 impl<L: LeaseStrategy> LeaseMachine<L> {
-    /// Release the lock. If a renewal is still in flight, its answer comes first.
+    /// Release the lock. If a renewal is still in flight, wait for its answer first.
     pub(super) fn give_back(
         &mut self,
         attempt: &mut LeaseAttempt,

@@ -93,7 +93,7 @@ pub(super) fn record_answer<L: LeaseStrategy>(
     }
 }
 
-/// The joint answer of all stores.
+/// Combine the answers of all stores into one result.
 fn decision(call: &QuorumCall<ChangeReply>, quorum: usize, stores: usize) -> ChangeReply {
     if call.count(|reply| reply == ChangeReply::Applied) >= quorum {
         ChangeReply::Applied

@@ -129,7 +129,7 @@ impl<L: LeaseStrategy> Strategy for LeaseMachine<L> {
 }
 
 impl<L: LeaseStrategy> LeaseMachine<L> {
-    /// Handle an input of the current attempt. Returns the attempt's end when it is final.
+    /// Handle an input of the current attempt. Returns the attempt's outcome if it has ended.
     fn on_attempt(
         &mut self,
         attempt: &mut LeaseAttempt,
@@ -249,7 +249,7 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
             }
             return self.retry_later(attempt, now, end);
         }
-        // Some stores hold the lock, or may hold it, for an attempt that cannot use it.
+        // The acquisition failed, but some stores may have granted the lock. It must be released there.
         attempt.lease_end = sent.plus(self.settings.lease_ms);
         if self.lease.defects().keeps_lock_after_failed_try {
             return self.retry_later(attempt, now, end);
@@ -262,7 +262,7 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
     /// Schedule another try after a pause. Returns `end` if there is no time left for one.
     pub(super) fn retry_later(&mut self, attempt: &mut LeaseAttempt, now: At, end: AttemptEnd) -> Option<AttemptEnd> {
         let again = now.plus(self.pause_ms(attempt, false));
-        // Without a waiting time, try again only if the last try was overtaken, not if the lock was busy.
+        // A try that lost to a newer epoch is repeated even after the acquire timeout, up to `MOST_OVERTAKEN` times.
         let replaces_overtaken_try = end == OVERTAKEN && attempt.overtaken <= MOST_OVERTAKEN;
         if attempt.is_cancelled || (again > attempt.give_up_at && !replaces_overtaken_try) {
             return Some(end);
@@ -308,7 +308,7 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
         self.give_back(attempt, AfterRelease::RetryOrEnd((Outcome::Skipped, why)), PendingCall::Idle, out);
     }
 
-    /// Publish the grant's epoch if a guard needs it, otherwise enter.
+    /// Publish the grant's epoch if a guard needs it. Otherwise enter the critical section at once.
     fn publish(&mut self, attempt: &mut LeaseAttempt, grant: ReceivedGrant, out: &mut Outputs<L::Op>) {
         let (lock, seen) = (attempt.request.lock.clone(), attempt.published);
         let publish = grant
@@ -431,7 +431,7 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
 }
 
 impl<L> LeaseMachine<L> {
-    /// Change the lease strategy `L` inside. The model checker uses this to make replicas differ.
+    /// Modify the wrapped strategy. The model checker uses this to give each replica its own settings.
     #[must_use]
     pub fn map(self, change: impl FnOnce(L) -> L) -> Self {
         LeaseMachine { lease: change(self.lease), ..self }

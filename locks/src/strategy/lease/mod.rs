@@ -22,7 +22,7 @@ pub use definition::{AcquireReply, Defects, LeaseSettings, LeaseStrategy, LockRe
 #[cfg(feature = "strategies")]
 pub use machine::LeaseMachine;
 
-/// The transitions that all lease strategies have, and further ones.
+/// Builds a transition table from the rows that all lease strategies share, plus the given rows.
 macro_rules! transitions {
     ($($further:expr),* $(,)?) => {
         &[
@@ -52,10 +52,10 @@ macro_rules! transitions {
     };
 }
 
-/// For a strategy whose store counts epochs.
+/// The transition table of a lease strategy whose store generates the epochs.
 pub(super) const TRANSITIONS: &[(&str, &str, &str)] = transitions!();
 
-/// For a strategy that mints epochs when a guard checks them.
+/// The transition table of a lease strategy that takes its epochs from a Postgres sequence.
 pub(super) const MINTING_TRANSITIONS: &[(&str, &str, &str)] = transitions!(
     ("idle", "slot due, and a guard checks epochs", "minting"),
     ("minting", "an epoch was drawn", "acquiring"),

@@ -385,7 +385,7 @@ fn late_renewal_does_not_revive_a_stopped_handler() {
 
 #[test]
 fn cancel_releases_the_lock_in_every_state() {
-    // While acquiring: the answer shows whether there is anything to release.
+    // Cancel while acquiring: the store's answer shows whether there is anything to release.
     for (reply, end) in [
         (granted(1), vec!["send release"]),
         (Reply::Unknown, vec!["discard", "send release"]),
@@ -397,12 +397,12 @@ fn cancel_releases_the_lock_in_every_state() {
         assert!(driver.cancel().is_empty());
         assert_eq!(short(&driver.reply(reply)), end);
     }
-    // While waiting for a busy lock.
+    // Cancel while waiting for a busy lock.
     let mut driver = new_driver_with(|s| s.acquire_timeout_ms = 1000);
     driver.due();
     driver.reply(rows(0));
     assert_eq!(short(&driver.cancel()), ["skipped: cancelled"]);
-    // At gate `enter`: the driver withdraws the output, or the attempt has just passed the gate.
+    // Cancel at gate `enter`: the driver withdraws the output, or the attempt has just passed the gate.
     let mut driver = new_driver();
     driver.due();
     driver.reply(granted(1));
@@ -414,7 +414,7 @@ fn cancel_releases_the_lock_in_every_state() {
     driver.reply(granted(1));
     driver.cancel();
     assert_eq!(short(&driver.entered()), ["stop"]);
-    // While working.
+    // Cancel while the handler works.
     let mut driver = new_driver();
     driver.enter_at_once();
     assert_eq!(short(&driver.cancel()), ["stop"]);
@@ -422,12 +422,12 @@ fn cancel_releases_the_lock_in_every_state() {
     assert_eq!(short(&driver.left()), ["send release"]);
     assert!(driver.cancel().is_empty(), "nothing cancels a release");
     assert_eq!(short(&driver.reply(rows(1))), ["failed: cancelled"]);
-    // At gate `effect`.
+    // Cancel at gate `effect`.
     let mut driver = new_driver();
     driver.enter_at_once().work_ended(WorkEnd::Done);
     driver.cancel();
     assert_eq!(short(&driver.feed(Input::EffectRefused { attempt: attempt(1) })), ["leave at once: cancelled"]);
-    // After the effect was sent.
+    // Cancel after the effect was sent.
     let mut driver = new_driver();
     driver.enter_at_once().work_ended(WorkEnd::Done);
     driver.effect_sent();

@@ -19,10 +19,11 @@ enum ClosingAction {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct ClaimEnding {
     action: ClosingAction,
-    /// How the attempt ends. `None`: the effect's answer decides.
+    /// The attempt's outcome. `None` if it depends on the sink's answer to the effect.
     end: Option<AttemptEnd>,
     command: PendingCommand,
-    /// Whether `command` still belongs to the critical section. The closing command follows its answer.
+    /// Whether `command` was sent during the critical section and is still in flight. The claim is closed after its
+    /// answer.
     waits_for_section: bool,
     /// Whether the answer to the completion was lost. The row then shows whether the completion succeeded.
     needs_lookup: bool,
@@ -45,8 +46,8 @@ impl ClaimEnding {
     }
 }
 
-/// How to close a claim whose effect was sent. If the effect was certainly not accepted, other replicas may run the
-/// slot, unless it already had an effect.
+/// Decides from the sink's answer whether to complete the slot, or release it for other replicas. A slot is released
+/// only if it certainly has no accepted effect.
 fn closing_action(answer: Option<&EffectAnswer>) -> ClosingAction {
     match answer {
         None => ClosingAction::AwaitAnswer,

@@ -94,7 +94,7 @@ impl PgClaim {
         }
     }
 
-    /// Send a heartbeat while the handler works, and the key once it is done.
+    /// Send a heartbeat while the handler works. When the work is done, write the slot's idempotency key.
     fn send_if_due(&mut self, attempt: &mut ClaimAttempt, now: At, input: &Input, out: &mut Outputs) {
         let Phase::Inside { section, next_heartbeat, command, purpose } = &attempt.phase else { return };
         let version = attempt.version;

@@ -18,7 +18,7 @@ use crate::strategy::lease::LeaseSettings;
 use crate::strategy::{EffectAnswer, Info, Input, Output, Param, Reply, Session, SessionSpec, Strategy};
 
 pub(super) const SESSION: Session = Session("lock");
-/// How often a look without a result is repeated at once.
+/// The maximum number of immediate retries if reading the slot's row returns nothing.
 const MOST_EMPTY_LOOKS: u16 = 3;
 /// The slot's effect may have arrived, so the slot never runs again.
 const IN_DOUBT: AttemptEnd = (Outcome::Skipped, "in doubt: the slot never runs again");
@@ -32,7 +32,7 @@ pub struct PgClaim {
     attempt: Option<ClaimAttempt>,
 }
 
-/// The command on the session.
+/// The state of the session's current command. A session runs one command at a time.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) enum PendingCommand {
     /// Nothing was sent, and nothing is scheduled.
@@ -47,12 +47,12 @@ pub(super) enum Phase {
     Looking(CommandId),
     Waiting {
         until: At,
-        /// Whether this is the second look. The first one found a dead claim, and the second one may take the claim
-        /// over.
+        /// Whether the previous read found a claim with an overdue heartbeat. If the next read confirms that, the claim
+        /// is taken over.
         is_second_look: bool,
     },
     Claiming(CommandId),
-    /// The claim that was sent at `claimed` has no answer.
+    /// The claim sent at time `claimed` got no answer. The replica reads the row to see whether it succeeded.
     LookingUp {
         claimed: At,
         command: PendingCommand,
@@ -78,10 +78,10 @@ pub(super) struct ClaimAttempt {
     pub tries: u16,
     /// The attempt sends no `look` after this time.
     give_up_at: At,
-    /// No command about the claim is repeated after this time.
+    /// When the lease expires. Commands are not retried after this time.
     pub lease_end: At,
     is_cancelled: bool,
-    /// The version of the claim that the latest look found dead.
+    /// The version of the claim whose heartbeat was overdue at the last read.
     dead_version: Option<u64>,
     /// The version of this attempt's claim.
     pub version: u64,
@@ -187,7 +187,7 @@ impl PgClaim {
         self.mutant == Some(mutant)
     }
 
-    /// Handle an input of the current attempt. Returns the attempt's end when it is final.
+    /// Handle an input of the current attempt. Returns the attempt's outcome if it has ended.
     fn on_attempt(
         &mut self,
         attempt: &mut ClaimAttempt,
@@ -203,7 +203,7 @@ impl PgClaim {
                 self.on_claimed(attempt, now, *sent, reply, out)
             }
             (Phase::Waiting { until, is_second_look }, Input::Tick) if now >= *until => {
-                // The second look at a dead claim waits at its gate. A repeated look does not.
+                // The read that confirms an overdue heartbeat does not count as a retry, so it stops at its gate.
                 let is_retry = !is_second_look;
                 self.look(attempt, is_retry, out);
                 None
@@ -243,7 +243,7 @@ impl PgClaim {
         let dead_before = attempt.dead_version.take();
         let Some(claim) = ObservedClaim::of(reply) else {
             let why = match reply {
-                // Another replica inserted the row at the same moment. The next look returns it.
+                // Another replica inserted the row at the same moment. Reading again will return it.
                 Reply::Rows { .. } | Reply::Busy if attempt.tries < MOST_EMPTY_LOOKS => {
                     attempt.tries += 1;
                     self.look(attempt, true, out);
@@ -276,7 +276,7 @@ impl PgClaim {
         None
     }
 
-    /// Schedule another look. Ends the attempt if there is no time left for one.
+    /// Schedule another read of the slot's row. Ends the attempt if there is no time left.
     fn wait(&mut self, attempt: &mut ClaimAttempt, now: At, why: &'static str) -> Option<AttemptEnd> {
         let until = now.plus(self.settings.pause_ms(attempt.tries, Some(attempt.jitter), false));
         if until > attempt.give_up_at {

@@ -47,8 +47,8 @@ const COMMANDS: Commands = &[
 
 pub const INFO: Info = Info {
     name: "pg-claim",
-    text: "One row per slot, claimed by a compare-and-set on its version. A heartbeat keeps the claim alive. A dead \
-           claim is rescued under a higher epoch.",
+    text: "One row per slot, claimed by a compare-and-set on its version. A heartbeat keeps the claim alive. If the \
+           heartbeat stops, another replica takes the claim over with a higher epoch.",
     mutants: &[
         Mutant {
             name: CLAIMS_BY_ID,
@@ -58,15 +58,15 @@ pub const INFO: Info = Info {
         },
         Mutant {
             name: RESCUES_LIVE,
-            text: "A claim is taken over as soon as its heartbeat is found to be old, even once. So after an outage of \
-                   the store, jobs that are still running are started a second time.",
+            text: "A claim is taken over the first time that its heartbeat is overdue. So after an outage of the \
+                   store, jobs that are still running are started a second time.",
             broken: true,
             commands: &[],
         },
         Mutant {
             name: UNCHECKED_COMPLETE,
-            text: "Completing does not check the owner: a replica whose claim was rescued completes the slot, too, and \
-                   the slot ends twice.",
+            text: "Completing a slot does not check the owner: a replica whose claim was taken over also completes \
+                   the slot, so it is completed twice.",
             broken: true,
             commands: machine_rows(&[("complete", sql::COMPLETE_ANY)]),
         },

@@ -52,8 +52,8 @@ pub(super) const CLAIM: &str =
     claim!(token: "$2", owner: "$3", lease: "$4", only: "     and version = $5::bigint\n     and state = 'due'\n");
 pub(super) const CLAIM_BY_ID: &str = claim!(token: "$2", owner: "$3", lease: "$4", only: "");
 
-/// Takes over a claim that is dead by the database's clock. If the slot's key was written, the slot ends as `doubtful`
-/// instead.
+/// Takes over a claim whose heartbeat is overdue by the database's clock. If its effect may have been sent (state
+/// `sending`), marks the slot as `doubtful` instead.
 pub(super) const RESCUE: &str = "\
 with rescued as (
   update slot_claims
@@ -77,7 +77,7 @@ with rescued as (
 )
 select version, state from rescued";
 
-/// The heartbeat. A late heartbeat revives a dead claim that was not rescued yet.
+/// Updates the heartbeat. This also works for an overdue claim, as long as no other replica has taken it over.
 pub(super) const RENEW: &str = "\
 update slot_claims
    set heartbeat_at = clock_timestamp()
@@ -85,7 +85,7 @@ update slot_claims
    and version = $2::bigint
    and state in ('claimed', 'sending')";
 
-/// Writes the slot's key: from now on the effect may be sent.
+/// Writes the slot's idempotency key (state `sending`). Only then may the effect be sent.
 pub(super) const KEY: &str = "\
 update slot_claims
    set state = 'sending'
@@ -93,7 +93,7 @@ update slot_claims
    and version = $2::bigint
    and state = 'claimed'";
 
-/// Ends the slot. The version check makes sure that only one replica can do this.
+/// Sets the slot's final state. The version check makes sure that only one replica can do this.
 macro_rules! complete {
     ($only:literal) => {
         concat!(

@@ -23,7 +23,7 @@ pub struct Claimer {
     pub lease_ms: u64,
 }
 
-/// All `version`s are the claim's version, unless stated otherwise.
+/// The operations on a slot's row. A field `version` is the version of this replica's claim, unless stated otherwise.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum ClaimAction {
     /// Read the slot's row. Create it first if it is missing.
@@ -34,7 +34,8 @@ pub enum ClaimAction {
         /// The version that `Look` returned. `None`: claim the slot without checking.
         version: Option<u64>,
     },
-    /// Take over a dead claim. If its key was written, end the slot as doubtful instead.
+    /// Take over a claim whose heartbeat is overdue. If its effect may have been sent, mark the slot as doubtful
+    /// instead.
     Rescue {
         by: Claimer,
         /// The version that `Look` returned.
@@ -42,9 +43,9 @@ pub enum ClaimAction {
     },
     /// Send a heartbeat.
     Renew { version: u64 },
-    /// Write the slot's key.
+    /// Write the slot's idempotency key, which records that the effect is about to be sent.
     Key { version: u64 },
-    /// End the slot.
+    /// Set the slot's final state.
     Complete { how: FinalState, version: u64, check: CompletionCheck },
     /// Give the claim back, so that the slot is due again.
     Release { version: u64 },
@@ -53,9 +54,9 @@ pub enum ClaimAction {
 /// What `Complete` checks before it ends a slot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum CompletionCheck {
-    /// The version, and that the key is written.
+    /// Check the version, and that the idempotency key is written.
     Key,
-    /// The version only, because this variant writes no key.
+    /// Check only the version. For the variant that writes no idempotency key.
     Claim,
     Nothing,
 }
@@ -64,7 +65,7 @@ pub enum CompletionCheck {
 pub enum FinalState {
     /// The effect was accepted.
     Done,
-    /// The effect may have arrived, or not.
+    /// It is unknown whether the effect reached the sink.
     Doubtful,
 }
 
@@ -73,7 +74,7 @@ pub enum SlotState {
     #[default]
     Due,
     Claimed,
-    /// The key is written, so the effect may be on its way.
+    /// The idempotency key is written, so the effect may have been sent.
     Sending,
     Ended(FinalState),
 }
@@ -146,7 +147,7 @@ impl ClaimRow {
     }
 }
 
-/// A slot's row as a reply to `look` shows it.
+/// A slot's row, parsed from the reply to the command `look`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct ObservedClaim {
     pub state: SlotState,

@@ -17,7 +17,7 @@ fn rescued(version: i64, state: &str) -> Reply {
     Reply::Rows { affected: 1, row: vec![Param::Int(version), Param::Text(state.to_owned())] }
 }
 
-/// Look, claim and enter.
+/// Read the slot's row, claim it, and enter the critical section.
 fn enter(driver: &mut FakeDriver<PgClaim>) {
     driver.due();
     driver.reply(slot_row("due", 0, None, false));

@@ -59,8 +59,8 @@ pub const INFO: Info = Info {
         },
         Mutant {
             name: HOST_TOKEN,
-            text: "The token is the host's name, and the same token is let in again: two processes on one host both \
-                   hold the lock.",
+            text: "The token is the host name, and the lock is re-entrant for the same token: two processes on one \
+                   host both hold the lock.",
             broken: true,
             commands: machine_rows(&[("acquire", sql::OR_SAME_TOKEN)]),
         },

@@ -92,7 +92,7 @@ pub(super) const RELEASE: &str = release!(now: "clock_timestamp()", mine: "   an
 pub(super) const RELEASE_REPLICA: &str = release!(now: "$3::timestamptz", mine: "   and token = $2::text\n");
 pub(super) const RELEASE_ANY: &str = release!(now: "clock_timestamp()", mine: "");
 
-// A column without a time zone stores the session's time of day, which is another instant in another zone.
+// These statements simulate a column without a time zone: sessions in different zones disagree about the expiry time.
 pub(super) const ACQUIRE_ZONE_LESS: &str = acquire!(now: "(clock_timestamp()::timestamp at time zone 'UTC')", or: "");
 pub(super) const RENEW_ZONE_LESS: &str =
     renew!(now: "(clock_timestamp()::timestamp at time zone 'UTC')", lease: "$3", mine: "   and token = $2::text\n");

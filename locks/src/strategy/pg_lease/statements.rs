@@ -8,7 +8,6 @@ use crate::strategy::{Language, Op, Param, Reply, Wire};
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct LeaseStatement {
     pub action: LeaseAction,
-    /// The SQL.
     pub text: &'static str,
     pub lock: LockName,
     /// `None`: the statement does not check the owner.

@@ -63,7 +63,7 @@ impl Acquisition {
 const CANCELLED: AttemptEnd = (Outcome::Skipped, "cancelled");
 const NOT_HELD: AttemptEnd = (Outcome::Skipped, SESSION_LOST.1);
 
-/// How the attempt ends after this reply to a preparing statement. `None`: the statement succeeded.
+/// The attempt's outcome if a statement before the locking one has failed. `None`: the statement succeeded.
 fn failure(reply: &Reply) -> Option<AttemptEnd> {
     match reply {
         Reply::Rows { .. } => None,
@@ -75,7 +75,7 @@ fn failure(reply: &Reply) -> Option<AttemptEnd> {
 }
 
 impl PgRowLock {
-    /// Take the first step that is still missing.
+    /// Start acquiring the lock, skipping the preparations that are already done.
     pub(super) fn begin_acquisition(&mut self, attempt: &mut RowLockAttempt, has_epoch: bool, out: &mut Outputs) {
         let next = if self.needs_epochs && !has_epoch {
             Acquisition::Minting(self.send(attempt, RowLockAction::Epoch(EpochStatement::Mint), out))
@@ -89,7 +89,7 @@ impl PgRowLock {
         attempt.phase = Phase::Acquiring(next);
     }
 
-    /// Returns the attempt's end when it is final.
+    /// Handle an input while the lock is being acquired. Returns the attempt's outcome if it has ended.
     pub(super) fn on_acquiring(
         &mut self,
         attempt: &mut RowLockAttempt,
@@ -225,7 +225,7 @@ impl PgRowLock {
         }
     }
 
-    /// Publish the epoch if there is one, otherwise enter.
+    /// Publish the epoch if there is one. Otherwise enter the critical section at once.
     fn publish_or_enter(&mut self, attempt: &mut RowLockAttempt, now: At, out: &mut Outputs) -> Option<AttemptEnd> {
         let Some(epoch) = attempt.epoch else { return self.enter(attempt, now, out) };
         let publish = EpochStatement::Publish { lock: attempt.lock.clone(), epoch };

@@ -65,7 +65,7 @@ pub(super) struct RowLockAttempt {
     /// The attempt does not try again after this time.
     pub give_up_at: At,
     pub epoch: Option<u64>,
-    /// When the session's latest statement was sent. The transaction cannot have been idle for longer.
+    /// When the session's latest statement was sent. Postgres starts its idle timeout no earlier than this.
     pub last_statement: At,
     pub is_cancelled: bool,
     /// Whether the session was lost after the transaction began, and the transaction with it.
@@ -219,7 +219,7 @@ impl PgRowLock {
         settings
     }
 
-    /// Handle an input of the current attempt. Returns the attempt's end when it is final.
+    /// Handle an input of the current attempt. Returns the attempt's outcome if it has ended.
     fn on_attempt(
         &mut self,
         attempt: &mut RowLockAttempt,
@@ -298,7 +298,8 @@ impl PgRowLock {
         None
     }
 
-    /// The critical section is left: end the transaction, unless it is lost or still carries an unanswered effect.
+    /// End the transaction after the critical section, unless the session is lost or the effect's answer is still
+    /// missing.
     fn end_transaction(
         &mut self,
         attempt: &mut RowLockAttempt,
@@ -327,8 +328,8 @@ impl PgRowLock {
         None
     }
 
-    /// No command is ever repeated, because a command without an answer ends with its connection. `retry` only marks
-    /// the commands of an attempt's later tries.
+    /// Send a statement. An unanswered statement is never sent again: its connection is closed instead. `retry` is set
+    /// when the whole acquisition is being retried.
     pub(super) fn send(&mut self, attempt: &RowLockAttempt, action: RowLockAction, out: &mut Outputs) -> CommandId {
         self.commands = self.commands.wrapping_add(1);
         let command = CommandId(self.commands);

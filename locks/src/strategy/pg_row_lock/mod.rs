@@ -22,7 +22,7 @@ pub use machine::PgRowLock;
 #[cfg(feature = "strategies")]
 pub use statements::{OpenTransaction, RowLockAction, RowLockStatement, RowLockTables};
 
-/// How many leases a transaction may be idle before Postgres ends it.
+/// How long a transaction may be idle before Postgres ends it, as a multiple of the lease.
 pub const BOUND: u64 = 3;
 
 const NO_ROW: &str = "no-row";

@@ -14,8 +14,8 @@ pub(super) const ACQUIRE: &str = "select name from row_locks where name = $1::te
 #[cfg(feature = "strategies")]
 pub(super) const ACQUIRE_WAITING: &str = "select name from row_locks where name = $1::text for update";
 
-/// After a wait, the replica does not know since when it holds the row. If this second statement succeeds, the row is
-/// still locked, and the replica counts from the time at which it sent this statement.
+/// Confirms that the transaction is still open after waiting for the row lock. The replica cannot know when it got the
+/// lock, so it counts the idle timeout from this statement.
 pub(super) const CONFIRM: &str = "select name from row_locks where name = $1::text";
 
 pub(super) const COMMIT: &str = "commit";

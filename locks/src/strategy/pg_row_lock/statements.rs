@@ -40,7 +40,7 @@ pub enum RowLockAction {
     Undo,
     /// End a transaction that did not get the lock.
     Rollback,
-    /// A statement on the second session.
+    /// An epoch statement, which runs in a separate session outside the lock's transaction.
     Epoch(EpochStatement),
 }
 

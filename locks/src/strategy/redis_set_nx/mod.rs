@@ -59,7 +59,7 @@ pub const INFO: Info = Info {
         broken(
             LOOK_THEN_TAKE,
             "One command checks whether the key exists, and a second one sets it without checking: a replica that \
-             checks in between is let in too.",
+             checks in between also gets the lock.",
             &[("look", redis_keys::LOOK), ("acquire", redis_keys::SET_OVER)],
         ),
         broken(
@@ -74,19 +74,21 @@ pub const INFO: Info = Info {
         ),
         broken(
             NO_EVAL,
-            "Scripts are called by their hash only: a node that has forgotten them cannot release the lock.",
+            "Scripts are called by their hash only: after a node has lost its script cache, the lock cannot be \
+             released.",
             &[],
         ),
         broken(
             HOST_TOKEN,
-            "The token is the host's name, and the same token is let in again: two processes on one host both hold the \
-             lock.",
+            "The token is the host name, and the lock is re-entrant for the same token: two processes on one host \
+             both hold the lock.",
             &[("acquire", redis_keys::SET_OR_SAME)],
         ),
         broken(INSISTS, "A release that is answered with \"not yours\" is repeated for ever.", &[]),
         broken(
             LATE_COUNT,
-            "The lease is counted from the reply instead of from the request: a replica enters on an expired grant.",
+            "The lease is counted from the reply instead of from the request: a replica starts its work after the \
+             lock has expired.",
             &[],
         ),
         broken(ANY_POLICY, "The lock is stored on a node that may evict keys: the node evicts the lock.", &[]),

@@ -44,13 +44,15 @@ pub const INFO: Info = Info {
         },
         Mutant {
             name: ELAPSED_UNCHECKED,
-            text: "The time that asking took is not subtracted from the lease: a replica enters on an expired grant.",
+            text: "The time spent acquiring the lock is not subtracted from the lease: a replica starts its work \
+                   after the lock has expired.",
             broken: true,
             commands: &[],
         },
         Mutant {
             name: LEAKS_ON_FAILURE,
-            text: "A failed try does not release the keys that it got: they block every replica until they expire.",
+            text: "A replica that misses the quorum does not release the keys that it got: they block every replica \
+                   until they expire.",
             broken: true,
             commands: &[],
         },

@@ -30,7 +30,7 @@ const LEARNER: &str = "hw_learner";
 /// The role in which the grader acts as a replica.
 const GRADER: &str = "hw_grader";
 
-/// Settings that roles cannot change, and some that save time.
+/// The sandbox's Postgres settings: resource limits, and options that make it faster.
 const SETTINGS: &str = "\
 listen_addresses = ''
 unix_socket_permissions = 0700

@@ -21,7 +21,6 @@ use crate::warden::{Io, Process, Spawn};
 /// From this version on, Redis has `PEXPIRETIME`, and options to disable debug and module commands.
 const SEVEN: (u32, u32) = (7, 0);
 
-/// The name of the learner's user.
 const LEARNER: &str = "learner";
 
 /// The learner's rights.

@@ -20,7 +20,6 @@ pub enum Response {
     Text(Vec<u8>),
     /// Anything else, in words: a list, or invalid protocol.
     Other(String),
-    /// An error message.
     Error(String),
     /// The response is longer than the maximum. The connection cannot be used any more.
     TooLong,
@@ -53,7 +52,7 @@ impl Resp {
             match parse(&self.bytes) {
                 Parsed::Complete(response, length) => {
                     self.bytes.drain(..length);
-                    // Further bytes do not answer any command, because only one was sent.
+                    // Only one command was sent, so any further bytes are a protocol error.
                     return if self.bytes.is_empty() {
                         response
                     } else {

@@ -207,7 +207,7 @@ async fn load(app: &App, learner: &Learner, exercise: &'static Exercise) -> Resu
     let count = of_exercise.map_or(0, |row| u32::try_from(row.submissions).unwrap_or_default());
     let standing = to_standing(rows);
     let submissions = control.submissions(&learner.0, exercise.slug, MAX_ATTEMPTS).await?;
-    // Newest first. Submissions for which the lab failed do not count as attempts.
+    // List the newest submission first. Submissions that hit an internal error do not count as attempts.
     let mut left = standing.of(exercise).attempts;
     let attempts = (1..=count).rev().zip(submissions).map(|(number, of)| {
         let counts = !matches!(of.graded, Graded::LabFailed { .. });

@@ -76,7 +76,7 @@ impl<S: Strategy> Driver<S> {
         attempt
     }
 
-    /// Lets a finished attempt pass gate `done` because another one follows.
+    /// Releases a finished attempt from gate `done`, to make way for the next attempt.
     pub(super) fn pass_finished(&mut self) {
         if let Some(waiting) = self.gates.take_first(|waiting| waiting.gate == Gate::Done) {
             self.emit_passed(&waiting);

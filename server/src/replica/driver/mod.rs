@@ -30,7 +30,7 @@ pub(super) enum Message {
         slot: Slot,
         /// The lock that the attempt competes for.
         lock: LockName,
-        /// True if a timer fired it, false for control line `fire`.
+        /// True if a timer fired the slot, false if the control message `fire` did.
         by_timer: bool,
     },
     /// The slot's time was over before the timer was checked.
@@ -43,13 +43,13 @@ pub(super) enum Message {
     Pass(AttemptId, Option<Gate>),
     /// Cancels the current attempt.
     Cancel,
-    /// Ends the current work as if its time were over.
+    /// Makes the running handler finish now, as if its work were done.
     EndWork,
     /// The lease clock was moved, so timers must be checked.
     Elapsed,
     /// End after the current attempt. Another driver handles new attempts.
     Retire,
-    /// The driver that replaced this one got a slot, so a finished attempt may pass gate `done`.
+    /// The successor of this driver got a slot. Release any finished attempt that still waits at gate `done`.
     Replaced,
     /// Release all locks, then end.
     Shutdown,
@@ -88,7 +88,7 @@ struct Driver<S: Strategy> {
     /// driver cannot spin.
     last_tick: At,
     is_ending: bool,
-    /// Whether commands were sent in this turn.
+    /// Whether commands were sent in this iteration of the driver's loop.
     has_sent: bool,
     messages: mpsc::UnboundedSender<Message>,
     inbox: mpsc::UnboundedReceiver<Message>,
@@ -100,8 +100,8 @@ impl<S: Strategy> Driver<S> {
             while let Ok(message) = self.inbox.try_recv() {
                 self.handle(message);
             }
-            // Commands are sent when this task awaits, so write their events now. Events of replies may wait for more
-            // replies.
+            // Commands go out as soon as this task awaits, so flush their events first. Events about replies may stay
+            // buffered.
             if std::mem::take(&mut self.has_sent)
                 || self.context.flush_deadline().is_some_and(|until| until <= Instant::now())
             {
@@ -114,7 +114,7 @@ impl<S: Strategy> Driver<S> {
                 biased;
                 Some(message) = self.inbox.recv() => self.handle(message),
                 () = sleep_until_lease_time(timer) => {
-                    // Handle replies that have already arrived before the timer, however late they are.
+                    // Replies that have already arrived take priority over the timer, even if they are late.
                     yield_to_ready_tasks().await;
                     while let Ok(message) = self.inbox.try_recv() {
                         self.handle(message);
@@ -208,7 +208,7 @@ impl<S: Strategy> Driver<S> {
         let to = self.strategy.state();
         if from != to {
             let mut labels = S::info().transitions.iter().filter(|(f, _, t)| *f == from && *t == to);
-            // Use the label from the strategy's transition table if there is only one.
+            // Use the label from the transition table if exactly one row matches. Otherwise use the input's name.
             let on = match (labels.next(), labels.next()) {
                 (Some((_, on, _)), None) => on,
                 _ => name,
@@ -225,7 +225,7 @@ impl<S: Strategy> Driver<S> {
         outputs
     }
 
-    /// Takes back outputs of an attempt that wait at gates, as the contract of `Cancel` demands.
+    /// Withdraws the attempt's outputs that wait at gates, as `Input::Cancel` requires.
     fn take_back(&mut self, attempt: &AttemptId) {
         while let Some(waiting) =
             self.gates.take_first(|waiting| waiting.attempt == *attempt && waiting.gate != Gate::Done)

@@ -32,8 +32,8 @@ fn has_passed(not_after: Option<At>) -> bool {
 }
 
 impl<S: Strategy> Driver<S> {
-    /// Performs outputs in order, up to the first closed gate. Commands named `passed` share the gate that was just
-    /// passed: Redlock's five commands have one gate.
+    /// Performs outputs in order, up to the first closed gate. Commands with the name in `passed` do not wait again, so
+    /// that Redlock's five commands pass their gate together.
     pub(super) fn perform(&mut self, mut outputs: VecDeque<Output<S::Op>>, mut passed: Option<&'static str>) {
         while let Some(output) = outputs.pop_front() {
             match self.decide(&output, passed) {

@@ -27,7 +27,7 @@ pub(super) trait Client: 'static {
     type Conn;
     type Call;
     type Answer;
-    /// The answer if certainly no byte of the call was sent.
+    /// The result of a call that was definitely never sent.
     const NOT_SENT: Self::Answer;
     /// The answer if the call may or may not have been executed.
     const UNKNOWN: Self::Answer;
@@ -54,7 +54,7 @@ impl<C: Client> Clone for Session<C> {
 
 pub(super) struct Spec {
     pub(super) endpoint: Endpoint,
-    /// The name within the replica.
+    /// The session's name, unique within the replica.
     pub(super) name: String,
     /// Limit for each step of reconnecting.
     pub(super) limit: Duration,

@@ -110,8 +110,8 @@ async fn pass_gates_until(
     }
 }
 
-/// The attempt that a step with `until` moves. A replica may have several attempts, for different schedules or from
-/// before a change of the set-up. The oldest one that does not wait at that gate yet is moved.
+/// Picks the attempt that an `advance` step with `until` applies to: the oldest one that is not at that gate yet. A
+/// replica can have several attempts, for different schedules or set-ups.
 fn attempt_to_move(replica: &ReplicaState, until: &Gate) -> Option<AttemptId> {
     let is_there = |attempt: &AttemptState| attempt.at.iter().any(|(gate, _)| until.covers(gate));
     let running = || replica.attempts.iter().filter(|(_, attempt)| attempt.outcome.is_none());
@@ -126,7 +126,7 @@ fn running_replica<'a>(state: &'a RunState, name: &str) -> Option<Result<&'a Rep
     Some(if replica.runs() { Ok(replica) } else { Err(ActError::NotRunning { name: name.to_owned() }) })
 }
 
-/// Whether the replica has anything to do besides attempts that ended.
+/// Whether the replica has an unfinished attempt, or a slot that it has not started.
 fn has_next(env: &Environment, name: &str) -> bool {
     env.state_watch.look(|state| state.replicas.get(name).is_some_and(ReplicaState::has_next))
 }
@@ -153,7 +153,7 @@ fn check_time_for_work<T>(
     }
 }
 
-/// Whether the replica runs and still waits at the gate where it made stop `number`.
+/// Whether the replica is running and still waits at the same gate. `number` identifies one arrival at a gate.
 fn is_waiting_at(state: &RunState, name: &str, number: u64) -> bool {
     let Some(replica) = state.replicas.get(name).filter(|replica| replica.runs()) else { return false };
     replica.attempts.values().any(|attempt| attempt.at.iter().any(|(_, other)| *other == number))

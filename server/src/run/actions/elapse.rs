@@ -1,5 +1,5 @@
-//! `elapse`: skips time. All expiry times in the stores come closer, and the lease clocks of all replicas move ahead by
-//! the same amount. This is made for stepping by hand, where people think for longer than any lease lasts.
+//! `elapse`: skips time. All expiry times in the stores move earlier, and the lease clocks of all replicas move ahead
+//! by the same amount. This lets a learner who steps by hand expire a long lease without waiting.
 
 use locks::ids::Endpoint;
 

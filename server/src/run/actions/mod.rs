@@ -44,7 +44,7 @@ mod wait;
 
 /// Performs an action as step number `step` of the script, and logs its beginning and its end.
 pub async fn step(env: &Environment, step: u32, action: &Action) -> Result<(), ActError> {
-    // `role` steps give replicas other names. The log has the real ones.
+    // Resolve the aliases that `role` steps have assigned, so that the log has the replicas' real names.
     let action = &action.clone().renamed(|name| env.state().aliases.resolve(name));
     env.recorder.note(Kind::StepBegan { step, action: action.clone() });
     let result = if env.is_live() {

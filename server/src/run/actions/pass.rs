@@ -14,7 +14,7 @@ use crate::run::state::{AttemptState, ReplicaState};
 pub(super) struct Waiting {
     pub(super) attempt: AttemptId,
     pub(super) gate: Gate,
-    /// Identifies this stop among all stops of the replica, since an attempt may reach the same gate again.
+    /// A unique number for this arrival at the gate. An attempt may reach the same gate more than once.
     pub(super) number: u64,
     pub(super) outcome: Option<Outcome>,
 }

@@ -17,7 +17,7 @@ pub(super) async fn run(env: &Environment, node: Endpoint, command: &str) -> Res
     }
     let words = outsider::words(command)?;
     let words: Vec<&str> = words.iter().map(String::as_str).collect();
-    let Some(name) = words.first() else { return Err(ActError::BadValue("an empty Redis command".to_owned())) };
+    let Some(name) = words.first() else { return Err(ActError::BadValue("the Redis command is empty".to_owned())) };
     let subcommand = words.get(1).map(|word| format!("{name}|{word}"));
     let mut connection = outsider::connect(env, node).await?;
     let mut info = redis::cmd("COMMAND");

@@ -39,8 +39,8 @@ pub(super) async fn run(env: &Environment, step: &RoleStep) -> Result<(), ActErr
     }
 }
 
-/// The replica that has the name already, if it has the role; otherwise the one that got the role last. A replica with
-/// a fault keeps its name, because the script still has to end that fault.
+/// Picks the replica for a `role` step. Prefers `own`, the replica that the name refers to now, and otherwise the one
+/// that got the role last. A replica with an active fault is never renamed, because a later step must end that fault.
 fn find_replica(env: &Environment, roles: &Roles, step: &RoleStep, own: &str) -> Option<String> {
     let schedule = step.schedule.as_deref();
     let has_role = |name: &str| roles.role(name, schedule) == step.is;
@@ -61,7 +61,7 @@ fn no_replica_has_role(step: &RoleStep) -> String {
         Role::Waiter => format!("no replica waited for the lock{lock}"),
         Role::Idle => format!("no replica was without the lock{lock}"),
     };
-    format!("{what} within {} ms, so there is none to call {}", step.limit_ms, step.replica)
+    format!("{what} within {} ms, so the `role` step cannot assign the name {}", step.limit_ms, step.replica)
 }
 
 /// Waits until the store no longer holds a lock for the replica. Under a strategy without leases it waits for the time

@@ -17,7 +17,7 @@ pub(super) async fn run(env: &Environment, names: &[String]) -> Result<(), ActEr
         let asked_us = now_us();
         let terminated = backends::terminate_of(env, name).await?;
         if terminated == 0 {
-            return Err(ActError::Inconclusive(format!("{name} had no backend in Postgres")));
+            return Err(ActError::Inconclusive(format!("{name} has no Postgres connection to terminate")));
         }
         env.begin_fault(what.clone(), asked_us, Some(now_us()));
         env.end_faults(|open| *open == what);

@@ -62,7 +62,6 @@ struct Shared {
 }
 
 impl Sessions {
-    /// Creates an empty list of sessions.
     pub fn new(lab: Arc<Lab>, run_store: RunStore, limits: Limits) -> Sessions {
         let folder = lab.data_dir().root().join("live");
         let (open, opening, suspended) = (Mutex::default(), tokio::sync::Mutex::default(), Mutex::default());
@@ -148,7 +147,7 @@ impl Sessions {
         self.0.open().iter().find(its).cloned()
     }
 
-    /// The run of the learner's lab session that was closed because no page showed it. Returns each run only once.
+    /// If the learner's lab session was closed because no page showed it, returns its run. Later calls return `None`.
     pub fn take_suspended(&self, owner: &str) -> Option<RunId> {
         self.0.suspended().remove(owner)
     }
@@ -178,12 +177,12 @@ async fn run_detached(
 }
 
 impl Shared {
-    /// Ignores poisoning: sessions are added and removed as a whole.
+    /// A poisoned mutex is safe to use here, because a panic cannot leave a session half added or removed.
     fn open(&self) -> MutexGuard<'_, Vec<Arc<LiveSession>>> {
         self.open.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Ignores poisoning: entries are added and removed as a whole.
+    /// A poisoned mutex is safe to use here, because a panic cannot leave an entry half written.
     fn suspended(&self) -> MutexGuard<'_, BTreeMap<String, RunId>> {
         self.suspended.lock().unwrap_or_else(PoisonError::into_inner)
     }

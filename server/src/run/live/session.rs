@@ -65,7 +65,7 @@ struct History {
 /// The moves of a session, as the page shows them.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DecisionSummary {
-    /// A link that repeats the moves.
+    /// A URL that replays the moves.
     pub address: String,
     /// The number of moves.
     pub count: usize,
@@ -140,15 +140,16 @@ impl LiveSession {
         self.act_in_script(action, None).await
     }
 
-    /// Replays the moves of a link. Each move waits until the replicas have handled the one before: if two replicas ask
-    /// for the lock one after the other, the first must also be answered first.
+    /// Replays the moves of a shared URL. Each move waits until the replicas have handled the previous one, so that
+    /// lock requests are answered in their original order.
     pub async fn play_moves(&self, moves: impl IntoIterator<Item = Action>) {
         let undo_count = self.history.lock().await.undo_count;
         for action in moves {
             if self.act_in_script(action, Some(undo_count)).await.is_err() {
                 return;
             }
-            // A replica that waits for a lock or behind a held link gets no answer. The limit ends the wait then.
+            // Ignore a timeout: a replica gets no answer while it waits for a lock, or while its link holds messages
+            // back.
             self.env.state_watch.until(SETTLE_LIMIT, |run| run.has_heard().then_some(())).await;
         }
     }
@@ -164,8 +165,8 @@ impl LiveSession {
         }
     }
 
-    /// `script` is the undo count at the start of the script that this action belongs to, if any. The action is refused
-    /// if a move was taken back since.
+    /// Executes an action. If it is part of a script, `script` is the undo count from when the script started. The
+    /// action is refused if a move was undone since then.
     async fn act_in_script(&self, action: Action, script: Option<u32>) -> Result<u32, ActError> {
         let mut history = self.history.lock().await;
         if self.is_over() || script.is_some_and(|undo_count| undo_count != history.undo_count) {
@@ -198,7 +199,7 @@ impl LiveSession {
             return Err(ActError::Ended);
         }
         if self.setup().gated == Gated::No {
-            return Err(ActError::BadValue("only a session in step-by-step mode can take moves back".to_owned()));
+            return Err(ActError::BadValue("moves can only be undone in step-by-step mode".to_owned()));
         }
         if history.decisions.made.is_empty() {
             return Err(ActError::NothingToTakeBack);
@@ -220,7 +221,7 @@ impl LiveSession {
         self.summary.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    /// Ignores poisoning: the summary is replaced as a whole.
+    /// A poisoned mutex is safe to use here, because the summary is replaced in one assignment.
     fn publish_summary(&self, summary: DecisionSummary) {
         *self.summary.lock().unwrap_or_else(PoisonError::into_inner) = summary;
     }
@@ -279,7 +280,7 @@ impl LiveSession {
         }
     }
 
-    /// Ignores poisoning: the journal is replaced as a whole.
+    /// A poisoned mutex is safe to use here, because the journal is replaced in one assignment.
     fn journal(&self) -> MutexGuard<'_, Option<Journal>> {
         self.journal.lock().unwrap_or_else(PoisonError::into_inner)
     }

@@ -35,7 +35,7 @@ pub(super) async fn observe(
     let mut known = BTreeSet::new();
     loop {
         if let Err(error) = follow(&arena, node, &recorder, &on_change, &mut subscribing, &mut known).await {
-            tracing::debug!(node, %error, "a node is not observed");
+            tracing::debug!(node, %error, "cannot watch the keys of a Redis node; retrying");
         }
         sleep(RETRY_DELAY).await;
     }
@@ -57,7 +57,7 @@ async fn follow(
     subscribing.take();
     for key in std::mem::take(known) {
         read(&mut reading, node, &key, recorder, known).await?;
-        // The event is empty, because it is unknown what happened to the key.
+        // Pass an empty event name, because it is unknown what happened to the key.
         on_change(&key, "");
     }
     let mut messages = subscription.on_message();

@@ -30,7 +30,7 @@ const RETRY_DELAY: Duration = Duration::from_millis(100);
 pub(super) struct Expired(Mutex<BTreeSet<(u8, String)>>);
 
 impl Expired {
-    /// Takes a notification of a node.
+    /// Updates the set from a keyspace notification.
     pub(super) fn update(&self, node: u8, key: &str, event: &str) {
         let mut keys = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if event == "expired" {
@@ -67,7 +67,7 @@ pub(super) struct ReadResult {
     pub(super) readings: Vec<Reading>,
     /// When to read again even if no change is reported.
     pub(super) again: Option<Instant>,
-    /// Is the result complete? It is not if a node that should run did not answer in time.
+    /// False if a node that should be running did not answer in time.
     pub(super) whole: bool,
 }
 
@@ -130,7 +130,7 @@ impl Reader {
                     self.seen.retain(|(of, _), _| *of != node);
                     silent = true;
                 }
-                Err(error) => tracing::error!(%error, "a node's reader failed"),
+                Err(error) => tracing::error!(%error, "the task that reads locks from a Redis node failed"),
             }
         }
         if !stopped.contains(&Endpoint::Postgres) {

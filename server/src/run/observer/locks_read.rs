@@ -13,7 +13,8 @@ use crate::clock;
 use crate::run::log::Recorder;
 use crate::run::state_watch::StateWatch;
 
-/// Expired locks are read this much after their computed expiry, so that the database's clock has passed it too.
+/// How long after its computed expiry a lock is read again. The delay ensures that it has also expired by the
+/// database's clock.
 pub(super) const BEHIND_EXPIRY: Duration = Duration::from_micros(500);
 
 /// An expiry that is computed from a remaining time may differ by this much between two readings of the same lock.

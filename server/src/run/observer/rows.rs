@@ -61,7 +61,7 @@ impl Rows {
         let notice: Notice = match serde_json::from_str(payload) {
             Ok(notice) => notice,
             Err(error) => {
-                tracing::error!(%error, payload, "cannot read a notice of Postgres");
+                tracing::error!(%error, payload, "cannot parse a row change notification from Postgres");
                 return Vec::new();
             }
         };
@@ -103,7 +103,7 @@ fn audited(row: Value) -> Option<(DateTime<Utc>, Kind)> {
 
 fn parse<T: serde::de::DeserializeOwned>(row: Value) -> Option<T> {
     serde_json::from_value(row.clone())
-        .inspect_err(|error| tracing::error!(%error, %row, "a row does not match its table"))
+        .inspect_err(|error| tracing::error!(%error, %row, "a row in a Postgres notification has unexpected columns"))
         .ok()
 }
 

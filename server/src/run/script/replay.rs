@@ -21,7 +21,7 @@ use locks::setup::{Gated, Setup, SetupChange};
 const GAP_US: u64 = 20_000;
 /// Added to each wait for something that happened between two actions, because it may take longer in the new run.
 const SLACK_US: u64 = 50_000;
-/// The longest pause after a step that does not wait for its own result.
+/// The longest wait to insert after a step that returns before it has taken effect.
 const SETTLES_US: u64 = 300_000;
 
 /// The steps that repeat a log. `events` must be in order of time, `setup` is the set-up before the first event, and
@@ -88,7 +88,7 @@ struct Writer<'a> {
     since_us: u64,
     /// When an attempt last made progress.
     moved_us: u64,
-    /// The latest step does not wait for its own result, so the next one needs a pause.
+    /// Whether the latest step returns before it has taken effect, so that a wait must follow it.
     settles: bool,
     steps: Vec<Action>,
     /// The latest step is an `advance`, and can be extended by the next one of the same replica.
@@ -114,10 +114,11 @@ impl Writer<'_> {
     fn take(&mut self, nth: usize, action: &Action) {
         let at_us = self.events[nth].at_us;
         let action = match action {
-            // Roles are computed again, and `advance` steps already wait until the lock is held.
+            // Drop `role` steps, which are generated again, and waits for a held lock, which `advance` steps already
+            // include.
             Action::Role(_) => return,
             Action::Wait(Wait::Lock { states, .. }) if *states == [LockState::Held] => return,
-            // Replicas stop at this gate anyway, and strategies without a lock do not have it.
+            // Drop this step: replicas stop before `acquire` anyway, and the strategy `none` has no such gate.
             Action::Advance(Advance { until: Some(Gate::Send(Some(command))), .. }) if command == "acquire" => return,
             Action::Set(change) => {
                 // Leave out changes of the timers, because the script fires slots itself.
@@ -219,10 +220,10 @@ impl Writer<'_> {
         let until = match (passed, reached) {
             // Nothing to advance: the replica did nothing, or only reached gate `done`, which the next `advance` passes.
             (None, _) | (Some(Gate::Done), None) => return,
-            // No gate before the request for the lock exists in all strategies.
+            // Name no target gate here, because the gates before `acquire` differ between strategies.
             (_, None) | (Some(Gate::Done), _) => None,
             (_, Some(Gate::Send(Some(command)))) if command == "acquire" => None,
-            // Strategies release a lock with different commands.
+            // Wait for any command, because each strategy releases its lock with a different one.
             (_, Some(Gate::Send(_))) => Some(Gate::Send(None)),
             (_, Some(gate)) => Some(gate.clone()),
         };

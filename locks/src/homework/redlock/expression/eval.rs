@@ -10,7 +10,7 @@ pub enum Value {
 }
 
 impl Value {
-    /// The number. A boolean counts as 0 or 1.
+    /// The value as an integer. A boolean counts as 0 or 1.
     pub fn number(self) -> i64 {
         match self {
             Value::Number(n) => n,
@@ -24,7 +24,7 @@ impl Value {
 }
 
 pub(super) fn value(tree: &Tree, variables: &dyn Fn(&str) -> Option<Value>) -> Result<Value, Mistake> {
-    let too_large = || tree.place.mistake("the value is too large here");
+    let too_large = || tree.place.mistake("the result of this operation is too large");
     Ok(match &tree.node {
         Node::Number(n) => Value::Number(*n),
         Node::Bool(is) => Value::Bool(*is),

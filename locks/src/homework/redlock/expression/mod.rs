@@ -22,7 +22,6 @@ use parse::Tree;
 
 use crate::homework::Mistake;
 
-/// The type of an expression.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Type {
     Number,

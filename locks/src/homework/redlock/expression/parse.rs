@@ -52,7 +52,7 @@ pub(super) struct Definition {
     pub tree: Tree,
 }
 
-/// Reads a line. `None`: it is empty.
+/// Parses one line. Returns `None` for an empty line.
 pub(super) fn definition(tokens: &[Token], line: u32, wanted: &[Wanted]) -> Result<Option<Definition>, Mistake> {
     let Some(first) = tokens.first() else { return Ok(None) };
     let names = || wanted.iter().map(|wanted| format!("`{}`", wanted.name)).collect::<Vec<_>>().join(", ");
@@ -67,7 +67,7 @@ pub(super) fn definition(tokens: &[Token], line: u32, wanted: &[Wanted]) -> Resu
     parser.expect("=")?;
     let (tree, is) = parser.expression()?;
     if let Some(token) = parser.tokens.get(parser.at) {
-        return Err(token.place.mistake(format!("the expression ends before `{}`", token.word.text())));
+        return Err(token.place.mistake(format!("unexpected `{}` after the end of the expression", token.word.text())));
     }
     let of = wanted[index].value_type;
     if is != of {

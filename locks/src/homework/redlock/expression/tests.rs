@@ -58,9 +58,9 @@ fn invalid_expressions_are_refused_with_their_position() {
         ("x = 1\nok = n", 2, 6, "must be true or false"),
         ("x = 1\nok = n > m", 2, 10, "`m` is not known here (allowed: `n`, `x`)"),
         ("x = 1\nok = 1 < n < 3", 2, 8, "two comparisons"),
-        ("x = 1\nok = n = 3", 2, 8, "ends before `=`"),
+        ("x = 1\nok = n = 3", 2, 8, "unexpected `=`"),
         ("x = (1\nok = true", 1, 7, "`)` expected"),
-        ("x = 1 2\nok = true", 1, 7, "ends before `2`"),
+        ("x = 1 2\nok = true", 1, 7, "unexpected `2`"),
         ("x = 12ab", 1, 5, "not a number"),
         ("x = 99999999999999999999", 1, 5, "not a number"),
         ("x = 1.2.3", 1, 5, "not a number"),
@@ -68,7 +68,7 @@ fn invalid_expressions_are_refused_with_their_position() {
         ("x = 1.5", 1, 5, "must be a number, but this is a decimal fraction"),
         ("x = n - 0.5", 1, 9, "can only multiply or divide"),
         ("x = 0.5 * 0.5", 1, 5, "can only multiply or divide"),
-        ("x = ü", 1, 5, "has no meaning"),
+        ("x = ü", 1, 5, "is not allowed"),
         ("# ü\ny = 1", 2, 1, "cannot be defined (allowed: `x`, `ok`)"),
         ("x = 1\nx = 2", 2, 1, "twice"),
         ("x = 1\n", 1, 1, "`ok` is not defined"),
@@ -103,5 +103,5 @@ fn nesting_and_length_are_limited() {
     // A long line without nesting is allowed, up to the maximum number of tokens.
     assert_eq!(x(&("1".to_owned() + &" + 1".repeat(400))), 401);
     let why = read(&format!("x = 1{}\nok = true", " + 1".repeat(3000)), WANTED).unwrap_err();
-    assert!(why.message.contains("more than 1000 words"), "{}", why.message);
+    assert!(why.message.contains("more than 1000 names"), "{}", why.message);
 }

@@ -57,7 +57,8 @@ pub(super) fn tokens(line: &str, number: u32) -> Result<Vec<Token>, Mistake> {
         }
         let place = Place { line: number, column };
         if tokens.len() == MAX_TOKENS {
-            return Err(place.mistake(format!("more than {MAX_TOKENS} words in a line")));
+            return Err(place
+                .mistake(format!("the line is too long: it has more than {MAX_TOKENS} names, numbers and operators")));
         }
         let length = if first.is_whitespace() {
             first.len_utf8()
@@ -73,7 +74,8 @@ pub(super) fn tokens(line: &str, number: u32) -> Result<Vec<Token>, Mistake> {
             length
         } else {
             let sign = SYMBOLS.iter().find(|sign| rest.starts_with(**sign));
-            let sign = sign.ok_or_else(|| place.mistake(format!("`{first}` has no meaning here")))?;
+            let sign =
+                sign.ok_or_else(|| place.mistake(format!("the character `{first}` is not allowed in an expression")))?;
             let symbol = match *sign {
                 "≤" => "<=",
                 "≥" => ">=",

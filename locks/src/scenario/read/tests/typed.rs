@@ -64,7 +64,7 @@ fn text_with_only_one_meaning_is_corrected() {
 fn a_cron_expression_is_refused_with_its_interval() {
     assert_snapshot!(script("cron = \"*/5 * * * *\"", &[FIRE]), @"
     bad.toml:4:8: `cron` turns timers on or off and takes no cron expression
-        allowed: no `cron` if steps start the slots, with `fire`; if timers start them: `cron = true`, `every_s = 300` and `gated = false`
+        allowed: `cron = true`, `every_s = 300` and `gated = false` to start slots by timer; or remove `cron` and start slots with `fire` steps
     ");
     for (cron, every_s) in
         [("0 * * * *", 3600), ("*/10 * * * * *", 10), ("@hourly", 3600), ("0 9 * * 1-5", 5), ("* * * * *", 60)]
@@ -101,7 +101,7 @@ fn misplaced_keys_name_their_table() {
     bad.toml:3:1: `overlaps` does not belong in a scenario
         allowed: `overlaps` below `[expect]`
     bad.toml:4:1: `fire` does not belong in a scenario
-        allowed: `fire` in a step: the line before it is `[[step]]`
+        allowed: `fire` in a step, below a `[[step]]` line
     bad.toml:6:1: `title` does not belong in `setup`
         allowed: `title` at the top of the file, before the first line in brackets
     bad.toml:9:1: `overlaps` is not an action and does not belong in a step

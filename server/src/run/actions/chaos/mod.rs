@@ -32,7 +32,9 @@ pub(super) async fn run(env: &Environment, seed: u64, faults: u64, limit_ms: u64
     let mut result = Ok(());
     for next in series::draw_series(seed, faults, &state) {
         if Instant::now() >= deadline {
-            result = Err(ActError::Inconclusive(format!("the series did not finish within {limit_ms} ms")));
+            result = Err(ActError::Inconclusive(format!(
+                "the `chaos` step did not finish within {limit_ms} ms; raise its limit_ms"
+            )));
             break;
         }
         let done = match next {

@@ -1,5 +1,5 @@
-//! Draws the series of moves and faults for a seed. The series depends only on the parameters, so it is the same on
-//! every machine.
+//! Generates a pseudo-random sequence of moves and faults. The same seed and parameters give the same sequence on every
+//! machine.
 
 use std::time::Duration;
 
@@ -37,7 +37,7 @@ const MAX_MOVES: u64 = 4;
 /// The longest wait between two moves.
 const MAX_WAIT_MS: u64 = 40;
 
-/// Draws a series with this number of faults and moves between them. It ends every fault that it begins.
+/// Generates a sequence with this number of faults, and moves between them. Every fault is ended within the sequence.
 pub(super) fn draw_series(seed: u64, faults: u64, state: &ChaosState) -> Vec<Move> {
     let mut random = StdRng::seed_from_u64(seed);
     let mut series = Vec::new();
