@@ -7,7 +7,7 @@ use leptos::prelude::*;
 use crate::components::run_view;
 use crate::data::{ComparedRun, MovesPage, PageProblem, RunLine, RunPage};
 use crate::homework::{self, HomeworkPage};
-use crate::lesson::{self, LessonPage};
+use crate::lesson::LessonPage;
 use crate::matrix::MatrixPage;
 use crate::page;
 
@@ -43,11 +43,7 @@ impl Page {
             Page::Start => ("/", "", page::start::page().to_html()),
             Page::Run(run) if run.owner => ("/lab", "Lab", stage("Lab", *run)),
             Page::Run(run) => ("/runs", "Run", stage("Run", *run)),
-            Page::Lesson(LessonPage::Agenda(progress)) => ("/lesson", "Lesson", lesson::agenda::main(&progress)),
-            Page::Lesson(LessonPage::Step(step)) => ("/lesson", "Lesson", lesson::page::main(*step)),
-            Page::Lesson(LessonPage::Scenes(step)) => ("/lesson", "Lesson", lesson::scenes::main(*step)),
-            Page::Lesson(LessonPage::Glossary) => ("/lesson", "Glossary", lesson::glossary::main()),
-            Page::Lesson(LessonPage::Certificate(of)) => ("/lesson", "What was proved", lesson::certificate::main(&of)),
+            Page::Lesson(lesson) => ("/lesson", lesson.title(), lesson.main().to_html()),
             Page::Matrix(matrix) => ("/matrix", "Matrix", crate::matrix::page::main(&matrix)),
             Page::Homework(HomeworkPage::List(standing)) => ("/homework", "Homework", homework::list::main(&standing)),
             Page::Homework(HomeworkPage::Exercise(of)) => ("/homework", of.exercise.title, homework::page::main(&of)),
@@ -71,9 +67,7 @@ pub fn document(page: Page) -> String {
     let program = match &page {
         Page::Start => START.to_owned(),
         Page::Run(_) => PROGRAM.to_owned(),
-        Page::Lesson(LessonPage::Step(step)) if step.stage.is_some() => format!("{PROGRAM}{LESSON}"),
-        Page::Lesson(LessonPage::Scenes(_)) => PROGRAM.to_owned(),
-        Page::Lesson(_) => LESSON.to_owned(),
+        Page::Lesson(lesson) if lesson.is_interactive() => PROGRAM.to_owned(),
         Page::Matrix(_) => MATRIX.to_owned(),
         Page::Homework(HomeworkPage::Exercise(_)) => HOMEWORK.to_owned(),
         Page::Runs(_) => RUNS.to_owned(),
@@ -111,11 +105,6 @@ const MATRIX: &str = r#"<script type="module" src="/matrix.js"></script>
 
 /// Plays the run on the start page. Blocks rendering, so that the end of the run is not visible first.
 const START: &str = "<script src=\"/start.js\" defer blocking=\"render\"></script>\n";
-
-/// Updates the lesson without reloading it and ticks tasks as soon as they are done. The page works without this
-/// script.
-const LESSON: &str = r#"<script type="module" src="/lesson.js"></script>
-"#;
 
 /// Highlights the code in the editor, saves it while the learner types, and submits without reloading the page. The
 /// page works without this script.

@@ -56,7 +56,7 @@ pub mod steps;
 #[cfg(feature = "hydrate")]
 pub fn hydrate() {
     components::run_view::hydrate();
-    scenes::ROOT.hydrate();
+    scenes::hydrate();
 }
 
 #[cfg(feature = "ssr")]

@@ -17,7 +17,6 @@ mod stream;
 pub(crate) use changes::on_change;
 pub(crate) use drive::drive;
 use http::{Body, send};
-pub(crate) use stream::Listener;
 
 /// Number of events per request when the log is fetched.
 const PAGE: u64 = 5000;

@@ -2,13 +2,14 @@
 
 use std::collections::BTreeSet;
 
+use leptos::prelude::*;
 use locks::homework::EXERCISES;
-use locks::lesson::Check;
+use locks::lesson::{Check, STEPS, Step};
 
 use super::content::Lesson;
-use super::state::Known;
+use super::state::{Known, ProofAt};
+use crate::components::icons::Icon;
 use crate::homework::{Passed, Standing, passed_in_a_line};
-use crate::html::Html;
 use crate::stage::view::words;
 
 #[derive(Clone, Debug, Default)]
@@ -21,13 +22,10 @@ pub struct Proved {
     pub at_ms: i64,
 }
 
-/// The main part of the page.
-pub(crate) fn main(proved: &Proved) -> String {
-    let progress = proved.known.progress();
-    let mut html = Html::new();
-    html.class("main", "plain cert").attr("id", "main").element("h1", "", "What was proved");
-    let tasks: usize = progress.steps.iter().map(|step| step.tasks).sum();
-    let done: usize = progress.steps.iter().map(|step| step.done).sum();
+pub(super) fn main(proved: &Proved) -> AnyView {
+    let steps = proved.known.progress();
+    let tasks: usize = steps.iter().map(|step| step.tasks).sum();
+    let done: usize = steps.iter().map(|step| step.done).sum();
     let passed = proved.homework.passed();
     let says = format!(
         "{done} of {tasks} tasks of the guided lesson and {passed} of {} exercises of the homework, on {} (UTC). A \
@@ -36,82 +34,66 @@ pub(crate) fn main(proved: &Proved) -> String {
         EXERCISES.len(),
         words::date(proved.at_ms)
     );
-    html.element("p", "ink2", &says);
-    if done == 0 && passed == 0 {
-        html.element("p", "", "Nothing yet.");
-        html.class("p", "").class("a", "btn btn-main").attr("href", "/lesson").text("To the lesson").close().close();
+    let nothing = || view! { <p>"Nothing yet."</p> <p><a class="btn btn-main" href="/lesson">"To the lesson"</a></p> };
+    view! {
+        <main id="main" class="plain cert">
+            <h1>"What was proved"</h1>
+            <p class="ink2">{says}</p>
+            {(done + passed == 0).then(nothing)}
+            {STEPS.iter().map(|step| tasks_of(step, proved)).collect_view()}
+            {homework(&proved.homework)}
+            <p class="muted">"“No violation” applies only to the runs named here."</p>
+        </main>
     }
-    for step in progress.steps.iter().filter(|step| step.done > 0) {
-        let Some(text) = Lesson::step(step.number) else { continue };
-        html.class("section", "").element("h2", "", &format!("{}. {}", step.number, text.title)).open("ul");
-        for (task, of) in
-            text.tasks().filter_map(|task| Some((task, locks::lesson::step(step.number)?.task(&task.id)?)))
-        {
-            if !proved.known.is_done(step.number, of) {
-                continue;
-            }
-            html.class("li", "").icon("check", false).class("div", "").element("p", "", &task.title);
-            for mark in of.marks {
-                if let Some(proof) = proved.known.proof(step.number, &task.id, mark) {
-                    let says = task.marks.get(*mark).map(String::as_str);
-                    evidence(&mut html, proved, (&proof.run, proof.event), of.check, says);
-                }
-            }
-            html.close().close();
-        }
-        html.close().close();
-    }
-    homework(&mut html, &proved.homework);
-    html.element("p", "muted", "“No violation” applies only to the runs named here.");
-    html.finish()
+    .into_any()
+}
+
+/// A list with a tick before each item. `None` if there are no items.
+fn section(title: String, items: impl Iterator<Item = AnyView>) -> Option<AnyView> {
+    let items: Vec<_> = items.map(|item| view! { <li><Icon name="check" /> <div>{item}</div></li> }).collect();
+    (!items.is_empty()).then(|| view! { <section><h2>{title}</h2> <ul>{items}</ul></section> }.into_any())
+}
+
+fn tasks_of(step: &Step, proved: &Proved) -> Option<AnyView> {
+    let done = step.tasks.iter().filter(|task| proved.known.is_done(step.number, task));
+    let items = done.filter_map(|task| {
+        let text = Lesson::step(step.number)?.task(task.id)?;
+        let proofs = task.marks.iter().filter_map(|mark| {
+            let source = evidence(proved, proved.known.proof(step.number, task.id, mark)?, task.check);
+            let mark = text.marks.get(*mark).map(|html| view! { ": " <span inner_html=html.clone()></span> });
+            Some(view! { <p class="ev num">{source} {mark}</p> })
+        });
+        Some(view! { <p>{text.title.clone()}</p> {proofs.collect_view()} }.into_any())
+    });
+    section(format!("{}. {}", step.number, step.title()), items)
 }
 
 /// The exercises that the learner passed.
-fn homework(html: &mut Html, standing: &Standing) {
-    if standing.passed() == 0 {
-        return;
-    }
-    html.class("section", "").element("h2", "", "Homework").open("ul");
-    for (exercise, stand) in EXERCISES.into_iter().map(|exercise| (exercise, standing.of(exercise))) {
-        let Some(Passed { at_ms, schedules, best, score }) = stand.passed else { continue };
+fn homework(standing: &Standing) -> Option<AnyView> {
+    let items = EXERCISES.into_iter().filter_map(|exercise| {
+        let Passed { at_ms, schedules, best, score } = standing.of(exercise).passed?;
         let path = format!("/homework/{}", exercise.slug);
-        html.class("li", "").icon("check", false).class("div", "").open("p").open("a").attr("href", &path);
-        html.text(exercise.title).close().close().class("p", "ev num");
-        match best {
-            Some(number) => {
-                html.open("a").attr("href", &format!("{path}?attempt={number}#h-result")).text("the answer").close()
-            }
-            None => html.text("an answer"),
+        let answer = match best {
+            Some(number) => view! { <a href=format!("{path}?attempt={number}#h-result")>"the answer"</a> }.into_any(),
+            None => "an answer".into_any(),
         };
         let line = passed_in_a_line(schedules, score);
-        html.text(&format!(" {}, first on {}", line.trim_end_matches('.'), words::date(at_ms))).close();
-        html.close().close();
-    }
-    html.close().close();
+        let line = format!(" {}, first on {}", line.trim_end_matches('.'), words::date(at_ms));
+        Some(view! { <p><a href=path>{exercise.title}</a></p> <p class="ev num">{answer} {line}</p> }.into_any())
+    });
+    section("Homework".to_owned(), items)
 }
 
-fn evidence(html: &mut Html, proved: &Proved, (run, event): (&str, u64), check: Check, mark: Option<&str>) {
-    html.class("p", "ev num");
-    if event == 0 {
-        html.text(match check {
-            Check::Log(_) => "in a run whose name is not known",
-            Check::Matrix(_) => "predicted or measured on the failure matrix",
-            Check::OwnRuns(_) => "by running a scenario of one's own",
-            Check::Quiz(_) => "answered in the quiz",
-        });
-    } else if proved.here.contains(run) {
-        let href = format!("/runs/{run}?at={event}");
-        html.text("run ")
-            .open("a")
-            .attr("href", &href)
-            .element("code", "", run)
-            .close()
-            .text(&format!(", event #{event}"));
-    } else {
-        html.text("run ").element("code", "", run).text(&format!(", event #{event}; not on this server"));
+fn evidence(proved: &Proved, ProofAt { run, event }: &ProofAt, check: Check) -> AnyView {
+    let id = view! { <code>{run.clone()}</code> };
+    match (event, check) {
+        (0, Check::Log(_)) => "in a run whose name is not known".into_any(),
+        (0, Check::Matrix(_)) => "predicted or measured on the failure matrix".into_any(),
+        (0, Check::OwnRuns(_)) => "by running your own scenario".into_any(),
+        (0, Check::Quiz(_)) => "answered in the quiz".into_any(),
+        _ if proved.here.contains(run) => {
+            view! { "run " <a href=format!("/runs/{run}?at={event}")>{id}</a> {format!(", event #{event}")} }.into_any()
+        }
+        _ => view! { "run " {id} {format!(", event #{event}; not on this server")} }.into_any(),
     }
-    if let Some(mark) = mark {
-        html.text(": ").raw(mark);
-    }
-    html.close();
 }

@@ -1,18 +1,35 @@
-//! The glossary (`/lesson/glossary`). Each term has its own anchor.
+//! The glossary: its own page (`/lesson/glossary`), and the terms that open beside a word in a step's text.
 
-use super::content::Lesson;
+use leptos::prelude::*;
+
+use super::content::{Lesson, Term};
 use super::markup::term_id;
-use crate::html::Html;
 
-/// The main part of the page.
-pub(crate) fn main() -> String {
-    let mut html = Html::new();
-    html.class("main", "plain gloss").attr("id", "main").element("h1", "", "Glossary");
-    html.class("p", "").open("a").attr("href", "/lesson").text("To the lesson").close().close();
-    html.open("dl");
-    for term in Lesson::get().map_or(&[][..], |lesson| &lesson.terms) {
-        html.open("dt").attr("id", &term_id(&term.word)).text(&term.word).close();
-        html.open("dd").raw(&term.html).close();
+pub(super) fn main() -> AnyView {
+    view! {
+        <main id="main" class="plain gloss">
+            <h1>"Glossary"</h1>
+            <p><a href="/lesson">"To the lesson"</a></p>
+            <dl>{Lesson::terms().iter().map(entry).collect_view()}</dl>
+        </main>
     }
-    html.finish()
+    .into_any()
+}
+
+fn entry(term: &Term) -> AnyView {
+    view! { <dt id=term_id(&term.word)>{term.word.clone()}</dt> <dd inner_html=term.html.clone()></dd> }.into_any()
+}
+
+/// A popover for each term that this Markdown text refers to. The browser opens and closes popovers without scripts.
+pub(super) fn popovers(text: &str) -> AnyView {
+    let used = Lesson::terms().iter().filter(|term| text.contains(&format!("[[{}", term.word)));
+    let popovers = used.map(|Term { word, html }| {
+        view! {
+            <div id=format!("term-{}", term_id(word)) class="panel term-text" popover="auto" role="note" tabindex="-1" autofocus>
+                <b>{word.clone()}</b>
+                <p inner_html=html.clone()></p>
+            </div>
+        }
+    });
+    popovers.collect_view().into_any()
 }

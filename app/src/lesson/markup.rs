@@ -28,6 +28,7 @@ impl Markup<'_> {
     pub(crate) fn html(&self, text: &str, problems: &mut Vec<String>, claims: &mut Vec<Claim>) -> String {
         let options = Options::ENABLE_WIKILINKS | Options::ENABLE_TABLES | Options::ENABLE_SMART_PUNCTUATION;
         let mut events: Vec<Event> = Parser::new_ext(text, options).collect();
+        let mut is_in_term = false;
         for at in 0..events.len() {
             // The text of a link follows its start tag. For a claim, the text is `covered` or `not covered`.
             let words = match events.get(at + 1) {
@@ -39,9 +40,14 @@ impl Markup<'_> {
                     if !self.terms.iter().any(|term| term == &**dest_url) {
                         problems.push(format!("the glossary has no term {dest_url:?}"));
                     }
-                    // The end tag is handled like that of any other link.
-                    let open = format!("<a class=\"term\" href=\"/lesson/glossary#{}\">", escaped(&term_id(dest_url)));
+                    let id = escaped(&term_id(dest_url));
+                    let open = format!("<button type=\"button\" class=\"term\" popovertarget=\"term-{id}\">");
                     events[at] = Event::InlineHtml(open.into());
+                    is_in_term = true;
+                }
+                Event::End(TagEnd::Link) if is_in_term => {
+                    events[at] = Event::InlineHtml("</button>".into());
+                    is_in_term = false;
                 }
                 Event::Start(Tag::Link { dest_url, .. }) if dest_url.starts_with("matrix:") => {
                     match claim(&dest_url["matrix:".len()..], &words) {

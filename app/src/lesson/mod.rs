@@ -1,48 +1,67 @@
-//! The pages of the guided lesson. They are rendered on the server only, from the texts in `locks::lesson`.
-//!
-//! The server loads the learner's answers and proofs. All pages work with plain links and forms. `lesson.js` only
-//! avoids reloading the page.
+//! The texts and pages of the guided lesson. Server only: the parts that the browser hydrates are in `scenes`.
 //!
 //! | module | what it holds |
 //! |---|---|
 //! | [`content`] | the parsed texts of all steps, and the glossary |
-//! | `read` | parses a text: Markdown with embeds for questions, tasks and stages |
+//! | `read` | parses a step's text: Markdown with embeds for scenes, questions and tasks |
 //! | `markup` | converts Markdown to HTML |
-//! | [`state`] | the learner's answers, proofs and progress |
-//! | [`page`] | the page of a step |
-//! | [`scenes`] | the page of a step that consists of scenes |
-//! | `parts` | the parts of that page that change while the learner works |
-//! | `costs` | a table of the measured costs of all strategies |
-//! | [`agenda`], [`glossary`], [`certificate`] | the other pages |
+//! | [`state`] | the learner's answers and proofs |
+//! | `agenda`, [`step`], [`guide`], `glossary`, [`certificate`] | the pages |
 
-pub mod agenda;
+mod agenda;
 pub mod certificate;
 pub mod content;
-mod costs;
-pub mod glossary;
+mod glossary;
+pub mod guide;
 pub(crate) mod markup;
-pub mod page;
-mod parts;
 mod read;
-pub mod scenes;
 pub mod state;
+pub mod step;
 #[cfg(test)]
 mod tests;
 
 pub use content::{Lesson, Text};
-pub use state::{Answer, Known, OwnRun, OwnState, Progress, ProofAt};
+use leptos::prelude::AnyView;
+pub use state::{Known, ProofAt};
 
-/// A page of the lesson.
+use crate::scenes::data::{ScenePage, StepProgress};
+
 #[derive(Clone, Debug)]
 pub enum LessonPage {
     /// `/lesson`
-    Agenda(Progress),
+    Agenda(Vec<StepProgress>),
     /// `/lesson/{n}`
-    Step(Box<page::StepPage>),
-    /// `/lesson/{n}`, for steps that consist of scenes
-    Scenes(Box<scenes::StepScenes>),
+    Step(Box<ScenePage>),
+    /// `/lesson/guide`
+    Guide(Box<guide::Guide>),
     /// `/lesson/glossary`
     Glossary,
     /// `/lesson/certificate`
     Certificate(Box<certificate::Proved>),
+}
+
+impl LessonPage {
+    pub(crate) fn title(&self) -> &'static str {
+        match self {
+            LessonPage::Agenda(_) | LessonPage::Step(_) => "Lesson",
+            LessonPage::Guide(_) => "Your decision",
+            LessonPage::Glossary => "Glossary",
+            LessonPage::Certificate(_) => "What was proved",
+        }
+    }
+
+    /// Whether the page needs the WebAssembly program.
+    pub(crate) fn is_interactive(&self) -> bool {
+        !matches!(self, LessonPage::Glossary | LessonPage::Certificate(_))
+    }
+
+    pub(crate) fn main(self) -> AnyView {
+        match self {
+            LessonPage::Agenda(steps) => agenda::main(&steps),
+            LessonPage::Step(page) => step::main(*page),
+            LessonPage::Guide(guide) => guide::main(*guide),
+            LessonPage::Glossary => glossary::main(),
+            LessonPage::Certificate(proved) => certificate::main(&proved),
+        }
+    }
 }

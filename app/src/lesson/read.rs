@@ -2,17 +2,16 @@
 //! (`>`). An embed begins with `:::kind words` and ends with `:::`. Its content is described at its parser below.
 //! Unknown embeds, terms and lines are reported as problems, and not ignored.
 
-use std::collections::BTreeMap;
+use locks::lesson::{Check, Step};
 
-use locks::action::Action;
-
-use super::content::{Choice, Claim, Move, Opens, Part, Question, SceneText, TaskText, Term, Text};
+use super::content::{TaskText, Term, Text};
 use super::markup::{Markup, inline};
+use crate::scenes::data::{Activity, Choice, Question, RunData, SceneData};
 
 struct Reader<'a> {
     markup: Markup<'a>,
     problems: Vec<String>,
-    claims: Vec<Claim>,
+    text: Text,
 }
 
 /// Parses the glossary: headings `## word`, each followed by an explanation. Returns the terms and all problems.
@@ -22,7 +21,7 @@ pub(super) fn glossary(text: &str) -> (Vec<Term>, Vec<String>) {
     let mut terms = Vec::new();
     for section in text.split("\n## ").skip(1) {
         let (word, rest) = section.split_once('\n').unwrap_or((section, ""));
-        let html = reader.html(rest);
+        let html = reader.line(rest);
         if html.is_empty() {
             reader.problems.push(format!("the term {word:?} has no explanation"));
         }
@@ -32,7 +31,7 @@ pub(super) fn glossary(text: &str) -> (Vec<Term>, Vec<String>) {
 }
 
 /// Parses the text of a step. Returns it with all problems.
-pub(super) fn step(number: u8, text: &str, terms: &[String]) -> (Text, Vec<String>) {
+pub(super) fn step(step: &Step, text: &str, terms: &[String]) -> (Text, Vec<String>) {
     let mut reader = Reader::new(terms);
     let (title, rest) = text.split_once('\n').unwrap_or((text, ""));
     let title = title.strip_prefix("# ").unwrap_or_else(|| {
@@ -50,20 +49,36 @@ pub(super) fn step(number: u8, text: &str, terms: &[String]) -> (Text, Vec<Strin
     if quoted.is_empty() {
         reader.problems.push("the title must be followed by a question, as `> …`".to_owned());
     }
-    let question = reader.line(&quoted.join(" "));
-    let parts = reader.parts(&rest);
-    let text = Text { number, title: title.trim().to_owned(), question, parts, claims: reader.claims };
-    (text, reader.problems)
+    reader.text.page.step = step.number;
+    reader.text.page.title = title.trim().to_owned();
+    reader.text.page.question = reader.line(&quoted.join(" "));
+    reader.parts(step, &rest);
+    (reader.text, reader.problems)
+}
+
+/// All strategies with their broken variants.
+fn strategy_names() -> Vec<String> {
+    let names = locks::strategy::ALL.iter().flat_map(|info| {
+        let variants = info.mutants.iter().map(|mutant| format!("{}/{}", info.name, mutant.name));
+        std::iter::once(info.name.to_owned()).chain(variants)
+    });
+    names.collect()
+}
+
+/// Splits a line at `|` into `N` trimmed columns. Missing columns are empty.
+fn columns<const N: usize>(line: &str) -> [&str; N] {
+    let mut columns = line.splitn(N, '|').map(str::trim);
+    std::array::from_fn(|_| columns.next().unwrap_or_default())
 }
 
 impl<'a> Reader<'a> {
     fn new(terms: &'a [String]) -> Reader<'a> {
-        Reader { markup: Markup { terms }, problems: Vec::new(), claims: Vec::new() }
+        Reader { markup: Markup { terms }, problems: Vec::new(), text: Text::default() }
     }
 
     /// Converts Markdown paragraphs to HTML.
     fn html(&mut self, text: &str) -> String {
-        self.markup.html(text, &mut self.problems, &mut self.claims)
+        self.markup.html(text, &mut self.problems, &mut self.text.claims)
     }
 
     /// Converts one line, without a paragraph around it.
@@ -71,8 +86,7 @@ impl<'a> Reader<'a> {
         inline(&self.html(text))
     }
 
-    fn parts(&mut self, lines: &[&str]) -> Vec<Part> {
-        let mut parts = Vec::new();
+    fn parts(&mut self, step: &Step, lines: &[&str]) {
         let mut prose: Vec<&str> = Vec::new();
         let mut lines = lines.iter();
         while let Some(line) = lines.next() {
@@ -80,75 +94,84 @@ impl<'a> Reader<'a> {
                 prose.push(line);
                 continue;
             };
-            self.prose(&mut prose, &mut parts);
+            self.prose(&std::mem::take(&mut prose).join("\n"));
             let body: Vec<&str> = lines.by_ref().take_while(|line| **line != ":::").copied().collect();
             let (kind, words) = head.split_once(' ').unwrap_or((head, ""));
-            match kind {
-                "prediction" => parts.push(Part::Prediction(self.question(words, &body))),
-                "key" => parts.push(Part::Key(self.question(words, &body))),
-                "scene" => {
-                    let scene = self.scene(words, &body);
-                    parts.push(Part::Scene(scene));
-                }
-                "stage" => parts.push(Part::Stage(self.opens(words))),
-                "task" => {
-                    let task = self.task(words, &body);
-                    parts.push(Part::Task(task));
-                }
-                "explain" => {
-                    let html = self.html(&body.join("\n"));
-                    parts.push(Part::Explain(words.trim().to_owned(), html));
-                }
-                "real" => {
-                    let html = self.html(&body.join("\n"));
-                    parts.push(Part::Real(words.trim().to_owned(), html));
-                }
-                "editor" => parts.push(Part::Editor(body.join("\n") + "\n")),
-                "quiz" => parts.push(Part::Quiz(self.quiz(&body))),
-                "costs" => {
-                    let html = self.html(&body.join("\n"));
-                    parts.push(Part::Costs(html));
-                }
-                "command" => {
-                    let html = self.line(words.trim());
-                    parts.push(Part::Command(html, body.join("\n")));
-                }
-                other => self.problems.push(format!(
-                    "there is no embed {other:?}; use scene, prediction, key, stage, task, explain, real, \
-                     editor, quiz, costs or command"
-                )),
+            self.embed(step, kind, words, &body);
+        }
+        self.prose(&prose.join("\n"));
+    }
+
+    fn embed(&mut self, step: &Step, kind: &str, words: &str, body: &[&str]) {
+        match kind {
+            "scene" => self.scene(step, words, body),
+            "activity" => self.activity(step, words, body),
+            "prediction" | "key" => self.scene_question(kind, words, body),
+            "task" => self.task(words, body),
+            "explain" => self.prose(&body.join("\n")),
+            "real" => self.prose(&format!("### In practice: {words}\n\n{}", body.join("\n"))),
+            "guide" => self.text.guide = self.html(&body.join("\n")),
+            "editor" => self.fill(Activity::Editor { example: body.join("\n") + "\n", strategies: strategy_names() }),
+            "quiz" => {
+                let questions = self.quiz(body);
+                self.fill(Activity::Quiz(questions));
+            }
+            other => self.problems.push(format!(
+                "there is no embed {other:?}; use scene, activity, prediction, key, task, explain, real, guide, editor \
+                 or quiz"
+            )),
+        }
+    }
+
+    /// Text before the first scene is the introduction. All later text belongs to the explanation.
+    fn prose(&mut self, text: &str) {
+        let (html, page) = (self.html(text), &mut self.text.page);
+        if page.scenes.is_empty() { page.intro += &html } else { page.explanation += &html }
+    }
+
+    fn scene(&mut self, step: &Step, words: &str, body: &[&str]) {
+        let row = self.row(words, body);
+        let Some(rules) = step.scene(&row.id).filter(|_| !row.runs.is_empty()) else {
+            let id = row.id;
+            return self.problems.push(format!("scene {id:?} needs an entry in SCENES, and a run (`+ stage | label`)"));
+        };
+        let look = rules.stop.map_or("", |stop| stop.look).to_owned();
+        self.text.page.scenes.push(SceneData { look, is_by_hand: rules.is_by_hand, detail: rules.detail, ..row });
+    }
+
+    /// Parses the row of a task that needs no event log. The row's id is the task's letter.
+    fn activity(&mut self, step: &Step, words: &str, body: &[&str]) {
+        let row = self.row(words, body);
+        let activity = match step.task(&row.id).map(|task| task.check) {
+            Some(Check::Matrix(_)) => Activity::Matrix,
+            Some(Check::OwnRuns(_)) => Activity::Editor { example: String::new(), strategies: Vec::new() },
+            Some(Check::Quiz(_)) => Activity::Quiz(Vec::new()),
+            Some(Check::Log(_)) | None => {
+                return self.problems.push(format!("activity {:?} must name a task that checks no event log", row.id));
+            }
+        };
+        // Links open in a new tab, so that the task stays on the screen.
+        let html = row.html.replace("<a href=", "<a target=\"_blank\" href=");
+        self.text.page.scenes.push(SceneData { html, activity: Some(activity), ..row });
+    }
+
+    /// Gives the content of an editor or a quiz to all earlier activities of that kind.
+    fn fill(&mut self, content: Activity) {
+        for activity in self.text.page.scenes.iter_mut().filter_map(|scene| scene.activity.as_mut()) {
+            if std::mem::discriminant(activity) == std::mem::discriminant(&content) {
+                activity.clone_from(&content);
             }
         }
-        self.prose(&mut prose, &mut parts);
-        parts
     }
 
-    fn prose(&mut self, lines: &mut Vec<&str>, parts: &mut Vec<Part>) {
-        let text = lines.join("\n");
-        lines.clear();
-        if !text.trim().is_empty() {
-            parts.push(Part::Prose(self.html(&text)));
-        }
-    }
-
-    /// Parses a button that opens a stage: `name | text of the button`.
-    fn opens(&mut self, words: &str) -> Opens {
-        let (name, label) = words.split_once('|').unwrap_or((words, ""));
-        let (name, label) = (name.trim().to_owned(), label.trim().to_owned());
-        if name.is_empty() || label.is_empty() {
-            self.problems.push(format!("a stage must be `name | text of the button`, not {words:?}"));
-        }
-        Opens { name, label }
-    }
-
-    /// Parses a scene. The head is `id | title`. The body is the situation, with a line `+ stage | column` per run, and
-    /// `= text` for what the scene has shown.
-    fn scene(&mut self, words: &str, body: &[&str]) -> SceneText {
-        let (id, title) = words.split_once('|').unwrap_or((words, ""));
+    /// Parses a row of the table. The head is `id | title`. The body is the situation, with a line
+    /// `+ stage | label | explanation` per run, and `= text` for the conclusion.
+    fn row(&mut self, words: &str, body: &[&str]) -> SceneData {
+        let [id, title] = columns(words).map(str::to_owned);
         let (mut prose, mut after, mut runs) = (Vec::new(), Vec::new(), Vec::new());
         for line in body {
-            if let Some(words) = line.strip_prefix("+ ") {
-                runs.push(self.opens(words));
+            if let Some([stage, label, after]) = line.strip_prefix("+ ").map(columns) {
+                runs.push(RunData { stage: stage.to_owned(), label: label.to_owned(), after: self.html(after) });
             } else if let Some(text) = line.strip_prefix("= ") {
                 after.push(text);
             } else {
@@ -156,31 +179,28 @@ impl<'a> Reader<'a> {
             }
         }
         let (html, after) = (self.html(&prose.join("\n")), self.html(&after.join("\n")));
-        if title.is_empty() || html.is_empty() || after.is_empty() || runs.is_empty() {
-            self.problems.push(format!(
-                "scene {id:?} lacks its title, its text, a run (`+ stage | column`) or what it has shown (`= text`)"
-            ));
+        if title.is_empty() || html.is_empty() || after.is_empty() || runs.iter().any(|run| run.label.is_empty()) {
+            self.problems
+                .push(format!("row {id:?} lacks its title, its text, a run's label or its conclusion (`= text`)"));
         }
-        SceneText { id: id.trim().to_owned(), title: title.trim().to_owned(), html, runs, after }
+        SceneData { id, title, html, runs, after, ..SceneData::default() }
     }
 
-    /// Parses a question. The head is `id [several] [by task] [in scene]`. The body is the question, with a line
-    /// `- value | text | note` per choice (`- value * | …` if it is right; the note may be left out), `= text` for the
-    /// explanation that is shown with the result, and `? text` for a hint. Without choices, the answer is a number.
-    fn question(&mut self, words: &str, body: &[&str]) -> Question {
-        let mut words = words.split_whitespace();
-        let id = words.next().unwrap_or_default().to_owned();
-        let (mut several, mut shown_by, mut scene) = (false, None, None);
-        while let Some(word) = words.next() {
-            match word {
-                "several" => several = true,
-                "by" => shown_by = words.next().map(str::to_owned),
-                "in" => scene = words.next().map(str::to_owned),
-                other => {
-                    self.problems.push(format!("question {id}: {other:?} is unknown, use `several`, `by` or `in`"));
-                }
-            }
+    /// Parses a prediction or a key question. The head is `id [several] in scene`.
+    fn scene_question(&mut self, kind: &str, words: &str, body: &[&str]) {
+        let (head, scene) = words.split_once(" in ").unwrap_or((words, ""));
+        let id = head.trim_end_matches(" several");
+        let question = Some(Question { several: id != head, ..self.question(id.to_owned(), body) });
+        match self.text.page.scenes.iter_mut().find(|other| other.id == scene) {
+            Some(scene) if kind == "key" => scene.key = question,
+            Some(scene) => scene.prediction = question,
+            None => self.problems.push(format!("question {id:?} must name a scene above it: `{id} in scene`")),
         }
+    }
+
+    /// Parses the body of a question: its text, a line `- value | text | note` per choice (`- value * | …` if it is
+    /// right; the note is optional), `= text` for the explanation, and `? text` for a hint.
+    fn question(&mut self, id: String, body: &[&str]) -> Question {
         let (mut asked, mut after, mut choices, mut hint) = (Vec::new(), Vec::new(), Vec::new(), String::new());
         for line in body {
             if let Some(choice) = line.strip_prefix("- ") {
@@ -208,8 +228,8 @@ impl<'a> Reader<'a> {
         if id.is_empty() || asked.is_empty() || !is_explained {
             self.problems.push(format!("question {id:?} lacks its name, its text or its explanation (`= text`)"));
         }
-        let (html, after) = (self.html(&asked.join("\n")), self.html(&after.join("\n")));
-        Question { id, html, choices, several, shown_by, scene, hint, after }
+        let (html, after) = (self.line(&asked.join("\n")), self.line(&after.join("\n")));
+        Question { id, html, choices, several: false, hint, after }
     }
 
     /// Parses a quiz. Each question is `? question`, followed by its choices and `= explanation`.
@@ -222,31 +242,16 @@ impl<'a> Reader<'a> {
                 (None, None) => self.problems.push(format!("a quiz must begin with `? question`, not {line:?}")),
             }
         }
-        (1..).zip(questions).map(|(n, body)| self.question(&format!("quiz-{n}"), &body)).collect()
+        (1..).zip(questions).map(|(n, body)| self.question(format!("quiz-{n}"), &body)).collect()
     }
 
-    /// Parses a task. The head is `letter | title`. The body is the description, with lines for: a button that opens a
-    /// stage (`+ stage | text`), a button that acts in the stage (`! text <- actions`), hints
-    /// (`? key :: hint 1 :: hint 2 :: hint 3`), and the description of a mark (`% mark | text`).
-    fn task(&mut self, words: &str, body: &[&str]) -> TaskText {
-        let (id, title) = words.split_once('|').unwrap_or((words, ""));
-        let (id, title) = (id.trim().to_owned(), title.trim().to_owned());
-        let mut prose = Vec::new();
-        let mut task = TaskText {
-            id,
-            title,
-            html: String::new(),
-            stages: Vec::new(),
-            moves: Vec::new(),
-            hints: BTreeMap::new(),
-            marks: BTreeMap::new(),
-        };
+    /// Parses a task. The head is `letter | title`. The body has hints (`? key :: nudge :: pointer :: moves`) and the
+    /// descriptions of marks (`% mark | text`).
+    fn task(&mut self, words: &str, body: &[&str]) {
+        let [id, title] = columns(words).map(str::to_owned);
+        let mut task = TaskText { id, title, ..TaskText::default() };
         for line in body {
-            if let Some(words) = line.strip_prefix("+ ") {
-                task.stages.push(self.opens(words));
-            } else if let Some(words) = line.strip_prefix("! ") {
-                task.moves.extend(self.moves(words));
-            } else if let Some(words) = line.strip_prefix("? ") {
+            if let Some(words) = line.strip_prefix("? ") {
                 let mut parts = words.split(" :: ").map(str::trim);
                 let key = parts.next().unwrap_or_default().to_owned();
                 let hints: Vec<String> = parts.map(|text| self.line(text)).collect();
@@ -258,31 +263,12 @@ impl<'a> Reader<'a> {
                 let html = self.line(text.trim());
                 task.marks.insert(mark.trim().to_owned(), html);
             } else {
-                prose.push(*line);
+                self.problems.push(format!("task {}: a line must begin with `?` or `%`, not {line:?}", task.id));
             }
         }
-        task.html = self.html(&prose.join("\n"));
-        if task.id.is_empty() || task.title.is_empty() || task.html.is_empty() {
-            self.problems.push(format!("task {:?} lacks its letter, its title or its text", task.id));
+        if task.id.is_empty() || task.title.is_empty() {
+            self.problems.push(format!("task {:?} lacks its letter or its title", task.id));
         }
-        task
-    }
-
-    /// Parses a button that acts in the stage: `text <- [ {action}, … ]`. The actions are JSON, with the same keys as
-    /// steps in scenario files.
-    fn moves(&mut self, words: &str) -> Option<Move> {
-        let (label, actions) = words.split_once("<-")?;
-        let read: Result<Vec<serde_json::Value>, _> = serde_json::from_str(actions.trim());
-        let actions: Result<Vec<Action>, String> = match read {
-            Ok(values) => values.iter().map(|value| Action::read_json(value).map_err(|why| why.to_string())).collect(),
-            Err(error) => Err(error.to_string()),
-        };
-        match actions {
-            Ok(actions) => Some(Move { label: label.trim().to_owned(), actions }),
-            Err(why) => {
-                self.problems.push(format!("the actions of {label:?} are invalid: {why}"));
-                None
-            }
-        }
+        self.text.tasks.push(task);
     }
 }

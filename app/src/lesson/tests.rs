@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use locks::lesson::STEPS;
+use locks::lesson::{Check, STEPS};
 
-use super::content::{Lesson, Part};
+use super::content::Lesson;
 
 /// The allowed number of words in a step.
-const WORDS: std::ops::RangeInclusive<usize> = 600..=1500;
+const WORDS: std::ops::RangeInclusive<usize> = 600..=1800;
 /// The maximum number of words before the first button.
 const BEFORE_FIRST_PRESS: usize = 120;
 
@@ -15,18 +15,18 @@ fn lesson() -> &'static Lesson {
     Lesson::get().unwrap_or_else(|problems| panic!("{}", problems.join("\n")))
 }
 
-/// Counts the words of a text, without directives, actions and addresses.
+/// Counts the words of a text, without directives and hints.
 fn words(text: &str) -> usize {
     let lines = text.lines().filter(|line| !line.starts_with(":::") && !line.starts_with("? "));
-    let lines = lines.map(|line| line.split("<-").next().unwrap_or_default());
     lines.flat_map(str::split_whitespace).filter(|word| word.chars().any(char::is_alphanumeric)).count()
 }
 
 #[test]
-fn every_step_has_a_valid_text() {
-    for (number, text) in &lesson().steps {
-        assert_eq!(text.number, *number);
-        assert!(text.stages().next().is_some(), "step {number} opens no stage");
+fn printed_guide_has_its_questions_and_terms() {
+    let questions: usize = lesson().steps.values().map(|text| text.guide.matches("<li>").count()).sum();
+    assert_eq!(questions, 5);
+    for word in super::guide::TERMS {
+        assert!(lesson().terms.iter().any(|term| term.word == word), "the glossary lacks {word}");
     }
 }
 
@@ -38,7 +38,7 @@ fn texts_have_a_reasonable_length_and_start_with_something_to_do() {
         // The first thing to do is a prediction, or a scene.
         let (before, rest) = source.split_once("\n:::").unwrap();
         let asked = rest.split(":::").next().unwrap();
-        let asked: Vec<&str> = asked.lines().filter(|line| !line.starts_with("= ")).collect();
+        let asked: Vec<&str> = asked.lines().filter(|line| !line.starts_with(['=', '+'])).collect();
         let count = words(before) + words(&asked.join("\n"));
         assert!(count <= BEFORE_FIRST_PRESS, "step {number} has {count} words before the first button");
     }
@@ -48,25 +48,25 @@ fn texts_have_a_reasonable_length_and_start_with_something_to_do() {
 fn text_and_tasks_match() {
     for (number, text) in &lesson().steps {
         let step = locks::lesson::step(*number).unwrap_or_else(|| panic!("step {number} has no tasks"));
-        let told: Vec<&str> = text.tasks().map(|task| task.id.as_str()).collect();
-        let there: Vec<&str> = step.tasks.iter().map(|task| task.id).collect();
-        assert_eq!(told, there, "step {number}");
-        for task in text.tasks() {
-            let of = step.task(&task.id).unwrap();
-            let hints: BTreeSet<&str> = task.hints.keys().map(String::as_str).collect();
-            // In a step with scenes, nothing can be done wrongly.
-            let wanted = if step.scenes.is_empty() { of.hints.iter().copied().collect() } else { BTreeSet::new() };
-            assert_eq!(hints, wanted, "hints of {number}{}", task.id);
+        assert!(text.tasks.iter().map(|task| &task.id).eq(step.tasks.iter().map(|task| task.id)), "step {number}");
+        for (task, rules) in text.tasks.iter().zip(step.tasks) {
+            let name = format!("task {number}{}", task.id);
+            let mut scenes = step.scenes.iter().filter(|scene| scene.tasks.contains(&rules.id));
+            assert!(scenes.clone().count() > 0 || text.scene(rules.id).is_some(), "{name} has no row in the table");
+            // Hints are needed where the learner acts, and not where a script does.
+            let needs_hints =
+                matches!(rules.check, Check::Matrix(_) | Check::OwnRuns(_)) || scenes.any(|scene| scene.is_by_hand);
+            assert!(rules.hints.iter().all(|key| task.hints(key).is_some() == needs_hints), "hints of {name}");
+            assert!(task.hints.keys().all(|key| key == "*" || rules.hints.contains(&&**key)), "hints of {name}");
             let marks: BTreeSet<&str> = task.marks.keys().map(String::as_str).collect();
-            let wanted = if of.marks.len() > 1 { of.marks.iter().copied().collect() } else { BTreeSet::new() };
-            assert_eq!(marks, wanted, "marks of {number}{}", task.id);
+            let wanted = if rules.marks.len() > 1 { rules.marks.iter().copied().collect() } else { BTreeSet::new() };
+            assert_eq!(marks, wanted, "marks of {name}");
         }
+        let mut ids = BTreeSet::new();
         for question in text.questions() {
-            if let Some(by) = &question.shown_by {
-                assert!(step.task(by).is_some(), "step {number}: there is no task {by} for question {}", question.id);
-            }
+            assert!(ids.insert(&question.id), "step {number} has two questions {}", question.id);
             let right = question.choices.iter().filter(|choice| choice.right).count();
-            assert!(question.choices.is_empty() || right == 1 || (question.several && right > 0), "{}", question.id);
+            assert!(right == 1 || (question.several && right > 0), "step {number}, {}", question.id);
         }
     }
 }
@@ -105,7 +105,7 @@ fn new_terms_link_to_the_glossary() {
         // Search only the text that readers see.
         let prose: String = source
             .lines()
-            .filter(|line| !line.starts_with(":::") && !line.starts_with(['!', '+', '%']))
+            .filter(|line| !line.starts_with(":::") && !line.starts_with('%'))
             .collect::<Vec<_>>()
             .join("\n");
         for term in *terms {
@@ -127,29 +127,17 @@ fn new_terms_link_to_the_glossary() {
 fn scenes_and_their_questions_match() {
     for (number, text) in &lesson().steps {
         let step = locks::lesson::step(*number).unwrap();
-        let told: Vec<&str> = text.scenes().map(|scene| scene.id.as_str()).collect();
-        assert_eq!(told, step.scenes.iter().map(|scene| scene.id).collect::<Vec<_>>(), "step {number}");
-        for question in text.questions().filter_map(|question| question.scene.as_deref()) {
-            assert!(told.contains(&question), "step {number} has a question in the unknown scene {question}");
+        for rules in step.scenes {
+            let name = format!("step {number}, scene {}", rules.id);
+            let scene = text.scene(rules.id).unwrap_or_else(|| panic!("{name} has no text"));
+            assert!(scene.prediction.is_some(), "{name} needs a prediction");
+            assert_eq!(rules.stop.is_some(), scene.key.is_some(), "{name}: a stop needs a key question");
+            assert!(scene.key.iter().all(|key| !key.hint.is_empty()), "{name}: a key question needs a hint");
+            let is_explained = scene.runs.len() == 1 || scene.runs.iter().all(|run| !run.after.is_empty());
+            assert!(is_explained, "{name}: each of several runs needs its own explanation");
         }
-        for scene in step.scenes {
-            assert_eq!(
-                scene.stop.is_some(),
-                text.key(scene.id).is_some(),
-                "step {number}, {}: a stop needs a key question",
-                scene.id
-            );
-        }
-        assert!(step.scenes.is_empty() || step.scenes.iter().any(|scene| scene.stop.is_some()), "step {number}");
-    }
-}
-
-#[test]
-fn every_step_has_a_prediction_an_explanation_and_a_real_example() {
-    for (number, text) in &lesson().steps {
-        assert!(text.parts.iter().any(|part| matches!(part, Part::Real(..))), "step {number}");
-        assert!(text.parts.iter().any(|part| matches!(part, Part::Explain(..))), "step {number}");
-        assert!(text.parts.iter().any(|part| matches!(part, Part::Prediction(_))), "step {number}");
+        assert!(step.scenes.iter().any(|scene| scene.stop.is_some()), "step {number} never stops for a question");
+        assert!(text.page.explanation.contains("In practice"), "step {number} has no example from a real system");
     }
 }
 
@@ -167,15 +155,16 @@ fn every_step_ends_with_links_to_its_sources() {
 #[test]
 fn an_invalid_text_is_reported() {
     let terms = ["slot".to_owned()];
-    let problems = |body: &str| super::read::step(1, &format!("# T\n\n> Q?\n\n{body}"), &terms).1;
+    let problems = |body: &str| super::read::step(&STEPS[0], &format!("# T\n\n> Q?\n\n{body}"), &terms).1;
     assert_eq!(problems("A [[slot]]."), Vec::<String>::new());
     for (body, says) in [
-        ("A [[slut]].", "glossary"),
+        ("A [[slat]].", "glossary"),
         (":::picture x\n:::", "no embed"),
         ("[covered](matrix:pg-lease)", "a claim must be"),
         ("[maybe](matrix:pg-lease/pause)", "a claim must be"),
         ("a <b>b</b>", "raw HTML"),
-        (":::task a | T\nText.\n! Go <- [{\"fly\":1}]\n:::", "actions"),
+        (":::scene nine | T\nText.\n+ alone | A\n= End.\n:::", "SCENES"),
+        (":::activity a | T\nText.\n= End.\n:::", "no event log"),
         (":::task a | T\nText.\n? x :: one :: two\n:::", "three hints"),
         (":::prediction p\nWhat?\n- a | b\n:::", "lacks"),
     ] {

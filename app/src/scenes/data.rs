@@ -1,60 +1,79 @@
-//! The data of a lesson page with scenes. The server computes it, embeds it in the page as JSON, and sends
-//! [`Learned`] again after each change.
+//! The data of a step's page. The server embeds all of it in the page, and sends [`Learned`] again after each change.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use locks::event::Event;
-use locks::lesson::RunResult;
+use locks::lesson::film::Frame;
+use locks::lesson::scene::Detail;
+use locks::lesson::turns::Turn;
+use locks::lesson::{Cost, RunResult};
 use serde::{Deserialize, Serialize};
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct ScenePage {
-    /// The step's number.
     pub step: u8,
-    /// Heading, question and introduction, as HTML.
+    pub title: String,
+    /// The question below the title, as HTML.
+    pub question: String,
+    /// The text above the table, as HTML.
     pub intro: String,
+    /// The text to read after the runs, with examples from real systems and sources, as HTML.
+    pub explanation: String,
     pub scenes: Vec<SceneData>,
-    /// The step's tasks: id and title.
-    pub tasks: Vec<(String, String)>,
     pub learned: Learned,
-    /// The log of the run in [`Learned::run`].
-    pub events: Vec<Event>,
 }
 
-/// One row of the table.
+/// One row of a step's table: a scene with runs, or an activity.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct SceneData {
-    /// The id in `locks::lesson::Scene`.
+    /// The id of the `locks::lesson::Scene`, or of the activity's task.
     pub id: String,
     pub title: String,
-    /// The situation as HTML.
+    /// The situation, as HTML.
     pub html: String,
-    pub prediction: Option<QuestionData>,
+    pub prediction: Option<Question>,
     /// The question that is asked when the picture of the first run has stopped.
-    pub key: Option<QuestionData>,
+    pub key: Option<Question>,
+    /// The lane that is marked while the picture has stopped.
+    pub look: String,
     pub runs: Vec<RunData>,
-    /// What the scene has shown, as HTML.
+    /// The conclusion of the whole row, as HTML.
+    pub after: String,
+    pub is_by_hand: bool,
+    pub detail: Detail,
+    pub activity: Option<Activity>,
+}
+
+/// A task that the learner does with a tool, and not by watching runs.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub enum Activity {
+    /// Predict and measure cells on the matrix page.
+    Matrix,
+    /// Write and run a scenario.
+    Editor {
+        example: String,
+        strategies: Vec<String>,
+    },
+    Quiz(Vec<Question>),
+}
+
+/// One cell of a step's table.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct RunData {
+    /// The name of the scenario to run. It may override strategy and guard: `name@strategy+guard`.
+    pub stage: String,
+    pub label: String,
+    /// The explanation of this run's result, as HTML. May be empty.
     pub after: String,
 }
 
-/// One cell of the table.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct RunData {
-    /// The name of the stage that the server opens.
-    pub stage: String,
-    /// The heading of the cell.
-    pub label: String,
-    /// The number of steps in the stage's script.
-    pub steps: u32,
-}
-
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct QuestionData {
+pub struct Question {
+    /// A name that is unique within the step. Answers are stored under it.
     pub id: String,
     pub html: String,
-    /// Several choices can be selected.
+    /// Whether several choices can be selected.
     pub several: bool,
-    pub choices: Vec<ChoiceData>,
+    pub choices: Vec<Choice>,
     /// An explanation that is shown with the right answer, as HTML.
     pub after: String,
     /// A hint as HTML. May be empty.
@@ -62,68 +81,156 @@ pub struct QuestionData {
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct ChoiceData {
+pub struct Choice {
+    /// The value in the form, and in stored answers.
     pub value: String,
     pub html: String,
-    /// A detail, or the reply to the learner who chose it, as HTML. May be empty.
+    /// For a prediction, a detail below the choice. For a key question, the reply to this choice. May be empty.
     pub note: String,
     pub right: bool,
 }
 
-/// What changes while the learner works.
+/// The part of the page's data that changes while the learner works.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Learned {
-    /// The learner's answers: values separated by commas, by the question's id.
+    pub steps: Vec<StepProgress>,
+    /// The id of the row that is shown.
+    pub scene: String,
+    /// The learner's answers by the question's id. Several values are separated by commas.
     pub answers: BTreeMap<String, String>,
     /// The results of finished runs, by stage.
     pub results: BTreeMap<String, StoredResult>,
-    /// The ids of the tasks that are done.
+    /// The ids of the step's tasks that are done.
     pub done: BTreeSet<String>,
-    /// The run that was opened last.
     pub run: Option<OpenRun>,
-    /// An error message for the learner.
-    pub error: Option<String>,
+    /// Help for the shown activity or run by hand. `None`: its task lacks nothing.
+    pub hints: Option<Hints>,
+    /// The scenario that the learner ran last in the editor.
+    pub own: Option<OwnRun>,
+    /// The measured costs of each strategy, while an activity on the matrix is shown.
+    pub costs: Vec<(String, Cost)>,
 }
 
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StepProgress {
+    pub number: u8,
+    pub title: String,
+    /// The number of tasks that are done.
+    pub done: usize,
+    pub tasks: usize,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Hints {
+    /// A nudge, a pointer and the exact moves, as HTML.
+    pub texts: [String; 3],
+    /// Whether the learner must take a move back, or start again, to do the task.
+    pub is_too_late: bool,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StoredResult {
     /// The id of the run.
     pub run: String,
     pub result: RunResult,
 }
 
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+/// The run that the page shows.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct OpenRun {
     pub id: String,
     pub stage: String,
+    /// The frames that the learner may see so far.
+    pub frames: Vec<Frame>,
+    pub status: RunStatus,
 }
 
-impl QuestionData {
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum RunStatus {
+    /// The script is still running, so more frames will follow.
+    Playing,
+    /// The replicas wait until the learner steps them.
+    Waiting { turns: Vec<Turn>, can_undo: bool },
+    /// The frames end at the key question. The server sends the others once the question is answered.
+    Stopped,
+    /// The run is over, and its result can be kept.
+    Ended,
+    /// The run does not count, for this reason.
+    Failed(String),
+}
+
+/// A scenario that the learner wrote.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct OwnRun {
+    pub script: String,
+    pub strategy: String,
+    pub state: OwnState,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum OwnState {
+    /// The scenario was loaded from storage. Its last result is not known.
+    Kept,
+    /// The scenario was not run, for this reason.
+    Refused(String),
+    Runs,
+    Over {
+        /// The exit status of `aegis run`.
+        exit: u8,
+        outcome: String,
+        /// For each expectation: its name, the expected and the observed value, and whether it holds.
+        checks: Vec<(String, String, String, bool)>,
+        /// The id of the stored run.
+        run: Option<String>,
+    },
+}
+
+impl Question {
+    /// Whether these values are a possible answer.
+    pub fn takes(&self, values: &[impl AsRef<str>]) -> bool {
+        let is_choice = |value: &str| self.choices.iter().any(|choice| choice.value == value);
+        let most = if self.several { self.choices.len() } else { 1 };
+        (1..=most).contains(&values.len()) && values.iter().all(|value| is_choice(value.as_ref()))
+    }
+
     /// Whether these values, separated by commas, are the right answer.
     pub fn is_right(&self, answer: &str) -> bool {
-        let chosen: Vec<&str> = answer.split(',').collect();
-        self.choices.iter().all(|choice| choice.right == chosen.contains(&choice.value.as_str()))
+        self.choices.iter().all(|choice| choice.right == answer.split(',').any(|value| value == choice.value))
     }
 }
 
-impl ScenePage {
-    /// The index of the scene to which a stage belongs, and of the run within it.
-    pub fn find(&self, stage: &str) -> Option<(usize, usize)> {
-        self.scenes
-            .iter()
-            .enumerate()
-            .find_map(|(scene, data)| data.runs.iter().position(|run| run.stage == stage).map(|run| (scene, run)))
+impl StepProgress {
+    pub fn is_done(&self) -> bool {
+        self.done == self.tasks
     }
 }
 
 impl Learned {
-    /// Whether the learner has answered a question rightly.
-    pub fn is_right(&self, question: &QuestionData) -> bool {
+    /// Whether the learner has answered a question correctly.
+    pub fn is_right(&self, question: &Question) -> bool {
         self.answers.get(&question.id).is_some_and(|answer| question.is_right(answer))
     }
 
-    /// Whether all runs of a scene have a result.
+    /// The choices that the learner selected for a question.
+    pub fn chosen<'a>(&self, question: &'a Question) -> Vec<&'a Choice> {
+        let answer = self.answers.get(&question.id).map_or("", String::as_str);
+        question.choices.iter().filter(|choice| answer.split(',').any(|value| value == choice.value)).collect()
+    }
+
+    /// The first run of a scene that has no result yet.
+    pub fn next_run<'a>(&self, scene: &'a SceneData) -> Option<&'a RunData> {
+        scene.runs.iter().find(|run| !self.results.contains_key(&run.stage))
+    }
+
+    /// Whether any run of a scene has a result. It is then too late for a prediction.
+    pub fn has_result(&self, scene: &SceneData) -> bool {
+        scene.runs.iter().any(|run| self.results.contains_key(&run.stage))
+    }
+
     pub fn is_complete(&self, scene: &SceneData) -> bool {
-        scene.runs.iter().all(|run| self.results.contains_key(&run.stage))
+        match scene.activity {
+            Some(_) => self.done.contains(&scene.id),
+            None => self.next_run(scene).is_none(),
+        }
     }
 }

@@ -1,134 +1,177 @@
-//! The picture of a run as lanes. Each frame of the film is one column, so that the order of the events stays readable
-//! whether they are a millisecond or three seconds apart.
+//! The picture of a run as lanes. Each frame is one column, so that the order of the events stays readable whether they
+//! are a millisecond or three seconds apart.
 
-use locks::lesson::film::{Film, Frame, Replica};
+use locks::lesson::film::{Frame, LINKS_WORK, Node, Replica, Store};
+use locks::lesson::scene::Detail;
 
 use crate::stage::view::{hue, words};
 
-/// The least number of columns, so that a short run does not fill the whole width.
-const MIN_COLUMNS: usize = 16;
-/// The number of columns grows in steps, so that the picture rarely changes its scale.
-const COLUMN_STEP: usize = 8;
-/// The class of a column in which the replica was stopped.
+/// The number of columns grows by this many at a time, so that the picture rarely changes its scale.
+const COLUMN_STEP: usize = 10;
+const MIN_COLUMNS: usize = 20;
+/// The CSS class of a column in which the replica was stopped.
 const HALT: &str = " halt";
-/// A pause between two frames is written above the lanes if it is at least this long, in microseconds.
-const LONG_US: u64 = 400_000;
-/// The width of that text, in columns.
-const PAUSE_COLUMNS: usize = 4;
+/// A pause between two frames gets a label above the lanes if it is at least this long, in microseconds.
+const LONG_PAUSE_US: u64 = 400_000;
+/// How many labels of pauses fit side by side.
+const MAX_PAUSE_LABELS: usize = 6;
+/// A lease with more time left than this plays no part in a scene, so its time is not shown.
+const LONG_LEASE_US: u64 = 10_000_000;
 
-/// One line of the picture.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Lane {
     /// A replica's name, `store`, `links` or `bank`.
     pub id: String,
-    /// The CSS classes of each column, from the first to the last.
-    pub cells: Vec<String>,
-    /// What is true at the last shown frame.
+    /// One mark for each shown frame.
+    pub marks: Vec<Mark>,
+    /// The lane's state in the last shown frame, in words.
     pub says: String,
+    /// An epoch, or the time that is left of a lease. May be empty.
+    pub note: String,
+    pub nodes: Vec<Node>,
     pub is_harm: bool,
+    /// Whether the last shown frame has changed this lane.
+    pub has_changed: bool,
 }
 
-/// The number of columns for a film.
-pub fn columns(film: &Film) -> usize {
-    film.frames.len().max(MIN_COLUMNS).next_multiple_of(COLUMN_STEP)
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Mark {
+    /// The CSS classes that draw the mark.
+    pub class: String,
+    /// The name of the replica that a block or payment belongs to, so that the picture does not rely on colour.
+    pub label: String,
 }
 
-/// The lanes up to the frame `at`.
-pub fn lanes(film: &Film, at: usize) -> Vec<Lane> {
-    let shown = film.frames.get(..=at).unwrap_or(&film.frames);
+/// The number of columns for this many frames.
+pub fn columns(frames: usize) -> usize {
+    frames.max(MIN_COLUMNS).next_multiple_of(COLUMN_STEP)
+}
+
+pub fn lanes(shown: &[Frame], detail: Detail) -> Vec<Lane> {
     let Some(last) = shown.last() else { return Vec::new() };
-    let mut lanes: Vec<Lane> = last.replicas.iter().map(|replica| replica_lane(shown, replica)).collect();
-    if let Some(store) = &last.store {
-        let holders = |frame: &Frame| frame.store.as_ref().map(|store| store.holders.clone()).unwrap_or_default();
-        let held = |frame: &Frame| match holders(frame).as_slice() {
-            [] => "free".to_owned(),
-            [one] => format!("held {}", hue(one)),
-            [one, ..] => format!("held both {}", hue(one)),
-        };
-        lanes.push(Lane {
-            id: "store".to_owned(),
-            cells: joined(shown, held),
-            says: store.says.clone(),
-            is_harm: false,
-        });
-    }
-    if let Some(says) = &last.links {
-        let links = |frame: &Frame| match frame.links.as_deref() {
-            None | Some("all links work") => "free".to_owned(),
-            Some(_) => "cut".to_owned(),
-        };
-        lanes.push(Lane { id: "links".to_owned(), cells: joined(shown, links), says: says.clone(), is_harm: false });
-    }
-    lanes.push(bank_lane(shown, last));
-    lanes
+    let replicas = last.replicas.iter().map(|replica| {
+        let epoch = last.epochs.get(&replica.name).filter(|_| detail == Detail::Epochs);
+        Lane { note: epoch.map(|epoch| format!("epoch {epoch}")).unwrap_or_default(), ..replica_lane(shown, replica) }
+    });
+    let store = last.store.as_ref().map(|store| {
+        let left_us = last.lease_left_us.filter(|us| detail == Detail::LeaseTime && *us < LONG_LEASE_US);
+        Lane {
+            note: left_us.map(|us| format!("{} left", words::short(us))).unwrap_or_default(),
+            ..store_lane(shown, store)
+        }
+    });
+    let links = last.links.as_ref().map(|says| links_lane(shown, says));
+    replicas.chain(store).chain([bank_lane(shown, last)]).chain(links).collect()
 }
 
 fn replica_lane(shown: &[Frame], replica: &Replica) -> Lane {
-    let state = |frame: &Frame| {
-        let Some(then) = frame.replica(&replica.name) else { return String::new() };
+    let class = |frame: &Frame| {
+        let then = frame.replica(&replica.name)?;
         let does = match then {
             Replica { is_dead: true, .. } => "dead",
             Replica { is_inside: true, .. } => "works",
             Replica { is_asking: true, .. } => "asks",
-            _ if then.is_stopped => "rests",
-            _ => return String::new(),
+            Replica { is_stopped: true, .. } => "rests",
+            _ => return None,
         };
-        format!("{does} {}{}", hue(&replica.name), if then.is_stopped { HALT } else { "" })
+        Some(format!("{does} {}{}", hue(&replica.name), if then.is_stopped { HALT } else { "" }))
     };
-    Lane { id: replica.name.clone(), cells: joined(shown, state), says: replica.says.clone(), is_harm: false }
+    Lane {
+        id: replica.name.clone(),
+        marks: bars(shown, |frame| Mark { class: class(frame).unwrap_or_default(), label: String::new() }),
+        says: replica.says.clone(),
+        has_changed: has_changed(shown, |frame| frame.replica(&replica.name)),
+        ..Lane::default()
+    }
 }
 
-/// The classes of all columns. The first and the last column of a state that lasts are marked, to draw them as one bar.
-fn joined(shown: &[Frame], state: impl Fn(&Frame) -> String) -> Vec<String> {
-    let states: Vec<String> = shown.iter().map(state).collect();
-    // A stopped replica is still inside: its bar goes on.
-    let kind = |at: Option<usize>| at.and_then(|at| states.get(at)).map(|state| state.trim_end_matches(HALT));
-    states
-        .iter()
-        .enumerate()
-        .map(|(at, state)| {
-            if state.is_empty() {
-                return String::new();
-            }
-            let own = kind(Some(at));
-            let begins = if at == 0 || kind(at.checked_sub(1)) != own { " from" } else { "" };
-            let ends = if kind(Some(at + 1)).is_some_and(|next| Some(next) != own) { " to" } else { "" };
-            format!("{state}{begins}{ends}")
-        })
-        .collect()
+fn store_lane(shown: &[Frame], store: &Store) -> Lane {
+    let mark = |frame: &Frame| {
+        let holders = frame.store.as_ref().map_or(&[][..], |store| &store.holders);
+        let class = holders.first().map_or("free".to_owned(), |first| format!("held {}", hue(first)));
+        Mark { class, label: holders.join("+") }
+    };
+    Lane {
+        id: "store".to_owned(),
+        marks: bars(shown, mark),
+        says: store.says.clone(),
+        nodes: store.nodes.clone(),
+        has_changed: has_changed(shown, |frame| &frame.store),
+        ..Lane::default()
+    }
+}
+
+fn links_lane(shown: &[Frame], says: &str) -> Lane {
+    let class = |frame: &Frame| if matches!(frame.links.as_deref(), None | Some(LINKS_WORK)) { "free" } else { "cut" };
+    Lane {
+        id: "links".to_owned(),
+        marks: bars(shown, |frame| Mark { class: class(frame).to_owned(), label: String::new() }),
+        says: says.to_owned(),
+        has_changed: has_changed(shown, |frame| &frame.links),
+        ..Lane::default()
+    }
 }
 
 /// A mark for each payment, in the column in which it arrived.
 fn bank_lane(shown: &[Frame], last: &Frame) -> Lane {
     let mut before = 0;
-    let cells = shown.iter().map(|frame| {
-        let new = frame.bank.payments.get(before..).unwrap_or_default();
-        before = frame.bank.payments.len();
-        match new.last() {
-            None => String::new(),
-            Some(payment) if !payment.is_accepted => format!("refused {}", hue(&payment.from)),
-            Some(payment) => {
-                let of_slot = frame.bank.payments.iter().filter(|one| one.is_accepted && one.slot == payment.slot);
-                format!("paid {}{}", hue(&payment.from), if of_slot.count() > 1 { " again" } else { "" })
-            }
-        }
+    let marks = shown.iter().map(|frame| {
+        let payments = &frame.bank.payments;
+        let is_new = std::mem::replace(&mut before, payments.len()) < payments.len();
+        let Some(payment) = payments.last().filter(|_| is_new) else { return Mark::default() };
+        let kind = match payments.iter().filter(|one| one.is_accepted && one.slot == payment.slot).count() {
+            _ if !payment.is_accepted => "refused",
+            1 => "paid",
+            _ => "paid again",
+        };
+        Mark { class: format!("{kind} {}", hue(&payment.from)), label: payment.from.clone() }
     });
-    Lane { id: "bank".to_owned(), cells: cells.collect(), says: last.bank.says.clone(), is_harm: last.bank.is_double }
+    Lane {
+        id: "bank".to_owned(),
+        marks: marks.collect(),
+        says: last.bank.says.clone(),
+        is_harm: last.bank.is_double,
+        has_changed: has_changed(shown, |frame| &frame.bank),
+        ..Lane::default()
+    }
 }
 
-/// The long pauses between frames, as text above the column that follows the pause. Of pauses whose texts would overlap,
-/// only the longest is written.
-pub fn pauses(film: &Film, at: usize) -> Vec<String> {
-    let shown = film.frames.get(..=at).unwrap_or(&film.frames);
+fn has_changed<'a, T: PartialEq>(shown: &'a [Frame], part: impl Fn(&'a Frame) -> T) -> bool {
+    matches!(shown, [.., before, last] if part(before) != part(last))
+}
+
+/// Joins equal marks in neighbouring columns into bars. A bar's first column gets the label and the class `from`, and
+/// its last column gets the class `to`.
+fn bars(shown: &[Frame], mark: impl Fn(&Frame) -> Mark) -> Vec<Mark> {
+    let marks: Vec<Mark> = shown.iter().map(mark).collect();
+    // A stopped replica is still inside, so its bar goes on.
+    let kind = |at: usize| marks.get(at).map(|mark| (mark.class.trim_end_matches(HALT), &mark.label));
+    let joined = marks.iter().enumerate().map(|(at, mark)| {
+        if mark.class.is_empty() {
+            return Mark::default();
+        }
+        let begins = at == 0 || kind(at - 1) != kind(at);
+        let ends = at + 1 < marks.len() && kind(at + 1) != kind(at);
+        Mark {
+            class: format!("{}{}{}", mark.class, if begins { " from" } else { "" }, if ends { " to" } else { "" }),
+            label: if begins { mark.label.clone() } else { String::new() },
+        }
+    });
+    joined.collect()
+}
+
+/// A label for each column that follows a long pause. Where labels would overlap, only the longest pause gets one.
+pub fn pauses(shown: &[Frame]) -> Vec<String> {
+    let width = columns(shown.len()) / MAX_PAUSE_LABELS;
     let begins = std::iter::once(0).chain(shown.iter().map(|frame| frame.at_us));
     let passed: Vec<u64> = begins.zip(shown).map(|(before, frame)| frame.at_us.saturating_sub(before)).collect();
     let is_longest_nearby = |column: usize| {
-        let near = column.saturating_sub(PAUSE_COLUMNS)..passed.len().min(column + PAUSE_COLUMNS + 1);
+        let near = column.saturating_sub(width)..passed.len().min(column + width + 1);
         near.filter(|other| *other != column).all(|other| passed[other] < passed[column])
     };
-    let text = |column: usize| match passed[column] >= LONG_US && is_longest_nearby(column) {
+    let label = |column: usize| match passed[column] >= LONG_PAUSE_US && is_longest_nearby(column) {
         true => format!("{} later", words::short(passed[column])),
         false => String::new(),
     };
-    (0..passed.len()).map(text).collect()
+    (0..passed.len()).map(label).collect()
 }

@@ -1,22 +1,33 @@
-//! A lesson step as scenes: predict what happens, watch the run, answer a question where the picture stops, and keep the
-//! result in a table.
+//! The interactive parts of the lesson. A step consists of scenes: predict what happens, watch the run, answer a
+//! question where the picture stops, and keep the result in a table.
 //!
 //! | module | what it holds |
 //! |---|---|
-//! | [`data`] | what the page is rendered from |
-//! | [`lanes`] | the picture of a run: one lane for each replica, the store, the links and the bank |
-//! | `state` | the state of the page, and which of the four moments it shows |
+//! | [`data`] | the data that the server sends to a step's page |
+//! | [`lanes`] | the picture of a run: one lane for each replica, the store, the network and the bank |
+//! | `state` | the state of the page, and which moment of a scene it shows |
 //! | `player` | shows the frames of a run one after the other; browser only |
-//! | `view` | the components |
+//! | `view` | the components of a step |
+//! | [`decision`] | the form at the end of the lesson |
+//! | `import` | buttons that upload a file |
 
 pub mod data;
+pub mod decision;
+pub(crate) mod import;
 pub mod lanes;
 mod player;
 mod state;
 #[cfg(test)]
 mod tests;
-mod view;
+pub(crate) mod view;
 
 use crate::root::Root;
 
 pub(crate) const ROOT: Root<data::ScenePage> = Root { id: "scenes", view: view::scene_page };
+
+#[cfg(feature = "hydrate")]
+pub(crate) fn hydrate() {
+    ROOT.hydrate();
+    decision::ROOT.hydrate();
+    import::PROGRESS.hydrate();
+}

@@ -1,90 +1,80 @@
-//! Shows the frames of a run one after the other. The run itself goes on at its own speed: no lease expires because
-//! somebody reads.
+//! Shows the frames of a run one after the other. The run itself goes on at its own speed, so no lease expires while
+//! the learner reads.
 
-use std::cell::{Cell, RefCell};
-use std::rc::Rc;
+use std::cell::Cell;
 use std::time::Duration;
 
 use leptos::prelude::*;
 
+use super::data::RunStatus;
 use super::state::{Moment, SceneState};
-use crate::client::{Listener, performance_ms};
-use crate::components::view_state::Stream;
+use crate::client::performance_ms;
 
-/// How often the player looks whether the next frame is due.
+/// How often the player checks whether the next frame is due.
 const TICK: Duration = Duration::from_millis(60);
-/// How long a frame is shown, and how much longer for each letter of its caption.
-const FRAME_MS: f64 = 350.0;
-const LETTER_MS: f64 = 14.0;
-/// Reports of different sources arrive with different delays. A frame is shown when all have had time to arrive.
-const ARRIVAL_MS: f64 = 400.0;
+/// The shortest time for which a frame is shown.
+const FRAME_MS: f64 = 300.0;
+/// The additional reading time for each letter of a new caption.
+const LETTER_MS: f64 = 22.0;
+/// How often new frames are fetched while a script runs.
+const SCRIPT_POLL_MS: f64 = 400.0;
+/// How often the page contacts the server while the replicas wait for the learner. This keeps their session open.
+const IDLE_POLL_MS: f64 = 2000.0;
 
-/// Play until the page is closed.
+/// Plays until the page is closed.
 pub(super) fn start(state: SceneState) {
-    let connection = RefCell::new(Connection::default());
-    let (shown_ms, heard_ms) = (Cell::new(performance_ms()), Cell::new(0.0));
+    let (shown_ms, polled_ms) = (Cell::new(performance_ms()), Cell::new(performance_ms()));
     let tick = move || {
         let now = performance_ms();
-        if connection.borrow_mut().follow(state) {
-            heard_ms.set(now);
+        if poll_ms(state).is_some_and(|interval| now - polled_ms.get() >= interval) {
+            polled_ms.set(now);
+            state.refresh();
         }
-        let (at, moment) = untrack(|| (state.at.get(), state.moment()));
-        if moment != Moment::Watch || state.is_paused.get_untracked() {
-            shown_ms.set(now);
-            return;
+        // A hidden tab does not play, because a result counts only when the learner has seen it.
+        let is_playing = matches!(state.moment(), Moment::Watch | Moment::Step) && !document().hidden();
+        if !is_playing && state.is_skipping.get() {
+            state.is_skipping.set(false);
         }
-        let letters = untrack(|| state.frame(|frame| frame.caption.len())).unwrap_or_default();
-        if now - shown_ms.get() < FRAME_MS + LETTER_MS * letters as f64 {
-            return;
-        }
-        let frames = state.film.read_untracked().frames.len();
-        let has_arrived = now - heard_ms.get() >= ARRIVAL_MS;
-        if at + 2 < frames || (at + 1 < frames && has_arrived) {
+        if !is_playing || state.is_paused.get() || (now - shown_ms.get() >= frame_ms(state) && advance(state)) {
             shown_ms.set(now);
-            state.at.set(at + 1);
-        } else if has_arrived && at + 1 >= frames && untrack(|| state.is_over() && state.learned.read().error.is_none())
-        {
-            shown_ms.set(now);
-            state.keep();
         }
     };
-    // The interval lives as long as the page.
-    _ = set_interval_with_handle(tick, TICK);
+    set_interval(move || untrack(&tick), TICK);
 }
 
-/// The event stream of the run that is shown.
-#[derive(Default)]
-struct Connection {
-    run: String,
-    /// `None`: the whole log has arrived.
-    listener: Option<Listener>,
+/// The time between two refreshes. `None`: nothing changes until the learner acts.
+fn poll_ms(state: SceneState) -> Option<f64> {
+    match state.status() {
+        _ if state.is_offline.get() => Some(IDLE_POLL_MS),
+        Some(RunStatus::Playing) => Some(SCRIPT_POLL_MS),
+        Some(RunStatus::Waiting { .. } | RunStatus::Stopped) if state.scene(|scene| scene.is_by_hand) => {
+            Some(IDLE_POLL_MS)
+        }
+        _ => None,
+    }
 }
 
-impl Connection {
-    /// Take the events that have arrived. Returns whether there were any.
-    fn follow(&mut self, state: SceneState) -> bool {
-        let run = state.learned.with_untracked(|learned| learned.run.clone()).unwrap_or_default().id;
-        if run != self.run {
-            self.close();
-            let stream = RwSignal::new(Stream::Open);
-            let open = || Listener::new(run.clone(), stream, Rc::new(move || state.last_seq()));
-            self.listener = (!run.is_empty()).then(open);
-            self.run = run;
-        }
-        let events = self.listener.as_ref().map(Listener::take).unwrap_or_default();
-        if events.is_empty() {
-            return false;
-        }
-        state.extend(events);
-        if state.film.read_untracked().is_over {
-            self.close();
-        }
-        true
+/// How long the current frame is shown. A caption that the learner has already read in this run gets no reading time.
+fn frame_ms(state: SceneState) -> f64 {
+    if state.is_skipping.get() || state.moment() == Moment::Step {
+        return 0.0;
     }
+    let learned = state.learned.read();
+    let shown = learned.run.as_ref().and_then(|run| run.frames.get(..=state.at.get())?.split_last());
+    let new = shown.filter(|(frame, earlier)| earlier.iter().all(|other| other.caption != frame.caption));
+    FRAME_MS + LETTER_MS * new.map_or(0, |(frame, _)| frame.caption.len()) as f64
+}
 
-    fn close(&mut self) {
-        if let Some(listener) = self.listener.take() {
-            listener.close();
-        }
+/// Shows the next frame, or keeps the result after the last one. Returns whether there was anything to do.
+fn advance(state: SceneState) -> bool {
+    let (at, last) = (state.at.get(), state.last_frame());
+    if at < last {
+        state.at.set(if state.is_skipping.get() { last } else { at + 1 });
+        return true;
     }
+    let can_keep = state.status() == Some(RunStatus::Ended) && state.error.read().is_none();
+    if let Some(run) = state.run_id().filter(|_| can_keep) {
+        state.send(vec![("seen".to_owned(), run)]);
+    }
+    can_keep
 }

@@ -52,68 +52,68 @@ fn log() -> Vec<Event> {
     (1..).zip(kinds.into_iter().chain([ended])).map(|(seq, kind)| event(seq, kind)).collect()
 }
 
-fn page() -> ScenePage {
-    let choice = |value: &str, right| ChoiceData { value: value.to_owned(), right, ..ChoiceData::default() };
-    let key = QuestionData {
-        id: "k1".to_owned(),
-        choices: vec![choice("row", false), choice("nothing", true)],
-        ..QuestionData::default()
-    };
-    let run = RunData { stage: "both".to_owned(), label: "no lock".to_owned(), steps: 6 };
-    let scene = SceneData { id: "two".to_owned(), key: Some(key), runs: vec![run], ..SceneData::default() };
-    ScenePage { step: 1, scenes: vec![scene], ..ScenePage::default() }
+fn learned(frames: usize, status: RunStatus) -> Learned {
+    let frames = Film::of(&log()).frames[..frames].to_vec();
+    let run = OpenRun { id: "r".to_owned(), stage: "both".to_owned(), frames, status };
+    Learned { scene: "two".to_owned(), run: Some(run), ..Learned::default() }
+}
+
+fn state(is_by_hand: bool) -> SceneState {
+    let runs = vec![RunData { stage: "both".to_owned(), ..RunData::default() }];
+    let scenes = vec![SceneData { id: "two".to_owned(), runs, is_by_hand, ..SceneData::default() }];
+    let learned = Learned { scene: "two".to_owned(), ..Learned::default() };
+    SceneState::new(ScenePage { scenes, learned, ..ScenePage::default() })
 }
 
 #[test]
-fn picture_stops_before_the_payments_until_the_question_is_answered() {
-    let owner = Owner::new();
-    owner.with(|| {
-        assert_eq!(SceneState::new(page()).moment(), Moment::Predict);
-
-        let run = OpenRun { id: "r".to_owned(), stage: "both".to_owned() };
-        let learned = Learned { run: Some(run), ..Learned::default() };
-        let state = SceneState::new(ScenePage { learned, events: log(), ..page() });
+fn question_and_result_wait_until_the_picture_has_reached_them() {
+    Owner::new().with(|| {
+        let state = state(false);
+        assert_eq!(state.moment(), Moment::Predict);
+        state.show(learned(4, RunStatus::Stopped));
+        assert_eq!((state.at.get(), state.moment()), (0, Moment::Watch));
+        state.at.set(3);
         assert_eq!(state.moment(), Moment::Stop);
-        assert_eq!(state.frame(|frame| (frame.inside(), frame.bank.payments.len())), Some((2, 0)));
 
-        // A wrong answer leaves the question open.
-        state.tried.set(Some("row".to_owned()));
-        state.learned.update(|learned| drop(learned.answers.insert("k1".to_owned(), "row".to_owned())));
-        assert_eq!(state.moment(), Moment::Stop);
-        state.learned.update(|learned| drop(learned.answers.insert("k1".to_owned(), "nothing".to_owned())));
-        assert_eq!(state.moment(), Moment::Stop, "the picture waits for the learner");
-        state.goes_on.set(true);
-        assert_eq!(state.moment(), Moment::Watch);
-
-        // The result is shown when the picture has reached the end and the server has stored it.
-        state.at.set(state.film.read().frames.len() - 1);
-        assert_eq!(state.moment(), Moment::Watch);
-        let stored = StoredResult { run: "r".to_owned(), result: RunResult::default() };
-        state.learned.update(|learned| drop(learned.results.insert("both".to_owned(), stored)));
+        let mut ended = learned(6, RunStatus::Ended);
+        state.show(ended.clone());
+        assert_eq!((state.at.get(), state.moment()), (3, Moment::Watch));
+        state.at.set(5);
+        assert_eq!(state.moment(), Moment::Watch, "the server has not stored the result yet");
+        ended.results.insert("both".to_owned(), StoredResult { run: "r".to_owned(), result: RunResult::default() });
+        state.show(ended);
         assert_eq!(state.moment(), Moment::Keep);
     });
 }
 
 #[test]
-fn bars_and_payments_stand_in_their_columns() {
-    let film = Film::of(&log());
-    let lanes = lanes::lanes(&film, film.frames.len() - 1);
-    let cells = |id: &str| -> Vec<String> { lanes.iter().find(|lane| lane.id == id).unwrap().cells.clone() };
-    // The slot is due, B has it, too, A works, B works, A pays, B pays.
-    assert_eq!(cells("A"), ["", "", "works a from", "works a", "works a", "works a"]);
-    assert_eq!(cells("B"), ["", "", "", "works b from", "works b", "works b"]);
-    assert_eq!(cells("bank"), ["", "", "", "", "paid a", "paid b again"]);
-    let bank = lanes.last().unwrap();
-    assert!(bank.is_harm && bank.says == "two payments for one slot", "{bank:?}");
-    assert_eq!(lanes::columns(&film), 16);
+fn picture_follows_a_move_that_is_taken_back() {
+    Owner::new().with(|| {
+        let state = state(true);
+        let waiting = |frames| learned(frames, RunStatus::Waiting { turns: Vec::new(), can_undo: true });
+        state.show(waiting(5));
+        state.at.set(4);
+        state.show(waiting(3));
+        assert_eq!((state.at.get(), state.moment()), (2, Moment::Step));
+    });
 }
 
 #[test]
-fn pauses_are_written_without_overlapping() {
+fn bars_and_payments_are_in_their_columns() {
+    let lanes = lanes::lanes(&Film::of(&log()).frames, Default::default());
+    let [a, b, bank] = &lanes[..] else { panic!("a run without a lock has three lanes") };
+    let classes = |lane: &lanes::Lane| lane.marks.iter().map(|mark| mark.class.clone()).collect::<Vec<_>>();
+    // The columns: A gets the slot, B gets it, A works, B works, A pays, B pays.
+    assert_eq!(classes(a), ["", "", "works a from", "works a", "works a", "works a"]);
+    assert_eq!(classes(b), ["", "", "", "works b from", "works b", "works b"]);
+    assert_eq!(classes(bank), ["", "", "", "", "paid a", "paid again b"]);
+    assert_eq!(bank.marks[5].label, "B");
+    assert!(bank.is_harm && bank.has_changed && !a.has_changed);
+}
+
+#[test]
+fn labels_of_pauses_do_not_overlap() {
     let frame = |at_ms: u64| locks::lesson::film::Frame { at_us: at_ms * 1000, ..Default::default() };
-    let film = Film { frames: [0, 10, 900, 4000, 4010, 4020, 4030, 4040, 5000].map(frame).to_vec(), ..Film::default() };
-    let texts = lanes::pauses(&film, 8);
-    let written: Vec<(usize, &str)> =
-        texts.iter().enumerate().filter(|(_, text)| !text.is_empty()).map(|(at, text)| (at, text.as_str())).collect();
-    assert_eq!(written, [(3, "3.10 s later"), (8, "960 ms later")]);
+    let labels = lanes::pauses(&[0, 10, 900, 4000, 4010, 4020, 4030, 4040, 5000].map(frame));
+    assert_eq!(labels, ["", "", "", "3.10 s later", "", "", "", "", "960 ms later"]);
 }

@@ -1,80 +1,131 @@
-//! The components of a page with scenes. Everything that can be pressed is a form that also works without scripts.
+//! The components of a step's page. Every change is a form, so the page also works without scripts.
 
+mod activity;
+mod controls;
+mod costs;
 mod dock;
+mod editor;
+mod explanation;
 mod picture;
+mod questions;
+mod result;
+pub(crate) mod step_bar;
+mod stepping;
 mod table;
 
 use leptos::html;
 use leptos::prelude::*;
 
-use super::data::ScenePage;
+use super::data::{Activity, ScenePage};
 use super::player;
 use super::state::{Moment, SceneState};
-use crate::client;
+use crate::client::{self, http};
+use controls::rebuilt;
 use dock::Dock;
-use picture::Picture;
+use explanation::Explanation;
 use table::Table;
 
 pub(crate) fn scene_page(page: ScenePage) -> AnyView {
-    let intro = page.intro.clone();
+    let step = page.step;
     let state = SceneState::new(page);
     provide_context(state);
     Effect::new(move |_| player::start(state));
-    let moment = Memo::new(move |_| state.moment());
-    // On a phone, the picture takes the place of the text while something runs.
-    let wants_text = RwSignal::new(false);
-    let scene = NodeRef::<html::Div>::new();
-    Effect::new(move |before: Option<Moment>| {
-        let now = moment.get();
-        wants_text.set(false);
-        let begins = before.is_some_and(|before| before != now) && now != Moment::Stop;
-        if let (true, true, Some(scene)) = (begins, client::is_narrow(), scene.get_untracked()) {
-            scene.scroll_into_view();
+    let has_activity = Memo::new(move |_| state.scene(|scene| scene.activity.is_some()));
+    client::on_change("/api/lesson/events", has_activity, move || state.refresh());
+    let steps = Memo::new(move |_| state.learned.read().steps.clone());
+    let submit = move |event: web_sys::SubmitEvent| {
+        let fields = http::form_fields(&event);
+        // The answer to `save` is a file, which the browser downloads.
+        if fields.iter().all(|(name, _)| name != "save") {
+            event.prevent_default();
+            state.send(fields);
         }
-        now
-    });
-    let class = move || match (moment.get(), wants_text.get()) {
-        (Moment::Predict, _) => "scene",
-        (_, false) => "scene runs",
-        (_, true) => "scene runs text",
     };
     view! {
-        <div class=class node_ref=scene>
-            <div class="scene-text">
-                <div class="read" inner_html=intro></div>
-                <Table />
-            </div>
-            <div class="scene-stage">
-                <button class="btn btn-s only-phone" on:click=move |_| wants_text.update(|wants| *wants = !*wants)>
-                    {move || if wants_text.get() { "Hide the text" } else { "Show the text" }}
-                </button>
-                <Picture />
-                <Dock moment=moment />
-            </div>
-            <p class="sr" role="status">
-                {move || announcement(state, moment.get())}
-            </p>
+        {move || step_bar::step_bar(&steps.read(), Some(step))}
+        <div class="lesson-scenes" on:submit=submit data-busy=move || state.is_busy.get()>
+            <Columns />
+            <Explanation />
         </div>
     }
     .into_any()
 }
 
-/// What a screen reader announces. The frames in between can be read in the picture.
-fn announcement(state: SceneState, moment: Moment) -> String {
-    match moment {
-        Moment::Predict | Moment::Watch => String::new(),
-        Moment::Stop => "The picture has stopped. There is a question.".to_owned(),
-        Moment::Keep => {
-            state.frame(|frame| format!("The run is over. The bank: {}.", frame.bank.says)).unwrap_or_default()
+#[component]
+fn Columns() -> impl IntoView {
+    let state = scene_state();
+    let scene = Memo::new(move |_| state.learned.read().scene.clone());
+    let run = Memo::new(move |_| state.run_id());
+    // On a phone, the picture takes the place of the text while a run is shown.
+    let wants_text = RwSignal::new(false);
+    let columns = NodeRef::<html::Div>::new();
+    Effect::new(move |before: Option<()>| {
+        let (scene, _) = (scene.get(), run.get());
+        let (Some(()), Some(columns)) = (before, columns.get_untracked()) else { return };
+        wants_text.set(false);
+        if let Ok(history) = window().history() {
+            _ = history.replace_state_with_url(&wasm_bindgen::JsValue::NULL, "", Some(&format!("?scene={scene}")));
         }
+        if client::is_narrow() {
+            request_animation_frame(move || columns.scroll_into_view());
+        }
+    });
+    let class = move || match (run.read().is_some(), wants_text.get()) {
+        (false, _) => "scene",
+        (true, false) => "scene runs",
+        (true, true) => "scene runs text",
+    };
+    view! {
+        <div class=class node_ref=columns>
+            <div class="scene-text">{intro(state)} <Table /></div>
+            <div class="scene-stage">
+                <button class="btn btn-s only-phone" on:click=move |_| wants_text.update(|wants| *wants = !*wants)>
+                    {move || if wants_text.get() { "Hide text and table" } else { "Show text and table" }}
+                </button>
+                {rebuilt(move || state.scene(|scene| scene.activity.as_ref().map(std::mem::discriminant)), stage)}
+                <Dock />
+            </div>
+            <p class="sr" role="status">{Memo::new(move |_| announcement(state))}</p>
+        </div>
+    }
+    .into_any()
+}
+
+fn intro(state: SceneState) -> AnyView {
+    let (title, question, intro) = state.page(|page| (page.title.clone(), page.question.clone(), page.intro.clone()));
+    view! {
+        <div class="read">
+            <h1>{title}</h1>
+            <p class="question" inner_html=question></p>
+            <div class="prose" inner_html=intro></div>
+        </div>
+    }
+    .into_any()
+}
+
+/// The panel above the dock: the picture of the run, or the tool of an activity.
+fn stage(state: SceneState) -> AnyView {
+    match state.scene(|scene| scene.activity.clone()) {
+        None => picture::picture(state),
+        Some(Activity::Editor { example, strategies }) => editor::editor(state, example, strategies),
+        Some(Activity::Matrix) => (move || costs::costs(&state.learned.read().costs)).into_any(),
+        Some(Activity::Quiz(_)) => ().into_any(),
     }
 }
 
-pub(super) fn scene_state() -> SceneState {
-    expect_context::<SceneState>()
+/// The text for screen readers. Captions are announced only if the learner sets the pace.
+fn announcement(state: SceneState) -> String {
+    let caption = || state.frame(|frame| frame.caption.clone());
+    let text = match state.moment() {
+        Moment::Watch if state.is_paused.get() => caption(),
+        Moment::Step => caption(),
+        Moment::Stop => Some("The picture has stopped. There is a question.".to_owned()),
+        Moment::Keep => state.frame(|frame| format!("The run is over. The bank: {}.", frame.bank.says)),
+        Moment::Predict | Moment::Watch | Moment::Retry | Moment::Activity => None,
+    };
+    text.unwrap_or_default()
 }
 
-/// The address to which the page's forms are sent.
-pub(super) fn address(state: SceneState) -> String {
-    format!("/lesson/{}", state.page(|page| page.step))
+fn scene_state() -> SceneState {
+    expect_context::<SceneState>()
 }

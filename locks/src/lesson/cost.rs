@@ -1,13 +1,15 @@
 //! What a strategy costs in one run: the time to get the lock, the number of store commands, and the time until another
 //! replica takes over from a dead holder. All values are measured in the event log.
 
+use serde::{Deserialize, Serialize};
+
 use super::record::{AttemptRecord, Record};
 
 /// Commands that replicas send for the lab itself.
 const NOT_FOR_THE_LOCK: [&str; 1] = ["audit"];
 
 /// What a strategy costs. A value is `None` if the run does not show it.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Cost {
     /// The time of the quickest grant, from its first command to the answer that completes it.
     pub grant_us: Option<u64>,

@@ -11,6 +11,7 @@
 //! | [`record`] | a run's event log, grouped by attempts, slots and faults |
 //! | [`film`] | a run's event log as a list of pictures |
 //! | [`scene`] | the rows of a step's table: where the picture stops, and what a run has shown |
+//! | [`turns`] | the next step of each replica, in a run that the learner steps by hand |
 //! | [`cost`] | what a strategy costs: grant time, commands, takeover time |
 //! | `step1` … | one step: `text.md`, its tasks, and the scenario files that it opens |
 //!
@@ -32,6 +33,7 @@ mod step8;
 mod test_log;
 #[cfg(test)]
 mod tests;
+pub mod turns;
 
 pub use cost::Cost;
 pub use record::Record;
@@ -58,7 +60,7 @@ pub struct Step {
     /// Scenario files by name. The text opens a stage by this name, and may open those of other steps, too.
     pub stages: &'static [(&'static str, &'static str)],
     pub tasks: &'static [Task],
-    /// The rows of the step's table. Empty: the step has no table, and its tasks are checked while a run goes on.
+    /// The rows of the step's table that consist of runs. Tasks that need no event log add a row each.
     pub scenes: &'static [Scene],
 }
 
@@ -69,7 +71,8 @@ pub struct Task {
     pub id: &'static str,
     /// The parts of the task. Each must be proved once. Their names are stored with the learner's progress.
     pub marks: &'static [&'static str],
-    /// Every hint that [`Task::check`] may return, in the order of its checks. The step's text says what each means.
+    /// The reasons for which [`Task::check`] may find the task not done. Where the learner has to act, the step's text
+    /// has hints for them.
     pub hints: &'static [&'static str],
     pub check: Check,
 }
@@ -165,6 +168,9 @@ impl Evaluation {
         Evaluation { proved: vec![Proof::new(mark, event)], hint: None }
     }
 }
+
+/// The hint for a run by hand in which the task can no longer be done without taking a move back.
+pub const TOO_LATE: &str = "too-late";
 
 /// The mark of tasks that have only one.
 const DONE: &str = "done";

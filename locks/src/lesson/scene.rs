@@ -3,6 +3,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::Record;
 use super::film::{Film, Frame};
 use crate::ids::Slot;
 
@@ -13,7 +14,30 @@ pub struct Scene {
     /// Where the picture of the scene's first run stops until the learner has answered a question.
     pub stop: Option<Stop>,
     /// What the table shows about a run.
-    pub result: fn(&Film) -> RunResult,
+    pub result: fn(&Film, &Record) -> RunResult,
+    /// The tasks that the scene is about. A run counts only if it proves a part of one of them. Empty: every run counts.
+    pub tasks: &'static [&'static str],
+    /// Whether the learner steps the replicas after the stage's script has ended.
+    pub is_by_hand: bool,
+    pub detail: Detail,
+}
+
+impl Scene {
+    /// A scripted scene without a stop, whose cells count payments.
+    pub const fn new(id: &'static str, tasks: &'static [&'static str]) -> Scene {
+        Scene { id, stop: None, result: payments, tasks, is_by_hand: false, detail: Detail::None }
+    }
+}
+
+/// What the picture of a scene shows in addition to the lanes.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Detail {
+    #[default]
+    None,
+    /// The epoch of each replica's grant.
+    Epochs,
+    /// The time that is left of the holder's lease.
+    LeaseTime,
 }
 
 /// The last moment before the consequence: the picture shows all that the answer needs, and not yet the answer.
@@ -34,13 +58,13 @@ pub struct RunResult {
     /// A detail, for example that a payment was refused.
     #[serde(default)]
     pub note: String,
-    /// Money or a slot was lost.
+    /// Whether the run ended with an overlap, a double payment or a missed slot.
     #[serde(default)]
     pub is_harm: bool,
 }
 
 /// How often a slot was paid, and who worked on it.
-pub fn payments(film: &Film) -> RunResult {
+pub fn payments(film: &Film, _: &Record) -> RunResult {
     let Some(last) = film.frames.last() else { return RunResult::default() };
     let paid = |slot: &Slot| last.bank.payments.iter().any(|payment| payment.is_accepted && payment.slot == *slot);
     let missed = film.slots.iter().filter(|slot| !paid(slot)).count();
@@ -62,4 +86,24 @@ pub fn payments(film: &Film) -> RunResult {
         String::new()
     };
     RunResult { words, note, is_harm: last.bank.is_double || missed > 0 }
+}
+
+/// Which replicas entered the critical section, and whether two were inside at once.
+pub fn entries(film: &Film, record: &Record) -> RunResult {
+    let entered = record.attempts.values().filter(|attempt| attempt.entered.is_some());
+    let names: Vec<&str> = entered.map(|attempt| attempt.replica.as_str()).collect();
+    let has_overlap = film.frames.iter().any(|frame| frame.inside() > 1);
+    let words = match names[..] {
+        _ if has_overlap => "both got in".to_owned(),
+        [] => "nobody got in".to_owned(),
+        [one] => format!("only {one} got in"),
+        _ => "one after the other".to_owned(),
+    };
+    RunResult { words, note: String::new(), is_harm: has_overlap }
+}
+
+/// Like [`entries`], with the payments as the note.
+pub fn entries_and_payments(film: &Film, record: &Record) -> RunResult {
+    let (entries, payments) = (entries(film, record), payments(film, record));
+    RunResult { words: entries.words, note: payments.words, is_harm: entries.is_harm || payments.is_harm }
 }

@@ -2,7 +2,9 @@
 
 use chrono::{DateTime, Utc};
 use locks::lesson::Cell;
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 use sqlx::postgres::PgArguments;
 use sqlx::query::Query;
 use sqlx::{FromRow, Postgres};
@@ -18,7 +20,7 @@ pub struct AnswerRow {
     pub question: String,
     /// The value of the form field.
     pub answer: String,
-    /// True if the answer was given after a run of the step had begun, so it is not a prediction.
+    /// True if the answer was given after the result was shown, so it is not a prediction.
     pub late: bool,
     pub said_at: DateTime<Utc>,
 }
@@ -75,8 +77,22 @@ impl Control {
         Ok(insert_proof(learner, row).execute(self.pool()).await?.rows_affected() > 0)
     }
 
-    /// Add imported answers and proofs, except those that exist already. Adds all of them or none.
-    pub async fn add_lesson(&self, learner: &str, answers: &[AnswerRow], proofs: &[ProofRow]) -> Result<(), LabError> {
+    /// A stored value of the learner's progress, or the default if there is none.
+    pub async fn lesson_value<T: DeserializeOwned + Default>(&self, learner: &str, key: &str) -> Result<T, LabError> {
+        let query = sqlx::query_scalar("select value from progress where learner = $1 and key = $2");
+        let value: Option<Value> = query.bind(learner).bind(key).fetch_optional(self.pool()).await?;
+        Ok(value.and_then(|value| serde_json::from_value(value).ok()).unwrap_or_default())
+    }
+
+    /// Add imported answers and proofs, except those that exist already. Adds all of them or none. `values` are JSON
+    /// objects with their keys. They are merged into the stored objects, whose members are kept.
+    pub async fn add_lesson(
+        &self,
+        learner: &str,
+        answers: &[AnswerRow],
+        proofs: &[ProofRow],
+        values: &[(String, Value)],
+    ) -> Result<(), LabError> {
         let mut transaction = self.pool().begin().await?;
         sqlx::query(SEEN).bind(learner).execute(&mut *transaction).await?;
         for row in answers {
@@ -94,6 +110,17 @@ impl Control {
         }
         for row in proofs {
             insert_proof(learner, row).execute(&mut *transaction).await?;
+        }
+        for (key, value) in values {
+            sqlx::query(
+                "insert into progress (learner, key, value) values ($1, $2, $3) \
+                 on conflict (learner, key) do update set value = excluded.value || progress.value, updated_at = now()",
+            )
+            .bind(learner)
+            .bind(key)
+            .bind(value)
+            .execute(&mut *transaction)
+            .await?;
         }
         Ok(transaction.commit().await?)
     }

@@ -1,12 +1,14 @@
-//! The server side of the guided lesson: opens the stages of the steps, checks the tasks while the learner's runs go
-//! on, and stores answers and proofs. The steps are defined in `locks::lesson`, and their pages in `app::lesson`.
+//! The server side of the guided lesson: starts the runs of scenes, checks tasks, and stores answers and proofs. The
+//! steps are defined in `locks::lesson`, and their pages in `app::lesson` and `app::scenes`.
 //!
 //! | module | what it holds |
 //! |---|---|
-//! | [`tutor`] | what a learner can do on a lesson page |
+//! | [`tutor`] | the data of the lesson's pages, and the learner's answers |
 //! | [`stages`] | finds the scenario of a stage by its name |
-//! | `watch` | checks the tasks of a step against the event log of a run |
-//! | `scenes` | keeps the results of scenes, and counts tasks when the learner has seen them |
+//! | `scenes` | which scene and run a step's page shows, and when a result counts |
+//! | `playback` | how much of a run the learner may see |
+//! | `sessions` | starts the run of a scene, and steps its replicas by hand |
+//! | `tasks` | checks activities, and stores proofs |
 //! | `own` | runs scenarios that the learner wrote |
 //! | `costs` | what each strategy costs, measured in the learner's runs |
 //! | [`progress`] | the learner's progress, and its export and import as a file |
@@ -15,10 +17,12 @@
 mod claims;
 mod costs;
 mod own;
+mod playback;
 pub mod progress;
 mod scenes;
+mod sessions;
 pub mod stages;
+mod tasks;
 pub mod tutor;
-mod watch;
 
 pub use tutor::{Tutor, TutorError};

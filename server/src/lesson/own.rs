@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use app::lesson::{OwnRun, OwnState};
+use app::scenes::data::{OwnRun, OwnState};
 use locks::action::Action;
 use locks::event::Event;
 use locks::lesson::{Record, ScenarioRun};
@@ -80,8 +80,7 @@ impl Tutor {
     fn set_own(&self, learner: &str, run: Option<OwnRun>) -> Result<(), TutorError> {
         let mut own = self.0.own();
         if own.get(learner).is_some_and(|own| own.state == OwnState::Runs) {
-            let text =
-                "Your last scenario is still running. Wait for its end, or stop it: empty the editor and press Run it.";
+            let text = "Your last scenario is still running. Wait for its end, or press “Stop the run”.";
             return Err(TutorError::Bad(text.to_owned()));
         }
         if run.as_ref().is_some_and(|run| run.state == OwnState::Runs) {
@@ -159,8 +158,7 @@ impl Tutor {
 
     /// The results of the scenarios that the learner ran.
     pub(super) async fn finished_runs(&self, learner: &str) -> Result<Vec<ScenarioRun>, LabError> {
-        let kept = self.stored(learner, FINISHED).await?;
-        Ok(kept.and_then(|kept| serde_json::from_value(kept).ok()).unwrap_or_default())
+        self.stored(learner, FINISHED).await
     }
 
     async fn add_finished(&self, learner: &str, run: ScenarioRun) -> Result<(), LabError> {
@@ -176,19 +174,13 @@ impl Tutor {
         if let Some(own) = self.0.own().get(learner) {
             return Ok(Some(own.clone()));
         }
-        let Some(kept) = self.stored(learner, OWN).await? else { return Ok(None) };
+        let kept: Value = self.stored(learner, OWN).await?;
         let text = |key: &str| kept[key].as_str().map(str::to_owned);
         Ok(text("script").zip(text("strategy")).map(|(script, strategy)| OwnRun {
             script,
             strategy,
             state: OwnState::Kept,
         }))
-    }
-
-    /// A stored value of the learner's progress.
-    pub(super) async fn stored(&self, learner: &str, key: &str) -> Result<Option<Value>, LabError> {
-        let all = self.0.lab.control().await?.progress(learner).await?;
-        Ok(all.into_iter().find(|(other, _)| other == key).map(|(_, value)| value))
     }
 }
 

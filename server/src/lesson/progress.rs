@@ -1,9 +1,14 @@
 //! The learner's progress, and its export and import as a file, so that it is not tied to one browser.
 
-use app::lesson::{Answer, Known, Lesson, ProofAt};
+use std::collections::BTreeMap;
+
+use app::lesson::{Known, Lesson, ProofAt};
+use app::scenes::data::StoredResult;
+use app::scenes::decision::Decision;
 use chrono::{DateTime, Datelike, Utc};
-use locks::lesson::Check;
+use locks::lesson::{Check, STEPS};
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 
 use crate::control::Control;
 use crate::control::lesson::{AnswerRow, ProofRow};
@@ -12,13 +17,31 @@ use crate::error::LabError;
 /// The version of the file format.
 const VERSION: u32 = 1;
 
+/// The key under which the learner's decision is stored.
+pub(super) const DECISION: &str = "lesson/decision";
+/// The longest text of an imported result, in bytes.
+const MAX_RESULT_BYTES: usize = 100;
+
+/// The results in the table of one step, by stage.
+pub(super) type Results = BTreeMap<String, StoredResult>;
+
+/// The key under which the results of a step are stored.
+pub(super) fn results_key(step: u8) -> String {
+    format!("lesson/{step}/results")
+}
+
 /// Progress as a file.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct File {
     version: u32,
     answers: Vec<AnswerRow>,
     proofs: Vec<ProofRow>,
+    /// The learner's tables, by the step's number.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    results: BTreeMap<u8, Results>,
+    #[serde(default, skip_serializing_if = "Decision::is_empty")]
+    decision: Decision,
 }
 
 /// Why a file cannot be imported.
@@ -29,21 +52,21 @@ pub struct BadFile(String);
 /// Loads the learner's answers and proofs.
 pub async fn known(control: &Control, learner: &str) -> Result<Known, LabError> {
     let (answers, proofs) = (control.answers(learner).await?, control.proofs(learner).await?);
-    let answer = |row: AnswerRow| {
-        let answer = Answer { value: row.answer, at_ms: row.said_at.timestamp_millis(), late: row.late };
-        (row.question, answer)
-    };
-    let proof = |row: ProofRow| {
-        let at_ms = row.proved_at.timestamp_millis();
-        (row.mark, ProofAt { run: row.run, event: row.event.unsigned_abs(), at_ms })
-    };
+    let answer = |row: AnswerRow| (row.question, row.answer);
+    let proof = |row: ProofRow| (row.mark, ProofAt { run: row.run, event: row.event.unsigned_abs() });
     Ok(Known { answers: answers.into_iter().map(answer).collect(), proofs: proofs.into_iter().map(proof).collect() })
 }
 
 impl File {
     pub async fn of(control: &Control, learner: &str) -> Result<File, LabError> {
         let (answers, proofs) = (control.answers(learner).await?, control.proofs(learner).await?);
-        Ok(File { version: VERSION, answers, proofs })
+        let mut results: BTreeMap<u8, Results> = BTreeMap::new();
+        for step in STEPS {
+            results.insert(step.number, control.lesson_value(learner, &results_key(step.number)).await?);
+        }
+        results.retain(|_, results| !results.is_empty());
+        let decision = control.lesson_value(learner, DECISION).await?;
+        Ok(File { version: VERSION, answers, proofs, results, decision })
     }
 
     /// Reads a file. Everything in it must belong to this lesson.
@@ -67,13 +90,17 @@ impl File {
 
     fn check(&self) -> Result<(), BadFile> {
         self.answers.iter().try_for_each(check_answer)?;
+        self.results.iter().try_for_each(|(step, results)| check_results(*step, results))?;
+        self.decision.check().map_err(|error| BadFile(error.to_string()))?;
         self.proofs.iter().try_for_each(check_proof)
     }
 
-    /// Adds everything in the file to the learner's progress, or nothing if that fails. Existing answers and proofs are
-    /// kept.
+    /// Adds everything in the file to the learner's progress, or nothing if that fails. Nothing that the learner
+    /// already has is replaced.
     pub async fn add(&self, control: &Control, learner: &str) -> Result<(), LabError> {
-        control.add_lesson(learner, &self.answers, &self.proofs).await
+        let results = self.results.iter().map(|(step, results)| (results_key(*step), json!(results)));
+        let values: Vec<_> = results.chain([(DECISION.to_owned(), json!(self.decision))]).collect();
+        control.add_lesson(learner, &self.answers, &self.proofs, &values).await
     }
 }
 
@@ -95,7 +122,7 @@ fn check_answer(row: &AnswerRow) -> Result<(), BadFile> {
 fn check_proof(row: &ProofRow) -> Result<(), BadFile> {
     let ProofRow { mark, run, event, proved_at } = row;
     let check = check_of(mark).ok_or_else(|| BadFile(format!("The lesson has no task with the mark {mark:?}.")))?;
-    let is_run = run.is_empty() || (run.len() == 32 && run.bytes().all(|byte| byte.is_ascii_hexdigit()));
+    let is_run = run.is_empty() || is_run_id(run);
     if *event < 0 || !is_run {
         return Err(BadFile(format!(
             "The proof of {mark:?} names run {run:?}, event {event}, which is not an event of a run."
@@ -110,6 +137,23 @@ fn check_proof(row: &ProofRow) -> Result<(), BadFile> {
     }
 }
 
+fn check_results(step: u8, results: &Results) -> Result<(), BadFile> {
+    for (stage, StoredResult { run, result }) in results {
+        if Lesson::step(step).and_then(|text| text.scene_of(stage)).is_none() {
+            return Err(BadFile(format!("Step {step} of the lesson has no run {stage:?}.")));
+        }
+        let is_valid = |text: &str| text.len() <= MAX_RESULT_BYTES && !text.contains('\0');
+        if !is_run_id(run) || !is_valid(&result.words) || !is_valid(&result.note) {
+            return Err(BadFile(format!("The result of {stage:?} is damaged. Export the progress again.")));
+        }
+    }
+    Ok(())
+}
+
+fn is_run_id(text: &str) -> bool {
+    text.len() == 32 && text.bytes().all(|byte| byte.is_ascii_hexdigit())
+}
+
 /// Splits `1/p1` into the step and the rest.
 fn split_step(name: &str) -> Option<(u8, &str)> {
     let (step, rest) = name.split_once('/')?;
@@ -118,10 +162,9 @@ fn split_step(name: &str) -> Option<(u8, &str)> {
 
 /// Reads the number of an existing step. Other spellings, such as `01`, are refused.
 pub fn number(text: &str) -> Option<u8> {
-    locks::lesson::STEPS.iter().map(|step| step.number).find(|number| number.to_string() == text)
+    STEPS.iter().map(|step| step.number).find(|number| number.to_string() == text)
 }
 
-/// Whether a date is plausible.
 fn is_plausible(at: &DateTime<Utc>) -> bool {
     (2000..=2200).contains(&at.year())
 }
@@ -141,7 +184,7 @@ mod tests {
     fn file(question: &str, mark: &str) -> File {
         let answer = AnswerRow { question: question.into(), answer: "two".into(), late: false, said_at: Utc::now() };
         let proof = ProofRow { mark: mark.into(), run: "0".repeat(32), event: 7, proved_at: Utc::now() };
-        File { version: VERSION, answers: vec![answer], proofs: vec![proof] }
+        File { version: VERSION, answers: vec![answer], proofs: vec![proof], ..File::default() }
     }
 
     fn read(file: &File) -> Result<File, BadFile> {

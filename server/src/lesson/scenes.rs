@@ -1,165 +1,159 @@
-//! Steps that consist of scenes. The result of a run is kept, and its tasks count, when the learner has answered the
-//! scene's question and has seen what happened.
+//! Which scene and run the page of a step shows. A run's result is kept, and its tasks count, when the log proves them,
+//! the learner has answered the key question, and the page has shown the end of the run.
 
-use std::collections::BTreeMap;
-use std::sync::Arc;
+use app::scenes::data::{Learned, OpenRun, RunStatus, StoredResult};
+use locks::lesson::Step;
+use serde::{Deserialize, Serialize};
 
-use app::lesson::Lesson;
-use app::lesson::scenes::{StepScenes, texts};
-use app::scenes::data::{Learned, OpenRun, ScenePage, StoredResult};
-use chrono::Utc;
-use locks::event::Event;
-use locks::lesson::film::Film;
-use locks::lesson::{Check, Record, Step};
-use serde_json::json;
-
-use super::stages;
-use super::tutor::{LESSON, Tutor, TutorError, text};
+use super::playback::Playback;
+use super::progress::{self, Results};
+use super::sessions::REPORT_DELAY;
+use super::tutor::{LESSON, Tutor, TutorError, bad, text};
+use super::{stages, tasks};
 use crate::clock;
-use crate::control::lesson::ProofRow;
 use crate::error::LabError;
 use crate::run::store::RunStoreError;
 
+/// What the page of a step shows. It is stored, so that a reload changes nothing.
+#[derive(Debug, Default, Serialize, Deserialize)]
+struct Selection {
+    scene: String,
+    /// The run that was opened last. It is shown while its scene is selected.
+    run: Option<SelectedRun>,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct SelectedRun {
+    pub(super) id: String,
+    pub(super) stage: String,
+    /// Whether the picture must stop for the scene's key question.
+    pub(super) must_stop: bool,
+}
+
 impl Tutor {
-    /// The whole page of a step with scenes.
-    pub async fn scene_page(&self, learner: &str, step: &'static Step) -> Result<StepScenes, TutorError> {
-        let learned = self.learned(learner, step.number).await?;
-        let events = match &learned.run {
-            Some(run) => self.events(learner, &run.id).await?,
-            None => Vec::new(),
-        };
-        let events = events.iter().map(|event| (**event).clone()).collect();
-        let page = ScenePage { learned, events, ..texts(step, script_steps) };
-        Ok(StepScenes { known: self.known(learner).await?, page })
-    }
-
-    /// What the learner has done in a step with scenes.
-    pub async fn learned(&self, learner: &str, step: u8) -> Result<Learned, TutorError> {
-        let known = self.known(learner).await?;
-        let prefix = format!("{step}/");
-        let answers = known.answers.iter().filter_map(|(question, answer)| {
-            question.strip_prefix(&prefix).map(|id| (id.to_owned(), answer.value.clone()))
-        });
-        let tasks = locks::lesson::step(step).map_or(&[][..], |step| step.tasks);
-        let done = tasks.iter().filter(|task| known.is_done(step, task)).map(|task| task.id.to_owned());
-        let run = self.stored(learner, &run_key(step)).await?;
-        let mut run: Option<OpenRun> = run.and_then(|run| serde_json::from_value(run).ok());
-        // The run may have been deleted since.
-        if let Some(open) = &run
-            && self.events(learner, &open.id).await?.is_empty()
-        {
-            run = None;
+    /// The learner's table of a step, with the selected scene and its run or activity.
+    pub async fn learned(&self, learner: &str, step: &'static Step) -> Result<Learned, TutorError> {
+        let (text, mut learned) = (text(step)?, self.table(learner, step).await?);
+        let selection = self.selection(learner, step).await?;
+        let scenes = &text.page.scenes;
+        let scene = text.scene(&selection.scene).or_else(|| scenes.iter().find(|scene| !learned.is_complete(scene)));
+        let scene = scene.or(scenes.last()).ok_or(TutorError::NoStep)?;
+        learned.scene.clone_from(&scene.id);
+        if let Some(activity) = &scene.activity {
+            return self.with_activity(learner, step, activity, learned).await;
         }
-        let results = self.results(learner, step).await?;
-        Ok(Learned { answers: answers.collect(), results, done: done.collect(), run, error: None })
+        if let Some(run) = selection.run.filter(|run| scene.runs.iter().any(|cell| cell.stage == run.stage)) {
+            let (frames, status) = match self.playback(learner, step, &run).await? {
+                Some(playback) => {
+                    let goal = playback.evaluations.first().filter(|_| scene.is_by_hand);
+                    learned.hints = goal.and_then(|(task, evaluation)| tasks::hints(text, task, evaluation));
+                    let (frames, status) = playback.visible(run.must_stop);
+                    (frames.to_vec(), status)
+                }
+                None => (Vec::new(), RunStatus::Failed("This run is not stored on this server.".to_owned())),
+            };
+            learned.run = Some(OpenRun { id: run.id, stage: run.stage, frames, status });
+        }
+        Ok(learned)
     }
 
-    /// Show this run on the step's page.
-    pub(super) async fn show_run(&self, learner: &str, step: u8, run: &str, stage: &str) -> Result<(), LabError> {
-        let run = OpenRun { id: run.to_owned(), stage: stage.to_owned() };
-        self.0.lab.control().await?.set_progress(learner, &run_key(step), &json!(run)).await
+    /// Selects a row of the table. An unfinished run of another row is shown again when the learner returns to it.
+    pub async fn select(&self, learner: &str, step: &Step, scene: &str) -> Result<(), TutorError> {
+        text(step)?.scene(scene).ok_or_else(|| bad("This step has no such scene. Choose a row of its table."))?;
+        let selection = Selection { scene: scene.to_owned(), ..self.selection(learner, step).await? };
+        Ok(self.store(learner, &selection_key(step), &selection).await?)
     }
 
-    /// Show no run, but the next scene.
-    pub async fn leave_run(&self, learner: &str, step: u8) -> Result<(), LabError> {
-        self.0.lab.control().await?.set_progress(learner, &run_key(step), &json!(null)).await
+    pub(super) async fn select_run(&self, learner: &str, step: &Step, run: SelectedRun) -> Result<(), TutorError> {
+        let scene = text(step)?.scene_of(&run.stage).ok_or(TutorError::NoRun)?.id.clone();
+        Ok(self.store(learner, &selection_key(step), &Selection { scene, run: Some(run) }).await?)
     }
 
-    /// Show the stored run of a stage again.
-    pub async fn watch_again(&self, learner: &str, step: u8, stage: &str) -> Result<(), TutorError> {
-        let results = self.results(learner, step).await?;
-        let kept = results.get(stage).ok_or_else(|| TutorError::Bad("This run has no result yet.".to_owned()))?;
-        Ok(self.show_run(learner, step, &kept.run, stage).await?)
+    /// Shows the run behind a result of the table again.
+    pub async fn watch_again(&self, learner: &str, step: &Step, stage: &str) -> Result<(), TutorError> {
+        let kept = self.table(learner, step).await?.results.remove(stage);
+        let id = kept.ok_or_else(|| bad("This cell has no result yet. Run it first."))?.run;
+        self.select_run(learner, step, SelectedRun { id, stage: stage.to_owned(), must_stop: false }).await
     }
 
-    /// The learner has seen how this run ended: keep its result, and count the tasks that it proves.
+    /// Lets the picture go on after the right answer to the key question.
+    pub async fn go_on(&self, learner: &str, step: &Step, run: &str) -> Result<(), TutorError> {
+        let run = self.selected_run(learner, step, run).await?;
+        if self.has_open_question(learner, step, &run.stage).await? {
+            return Err(TutorError::OpenQuestion);
+        }
+        self.select_run(learner, step, SelectedRun { must_stop: false, ..run }).await
+    }
+
+    /// Whether the stage is the first of its scene, and the scene's key question lacks the right answer.
+    pub(super) async fn has_open_question(&self, learner: &str, step: &Step, stage: &str) -> Result<bool, TutorError> {
+        let scene =
+            text(step)?.scene_of(stage).filter(|scene| scene.runs.first().is_some_and(|run| run.stage == stage));
+        let table = self.table(learner, step).await?;
+        Ok(scene.and_then(|scene| scene.key.as_ref()).is_some_and(|key| !table.is_right(key)))
+    }
+
+    /// Keeps the result of a run whose end the learner has seen, and counts the tasks that the run proves.
     pub async fn seen(&self, learner: &str, step: &'static Step, run: &str) -> Result<(), TutorError> {
-        let bad = |what: &str| TutorError::Bad(what.to_owned());
-        let open = self.stored(learner, &run_key(step.number)).await?;
-        let open: Option<OpenRun> = open.and_then(|run| serde_json::from_value(run).ok());
-        let open = open.filter(|open| open.id == run).ok_or_else(|| bad("Another run was opened since."))?;
-        let text = text(step.number)?;
-        let scene = text.scenes().find(|scene| scene.runs.iter().any(|run| run.name == open.stage));
-        let scene = scene.ok_or_else(|| bad("This step has no such run."))?;
-        let rules = step.scene(&scene.id).ok_or_else(|| bad("This step has no such scene."))?;
-        let is_first = scene.runs.first().is_some_and(|first| first.name == open.stage);
-        if let Some(key) = text.key(&scene.id).filter(|_| is_first) {
-            let known = self.known(learner).await?;
-            let answer = known.answer(step.number, &key.id);
-            if answer.and_then(|answer| key.is_right(&answer.value)) != Some(true) {
-                return Err(bad("Answer the question first. It belongs to this result."));
-            }
+        let run = self.selected_run(learner, step, run).await?;
+        if run.must_stop {
+            return Err(TutorError::OpenQuestion);
         }
-        let events = self.events(learner, run).await?;
-        let film = Film::of(events.iter().map(|event| &**event));
-        if let Some(why) = &film.problem {
-            return Err(TutorError::Bad(format!("The script of this run has stopped: {why}. Run it again.")));
+        let playback = self.playback(learner, step, &run).await?.ok_or(TutorError::NoRun)?;
+        match playback.visible(false).1 {
+            RunStatus::Ended => {}
+            RunStatus::Failed(why) => return Err(TutorError::Bad(format!("{why} Run it again."))),
+            _ => return Err(bad("This run has not ended yet. Wait for its end.")),
         }
-        if film.steps < script_steps(&open.stage) {
-            return Err(bad("This run has not ended yet."));
+        for (task, evaluation) in &playback.evaluations {
+            self.store_proofs(learner, step, task, evaluation, &run.id).await?;
         }
-        self.prove(learner, step, run, &events).await?;
         let _guard = self.0.updating_runs.lock().await;
-        let mut results = self.results(learner, step.number).await?;
-        results.insert(open.stage, StoredResult { run: run.to_owned(), result: (rules.result)(&film) });
-        let control = self.0.lab.control().await?;
-        control.set_progress(learner, &results_key(step.number), &json!(results)).await?;
-        self.0.changed();
-        Ok(())
+        let key = progress::results_key(step.number);
+        let mut results: Results = self.stored(learner, &key).await?;
+        results.insert(run.stage, StoredResult { run: run.id, result: playback.result() });
+        Ok(self.store(learner, &key, &results).await?)
     }
 
-    /// Store what a run proves.
-    async fn prove(&self, learner: &str, step: &Step, run: &str, events: &[Arc<Event>]) -> Result<(), LabError> {
-        let mut record = Record::of(events.iter().map(|event| &**event));
-        record.pass(clock::now_us());
-        for task in step.tasks {
-            let Check::Log(check) = task.check else { continue };
-            for proof in check(&record).proved {
-                let mark = format!("{}/{}/{}", step.number, task.id, proof.mark);
-                let event = i64::try_from(proof.event).unwrap_or(i64::MAX);
-                let row = ProofRow { mark, run: run.to_owned(), event, proved_at: Utc::now() };
-                self.0.lab.control().await?.keep_proof(learner, &row).await?;
+    async fn selection(&self, learner: &str, step: &Step) -> Result<Selection, LabError> {
+        self.stored(learner, &selection_key(step)).await
+    }
+
+    /// The selected run. Fails if it has another id, for example because a second tab has opened a new run.
+    async fn selected_run(&self, learner: &str, step: &Step, id: &str) -> Result<SelectedRun, TutorError> {
+        let run = self.selection(learner, step).await?.run.filter(|run| run.id == id);
+        run.ok_or_else(|| bad("Another run was opened since, perhaps in another tab. Continue with that run."))
+    }
+
+    /// `None` if the run was deleted, or its result was imported from another server.
+    async fn playback(
+        &self,
+        learner: &str,
+        step: &'static Step,
+        run: &SelectedRun,
+    ) -> Result<Option<Playback>, TutorError> {
+        let log = match self.0.sessions.get(&run.id).filter(|live| live.owner() == learner) {
+            Some(live) => {
+                // Restart the timer that closes sessions without a page.
+                drop(live.watch());
+                live.log()
             }
-        }
-        Ok(())
-    }
-
-    /// Whether a run of this scene has a result, so that a prediction comes too late.
-    pub(super) async fn has_result(&self, learner: &str, step: u8, scene: &str) -> Result<bool, LabError> {
-        let results = self.results(learner, step).await?;
-        let scene = Lesson::step(step).and_then(|text| text.scenes().find(|other| other.id == scene));
-        Ok(scene.is_some_and(|scene| scene.runs.iter().any(|run| results.contains_key(&run.name))))
-    }
-
-    async fn results(&self, learner: &str, step: u8) -> Result<BTreeMap<String, StoredResult>, LabError> {
-        let kept = self.stored(learner, &results_key(step)).await?;
-        Ok(kept.and_then(|kept| serde_json::from_value(kept).ok()).unwrap_or_default())
-    }
-
-    /// The log of a live or stored run. Empty if the run was deleted.
-    async fn events(&self, learner: &str, run: &str) -> Result<Vec<Arc<Event>>, TutorError> {
-        if let Some(live) = self.0.sessions.get(run).filter(|live| live.owner() == learner) {
-            return Ok(live.log().after(0));
-        }
-        match self.0.run_store.log(run).await {
-            Ok(log) => Ok(log.after(0)),
-            Err(RunStoreError::NotFound) => Ok(Vec::new()),
-            Err(error) => Err(error.into()),
-        }
+            None => match self.0.run_store.log(&run.id).await {
+                Ok(log) => log,
+                Err(RunStoreError::NotFound) => return Ok(None),
+                Err(error) => return Err(error.into()),
+            },
+        };
+        let scene = text(step)?.scene_of(&run.stage).and_then(|scene| step.scene(&scene.id));
+        let (scene, scenario) = scene.zip(stages::find(&run.stage)).ok_or(TutorError::NoRun)?;
+        // Leave out the newest events of a live run, because reports of earlier events may still be on their way.
+        let until_us = if log.is_ended() { u64::MAX } else { clock::now_us() - REPORT_DELAY.as_micros() as u64 };
+        let events = log.after(0);
+        let events = events.iter().map(|event| &**event).filter(|event| event.at_us <= until_us);
+        Ok(Some(Playback::new(step, scene, scenario.steps.len() as u32, events)))
     }
 }
 
-/// The number of steps in a stage's script.
-fn script_steps(stage: &str) -> u32 {
-    stages::find(stage).map_or(0, |scenario| u32::try_from(scenario.steps.len()).unwrap_or(u32::MAX))
-}
-
-/// The key under which the run that a step's page shows is stored.
-fn run_key(step: u8) -> String {
-    format!("{LESSON}/{step}/run")
-}
-
-/// The key under which the results of a step's runs are stored.
-fn results_key(step: u8) -> String {
-    format!("{LESSON}/{step}/results")
+fn selection_key(step: &Step) -> String {
+    format!("{LESSON}/{}/selection", step.number)
 }

@@ -56,8 +56,13 @@ mod tests {
     #[test]
     fn the_text_opens_existing_stages_and_uses_all_of_them() {
         let lesson = Lesson::get().unwrap();
-        let opened: BTreeSet<&str> =
-            lesson.steps.values().flat_map(|text| text.stages()).map(|stage| stage.name.as_str()).collect();
+        let opened: BTreeSet<&str> = lesson
+            .steps
+            .values()
+            .flat_map(|text| &text.page.scenes)
+            .flat_map(|scene| &scene.runs)
+            .map(|run| run.stage.as_str())
+            .collect();
         for name in &opened {
             assert!(find(name).is_some(), "there is no stage {name}");
         }

@@ -1,154 +1,137 @@
-//! The picture of the run: one lane for each witness.
+//! The picture of a run: one lane for each replica, the store, the network and the bank.
 
 use leptos::prelude::*;
+use locks::lesson::film::Node;
 
-use super::scene_state;
 use crate::components::icons::Icon;
-use crate::scenes::lanes::{self, Lane};
+use crate::scenes::lanes::{self, Lane, Mark};
 use crate::scenes::state::{Moment, SceneState};
 use crate::stage::view::{hue, words};
 
-#[component]
-pub(super) fn Picture() -> impl IntoView {
-    let state = scene_state();
-    let title = move || state.scene(|scene| scene.title.clone());
-    let label = move || state.cell().map(|cell| cell.label);
-    let is_running = Memo::new(move |_| state.run().is_some());
+/// The legend: the first step that uses a mark, the mark's lane, its CSS classes, and its meaning.
+const LEGEND: [(u8, &str, &str, &str); 6] = [
+    (2, "A", "asks a from", "A ring and dots: A asks for the lock."),
+    (1, "A", "works a from to", "A bar: A works, because it believes that it may."),
+    (5, "A", "works a from to halt", "Lines below a bar: A is stopped, and notices nothing."),
+    (2, "store", "held a from to", "A block: the store says that A has the lock."),
+    (1, "bank", "paid a", "A diamond: the bank took a payment from A."),
+    (1, "bank", "refused a", "A crossed-out diamond: the bank refused a payment."),
+];
+
+pub(super) fn picture(state: SceneState) -> AnyView {
+    let run = Memo::new(move |_| state.run_id());
+    let link = move || {
+        let href = format!("/runs/{}", run.get()?);
+        let title = "Opens the same run in the full lab, in a new tab";
+        Some(view! { <a class="btn btn-quiet btn-s" href=href target="_blank" title=title>"Show everything"</a> })
+    };
+    let title = move || match run.get() {
+        Some(_) => state.scene(|scene| scene.title.clone()),
+        None => "How to read the picture".to_owned(),
+    };
     view! {
         <section class="panel run-film" aria-label="The run">
             <header class="film-h">
-                <h2>{title} " " <span>{label}</span></h2>
+                <h2>{title} <span>{move || state.cell().map(|cell| format!(" · {}", cell.label))}</span></h2>
                 <span class="grow"></span>
                 {move || chip(state)}
-                {move || {
-                    state
-                        .run()
-                        .map(|run| {
-                            view! {
-                                <a class="btn btn-quiet btn-s" href=format!("/runs/{}", run.id) rel="external" title="The same run in the lab">
-                                    "Show everything"
-                                </a>
-                            }
-                        })
-                }}
+                {link}
             </header>
-            {move || if is_running.get() { lanes_view(state) } else { legend() }}
+            {move || if run.read().is_some() { lanes_view(state) } else { legend(state.page(|page| page.step)) }}
         </section>
     }
     .into_any()
 }
 
 fn chip(state: SceneState) -> AnyView {
-    let at_us = state.frame(|frame| frame.at_us).unwrap_or_default();
-    let (class, icon, text) = match state.moment() {
-        Moment::Predict => ("chip", None, "Nothing runs yet".to_owned()),
-        Moment::Watch => ("chip", Some("play"), format!("{} · shown step by step", words::short(at_us))),
-        Moment::Stop => ("chip chip-solid", Some("pause"), format!("Stopped at {}", words::short(at_us))),
-        Moment::Keep => ("chip", Some("check"), format!("Over after {}", words::short(at_us))),
+    let (class, text) = match (state.moment(), state.frame(|frame| words::short(frame.at_us))) {
+        (_, None) => ("chip", "Nothing runs yet".to_owned()),
+        (Moment::Step, _) => ("chip", "Waits for you".to_owned()),
+        (Moment::Stop, Some(time)) => ("chip chip-solid", format!("Stopped at {time}")),
+        (Moment::Keep | Moment::Retry, Some(time)) => ("chip", format!("Over after {time}")),
+        (_, Some(time)) => ("chip", format!("{time} · shown event by event")),
     };
-    view! {
-        <span class=class>
-            {icon.map(|name| view! { <Icon name=name small=true /> })} {text}
-        </span>
-    }
-    .into_any()
+    view! { <span class=class>{text}</span> }.into_any()
 }
 
 fn lanes_view(state: SceneState) -> AnyView {
-    let film = state.film.read();
-    let at = state.at.get();
-    let columns = lanes::columns(&film);
-    let look = (state.moment() == Moment::Stop).then(|| state.stop().map(|stop| stop.look)).flatten();
-    let pauses = cells(lanes::pauses(&film, at), columns, |text| view! { <i>{text}</i> }.into_any());
-    let lines = lanes::lanes(&film, at).into_iter().map(|lane| lane_view(lane, columns, look)).collect_view();
+    let learned = state.learned.read();
+    let frames = learned.run.as_ref().map_or(&[][..], |run| &run.frames);
+    let shown = frames.get(..=state.at.get()).unwrap_or(frames);
+    let columns = lanes::columns(shown.len());
+    let (detail, look, is_by_hand) = state.scene(|scene| (scene.detail, scene.look.clone(), scene.is_by_hand));
+    // In a run by hand, a pause between two frames is only the learner's thinking time.
+    let pauses = if is_by_hand { Vec::new() } else { lanes::pauses(shown) };
+    let pauses = pauses.into_iter().map(|label| Mark { label, ..Mark::default() }).collect();
+    let moment = state.moment();
+    let lines = lanes::lanes(shown, detail).into_iter().map(|lane| {
+        let class = match moment {
+            Moment::Stop if lane.id == look => "lane look",
+            Moment::Watch if lane.has_changed => "lane changed",
+            _ => "lane",
+        };
+        lane_view(lane, columns, class)
+    });
     view! {
         <div class="lanes">
-            <div class="lane axis" aria-hidden="true">
-                <span></span>
-                <div class="track">{pauses}</div>
-                <span></span>
-            </div>
-            {lines}
+            <div class="lane axis" aria-hidden="true"><span></span> {track(pauses, columns)}</div>
+            {lines.collect_view()}
         </div>
     }
     .into_any()
 }
 
-fn lane_view(lane: Lane, columns: usize, look: Option<&str>) -> AnyView {
-    let is_looked_at = look == Some(lane.id.as_str());
-    let class = if is_looked_at { "lane look" } else { "lane" };
-    let is_replica = !matches!(lane.id.as_str(), "store" | "links" | "bank");
-    let says = if lane.is_harm { "now bad" } else { "now" };
-    let cells = cells(lane.cells, columns, |class| view! { <i class=class></i> }.into_any());
+fn lane_view(lane: Lane, columns: usize, class: &'static str) -> AnyView {
+    let nodes = (1..).zip(lane.nodes).map(|(number, state)| node(number, state)).collect_view();
     view! {
         <div class=class>
-            {if is_replica { replica(&lane.id) } else { witness(&lane.id) }}
-            <div class="track" aria-hidden="true">
-                {cells}
-            </div>
-            <p class=says>
-                {lane.is_harm.then(|| view! { <Icon name="oct" small=true /> })} {lane.says}
-                {is_looked_at.then(|| view! { <span class="look-h">"Look here"</span> })}
+            {lane_name(&lane.id)} {track(lane.marks, columns)}
+            <p class=if lane.is_harm { "now bad" } else { "now" }>
+                {lane.is_harm.then(|| view! { <Icon name="oct" small=true /> " " })} {lane.says}
+                <small>{lane.note} {nodes}</small>
             </p>
+            <span class="look-h">"Look here"</span>
         </div>
     }
     .into_any()
 }
 
 /// All columns of a lane. Those that have not been shown yet are empty.
-fn cells(mut content: Vec<String>, columns: usize, view: fn(String) -> AnyView) -> Vec<AnyView> {
-    content.resize(columns, String::new());
-    content.into_iter().map(view).collect()
+fn track(mut marks: Vec<Mark>, columns: usize) -> AnyView {
+    marks.resize(columns, Mark::default());
+    let marks = marks.into_iter().map(|Mark { class, label }| view! { <i class=class><b data-label=label></b></i> });
+    view! { <span class="track" aria-hidden="true">{marks.collect_view()}</span> }.into_any()
 }
 
-fn replica(name: &str) -> AnyView {
-    view! {
-        <p class="who">
-            <span class=format!("rep rep-l {}", hue(name))>{name.to_owned()}</span>
-            <span class="hide-s">"replica"</span>
-        </p>
-    }
-    .into_any()
-}
-
-fn witness(id: &str) -> AnyView {
-    let (name, does) = match id {
-        "store" => ("Store", "says"),
-        "links" => ("Network", ""),
-        _ => ("Bank", "took"),
+fn node(number: u8, state: Node) -> AnyView {
+    let (class, sign, meaning) = match &state {
+        Node::Held(holder) => (hue(holder).to_string(), holder.as_str(), holder.as_str()),
+        Node::Free | Node::Restarted => ("ghost".to_owned(), "–", "free"),
+        Node::Down => ("ghost".to_owned(), "×", "down"),
     };
     view! {
-        <p class="who">
-            <b>{name}</b>
-            <span class="hide-s">{does}</span>
-        </p>
+        <span class="redis-node" role="img" aria-label=format!("node {number}: {meaning}")>
+            {number} <span class=format!("rep rep-s {class}")>{sign.to_owned()}</span>
+        </span>
     }
     .into_any()
 }
 
-/// How to read the picture, shown before something runs.
-fn legend() -> AnyView {
-    let line = |who: AnyView, mark: &'static str, text: &'static str| {
-        view! {
-            <div class="lane reading">
-                {who}
-                <p>
-                    <span class="track one" aria-hidden="true">
-                        <i class=mark></i>
-                    </span>
-                    {text}
-                </p>
-            </div>
-        }
+fn lane_name(id: &str) -> AnyView {
+    let (class, name, verb) = match id {
+        "store" => ("name".to_owned(), "Store", "says"),
+        "links" => ("name".to_owned(), "Network", ""),
+        "bank" => ("name".to_owned(), "Bank", "took"),
+        replica => (format!("rep rep-l {}", hue(replica)), replica, "replica"),
     };
-    view! {
-        <div class="lanes">
-            {line(replica("A"), "works a from to", "A bar: A works, because it believes that it may.")}
-            {line(replica("B"), "works b from to", "The same for B, which knows nothing of A.")}
-            {line(replica("A"), "asks a from", "A ring and dots: A asks for the lock, and waits for the answer.")}
-            {line(witness("store"), "held a from to", "A block: the store says that A has the lock.")}
-            {line(witness("bank"), "paid a", "A diamond: the bank took a payment from A.")}
-        </div>
-    }
-    .into_any()
+    view! { <p class="who"><span class=class>{name.to_owned()}</span> <span class="hide-s">{verb}</span></p> }
+        .into_any()
+}
+
+fn legend(step: u8) -> AnyView {
+    let lines = LEGEND.into_iter().filter(|(since, ..)| *since <= step).map(|(_, lane, class, text)| {
+        let mark = track(vec![Mark { class: class.to_owned(), label: String::new() }], 1);
+        view! { <li class="lane reading">{lane_name(lane)} <p>{mark} {text}</p></li> }
+    });
+    view! { <ul class="lanes">{lines.collect_view()}</ul> }.into_any()
 }

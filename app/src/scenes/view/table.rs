@@ -1,152 +1,92 @@
-//! The table that fills: one row for each scene, one cell for each run. A cell shows nothing before its run is over.
+//! The step's table: one row for each scene, one cell for each run. A cell shows no result before its run was seen.
 
 use leptos::prelude::*;
+use locks::lesson::RunResult;
 
-use super::{address, scene_state};
+use super::{explanation, scene_state};
 use crate::components::icons::Icon;
-use crate::scenes::data::RunData;
+use crate::scenes::data::{Learned, Question, RunData, SceneData};
 use crate::scenes::state::{Moment, SceneState};
 
 #[component]
 pub(super) fn Table() -> impl IntoView {
     let state = scene_state();
-    let all = state.page(|page| page.scenes.iter().map(|scene| scene.runs.len()).sum::<usize>());
-    let done = move || {
-        let learned = state.learned.read();
+    let rows = state.page(|page| page.scenes.clone()).into_iter().map(|scene| row(state, scene)).collect_view();
+    let count = move || {
         state.page(|page| {
-            page.scenes
-                .iter()
-                .flat_map(|scene| &scene.runs)
-                .filter(|run| learned.results.contains_key(&run.stage))
-                .count()
+            let complete = page.scenes.iter().filter(|scene| state.learned.read().is_complete(scene)).count();
+            format!("{complete} of {} rows", page.scenes.len())
         })
     };
-    let rows = state.page(|page| {
-        page.scenes
-            .iter()
-            .enumerate()
-            .map(|(at, scene)| (at, scene.title.clone(), scene.runs.clone()))
-            .collect::<Vec<_>>()
-    });
-    let rows = rows.into_iter().map(|(at, title, runs)| row(state, at, title, runs)).collect_view();
-    let tasks = state.page(|page| page.tasks.clone());
-    let tasks = tasks.into_iter().map(|(id, title)| task(state, id, title)).collect_view();
     view! {
-        <section class="found" aria-labelledby="found-h">
-            <h2 id="found-h">
-                "What you found " <span class="muted">{move || format!("{} of {all} runs", done())}</span>
-            </h2>
+        <form class="found" method="post" action=state.address() aria-labelledby="found-h">
+            <header>
+                <h2 id="found-h">"What you found " <span class="muted">{count}</span></h2>
+                {explanation::opener("btn btn-quiet btn-s", "Explanation")}
+            </header>
             <ul class="found-rows">{rows}</ul>
-            <ul class="found-tasks" aria-label="Tasks of this step">
-                {tasks}
-            </ul>
-        </section>
+        </form>
     }
     .into_any()
 }
 
-fn row(state: SceneState, at: usize, title: String, runs: Vec<RunData>) -> AnyView {
-    let is_current = move || state.scene_index() == at;
-    let prediction = move || {
-        let learned = state.learned.read();
-        state.page(|page| {
-            let question = page.scenes.get(at)?.prediction.as_ref()?;
-            let answer = learned.answers.get(&question.id)?;
-            let chosen = question.choices.iter().filter(|choice| answer.split(',').any(|value| value == choice.value));
-            Some(chosen.map(|choice| choice.html.clone()).collect::<Vec<_>>().join(", "))
-        })
-    };
-    let cells = runs.into_iter().map(|run| cell(state, run)).collect_view();
+fn row(state: SceneState, scene: SceneData) -> AnyView {
+    let SceneData { id, title, runs, .. } = scene.clone();
+    let scene = StoredValue::new(scene);
+    let is_current = move || scene.with_value(|scene| state.learned.read().scene == scene.id);
+    let answers = Memo::new(move |_| scene.with_value(|scene| answers(scene, &state.learned.read())));
+    let has_runs = !runs.is_empty();
+    let cells = runs.into_iter().map(|run| cell(state, &id, run)).collect_view();
     view! {
         <li class=move || if is_current() { "found-row now" } else { "found-row" }>
-            <button
-                class="found-t"
-                aria-current=move || if is_current() { "true" } else { "false" }
-                on:click=move |_| state.choose(at)
-            >
-                {title}
-            </button>
-            <p class="found-p">
-                {move || prediction().map(|html| view! { "You said: " <span inner_html=html></span> })}
-            </p>
-            <ul class="cells">{cells}</ul>
+            <button class="found-t" name="scene" value=id aria-current=move || is_current().to_string()>{title}</button>
+            <p class="found-p" inner_html=move || answers.get()></p>
+            {has_runs.then(|| view! { <div class="cells">{cells}</div> })}
         </li>
     }
     .into_any()
 }
 
-/// A run's result. A press shows the run again.
-fn cell(state: SceneState, run: RunData) -> AnyView {
-    let RunData { stage, label, .. } = run;
-    let shown = {
-        let stage = stage.clone();
-        move || {
-            let is_open = state.run().is_some_and(|open| open.stage == stage);
-            if is_open && state.moment() != Moment::Keep {
-                let word = if state.moment() == Moment::Stop { "stopped" } else { "runs" };
-                return view! { <b>{word}</b> }.into_any();
-            }
-            match state.learned.read().results.get(&stage).map(|stored| stored.result.clone()) {
-                None => view! { <b class="muted">"not run"</b> }.into_any(),
-                Some(result) => {
-                    let class = if result.is_harm { "bad" } else { "" };
-                    view! {
-                        <b class=class>
-                            <Icon name=if result.is_harm { "oct" } else { "check" } small=true />
-                            {result.words}
-                        </b>
-                        <small>{result.note}</small>
-                    }
-                    .into_any()
-                }
-            }
-        }
+/// The learner's guess and answer in a scene, or the state of an activity, as HTML.
+fn answers(scene: &SceneData, learned: &Learned) -> String {
+    if scene.activity.is_some() {
+        return if learned.is_complete(scene) { "<b>✓ done</b>" } else { "not done" }.to_owned();
+    }
+    let given = |label: &str, question: Option<&Question>| {
+        let chosen: Vec<&str> = learned.chosen(question?).iter().map(|choice| choice.html.as_str()).collect();
+        (!chosen.is_empty()).then(|| format!("{label}: {}", chosen.join(", ")))
     };
-    let has_result = {
-        let stage = stage.clone();
-        move || state.learned.read().results.contains_key(&stage)
+    let guess = given("Guess", scene.prediction.as_ref());
+    guess.into_iter().chain(given("Answer", scene.key.as_ref())).collect::<Vec<_>>().join(" · ")
+}
+
+/// Pressing a cell with a result shows its run again. Pressing another cell selects the row.
+fn cell(state: SceneState, scene: &str, run: RunData) -> AnyView {
+    let (scene, stage) = (scene.to_owned(), StoredValue::new(run.stage));
+    let result = Memo::new(move |_| Some(state.learned.read().results.get(&stage.get_value())?.result.clone()));
+    let moment =
+        Memo::new(move |_| state.cell().filter(|cell| cell.stage == stage.get_value()).map(|_| state.moment()));
+    let content = move || match (result.get(), moment.get()) {
+        (Some(result), _) => result_view(result),
+        (None, Some(Moment::Stop)) => view! { <b>"stopped"</b> }.into_any(),
+        (None, Some(Moment::Watch | Moment::Step)) => view! { <b>"runs"</b> }.into_any(),
+        (None, _) => view! { <b class="muted">"not run"</b> }.into_any(),
     };
-    let value = stage.clone();
     view! {
-        <li>
-            <form method="post" action=address(state)>
-                <button
-                    class="cell"
-                    name="watch"
-                    value=value
-                    disabled=move || !has_result()
-                    on:click=move |event| {
-                        event.prevent_default();
-                        state.watch(&stage);
-                    }
-                >
-                    <span>{label}</span>
-                    {shown}
-                </button>
-            </form>
-        </li>
+        <button
+            class="cell"
+            name=move || if result.read().is_some() { "watch" } else { "scene" }
+            value=move || if result.read().is_some() { stage.get_value() } else { scene.clone() }
+            aria-current=move || moment.read().is_some().to_string()
+        >
+            <span>{run.label}</span>
+            {content}
+        </button>
     }
     .into_any()
 }
 
-fn task(state: SceneState, id: String, title: String) -> AnyView {
-    // The title says what happens, so it is shown when that was seen.
-    let unseen = format!("Task {id}: not done yet");
-    let is_done = Memo::new(move |_| state.learned.read().done.contains(&id));
-    view! {
-        <li>
-            <span class=move || if is_done.get() { "tick done" } else { "tick" }>
-                {move || {
-                    if is_done.get() {
-                        view! { <Icon name="check" /> <span class="sr">"done: "</span> }.into_any()
-                    } else {
-                        view! { <span class="sr">"to do: "</span> }.into_any()
-                    }
-                }}
-            </span>
-            " "
-            {move || if is_done.get() { title.clone() } else { unseen.clone() }}
-        </li>
-    }
-    .into_any()
+fn result_view(RunResult { words, note, is_harm }: RunResult) -> AnyView {
+    let (class, icon) = if is_harm { ("bad", "oct") } else { ("fine", "check") };
+    view! { <b class=class><Icon name=icon small=true /> {words}</b> <small>{note}</small> }.into_any()
 }

@@ -5,23 +5,31 @@
 //! accepted. `actors` applies the events.
 
 mod actors;
+mod links;
+mod order;
+mod store;
 #[cfg(test)]
 mod tests;
 
+use std::collections::BTreeMap;
+
+pub use links::LINKS_WORK;
+use serde::{Deserialize, Serialize};
+pub use store::{Node, Store};
+
 use crate::event::{Event, Kind};
 use crate::ids::Slot;
-use crate::strategy::{self, LockAt};
 
 /// What a replica says after a command to the store timed out.
 pub const NO_ANSWER: &str = "got no answer";
 /// What a replica says after its payment timed out.
 pub const NO_ANSWER_FROM_BANK: &str = "got no answer from the bank";
 
-/// Links that are disturbed within this time are disturbed by the same action.
-const SAME_ACTION_US: u64 = 5_000;
+/// Changes of several links or nodes within this time are shown as one change.
+const SAME_ACTION_US: u64 = 50_000;
 
 /// The lanes at one moment of a run.
-#[derive(Clone, Debug, Default, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Frame {
     /// The number of the event that changed the picture.
     pub seq: u64,
@@ -33,12 +41,16 @@ pub struct Frame {
     /// What the links hold back or cut off. `None`: no link was disturbed so far.
     pub links: Option<String>,
     pub bank: Bank,
-    /// The change, as a sentence.
+    /// The epoch of each replica's grant, by the replica's name.
+    pub epochs: BTreeMap<String, u64>,
+    /// The time until the store ends the holder's lease, in microseconds.
+    pub lease_left_us: Option<u64>,
+    /// What has changed since the previous frame, as a sentence.
     pub caption: String,
 }
 
 /// A replica's lane.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Replica {
     pub name: String,
     /// The replica is in its critical section: it believes that it may work.
@@ -49,24 +61,16 @@ pub struct Replica {
     pub was_told_free: bool,
     /// The replica's next command is its payment.
     pub is_about_to_pay: bool,
+    /// The replica's attempt has ended, with any outcome.
+    pub has_finished: bool,
     pub is_stopped: bool,
     pub is_dead: bool,
     /// What the replica does now, as the end of a sentence that begins with its name.
     pub says: String,
 }
 
-/// The lane of the store that keeps the lock.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Store {
-    /// The replicas that hold a lock. More than one only if each slot has a lock of its own.
-    pub holders: Vec<String>,
-    /// A node has restarted without its data, and nobody has asked it since.
-    pub has_empty_node: bool,
-    pub says: String,
-}
-
 /// The bank's lane.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Bank {
     /// Accepted and refused payments, in order of arrival.
     pub payments: Vec<Payment>,
@@ -76,7 +80,7 @@ pub struct Bank {
 }
 
 /// A payment that the bank accepted or refused.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Payment {
     pub from: String,
     pub slot: Slot,
@@ -101,6 +105,15 @@ impl Frame {
         self.replicas.iter().find(|replica| replica.name == name)
     }
 
+    /// Whether the store reports this replica as a holder.
+    pub fn is_holder(&self, name: &str) -> bool {
+        self.store.as_ref().is_some_and(|store| store.holders.iter().any(|holder| holder == name))
+    }
+
+    pub fn nodes(&self) -> &[Node] {
+        self.store.as_ref().map_or(&[], |store| &store.nodes)
+    }
+
     /// The number of replicas that are in their critical section.
     pub fn inside(&self) -> usize {
         self.replicas.iter().filter(|replica| replica.is_inside).count()
@@ -113,24 +126,18 @@ pub struct Film {
     pub frames: Vec<Frame>,
     /// The number of script steps that have ended.
     pub steps: u32,
-    /// Why a step failed.
-    pub problem: Option<String>,
-    /// The order in which replicas asked for the lock and took it, such as `ABAB`, since the latest slot was fired.
-    pub order: String,
     /// The slots that were fired.
     pub slots: Vec<Slot>,
     pub is_over: bool,
 }
 
 impl Film {
-    /// Compute the film of a log. Sources report with different delays, so events are ordered by their time.
+    /// Compute the film of a log.
     pub fn of<'a>(events: impl IntoIterator<Item = &'a Event>) -> Film {
-        let mut events: Vec<&Event> = events.into_iter().collect();
-        events.sort_by_key(|event| (time(event), event.seq));
         let mut film = Film::default();
         let mut actors = actors::Actors::default();
         let mut first_us = None;
-        for event in events {
+        for (at_us, event) in order::in_order(events) {
             film.note(event);
             actors.apply(event);
             if matches!(event.kind, Kind::SlotFired { .. } | Kind::SlotDue { .. }) {
@@ -138,16 +145,15 @@ impl Film {
             }
             // Before the first slot, replicas and stores only start.
             let Some(first_us) = first_us else { continue };
-            let frame = actors.frame(event.seq, event.at_us.saturating_sub(first_us));
+            let frame = actors.frame(event, at_us.saturating_sub(first_us));
             match film.frames.last() {
                 None => film.frames.push(Frame { caption: "The slot is due.".to_owned(), ..frame }),
                 Some(last) => {
                     let Some(caption) = change(last, &frame) else { continue };
-                    // One action can disturb several links. Show them as one change.
-                    let only_links = |a: &Frame, b: &Frame| a.links != b.links && a.replicas == b.replicas;
                     if let [.., before, last] = film.frames.as_slice()
-                        && only_links(before, last)
-                        && only_links(last, &frame)
+                        && (before.links == last.links) == (last.links == frame.links)
+                        && is_part_of_action(before, last)
+                        && is_part_of_action(last, &frame)
                         && frame.at_us < last.at_us + SAME_ACTION_US
                     {
                         film.frames.pop();
@@ -161,23 +167,10 @@ impl Film {
 
     fn note(&mut self, event: &Event) {
         match &event.kind {
-            Kind::SlotFired { slot, .. } | Kind::SlotDue { slot, .. } => {
-                if !self.slots.contains(slot) {
-                    self.slots.push(slot.clone());
-                }
-                if matches!(event.kind, Kind::SlotFired { .. }) {
-                    self.order.clear();
-                }
+            Kind::SlotFired { slot, .. } | Kind::SlotDue { slot, .. } if !self.slots.contains(slot) => {
+                self.slots.push(slot.clone());
             }
-            Kind::Sent { attempt: Some(attempt), command, .. } if matches!(&*command.name, "look" | "acquire") => {
-                self.order.push_str(&attempt.replica);
-            }
-            Kind::StepEnded { step, problem } => {
-                self.steps = self.steps.max(*step);
-                if self.problem.is_none() {
-                    self.problem = problem.as_ref().map(|problem| problem.text.clone());
-                }
-            }
+            Kind::StepEnded { step, .. } => self.steps = self.steps.max(*step),
             Kind::Ended { .. } => self.is_over = true,
             _ => {}
         }
@@ -189,12 +182,14 @@ impl Film {
     }
 }
 
-/// When an event is shown. A store is read within an interval, and what it says is known at the end of it.
-fn time(event: &Event) -> u64 {
-    match event.kind {
-        Kind::StoreSays { .. } => event.until_us.unwrap_or(event.at_us),
-        _ => event.at_us,
-    }
+/// Whether two frames differ only in links, or in the keys on nodes. One action changes several of these at once.
+fn is_part_of_action(before: &Frame, after: &Frame) -> bool {
+    let has_changed_key = before
+        .nodes()
+        .iter()
+        .zip(after.nodes())
+        .any(|(before, after)| before != after && matches!(after, Node::Free | Node::Held(_)));
+    before.replicas == after.replicas && (before.links != after.links || has_changed_key)
 }
 
 /// The lane that differs between two frames, as a sentence. `None`: nothing visible has changed.
@@ -208,15 +203,10 @@ fn change(before: &Frame, after: &Frame) -> Option<String> {
         }
     }
     if after.links != before.links {
-        return after.links.as_ref().map(|says| format!("The link: {says}."));
+        return after.links.as_ref().map(|says| format!("The network: {says}."));
     }
     if after.store != before.store {
         return after.store.as_ref().map(|store| format!("The store: {}.", store.says));
     }
     None
-}
-
-/// Whether the strategy keeps its lock on several nodes, so that a single answer decides nothing.
-fn is_quorum(strategy: &str) -> bool {
-    strategy::info(strategy).is_some_and(|info| matches!(info.lock_at, LockAt::Keys { nodes: 2.., .. }))
 }

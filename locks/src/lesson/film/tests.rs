@@ -24,12 +24,12 @@ fn each_visible_change_is_one_frame() {
         [
             "A works, and believes that it has the lock.",
             "The bank: one payment, from A.",
-            "A gives the lock back.",
+            "A stops working.",
             "A is done.",
             "B has a slot to work on.",
             "B works, and believes that it has the lock.",
             "The bank: two payments for one slot.",
-            "B gives the lock back.",
+            "B stops working.",
             "B is done.",
         ]
     );
@@ -38,7 +38,7 @@ fn each_visible_change_is_one_frame() {
 
 #[test]
 fn the_table_counts_payments_per_slot() {
-    let shown = |log: &Log| scene::payments(&Film::of(&log.events));
+    let shown = |log: &Log| scene::payments(&Film::of(&log.events), &Record::of(&log.events));
     let twice = RunResult { words: "paid twice".to_owned(), note: String::new(), is_harm: true };
     assert_eq!(shown(&in_turn()), twice);
     let mut log = Log::new("lesson/2/m1", Setup::default());
@@ -70,4 +70,59 @@ fn a_claim_remembers_that_its_slot_is_done() {
     let film = Film::of(&log.events);
     let captions: Vec<&str> = film.frames.iter().skip(1).map(|frame| frame.caption.as_str()).collect();
     assert_eq!(captions, ["The store: A has claimed the slot.", "The store: the slot is marked as done."]);
+}
+
+#[test]
+fn keys_on_several_nodes_are_one_change_and_a_restarted_node_is_empty() {
+    use crate::event::Source;
+    let mut log = Log::new("lesson/6/x", Setup { strategy: "redlock".into(), ..Setup::default() });
+    log.due(10, "A.1.1", 1).command(20, "A.1.1", "acquire", Reply::Redis(Param::Text("OK".to_owned())));
+    for event in &mut log.events {
+        if let Kind::Sent { command, .. } = &mut event.kind {
+            command.params = vec![Param::Text("token".to_owned())];
+        }
+    }
+    for node in 1..=3 {
+        let key = Kind::Key { key: "lock".to_owned(), value: Some("token".to_owned()), pttl_ms: 1000 };
+        log.add(30 + u64::from(node), Source::Store(Endpoint::Redis(node)), key);
+    }
+    for (ms, state) in [(40, ProcessState::Gone), (41, ProcessState::Started)] {
+        let process = ProcessName::Store(Endpoint::Redis(3));
+        log.add(ms, Source::Runner, Kind::Process { process, pid: 1, incarnation: 1, state });
+    }
+    let film = Film::of(&log.events);
+    let shown: Vec<_> =
+        film.frames.iter().skip(2).map(|frame| (frame.caption.as_str(), frame.is_holder("A"))).collect();
+    assert_eq!(
+        shown,
+        [
+            ("The store: A has 3 of 5 nodes.", true),
+            ("The store: node 3 is down, A has 2 of 5 nodes.", false),
+            ("The store: node 3 came back empty, A has 2 of 5 nodes.", false),
+        ]
+    );
+}
+
+fn captions(log: &Log) -> Vec<String> {
+    Film::of(&log.events).frames.into_iter().skip(1).map(|frame| frame.caption).collect()
+}
+
+#[test]
+fn a_late_reading_is_shown_before_the_answer_that_it_confirms() {
+    let mut log = Log::new("lesson/5/x", Setup { strategy: "pg-lease".into(), ..Setup::default() });
+    log.due(10, "A.1.1", 1).granted(20, "A.1.1", &[Endpoint::Postgres]).entered(21, "A.1.1");
+    log.says(25, LockState::Held, Some("A.1.1"));
+    assert_eq!(captions(&log), ["The store: A holds the lock.", "A works, and believes that it has the lock."]);
+    log.command(30, "A.1.1", "release", Reply::Rows { affected: 1, row: Vec::new() });
+    log.finished(35, "A.1.1", 1, Outcome::Executed).says(40, LockState::Free, None);
+    assert_eq!(captions(&log).last().unwrap(), "A is done.");
+}
+
+#[test]
+fn zero_rows_mean_a_lost_lease_but_not_a_lost_row_lock() {
+    for (strategy, is_lost) in [("pg-lease", true), ("pg-row-lock", false)] {
+        let mut log = Log::new("lesson/6/x", Setup { strategy: strategy.into(), ..Setup::default() });
+        log.due(10, "A.1.1", 1).command(30, "A.1.1", "release", Reply::Rows { affected: 0, row: Vec::new() });
+        assert_eq!(captions(&log).concat().contains("not its own"), is_lost, "{strategy}");
+    }
 }

@@ -172,11 +172,6 @@ impl Record {
         self.certain_since.get(&completed).copied().unwrap_or(completed)
     }
 
-    /// Let time pass without an event: it is now `at_us`.
-    pub fn pass(&mut self, at_us: u64) {
-        self.now_us = self.now_us.max(at_us);
-    }
-
     fn push_of_attempt(&mut self, kind: &Kind, at: Moment) {
         if let Some(id) = Attempt::changed_by(kind) {
             self.attempt_mut(id, at).attempt.apply(kind, at);

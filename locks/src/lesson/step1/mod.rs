@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use super::film::Frame;
 use super::record::Moment;
-use super::scene::{self, Stop};
+use super::scene::Stop;
 use super::{Check, DONE_ONLY, Evaluation, Record, Scene, Step, Task};
 use crate::guard::Guard;
 use crate::ids::Slot;
@@ -23,9 +23,9 @@ pub(super) const STEP: Step = Step {
 };
 
 const SCENES: &[Scene] = &[
-    Scene { id: "one", stop: None, result: scene::payments },
-    Scene { id: "two", stop: Some(Stop { at: nobody_has_paid, look: "B" }), result: scene::payments },
-    Scene { id: "checked", stop: None, result: scene::payments },
+    Scene::new("one", &["a"]),
+    Scene { stop: Some(Stop { at: nobody_has_paid, look: "B" }), ..Scene::new("two", &["b"]) },
+    Scene::new("checked", &["c"]),
 ];
 
 /// Both replicas work on the slot.

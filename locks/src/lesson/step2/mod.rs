@@ -6,7 +6,7 @@ mod tests;
 
 use super::film::Frame;
 use super::record::{AttemptRecord, SCHEDULE};
-use super::scene::{self, Stop};
+use super::scene::Stop;
 use super::{Check, DONE_ONLY, Evaluation, Proof, Record, Scene, Step, Task};
 use crate::guard::Guard;
 use crate::ids::Slot;
@@ -26,9 +26,9 @@ pub(super) const STEP: Step = Step {
 };
 
 const SCENES: &[Scene] = &[
-    Scene { id: "both", stop: None, result: scene::payments },
-    Scene { id: "again", stop: Some(Stop { at: second_payment_is_next, look: "bank" }), result: scene::payments },
-    Scene { id: "next", stop: None, result: scene::payments },
+    Scene::new("both", &["a", "c"]),
+    Scene { stop: Some(Stop { at: second_payment_is_next, look: "bank" }), ..Scene::new("again", &["a", "b", "c"]) },
+    Scene::new("next", &["a", "c"]),
 ];
 
 /// A has paid, and B is about to pay.

@@ -1,10 +1,11 @@
 //! Step 3: a lock that checks first and acquires with a second command fails under one interleaving. A single atomic
 //! command does not.
 
+mod scenes;
 #[cfg(test)]
 mod tests;
 
-use super::{Check, DONE_ONLY, Evaluation, Record, Step, Task};
+use super::{Check, DONE_ONLY, Evaluation, Record, Step, TOO_LATE, Task};
 use crate::event::{Param, Reply};
 use crate::lesson::record::AttemptRecord;
 use crate::machine::{Outcome, TaskState};
@@ -16,9 +17,18 @@ pub(super) const STEP: Step = Step {
     number: 3,
     summary: "Be the scheduler, and get two replicas inside without any fault.",
     text: include_str!("text.md"),
-    stages: &[("look-then-take", include_str!("look-then-take.toml"))],
+    stages: &[
+        ("look-alone", include_str!("look-alone.toml")),
+        ("look-then-take", include_str!("look-then-take.toml")),
+        ("order-aabb", include_str!("order-aabb.toml")),
+        ("order-abab", include_str!("order-abab.toml")),
+        ("order-abba", include_str!("order-abba.toml")),
+        ("order-baab", include_str!("order-baab.toml")),
+        ("order-baba", include_str!("order-baba.toml")),
+        ("order-bbaa", include_str!("order-bbaa.toml")),
+    ],
     tasks: TASKS,
-    scenes: &[],
+    scenes: scenes::SCENES,
 };
 
 const TASKS: &[Task] = &[
@@ -31,13 +41,13 @@ const TASKS: &[Task] = &[
     Task {
         id: "b",
         marks: DONE_ONLY,
-        hints: &["other-lock", "fault", "one-alone", "nobody-looked", "too-late", "both-looked"],
+        hints: &["other-lock", "fault", "one-alone", "nobody-looked", TOO_LATE, "both-looked"],
         check: Check::Log(both_enter),
     },
     Task {
         id: "c",
         marks: DONE_ONLY,
-        hints: &["other-lock", "one-alone", "not-both", "not-closed"],
+        hints: &["other-lock", "one-alone", "not-both", TOO_LATE, "not-closed"],
         check: Check::Log(only_one_enters),
     },
 ];
@@ -94,9 +104,11 @@ fn both_enter(record: &Record) -> Evaluation {
     let found_taken = |attempt: &AttemptRecord| {
         attempt.commands("look").any(|look| look.answered.as_ref().is_some_and(|(reply, _)| !is_nil(&Some(reply))))
     };
-    Evaluation::hint(if attempts.iter().any(|attempt| found_taken(attempt)) {
-        "too-late"
-    } else if attempts.iter().filter(|attempt| found_free(attempt)).count() > 1 {
+    let have_both_looked = attempts.iter().all(|attempt| found_free(attempt));
+    let took_early = |attempt: &AttemptRecord| !have_both_looked && attempt.commands("acquire").next().is_some();
+    Evaluation::hint(if attempts.iter().any(|one| found_taken(one) || took_early(one) || one.left.is_some()) {
+        TOO_LATE
+    } else if have_both_looked {
         "both-looked"
     } else {
         "nobody-looked"
@@ -112,7 +124,7 @@ fn is_nil(reply: &Option<&Reply>) -> bool {
     matches!(reply, Some(Reply::Redis(Param::Null)))
 }
 
-/// Under the atomic command one replica is granted the lock, and the other is refused while the first is inside.
+/// Under the atomic command one replica is granted the lock, and the other is refused.
 fn only_one_enters(record: &Record) -> Evaluation {
     if !all_used(record, &record.newest(), STRATEGY) {
         return Evaluation::hint("other-lock");
@@ -123,18 +135,11 @@ fn only_one_enters(record: &Record) -> Evaluation {
         if attempts.len() < 2 || !all_used(record, &attempts, STRATEGY) {
             continue;
         }
-        hint = "not-both";
-        let first_left_us =
-            attempts.iter().filter_map(|attempt| attempt.left).map(|at| at.at_us).min().unwrap_or(u64::MAX);
-        let granted =
-            attempts.iter().filter(|one| one.granted.as_ref().is_some_and(|grant| grant.at.at_us < first_left_us));
-        let is_refused = |attempt: &&&AttemptRecord| {
-            attempt.commands("acquire").any(|acquire| match &acquire.answered {
-                Some((reply, at)) => is_nil(&Some(reply)) && at.at_us < first_left_us,
-                None => false,
-            })
-        };
-        if granted.count() != 1 || attempts.iter().filter(is_refused).count() == 0 {
+        let is_released = attempts.iter().any(|attempt| attempt.commands("release").next().is_some());
+        hint = if is_released { TOO_LATE } else { "not-both" };
+        let granted = attempts.iter().filter(|attempt| attempt.granted.is_some());
+        let mut answers = attempts.iter().flat_map(|one| one.commands("acquire")).map(|one| one.answered.as_ref());
+        if granted.count() != 1 || !answers.any(|answer| is_nil(&answer.map(|(reply, _)| reply))) {
             continue;
         }
         hint = "not-closed";

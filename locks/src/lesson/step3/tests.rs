@@ -122,3 +122,16 @@ fn sequential_attempts_do_not_count() {
     log.left(50, "B.1.1").finished(51, "B.1.1", 1, Outcome::Executed).ended(60);
     assert_eq!(log.hint("3c"), "not-both");
 }
+
+#[test]
+fn hint_says_at_once_when_both_can_no_longer_enter() {
+    let mut log = stage(MUTANT);
+    log.due(10, "A.1.1", 1).due(11, "B.1.1", 1).command(20, "A.1.1", "look", nil());
+    assert_eq!(log.hint("3b"), "nobody-looked");
+    assert_eq!(log.command(30, "A.1.1", "acquire", ok()).hint("3b"), "too-late", "B has not looked yet");
+
+    let mut log = stage(MUTANT);
+    log.due(10, "A.1.1", 1).due(11, "B.1.1", 1).command(20, "A.1.1", "look", nil()).command(21, "B.1.1", "look", nil());
+    assert_eq!(log.command(30, "A.1.1", "acquire", ok()).entered(40, "A.1.1").hint("3b"), "both-looked");
+    assert_eq!(log.left(50, "A.1.1").hint("3b"), "too-late", "A has left before B entered");
+}

@@ -2,7 +2,7 @@
 
 use super::film::{self, Film, Frame};
 use super::record::{AttemptRecord, Command};
-use super::scene::Stop;
+use super::scene::{Detail, Stop};
 use super::{Check, DONE_ONLY, Evaluation, Record, RunResult, Scene, Step, Task};
 use crate::event::EffectAnswer;
 use crate::guard::Guard;
@@ -22,20 +22,23 @@ pub(super) const STEP: Step = Step {
 };
 
 const SCENES: &[Scene] = &[
-    Scene { id: "clean", stop: None, result: answers },
-    Scene { id: "reply", stop: Some(Stop { at: heard_nothing_and_holds, look: "A" }), result: answers },
-    Scene { id: "request", stop: None, result: answers },
-    Scene { id: "payment", stop: None, result: answers },
+    Scene { result: answers, detail: Detail::Epochs, ..Scene::new("clean", &["a"]) },
+    Scene {
+        stop: Some(Stop { at: heard_nothing_and_holds, look: "A" }),
+        result: answers,
+        ..Scene::new("reply", &["b"])
+    },
+    Scene { result: answers, ..Scene::new("request", &["c"]) },
+    Scene { result: answers, ..Scene::new("payment", &["d"]) },
 ];
 
 /// A has given up waiting, and the store says that A holds the lock.
 fn heard_nothing_and_holds(frame: &Frame) -> bool {
-    let holds = frame.store.as_ref().is_some_and(|store| store.holders.iter().any(|holder| holder == "A"));
-    holds && frame.replica("A").is_some_and(|a| a.says == film::NO_ANSWER)
+    frame.is_holder("A") && frame.replica("A").is_some_and(|a| a.says == film::NO_ANSWER)
 }
 
 /// What A heard, and what was true.
-fn answers(film: &Film) -> RunResult {
+fn answers(film: &Film, _: &Record) -> RunResult {
     let said = |says: &str| film.frames.iter().find(|frame| frame.replica("A").is_some_and(|a| a.says == says));
     let held = |frame: &Frame| frame.store.as_ref().is_some_and(|store| !store.holders.is_empty());
     let (words, note) = if let Some(frame) = said(film::NO_ANSWER) {

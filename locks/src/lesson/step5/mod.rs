@@ -1,5 +1,6 @@
 //! Step 5: how a replica's belief can differ from what the store reports and what the sink accepts.
 
+mod scenes;
 #[cfg(test)]
 mod tests;
 
@@ -14,13 +15,15 @@ pub(super) const STEP: Step = Step {
     summary: "When is a replica wrong about its own lock?",
     text: include_str!("text.md"),
     stages: &[
-        ("by-hand", include_str!("by-hand.toml")),
+        ("short-work", include_str!("short-work.toml")),
+        ("holder-dies", include_str!("holder-dies.toml")),
+        ("long-work", include_str!("long-work.toml")),
         ("pause-at-enter", include_str!("pause-at-enter.toml")),
         ("pause-at-effect", include_str!("pause-at-effect.toml")),
         ("late-release", include_str!("late-release.toml")),
     ],
     tasks: TASKS,
-    scenes: &[],
+    scenes: scenes::SCENES,
 };
 
 const TASKS: &[Task] = &[

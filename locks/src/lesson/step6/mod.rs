@@ -1,5 +1,6 @@
 //! Step 6: each strategy has faults that it covers and faults that it does not.
 
+mod scenes;
 #[cfg(test)]
 mod tests;
 
@@ -24,7 +25,7 @@ pub(super) const STEP: Step = Step {
         ("row-lock-cut", include_str!("row-lock-cut.toml")),
     ],
     tasks: TASKS,
-    scenes: &[],
+    scenes: scenes::SCENES,
 };
 
 const TASKS: &[Task] = &[

@@ -1,6 +1,7 @@
 //! Step 7: write a test that can fail, run it from the page and from the command line, repeat a seeded run, and measure
 //! takeover times.
 
+mod scenes;
 #[cfg(test)]
 mod tests;
 
@@ -16,9 +17,9 @@ pub(super) const STEP: Step = Step {
     number: 7,
     summary: "How do you know that your test can fail?",
     text: include_str!("text.md"),
-    stages: &[("five-kills", include_str!("five-kills.toml"))],
+    stages: &[("pause-too-late", include_str!("pause-too-late.toml")), ("five-kills", include_str!("five-kills.toml"))],
     tasks: TASKS,
-    scenes: &[],
+    scenes: scenes::SCENES,
 };
 
 const TASKS: &[Task] = &[

@@ -1,5 +1,6 @@
 //! Step 8: compare guards, choose a strategy and a guard for production, and answer the quiz.
 
+mod scenes;
 #[cfg(test)]
 mod tests;
 
@@ -17,9 +18,12 @@ pub(super) const STEP: Step = Step {
     number: 8,
     summary: "Which strategy and guard would you use in production?",
     text: include_str!("text.md"),
-    stages: &[("stale-first", include_str!("stale-first.toml"))],
+    stages: &[
+        ("stale-first", include_str!("stale-first.toml")),
+        ("stale-then-crash", include_str!("stale-then-crash.toml")),
+    ],
     tasks: TASKS,
-    scenes: &[],
+    scenes: scenes::SCENES,
 };
 
 const TASKS: &[Task] = &[

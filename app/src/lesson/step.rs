@@ -1,0 +1,17 @@
+//! The page of a step (`/lesson/{n}`).
+
+use leptos::prelude::*;
+
+use super::glossary;
+use crate::scenes::{self, data::ScenePage};
+
+pub(super) fn main(page: ScenePage) -> AnyView {
+    let step = page.step;
+    let terms = locks::lesson::step(step).map(|step| glossary::popovers(step.text));
+    view! { <main id="main" data-step=step>{scenes::ROOT.render(page)} {terms}</main> }.into_any()
+}
+
+/// The markup of a step without the document around it.
+pub fn fragment(page: ScenePage) -> String {
+    Owner::new().with(|| scenes::ROOT.render(page).to_html())
+}

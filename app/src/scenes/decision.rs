@@ -1,0 +1,195 @@
+//! The end of the lesson: the learner's decision for a job of their own, in five short fields.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use leptos::prelude::*;
+use serde::{Deserialize, Serialize};
+
+use crate::client::http::{self, Body};
+use crate::html::escaped;
+use crate::root::Root;
+
+pub(crate) const ROOT: Root<Decision> = Root { id: "decision", view: form };
+
+/// The longest text of a field, in characters. With this limit, the printed guide fits on one page.
+pub const MAX_CHARS: usize = 200;
+const PATH: &str = "/lesson/guide";
+/// The shortest time between two automatic saves.
+const SAVE_INTERVAL: Duration = Duration::from_millis(300);
+
+struct Field {
+    /// The name in the form, and in stored progress.
+    name: &'static str,
+    question: &'static str,
+    example: &'static str,
+    /// The words before the field's text in the paragraph and in print.
+    label: &'static str,
+}
+
+static FIELDS: [Field; 5] = [
+    Field { name: "job", question: "Which job is it?", example: "pay suppliers, every night", label: "Job" },
+    Field {
+        name: "cost",
+        question: "What would a double cost, and what would a miss?",
+        example: "a double costs money, a miss costs a day",
+        label: "Cost of a double and of a miss",
+    },
+    Field {
+        name: "lock",
+        question: "Which lock do you use, and where does it sit?",
+        example: "a lease of 60 s in Postgres, around the handler",
+        label: "Lock",
+    },
+    Field {
+        name: "check",
+        question: "What does the receiver check?",
+        example: "one payment per invoice and date",
+        label: "Check at the receiver",
+    },
+    Field {
+        name: "open",
+        question: "Which failures stay open?",
+        example: "a paused holder may pay with old data",
+        label: "Not covered",
+    },
+];
+
+/// The text of each field, by the field's name.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Decision(pub BTreeMap<String, String>);
+
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+pub enum InvalidDecision {
+    #[error("The decision has no field {0:?}. Its fields are job, cost, lock, check and open.")]
+    UnknownField(String),
+    #[error("The field {0:?} is too long. Shorten it to {MAX_CHARS} characters.")]
+    TooLong(String),
+    #[error("The field {0:?} contains a NUL character. Remove that character.")]
+    Nul(String),
+}
+
+impl Decision {
+    pub fn check(&self) -> Result<(), InvalidDecision> {
+        self.0.iter().try_for_each(|(name, text)| match text {
+            _ if FIELDS.iter().all(|field| field.name != name) => Err(InvalidDecision::UnknownField(name.clone())),
+            // Browsers count a line break as one character, but send two.
+            text if text.replace("\r\n", "\n").chars().count() > MAX_CHARS => {
+                Err(InvalidDecision::TooLong(name.clone()))
+            }
+            text if text.contains('\0') => Err(InvalidDecision::Nul(name.clone())),
+            _ => Ok(()),
+        })
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.0.values().all(|text| text.trim().is_empty())
+    }
+
+    /// All fields as one paragraph, to paste into a ticket.
+    pub fn paragraph(&self) -> String {
+        let sentences = FIELDS.iter().map(|field| {
+            let text = self.text(field).split_whitespace().collect::<Vec<_>>().join(" ");
+            let end = if text.is_empty() {
+                "…"
+            } else if text.ends_with(['.', '!', '?']) {
+                ""
+            } else {
+                "."
+            };
+            format!("{}: {text}{end}", field.label)
+        });
+        sentences.collect::<Vec<_>>().join(" ")
+    }
+
+    fn text(&self, field: &Field) -> &str {
+        self.0.get(field.name).map_or("", String::as_str)
+    }
+}
+
+fn form(decision: Decision) -> AnyView {
+    let (decision, status) = (RwSignal::new(decision), RwSignal::new(String::new()));
+    save_while_typing(decision, status);
+    let copy = move |_| {
+        leptos::task::spawn_local(async move {
+            let text = decision.read_untracked().paragraph();
+            // Browsers have no clipboard on plain HTTP, except on localhost.
+            let write = || wasm_bindgen_futures::JsFuture::from(window().navigator().clipboard().write_text(&text));
+            let is_copied = window().is_secure_context() && write().await.is_ok();
+            let refused = "The browser does not let this page copy. Select the paragraph, and copy it by hand.";
+            status.set(if is_copied { "Copied." } else { refused }.to_owned());
+        });
+    };
+    view! {
+        <form method="post" action=PATH>
+            {FIELDS.iter().map(|field| input(field, decision)).collect_view()}
+            <p class="decision-text no-print">{move || decision.read().paragraph()}</p>
+            <p class="acts no-print">
+                <button class="btn btn-main without-scripts">"Save"</button>
+                <button type="button" class="btn btn-main with-scripts" on:click=|_| _ = window().print()>"Print my guide"</button>
+                <button type="button" class="btn with-scripts" on:click=copy>"Copy the paragraph"</button>
+                <span class="muted" role="status">{status}</span>
+            </p>
+        </form>
+    }
+    .into_any()
+}
+
+fn input(field: &'static Field, decision: RwSignal<Decision>) -> AnyView {
+    let edit = move |event| _ = decision.write().0.insert(field.name.to_owned(), event_target_value(&event));
+    view! {
+        <label class="decision-field no-print">
+            {field.question}
+            <textarea
+                name=field.name
+                rows="2"
+                maxlength=MAX_CHARS
+                placeholder=format!("For example: {}", field.example)
+                on:input=edit
+                inner_html=escaped(decision.read_untracked().text(field))
+            ></textarea>
+        </label>
+        <p class="decision-line"><b>{field.label} ": "</b> {move || decision.read().text(field).to_owned()}</p>
+    }
+    .into_any()
+}
+
+/// Sends one request at a time, so that an older text cannot overwrite a newer one. A failed request is repeated.
+fn save_while_typing(decision: RwSignal<Decision>, status: RwSignal<String>) {
+    let (saved, is_saving) = (StoredValue::new(decision.get_untracked()), RwSignal::new(false));
+    Effect::new(move |_| {
+        let current = decision.get();
+        if is_saving.get() || current == saved.get_value() {
+            return;
+        }
+        is_saving.set(true);
+        leptos::task::spawn_local(async move {
+            let result = http::send("POST", PATH, Body::Form(&current.0.clone().into_iter().collect())).await;
+            status.set(match &result {
+                Ok(_) if current == decision.get_untracked() => "Saved.".to_owned(),
+                Ok(_) => "Saving …".to_owned(),
+                Err(why) => format!("Not saved. {}. {}", why.title, why.detail),
+            });
+            let pause = result.map_or(SAVE_INTERVAL * 10, |_| {
+                saved.set_value(current);
+                SAVE_INTERVAL
+            });
+            set_timeout(move || is_saving.set(false), pause);
+        });
+    });
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn paragraph_has_one_sentence_per_field_and_marks_gaps() {
+        let fields = [("job", " send\r\nmails "), ("lock", "A lease."), ("open", "")];
+        let decision = Decision(fields.map(|(name, text)| (name.to_owned(), text.to_owned())).into());
+        assert_eq!(
+            decision.paragraph(),
+            "Job: send mails. Cost of a double and of a miss: … Lock: A lease. Check at the receiver: … Not covered: …"
+        );
+    }
+}

@@ -1,0 +1,65 @@
+//! Small building blocks that all parts of a step's page use.
+
+use std::hash::Hash;
+
+use leptos::prelude::*;
+
+use super::scene_state;
+use crate::scenes::state::SceneState;
+
+pub(super) const MAIN: &str = "btn btn-main";
+pub(super) const QUIET: &str = "btn btn-quiet";
+
+/// Builds new elements whenever `key` changes, and only then. So a refresh keeps the focus and the selected answers,
+/// and a new question does not inherit them.
+pub(super) fn rebuilt<K>(
+    key: impl Fn() -> K + Send + Sync + 'static,
+    build: impl Fn(SceneState) -> AnyView + Clone + Send + 'static,
+) -> AnyView
+where
+    K: Clone + Eq + Hash + Send + Sync + 'static,
+{
+    let (state, key) = (scene_state(), Memo::new(move |_| key()));
+    view! { <For each=move || [key.get()] key=K::clone children=move |_| untrack(|| build(state)) /> }.into_any()
+}
+
+/// A row of buttons, as a form that is sent to the step's address.
+pub(super) fn actions(state: SceneState, buttons: Vec<AnyView>) -> AnyView {
+    view! { <form class="acts" method="post" action=state.address()>{buttons}</form> }.into_any()
+}
+
+/// A button that submits its form with the field `name=value`.
+pub(super) fn submit(class: &'static str, name: &'static str, value: &str, text: &str) -> AnyView {
+    view! { <button class=class name=name value=value.to_owned()>{text.to_owned()}</button> }.into_any()
+}
+
+/// A button that acts in the browser only. It is hidden if scripts are disabled.
+pub(super) fn button(class: &'static str, text: &'static str, press: impl Fn() + Send + 'static) -> AnyView {
+    view! { <button type="button" class=format!("{class} with-scripts") on:click=move |_| press()>{text}</button> }
+        .into_any()
+}
+
+/// A title, with the name of the moment above it.
+pub(super) fn heading(moment: &str, title: &str) -> AnyView {
+    view! {
+        <p class="dock-k">{moment.to_owned()}</p>
+        <h2>{title.to_owned()}</h2>
+    }
+    .into_any()
+}
+
+/// HTML from the lesson's own texts.
+pub(super) fn prose(html: &str) -> AnyView {
+    view! { <div class="prose" inner_html=html.to_owned()></div> }.into_any()
+}
+
+/// A hint that opens when its label is pressed.
+pub(super) fn hint(label: &'static str, html: &str) -> AnyView {
+    view! {
+        <details class="hint" name="hint">
+            <summary>{label}</summary>
+            <p inner_html=html.to_owned()></p>
+        </details>
+    }
+    .into_any()
+}

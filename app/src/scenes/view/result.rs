@@ -1,0 +1,84 @@
+//! The dock after a run or an activity: what it has shown, and what comes next.
+
+use leptos::prelude::*;
+use locks::lesson::RunResult;
+
+use super::controls::{MAIN, QUIET, actions, button, heading, prose, submit};
+use super::{explanation, stepping};
+use crate::components::icons::Icon;
+use crate::scenes::data::{Learned, RunStatus, SceneData};
+use crate::scenes::state::SceneState;
+
+pub(super) fn keep(state: SceneState) -> AnyView {
+    let (scene, learned) = (state.scene(SceneData::clone), state.learned.read());
+    let mut buttons = next(state, &scene, &learned);
+    let top = match state.cell() {
+        Some(cell) => {
+            buttons.push(button(QUIET, "Watch again", move || state.rewind()));
+            buttons.push(submit(QUIET, "open", &cell.stage, "Run again"));
+            let result = learned.results.get(&cell.stage).cloned().unwrap_or_default().result;
+            (headline(&cell.label, result), prose(&cell.after)).into_any()
+        }
+        None => {
+            buttons.extend(scene.runs.first().map(|run| submit(QUIET, "open", &run.stage, "Run again")));
+            heading("Kept in your table", &scene.title)
+        }
+    };
+    (top, learned.is_complete(&scene).then(|| conclusion(&scene, &learned)), actions(state, buttons)).into_any()
+}
+
+pub(super) fn retry(state: SceneState) -> AnyView {
+    let Some(RunStatus::Failed(why)) = state.status() else { return ().into_any() };
+    let hints = state.learned.read().hints.as_ref().filter(|hints| hints.is_too_late).map(stepping::open_hints);
+    let again = submit(MAIN, "open", &state.cell().unwrap_or_default().stage, "Run again");
+    (heading("This run does not count", &why), hints, actions(state, vec![again])).into_any()
+}
+
+fn headline(label: &str, result: RunResult) -> AnyView {
+    let RunResult { words, note, is_harm } = result;
+    view! {
+        <p class="dock-k">{format!("Kept in your table: {label}")}</p>
+        <h2 class=if is_harm { "result bad" } else { "result" }>
+            {is_harm.then(|| view! { <Icon name="oct" /> " " })} {sentence(&words)} " "
+            <span class="ink2">{sentence(&note)}</span>
+        </h2>
+    }
+    .into_any()
+}
+
+/// What the whole row has shown, and how the learner's prediction compares.
+fn conclusion(scene: &SceneData, learned: &Learned) -> AnyView {
+    let predicted = scene.prediction.as_ref().filter(|question| learned.answers.contains_key(&question.id));
+    let comparison = predicted.map(|question| {
+        let verdict = if learned.is_right(question) { "You guessed right." } else { "You guessed differently." };
+        let html = format!("<small>{}</small><b>{verdict}</b> {}", question.html, question.after);
+        view! { <p class="reply" inner_html=html></p> }
+    });
+    view! { <div class="conclusion">{prose(&scene.after)} {comparison}</div> }.into_any()
+}
+
+/// The main button, which leads to the next run, the next row, the next step or the decision.
+fn next(state: SceneState, scene: &SceneData, learned: &Learned) -> Vec<AnyView> {
+    if let Some(run) = learned.next_run(scene) {
+        return vec![submit(MAIN, "open", &run.stage, &format!("Run: {}", run.label))];
+    }
+    let next_row = state.page(|page| {
+        let later = page.scenes.iter().skip_while(|other| other.id != scene.id);
+        let open = later.chain(&page.scenes).find(|other| !learned.is_complete(other))?;
+        Some(submit(MAIN, "scene", &open.id, &format!("Next: {}", open.title)))
+    });
+    if let Some(button) = next_row {
+        return vec![button];
+    }
+    let (href, text) = match learned.steps.iter().find(|step| step.number > state.page(|page| page.step)) {
+        Some(step) => (format!("/lesson/{}", step.number), format!("Next step: {}", step.title)),
+        None => ("/lesson/guide".to_owned(), "Decide for your own job".to_owned()),
+    };
+    vec![view! { <a class=MAIN href=href>{text}</a> }.into_any(), explanation::opener("btn", "Read the explanation")]
+}
+
+/// The words with a capital letter and a full stop. Empty text stays empty.
+fn sentence(words: &str) -> String {
+    let mut letters = words.chars();
+    letters.next().map(|first| format!("{}{}.", first.to_uppercase(), letters.as_str())).unwrap_or_default()
+}

@@ -1,0 +1,69 @@
+//! The lane of the network: which links are cut, slow, or hold messages back.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::action::Direction;
+use crate::event::{Fault, Kind};
+use crate::ids::Endpoint;
+
+/// The text of the network's lane after all faults on links have ended.
+pub const LINKS_WORK: &str = "all links work";
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct LinkState {
+    /// The active faults by number: the beginning of a sentence, and the endpoint that completes it.
+    faults: BTreeMap<u32, (String, Endpoint)>,
+    was_disturbed: bool,
+}
+
+impl LinkState {
+    pub(super) fn apply(&mut self, kind: &Kind) {
+        match kind {
+            Kind::FaultBegan { fault, what } => {
+                self.faults.extend(describe(what).map(|described| (*fault, described)));
+                self.was_disturbed |= !self.faults.is_empty();
+            }
+            Kind::FaultEnded { fault, .. } => drop(self.faults.remove(fault)),
+            _ => {}
+        }
+    }
+
+    /// `None`: no link was disturbed so far. `has_nodes`: name Redis nodes by their numbers.
+    pub(super) fn lane(&self, has_nodes: bool) -> Option<String> {
+        let mut grouped: BTreeMap<&str, BTreeSet<Endpoint>> = BTreeMap::new();
+        for (what, endpoint) in self.faults.values() {
+            grouped.entry(what).or_default().insert(*endpoint);
+        }
+        let facts: Vec<String> = grouped.iter().map(|(what, to)| format!("{what} {}", names(to, has_nodes))).collect();
+        self.was_disturbed.then(|| if facts.is_empty() { LINKS_WORK.to_owned() } else { facts.join(", ") })
+    }
+}
+
+/// `None`: the fault does not affect a link.
+fn describe(fault: &Fault) -> Option<(String, Endpoint)> {
+    Some(match fault {
+        Fault::Hold { replica, endpoint, direction: Direction::Request } => {
+            (format!("holds back {replica}'s requests to"), *endpoint)
+        }
+        Fault::Hold { replica, endpoint, direction: Direction::Reply } => {
+            (format!("holds back answers to {replica} from"), *endpoint)
+        }
+        Fault::Cut { replica, endpoint } => (format!("{replica} cannot reach"), *endpoint),
+        Fault::Delay { endpoint, .. } => ("delays messages to".to_owned(), *endpoint),
+        _ => return None,
+    })
+}
+
+fn names(endpoints: &BTreeSet<Endpoint>, has_nodes: bool) -> String {
+    if has_nodes && (1..=Endpoint::REDIS_NODES).all(|node| endpoints.contains(&Endpoint::Redis(node))) {
+        return "all nodes".to_owned();
+    }
+    let name = |endpoint: &Endpoint| match endpoint {
+        Endpoint::Bank => "the bank".to_owned(),
+        Endpoint::Redis(node) if has_nodes => format!("node {node}"),
+        _ => "the store".to_owned(),
+    };
+    let mut names: Vec<String> = endpoints.iter().map(name).collect();
+    names.dedup();
+    names.join(" and ")
+}

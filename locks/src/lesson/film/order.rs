@@ -1,0 +1,58 @@
+//! The order in which the picture shows events.
+//!
+//! The observer reads a store a moment after it has changed. By the time of that reading, a replica would seem to work
+//! before the store gave it the lock. So a reading is shown before the store's answer that reported the same change.
+
+use std::collections::BTreeMap;
+
+use crate::event::{Event, Kind, Source};
+use crate::machine::LockState;
+
+/// A reading that comes later than this after an answer is not taken for the same change.
+const MAX_LAG_US: u64 = 500_000;
+
+/// The events with the time at which each is shown, in that order.
+pub(super) fn in_order<'a>(events: impl IntoIterator<Item = &'a Event>) -> Vec<(u64, &'a Event)> {
+    let time = |event: &Event| event.until_us.filter(|_| is_reading(event)).unwrap_or(event.at_us);
+    let mut timed: Vec<(u64, &Event)> = events.into_iter().map(|event| (time(event), event)).collect();
+    timed.sort_by_key(|(at_us, event)| (*at_us, event.seq));
+    // Readings of one kind from one store keep their order.
+    let mut next_reading_us = BTreeMap::new();
+    for index in (0..timed.len()).rev() {
+        let (at_us, event) = timed[index];
+        if let (true, Source::Store(store)) = (is_reading(event), &event.source) {
+            let recent = timed[..index].iter().rev().take_while(|(before_us, _)| at_us - before_us <= MAX_LAG_US);
+            let answer = answer_behind(event, recent.map(|(_, event)| *event));
+            let shown_us = next_reading_us.entry((*store, matches!(event.kind, Kind::Key { .. }))).or_insert(at_us);
+            *shown_us = answer.map_or(at_us, |answer| answer.at_us.saturating_sub(1)).min(*shown_us);
+            timed[index].0 = *shown_us;
+        }
+    }
+    timed.sort_by_key(|(at_us, _)| *at_us);
+    timed
+}
+
+fn is_reading(event: &Event) -> bool {
+    matches!(event.kind, Kind::StoreSays { .. } | Kind::Key { .. })
+}
+
+/// The grant or the answered release that a reading confirms. `recent` has the events before the reading, newest first.
+fn answer_behind<'a>(reading: &Event, mut recent: impl Iterator<Item = &'a Event>) -> Option<&'a Event> {
+    match (&reading.kind, &reading.source) {
+        (Kind::StoreSays { state: LockState::Held, owner: Some(owner), .. }, _) => {
+            recent.find(|event| matches!(&event.kind, Kind::Granted { attempt, .. } if attempt == owner))
+        }
+        (Kind::Key { value: Some(value), .. }, Source::Store(node)) => recent.find(|event| {
+            matches!(&event.kind, Kind::Granted { token, nodes, .. } if token.to_string() == *value && nodes.contains(node))
+        }),
+        (Kind::StoreSays { state: LockState::Free, .. } | Kind::Key { value: None, .. }, _) => {
+            let latest = recent.find(|event| match &event.kind {
+                Kind::Sent { command, .. } => command.name == "release",
+                Kind::Answered { name, .. } => name == "release",
+                _ => false,
+            });
+            latest.filter(|event| matches!(event.kind, Kind::Answered { .. }))
+        }
+        _ => None,
+    }
+}

@@ -1,0 +1,154 @@
+//! The lane of the store that keeps the lock, from what the observer read there.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use crate::event::{Event, Kind, Param, ProcessName, ProcessState, Source};
+use crate::ids::{Endpoint, LockName};
+use crate::log_model::LockReading;
+use crate::machine::LockState;
+use crate::strategy::{self, LockAt};
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Store {
+    /// The replicas that hold a lock. More than one only if each slot has a lock of its own.
+    pub holders: Vec<String>,
+    /// The Redis nodes of a lock that needs a majority. Empty for other locks.
+    pub nodes: Vec<Node>,
+    pub says: String,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Node {
+    Free,
+    /// The node has the key of this replica.
+    Held(String),
+    Down,
+    /// The node has restarted without its data, and no key was written to it since.
+    Restarted,
+}
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct StoreState {
+    /// `None`: the strategy has no lock.
+    lock_at: Option<LockAt>,
+    pub(super) has_lease: bool,
+    /// The latest reading of each lock.
+    locks: BTreeMap<LockName, LockReading>,
+    /// Whether a claimed slot was marked as done.
+    is_any_done: bool,
+    nodes: BTreeMap<u8, Node>,
+    /// The replica that sent each token.
+    senders: BTreeMap<String, String>,
+}
+
+impl StoreState {
+    pub(super) fn has_lock(&self) -> bool {
+        self.lock_at.is_some()
+    }
+
+    /// Whether the lock is kept on several nodes, so that the answer of a single node decides nothing.
+    pub(super) fn is_quorum(&self) -> bool {
+        !self.nodes.is_empty()
+    }
+
+    pub(super) fn apply(&mut self, event: &Event) {
+        match (&event.kind, &event.source) {
+            (Kind::Began { setup, .. } | Kind::Set { setup, .. }, _) => {
+                let info = strategy::info(&setup.strategy.strategy);
+                self.has_lease = info.is_some_and(|info| info.has_lease);
+                let lock_at = info.map(|info| info.lock_at);
+                self.lock_at = lock_at.filter(|at| *at != LockAt::Nowhere);
+                self.nodes = match lock_at {
+                    Some(LockAt::Keys { nodes: nodes @ 2.., .. }) => (1..=nodes).map(|n| (n, Node::Free)).collect(),
+                    _ => BTreeMap::new(),
+                };
+            }
+            (Kind::Sent { attempt: Some(attempt), command, .. }, _) if command.name == "acquire" => {
+                for param in &command.params {
+                    if let Param::Text(token) = param {
+                        self.senders.insert(token.clone(), attempt.replica.clone());
+                    }
+                }
+            }
+            (Kind::Key { value, .. }, Source::Store(Endpoint::Redis(number))) => {
+                let holder = value.as_ref().and_then(|token| self.senders.get(token));
+                match (self.nodes.get_mut(number), holder) {
+                    (Some(node), Some(holder)) => *node = Node::Held(holder.clone()),
+                    (Some(node @ Node::Held(_)), None) => *node = Node::Free,
+                    _ => {}
+                }
+            }
+            (Kind::Process { process: ProcessName::Store(Endpoint::Redis(number)), state, .. }, _) => {
+                match (self.nodes.get_mut(number), state) {
+                    (Some(node), ProcessState::Gone) => *node = Node::Down,
+                    (Some(node @ Node::Down), ProcessState::Started) => *node = Node::Restarted,
+                    _ => {}
+                }
+            }
+            _ => {
+                let Some(reading) = LockReading::of(event) else { return };
+                let is_free = reading.state == LockState::Free;
+                let before = self.locks.insert(reading.lock.clone(), reading);
+                self.is_any_done |= is_free && before.is_some_and(|before| before.state == LockState::Held);
+            }
+        }
+    }
+
+    pub(super) fn lane(&self) -> Option<Store> {
+        Some(match self.lock_at? {
+            LockAt::Keys { nodes: 2.., quorum } => self.quorum_lane(usize::from(quorum)),
+            lock_at => self.single_lane(lock_at == LockAt::SlotRow),
+        })
+    }
+
+    /// The time from `now_us` until the held lock expires. `None`: no lock is held, or it does not expire.
+    pub(super) fn lease_left_us(&self, now_us: u64) -> Option<u64> {
+        let reading = self.readings(LockState::Held).next()?;
+        let ttl_us = u64::try_from(reading.ttl_ms?).ok()?.saturating_mul(1000);
+        Some(reading.at.at_us.saturating_add(ttl_us).saturating_sub(now_us))
+    }
+
+    fn readings(&self, state: LockState) -> impl Iterator<Item = &LockReading> {
+        self.locks.values().filter(move |reading| reading.state == state)
+    }
+
+    /// `is_claim`: each slot has a lock of its own, which also records that the slot is done.
+    fn single_lane(&self, is_claim: bool) -> Store {
+        let owners = |state| self.readings(state).filter_map(|reading| Some(reading.owner.as_ref()?.replica.clone()));
+        let holders: Vec<String> = owners(LockState::Held).collect();
+        let says = match (holders.as_slice(), owners(LockState::Expired).next()) {
+            ([one], _) if is_claim => format!("{one} has claimed the slot"),
+            ([one], _) => format!("{one} holds the lock"),
+            ([], Some(owner)) if is_claim => format!("{owner}'s claim has run out"),
+            ([], Some(owner)) => format!("{owner}'s lease has run out"),
+            ([], None) if is_claim && self.is_any_done => "the slot is marked as done".to_owned(),
+            ([], None) if is_claim => "nobody has claimed the slot".to_owned(),
+            ([], None) if self.readings(LockState::Expired).next().is_some() => "the lease has run out".to_owned(),
+            ([], None) => "nobody holds the lock".to_owned(),
+            (several, _) => format!("{} have claimed one slot each", several.join(" and ")),
+        };
+        Store { holders, nodes: Vec::new(), says }
+    }
+
+    fn quorum_lane(&self, quorum: usize) -> Store {
+        let mut counts: BTreeMap<&String, usize> = BTreeMap::new();
+        let mut facts = Vec::new();
+        for (number, node) in &self.nodes {
+            match node {
+                Node::Held(holder) => *counts.entry(holder).or_default() += 1,
+                Node::Down => facts.push(format!("node {number} is down")),
+                Node::Restarted => facts.push(format!("node {number} came back empty")),
+                Node::Free => {}
+            }
+        }
+        facts
+            .extend(counts.iter().map(|(holder, count)| format!("{holder} has {count} of {} nodes", self.nodes.len())));
+        Store {
+            holders: counts.iter().filter(|(_, count)| **count >= quorum).map(|(name, _)| (*name).clone()).collect(),
+            nodes: self.nodes.values().cloned().collect(),
+            says: if facts.is_empty() { "all nodes are free".to_owned() } else { facts.join(", ") },
+        }
+    }
+}

@@ -1,0 +1,22 @@
+//! The scenes of step 3: where their pictures stop, and what their cells show.
+
+use crate::lesson::film::Frame;
+use crate::lesson::scene::{self, Scene, Stop};
+
+pub(super) const SCENES: &[Scene] = &[
+    Scene { is_by_hand: true, ..Scene::new("alone", &["a"]) },
+    Scene {
+        is_by_hand: true,
+        stop: Some(Stop { at: second_take_is_next, look: "store" }),
+        result: scene::entries_and_payments,
+        ..Scene::new("both", &["b"])
+    },
+    Scene { result: scene::entries, ..Scene::new("orders", &[]) },
+    Scene { is_by_hand: true, result: scene::entries_and_payments, ..Scene::new("atomic", &["c"]) },
+];
+
+/// One replica holds the lock, and the other still believes that it is free.
+fn second_take_is_next(frame: &Frame) -> bool {
+    frame.replicas.iter().any(|replica| replica.is_about_to_pay && frame.is_holder(&replica.name))
+        && frame.replicas.iter().any(|replica| replica.was_told_free)
+}

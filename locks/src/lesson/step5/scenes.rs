@@ -1,0 +1,46 @@
+//! The scenes of step 5: where their pictures stop, and what their cells show.
+
+use crate::lesson::Record;
+use crate::lesson::film::{Film, Frame};
+use crate::lesson::scene::{self, Detail, RunResult, Scene, Stop};
+
+pub(super) const SCENES: &[Scene] = &[
+    Scene { result: outcomes, detail: Detail::LeaseTime, ..Scene::new("ends", &["a"]) },
+    Scene {
+        stop: Some(Stop { at: wake_up_is_next, look: "A" }),
+        result: scene::entries_and_payments,
+        detail: Detail::LeaseTime,
+        ..Scene::new("pause", &["b"])
+    },
+    Scene {
+        stop: Some(Stop { at: late_release_is_next, look: "store" }),
+        result: third_replica,
+        detail: Detail::LeaseTime,
+        ..Scene::new("release", &["c"])
+    },
+];
+
+/// B has paid and finished, and A is still stopped.
+fn wake_up_is_next(frame: &Frame) -> bool {
+    frame.replica("A").is_some_and(|a| a.is_stopped) && frame.replica("B").is_some_and(|b| b.has_finished)
+}
+
+/// A has left its critical section, and B holds the lock.
+fn late_release_is_next(frame: &Frame) -> bool {
+    frame.is_holder("B") && frame.replica("A").is_some_and(|a| !a.is_inside)
+}
+
+/// How the attempt of each replica ended.
+fn outcomes(film: &Film, record: &Record) -> RunResult {
+    let ends = record.attempts.values().filter_map(|one| Some(format!("{} {}", one.replica, one.finished?.0.name())));
+    let payments = scene::payments(film, record);
+    RunResult { words: ends.collect::<Vec<_>>().join(", "), note: payments.words, is_harm: payments.is_harm }
+}
+
+/// Whether C entered its critical section.
+fn third_replica(film: &Film, record: &Record) -> RunResult {
+    let got_in = film.frames.iter().any(|frame| frame.replica("C").is_some_and(|c| c.is_inside));
+    let words = if got_in { "C got in" } else { "C stayed out" };
+    let payments = scene::payments(film, record);
+    RunResult { words: words.to_owned(), note: payments.words, is_harm: payments.is_harm }
+}

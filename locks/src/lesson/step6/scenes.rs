@@ -1,0 +1,36 @@
+//! The scenes of step 6: where their pictures stop, and what their cells show.
+
+use crate::lesson::Record;
+use crate::lesson::film::{Film, Frame, Node};
+use crate::lesson::scene::{Detail, RunResult, Scene, Stop, entries_and_payments};
+
+pub(super) const SCENES: &[Scene] = &[
+    Scene {
+        stop: Some(Stop { at: node_is_back, look: "store" }),
+        result: entries_and_payments,
+        ..Scene::new("node", &["b"])
+    },
+    Scene { result: entries_and_payments, ..Scene::new("pause", &["c"]) },
+    Scene { result: entries_and_payments, detail: Detail::LeaseTime, ..Scene::new("locks", &[]) },
+    Scene {
+        stop: Some(Stop { at: second_replica_waits, look: "links" }),
+        result: takeover,
+        ..Scene::new("cut", &["d"])
+    },
+];
+
+fn node_is_back(frame: &Frame) -> bool {
+    frame.nodes().contains(&Node::Restarted)
+}
+
+/// A holds the lock behind a cut link, and B has asked for it.
+fn second_replica_waits(frame: &Frame) -> bool {
+    frame.links.is_some() && frame.is_holder("A") && frame.replica("B").is_some_and(|b| b.is_asking)
+}
+
+/// Whether B got the lock.
+fn takeover(film: &Film, record: &Record) -> RunResult {
+    let got_in = film.frames.iter().any(|frame| frame.replica("B").is_some_and(|b| b.is_inside));
+    let words = if got_in { "B took over" } else { "B waited in vain" };
+    RunResult { words: words.to_owned(), ..entries_and_payments(film, record) }
+}

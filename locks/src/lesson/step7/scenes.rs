@@ -1,0 +1,29 @@
+//! The scenes of step 7: where their pictures stop, and what their cells show.
+
+use crate::lesson::Record;
+use crate::lesson::film::{Film, Frame};
+use crate::lesson::scene::{Detail, RunResult, Scene, Stop};
+
+pub(super) const SCENES: &[Scene] = &[
+    Scene { stop: Some(Stop { at: verdict_is_next, look: "A" }), result: test_result, ..Scene::new("green", &[]) },
+    Scene { result: takeovers, detail: Detail::LeaseTime, ..Scene::new("kills", &["d"]) },
+];
+
+/// B has finished its slot, and A is still stopped.
+fn verdict_is_next(frame: &Frame) -> bool {
+    frame.replica("A").is_some_and(|a| a.is_stopped) && frame.replica("B").is_some_and(|b| b.has_finished)
+}
+
+/// The result of a test that expects no overlap, and whether its fault hit a holder.
+fn test_result(_: &Film, record: &Record) -> RunResult {
+    let has_failed = !record.overlaps().is_empty();
+    let words = if has_failed { "test failed" } else { "test held" };
+    let note = if record.has_hit() { "the fault hit the holder" } else { "the fault hit no holder" };
+    RunResult { words: words.to_owned(), note: note.to_owned(), is_harm: has_failed }
+}
+
+fn takeovers(_: &Film, record: &Record) -> RunResult {
+    let times: Vec<u64> = record.verdict().takeover_ms.into_iter().flatten().collect();
+    let note = times.iter().max().map(|ms| format!("the slowest took {ms} ms")).unwrap_or_default();
+    RunResult { words: format!("{} takeovers", times.len()), note, is_harm: false }
+}

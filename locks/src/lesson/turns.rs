@@ -1,0 +1,141 @@
+//! Runs that the learner steps by hand. One step lets a replica send one command to the store or the bank.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use crate::action::{Action, Advance};
+use crate::event::{Event, Kind, Param, Reply};
+use crate::ids::Gate;
+
+/// The time limit of one step. It is long enough for a busy machine.
+const STEP_LIMIT_MS: u64 = 10_000;
+
+/// What one replica has heard last, and what it does at its next step.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Turn {
+    pub replica: String,
+    /// The store's latest answer to this replica, as a sentence. Empty before the first answer.
+    pub heard: String,
+    /// The next step, in words.
+    pub next: String,
+    /// The command of the next step. Empty if it is too long to show.
+    pub command: String,
+    /// The gate at which the next step ends. `None`: the replica's attempt has finished.
+    pub until: Option<Gate>,
+}
+
+impl Turn {
+    /// The action that performs the next step.
+    pub fn action(&self) -> Option<Action> {
+        let until = Some(self.until.clone()?);
+        Some(Action::Advance(Advance { replica: vec![self.replica.clone()], until, limit_ms: STEP_LIMIT_MS }))
+    }
+}
+
+/// The turns of all replicas that were given a slot.
+pub fn turns<'a>(events: impl IntoIterator<Item = &'a Event>) -> Vec<Turn> {
+    let mut turns: BTreeMap<&str, Turn> = BTreeMap::new();
+    for event in events {
+        match &event.kind {
+            Kind::GateReached { attempt, gate, text, params } => {
+                let send = |name: &str| Some(Gate::Send(Some(name.to_owned())));
+                let (next, command, until) = match gate.to_string().as_str() {
+                    "send:look" => ("look at the lock", command(text, params), send("acquire")),
+                    "send:acquire" => ("take the lock", command(text, params), Some(Gate::Effect)),
+                    "effect" => ("pay", String::new(), send("release")),
+                    "send:release" => ("give the lock back", String::new(), Some(Gate::Done)),
+                    "done" => ("nothing, it has finished", String::new(), None),
+                    _ => continue,
+                };
+                let turn = turns.entry(&attempt.replica).or_default();
+                let heard = std::mem::take(&mut turn.heard);
+                *turn = Turn { replica: attempt.replica.clone(), heard, next: next.to_owned(), command, until };
+            }
+            Kind::Answered { attempt: Some(attempt), name, reply: Reply::Redis(reply), .. } => {
+                if let Some((turn, heard)) = turns.get_mut(&*attempt.replica).zip(answer(name, reply)) {
+                    turn.heard = heard.to_owned();
+                }
+            }
+            _ => {}
+        }
+    }
+    turns.into_values().collect()
+}
+
+/// The events that still count after the learner has taken moves back. Taking a move back resets the run and repeats the
+/// earlier moves, so these are the run's first event and all events since the latest reset.
+pub fn since_reset<'a>(events: impl IntoIterator<Item = &'a Event>) -> Vec<&'a Event> {
+    let mut current = Vec::new();
+    for event in events {
+        if matches!(event.kind, Kind::StepBegan { action: Action::Reset, .. }) {
+            current.truncate(1);
+        }
+        current.push(event);
+    }
+    current
+}
+
+fn answer(command: &str, reply: &Param) -> Option<&'static str> {
+    Some(match (command, reply) {
+        ("look", Param::Null) => "GET answered nil: the lock is free.",
+        ("look", _) => "GET found a token: the lock is taken.",
+        ("acquire", Param::Null) => "SET answered nil: the lock is taken.",
+        ("acquire", _) => "SET answered OK.",
+        ("release", Param::Int(0)) => "The release answered 0: not your lock.",
+        ("release", _) => "The release answered 1: given back.",
+        _ => return None,
+    })
+}
+
+/// A Redis command with its parameters in place. Keys and tokens are shortened.
+fn command(text: &str, params: &[Param]) -> String {
+    let word = |word: &str| {
+        let number = word.strip_prefix('$').and_then(|number| number.parse::<usize>().ok());
+        match number.and_then(|number| params.get(number.checked_sub(1)?)) {
+            Some(Param::Int(value)) => value.to_string(),
+            Some(Param::Key(_)) => "lock".to_owned(),
+            Some(Param::Text(key)) if key.contains(Param::KEY) => "lock".to_owned(),
+            Some(Param::Text(token)) => token.chars().take(4).chain(['…']).collect(),
+            _ => word.to_owned(),
+        }
+    };
+    text.split_whitespace().map(word).collect::<Vec<_>>().join(" ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::event::Source;
+    use crate::lesson::test_log::*;
+
+    fn reach(log: &mut Log, attempt: &str, gate: &str, text: &str) {
+        let params = vec![Param::Key("job".to_owned()), Param::Text("c0ffee99".to_owned()), Param::Int(500)];
+        let gate = gate.parse().unwrap();
+        log.add(1, by(attempt), Kind::GateReached { attempt: id(attempt), gate, text: text.to_owned(), params });
+    }
+
+    #[test]
+    fn a_turn_shows_the_last_answer_and_the_next_command() {
+        let mut log = Log::new("", Setup::default());
+        reach(&mut log, "A.1.1", "send:look", "GET $1");
+        log.command(2, "A.1.1", "look", Reply::Redis(Param::Null));
+        reach(&mut log, "A.1.1", "send:acquire", "SET $1 $2 PX $3");
+        reach(&mut log, "B.1.1", "done", "");
+        let [a, b] = &turns(&log.events)[..] else { panic!("two replicas have a slot") };
+        assert_eq!((&*a.heard, &*a.command), ("GET answered nil: the lock is free.", "SET lock c0ff… PX 500"));
+        assert_eq!(a.until, Some(Gate::Effect));
+        assert_eq!(b.action(), None);
+    }
+
+    #[test]
+    fn moves_before_a_reset_do_not_count() {
+        let mut log = Log::new("", Setup::default());
+        reach(&mut log, "B.1.1", "effect", "");
+        log.add(2, Source::Runner, Kind::StepBegan { step: 3, action: Action::Reset });
+        reach(&mut log, "A.2.1", "send:look", "GET $1");
+        let current = since_reset(&log.events);
+        assert!(matches!(current[0].kind, Kind::Began { .. }));
+        assert_eq!(turns(current).iter().map(|turn| &*turn.command).collect::<Vec<_>>(), ["GET lock"]);
+    }
+}

@@ -1,0 +1,72 @@
+//! How much of a scene's run the learner may see, and whether the run counts. Both follow from the run's event log.
+
+use app::scenes::data::RunStatus;
+use locks::event::Event;
+use locks::lesson::film::{Film, Frame};
+use locks::lesson::turns::{self, Turn};
+use locks::lesson::{Check, Evaluation, Record, RunResult, Scene, Step};
+
+pub(super) struct Playback {
+    scene: &'static Scene,
+    film: Film,
+    record: Record,
+    turns: Vec<Turn>,
+    /// The number of steps in the stage's script.
+    script_steps: u32,
+    /// What the log proves of each task of the scene, by the task's id.
+    pub(super) evaluations: Vec<(&'static str, Evaluation)>,
+}
+
+impl Playback {
+    pub(super) fn new<'a>(
+        step: &'static Step,
+        scene: &'static Scene,
+        script_steps: u32,
+        events: impl Iterator<Item = &'a Event>,
+    ) -> Playback {
+        let events = turns::since_reset(events);
+        let (film, record) = (Film::of(events.iter().copied()), Record::of(events.iter().copied()));
+        let tasks = step.tasks.iter().filter_map(|task| match task.check {
+            Check::Log(check) => Some((task.id, check(&record))),
+            _ => None,
+        });
+        let evaluations = tasks.filter(|(task, _)| scene.tasks.contains(task)).collect();
+        let turns = if scene.is_by_hand { turns::turns(events) } else { Vec::new() };
+        Playback { scene, film, record, turns, script_steps, evaluations }
+    }
+
+    /// The frames that the learner may see, and what follows them. `must_stop`: the key question is still open.
+    pub(super) fn visible(&self, must_stop: bool) -> (&[Frame], RunStatus) {
+        match self.scene.stop.filter(|_| must_stop).and_then(|stop| self.film.first(stop.at)) {
+            Some(stop) => (&self.film.frames[..=stop], RunStatus::Stopped),
+            None => (&self.film.frames, self.status(must_stop)),
+        }
+    }
+
+    pub(super) fn result(&self) -> RunResult {
+        (self.scene.result)(&self.film, &self.record)
+    }
+
+    fn status(&self, must_stop: bool) -> RunStatus {
+        let is_script_over = self.film.steps >= self.script_steps;
+        let can_step = self.turns.iter().any(|turn| turn.until.is_some());
+        if !self.film.is_over {
+            let can_undo = self.turns.iter().any(|turn| !turn.heard.is_empty());
+            return match is_script_over && can_step {
+                true => RunStatus::Waiting { turns: self.turns.clone(), can_undo },
+                false => RunStatus::Playing,
+            };
+        }
+        let is_proved =
+            self.scene.tasks.is_empty() || self.evaluations.iter().any(|(_, found)| !found.proved.is_empty());
+        RunStatus::Failed(match &self.record.failed_step {
+            Some((step, why)) if *step <= self.script_steps => format!("The script could not go on: {why}."),
+            _ if !is_script_over || can_step => {
+                "The run was closed before its end, because you left it or the lab was stopped.".to_owned()
+            }
+            _ if is_proved && !must_stop => return RunStatus::Ended,
+            _ if self.scene.is_by_hand => "This order of steps did not do what the task asks for.".to_owned(),
+            _ => "The run did not go as its script intends. This can happen on a busy machine.".to_owned(),
+        })
+    }
+}

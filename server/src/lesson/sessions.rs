@@ -1,0 +1,100 @@
+//! The live session behind a scene. Each learner has at most one. It is closed and stored when its script has ended, or
+//! when the learner has stepped all replicas to their end.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use app::scenes::data::RunStatus;
+use locks::lesson::Step;
+use locks::lesson::turns::{self, Turn};
+use tokio::time::sleep;
+
+use super::scenes::SelectedRun;
+use super::stages;
+use super::tutor::{LESSON, Tutor, TutorError, bad, text};
+use crate::run::ActError;
+use crate::run::live::{LiveSession, SessionLabel};
+
+/// How long the reports of replicas, stores and the bank may take to reach the event log.
+pub(super) const REPORT_DELAY: Duration = Duration::from_millis(150);
+
+impl Tutor {
+    /// Starts a new run of a stage, and selects it.
+    pub async fn open(&self, learner: &str, step: &'static Step, stage: &str) -> Result<(), TutorError> {
+        let found = text(step)?.scene_of(stage).zip(stages::find(stage));
+        let (scene, scenario) = found.ok_or_else(|| bad("This step has no such stage. Reload the page."))?;
+        let must_stop = self.has_open_question(learner, step, stage).await?;
+        let (tutor, learner, stage) = (self.clone(), learner.to_owned(), stage.to_owned());
+        detached(async move {
+            let tag = format!("{LESSON}/{}/{stage}", step.number);
+            let label = SessionLabel { tag, title: format!("Lesson {}: {}", step.number, scenario.title) };
+            let live = tutor.0.sessions.open_labelled(&learner, label, scenario.setup).await?;
+            tutor.select_run(&learner, step, SelectedRun { id: live.id(), stage, must_stop }).await?;
+            let script = tokio::spawn(async move {
+                let _keep_open = live.watch();
+                live.play(scenario.steps.into_iter().map(|step| step.action)).await;
+                close_if_over(&live, scene.is_by_hand).await;
+            });
+            if scene.is_by_hand {
+                script.await.map_err(ActError::lab)?;
+            }
+            Ok(())
+        })
+        .await
+    }
+
+    /// Lets a replica send its next command, in a run by hand.
+    pub async fn step_replica(&self, learner: &str, step: &'static Step, replica: &str) -> Result<(), TutorError> {
+        let (live, turns, _) = self.waiting_run(learner, step).await?;
+        let action = turns.iter().find(|turn| turn.replica == replica).and_then(Turn::action);
+        let action = action.ok_or_else(|| bad("This replica has nothing left to do. Step another one."))?;
+        detached(async move {
+            let result = live.act(action).await;
+            close_if_over(&live, true).await;
+            Ok(result.map(drop)?)
+        })
+        .await
+    }
+
+    /// Takes the learner's last step back.
+    pub async fn step_back(&self, learner: &str, step: &'static Step) -> Result<(), TutorError> {
+        let (live, _, true) = self.waiting_run(learner, step).await? else {
+            return Err(ActError::NothingToTakeBack.into());
+        };
+        detached(async move {
+            live.undo().await?;
+            sleep(REPORT_DELAY).await;
+            Ok(())
+        })
+        .await
+    }
+
+    /// The session that waits for the learner's step, its turns, and whether there is a step to take back.
+    async fn waiting_run(
+        &self,
+        learner: &str,
+        step: &'static Step,
+    ) -> Result<(Arc<LiveSession>, Vec<Turn>, bool), TutorError> {
+        let run = self.learned(learner, step).await?.run.ok_or(TutorError::NoRun)?;
+        match (run.status, self.0.sessions.get(&run.id)) {
+            (RunStatus::Waiting { turns, can_undo }, Some(live)) => Ok((live, turns, can_undo)),
+            (RunStatus::Stopped, _) => Err(TutorError::OpenQuestion),
+            _ => Err(TutorError::NoRun),
+        }
+    }
+}
+
+/// Waits for late reports. Then closes the session, unless a replica waits for the learner's step.
+async fn close_if_over(live: &LiveSession, is_by_hand: bool) {
+    sleep(REPORT_DELAY).await;
+    let events = live.log().after(0);
+    let turns = turns::turns(turns::since_reset(events.iter().map(|event| &**event)));
+    if !is_by_hand || turns.iter().all(|turn| turn.until.is_none()) {
+        live.close().await;
+    }
+}
+
+/// Runs the work in its own task, so that it is completed even if the client disconnects.
+async fn detached(work: impl Future<Output = Result<(), TutorError>> + Send + 'static) -> Result<(), TutorError> {
+    tokio::spawn(work).await.map_err(ActError::lab)?
+}

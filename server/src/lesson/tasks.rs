@@ -1,0 +1,81 @@
+//! Checks the tasks that need no event log, and stores the proofs of all tasks. A proof is stored only when the learner
+//! keeps a result, never in the background.
+
+use app::lesson::Text;
+use app::scenes::data::{Activity, Hints, Learned};
+use chrono::Utc;
+use locks::lesson::{Check, Evaluation, Step, TOO_LATE};
+
+use super::tutor::{Tutor, TutorError, bad, text};
+use crate::control::lesson::ProofRow;
+use crate::error::LabError;
+use crate::matrix::today::is_todays;
+
+impl Tutor {
+    /// Adds the hints and the data of the selected activity.
+    pub(super) async fn with_activity(
+        &self,
+        learner: &str,
+        step: &Step,
+        activity: &Activity,
+        mut learned: Learned,
+    ) -> Result<Learned, TutorError> {
+        match activity {
+            Activity::Matrix => learned.costs = self.costs(learner).await?,
+            Activity::Editor { .. } => learned.own = self.own(learner).await?,
+            Activity::Quiz(_) => {}
+        }
+        learned.hints = hints(text(step)?, &learned.scene, &self.evaluate(learner, step, &learned.scene).await?);
+        Ok(learned)
+    }
+
+    /// Counts the task of an activity. Fails if the learner has not done it yet.
+    pub async fn finish(&self, learner: &str, step: &Step, task: &str) -> Result<(), TutorError> {
+        let evaluation = self.evaluate(learner, step, task).await?;
+        if evaluation.hint.is_some() {
+            return Err(bad("This task is not done yet. Its hints say what is missing."));
+        }
+        self.store_proofs(learner, step, task, &evaluation, "").await?;
+        self.select(learner, step, task).await
+    }
+
+    async fn evaluate(&self, learner: &str, step: &Step, task: &str) -> Result<Evaluation, TutorError> {
+        Ok(match step.task(task).map(|task| task.check) {
+            Some(Check::Matrix(check)) => check(&self.0.lab.control().await?.lesson_cells(learner, is_todays).await?),
+            Some(Check::OwnRuns(check)) => check(&self.finished_runs(learner).await?),
+            Some(Check::Quiz(check)) => {
+                let table = self.table(learner, step).await?;
+                check(text(step)?.quiz().filter(|question| table.is_right(question)).count())
+            }
+            Some(Check::Log(_)) | None => return Err(bad("This step has no such activity. Reload the page.")),
+        })
+    }
+
+    /// `run` is the id of the run that was checked. It is used for proofs that name no run themselves.
+    pub(super) async fn store_proofs(
+        &self,
+        learner: &str,
+        step: &Step,
+        task: &str,
+        evaluation: &Evaluation,
+        run: &str,
+    ) -> Result<(), LabError> {
+        for proof in &evaluation.proved {
+            let row = ProofRow {
+                mark: format!("{}/{task}/{}", step.number, proof.mark),
+                run: proof.run.as_deref().unwrap_or(run).to_owned(),
+                event: i64::try_from(proof.event).unwrap_or(i64::MAX),
+                proved_at: Utc::now(),
+            };
+            self.0.lab.control().await?.keep_proof(learner, &row).await?;
+        }
+        Ok(())
+    }
+}
+
+/// The hints for what a task still lacks. `None` if the task lacks nothing.
+pub(super) fn hints(text: &Text, task: &str, evaluation: &Evaluation) -> Option<Hints> {
+    let key = evaluation.hint?;
+    let texts = text.task(task).and_then(|task| task.hints(key)).cloned().unwrap_or_default();
+    Some(Hints { texts, is_too_late: key == TOO_LATE })
+}
