@@ -3,42 +3,21 @@
 use std::ops::Deref;
 use std::time::Duration;
 
+use app::scenes::data::Question;
 use serde_json::Value;
 
 use crate::chrome::Chrome;
 use crate::common::served::Served;
 use crate::hand::{Hand, by, saying};
 
-/// Time limit for the script of a stage.
-pub const SCRIPT: Duration = Duration::from_secs(60);
-
-/// Condition: the stage shows the replica at this gate.
-pub fn at(replica: &str, gate: &str) -> String {
-    format!("return document.querySelector('[data-m=\"g:{replica}\"]')?.textContent === 'at gate {gate}'")
-}
-
-/// Condition: a task is proved.
-pub fn ticked(task: &str) -> String {
-    format!("return document.querySelector('#t-{task} .ev') !== null")
-}
-
-/// Condition: at least `marks` parts of a task are proved.
-pub fn marked(task: &str, marks: usize) -> String {
-    format!(
-        "const of = document.getElementById('t-{task}');
-         return of.querySelector('.ev') !== null || of.querySelectorAll('.marks .done > .tick').length >= {marks}"
-    )
-}
-
-/// Condition: the page shows this step.
-fn is_step(step: u8) -> String {
-    format!("return document.querySelector('main[data-step]')?.dataset.step === '{step}'")
-}
+/// Time limit for the script of a scene.
+const SCRIPT: Duration = Duration::from_secs(120);
 
 /// A learner with their own browser.
 pub struct Learner {
     chrome: Chrome,
     hand: Hand,
+    size: (u32, u32),
 }
 
 impl Deref for Learner {
@@ -56,12 +35,36 @@ impl Learner {
             Hand::Mouse => Chrome::open(width, height).await,
             Hand::Keyboard => Chrome::calm(width, height).await,
         };
-        Learner { chrome, hand }
+        chrome.resize(width, height).await;
+        Learner { chrome, hand, size: (width, height) }
     }
 
-    /// Fail if the console has an error, then close.
+    /// Close the browser. Fails if its console has an error.
     pub async fn close(self) {
         self.chrome.close().await;
+    }
+
+    /// Wait until an element matches this selector.
+    pub async fn sees(&self, css: &str) {
+        self.until(css, &format!("return {} !== null", by(css))).await;
+    }
+
+    /// Wait until the element with this selector contains a text.
+    pub async fn reads(&self, css: &str, text: &str) {
+        self.until(text, &format!("return {}.textContent.includes({})", by(css), Value::from(text))).await;
+    }
+
+    pub async fn at_moment(&self, moment: &str) {
+        self.sees(&format!(".dock[data-moment={moment}]")).await;
+    }
+
+    /// Skip the frames of the run until the scene reaches this moment.
+    pub async fn skip_to(&self, moment: &str) {
+        let skip = "[...document.querySelectorAll('.dock button')].find(b => b.textContent === 'Skip ahead')?.click();
+            const dock = document.querySelector('.dock');
+            return !['watch', 'step'].includes(dock.dataset.moment) && [dock.dataset.moment, dock.textContent]";
+        let reached = self.value_within(SCRIPT, moment, skip).await;
+        assert_eq!(reached[0], moment, "{}", reached[1]);
     }
 
     /// Press the element with this selector.
@@ -74,31 +77,79 @@ impl Learner {
         self.hand.press(self, &saying(text)).await;
     }
 
-    /// Go to a step by its address.
+    /// Press the button that sends `name=value`, and wait for the server's answer. The page must not reload.
+    pub async fn submit(&self, name: &str, value: &str) {
+        self.script("window.isSamePage = true").await;
+        self.press_by(&format!(".scene-stage button[name={name}][value='{value}']:not([aria-disabled=true])")).await;
+        self.until(name, "return window.isSamePage && !document.querySelector('.lesson-scenes[data-busy]')").await;
+    }
+
     pub async fn to_step(&self, lab: &Served, step: u8) {
         self.client.goto(&format!("{}/lesson/{step}", lab.url)).await.unwrap();
-        self.until("the step", &is_step(step)).await;
+        self.sees(&format!("[data-step='{step}'] [data-hydrated]")).await;
     }
 
-    /// Go to a step by links: the step bar above the text, or the lesson's overview.
-    pub async fn follow_links_to(&self, step: u8) {
-        let link = format!("#l-steps a[href='/lesson/{step}']");
-        if self.script(&format!("return {} === null", by(&link))).await == true {
-            self.press_by("header nav a[href='/lesson']").await;
-            self.until("the agenda", "return document.querySelector('main.agenda') !== null").await;
-            self.press_by(&format!(".agenda-l a[href='/lesson/{step}']")).await;
-        } else {
-            self.press_by(&link).await;
+    /// Press a link, and wait until the new page is interactive.
+    pub async fn follow(&self, css: &str) {
+        self.navigate_by(css).await;
+        self.sees("[data-hydrated]").await;
+    }
+
+    /// Press an element that loads a page, and wait for that page. Also works if scripts are disabled.
+    pub async fn navigate_by(&self, css: &str) {
+        self.script("document.body.id = 'old'").await;
+        match self.hand {
+            Hand::Mouse => self.client.find(fantoccini::Locator::Css(css)).await.expect(css).click().await.expect(css),
+            Hand::Keyboard => self.press_by(css).await,
         }
-        self.until("the step", &is_step(step)).await;
+        self.client.wait().for_element(fantoccini::Locator::Css("body:not(#old) #help")).await.expect(css);
     }
 
-    /// Answer a question with the answer that has this value.
-    pub async fn answer(&self, question: &str, value: &str) {
-        self.hand.tick(self, &format!("#q-{question}"), value).await;
-        self.press_by(&format!("#q-{question} button[name=predict]")).await;
-        let kept = format!("return document.querySelector('#q-{question} .mine input')?.value === '{value}'");
-        self.until("the answer is kept", &kept).await;
+    /// Press a link that opens a new tab, do something there, and close that tab.
+    pub async fn in_new_tab(&self, css: &str, work: impl AsyncFnOnce()) {
+        let (first, before) = (self.client.window().await.unwrap(), self.client.windows().await.unwrap());
+        self.press_by(css).await;
+        let opened = async {
+            loop {
+                if let Some(tab) = self.client.windows().await.unwrap().into_iter().find(|tab| !before.contains(tab)) {
+                    return tab;
+                }
+            }
+        };
+        let tab = tokio::time::timeout(SCRIPT, opened).await.expect("the link should open a new tab");
+        self.client.switch_to_window(tab).await.unwrap();
+        self.client.wait().for_element(fantoccini::Locator::Css("[data-hydrated]")).await.expect(css);
+        self.resize(self.size.0, self.size.1).await;
+        work().await;
+        self.client.close_window().await.unwrap();
+        self.client.switch_to_window(first).await.unwrap();
+    }
+
+    pub async fn reload(&self) {
+        self.refresh().await;
+        self.sees("[data-hydrated]").await;
+    }
+
+    /// Select a choice of the prediction.
+    pub async fn predict(&self, value: &str) {
+        self.hand.tick(self, "#prediction", value).await;
+    }
+
+    /// Give the right or a wrong answer to a key question or a quiz question. By keyboard, this presses its number.
+    pub async fn answer(&self, question: &Question, right: bool) {
+        let (number, choice) = ('1'..).zip(&question.choices).find(|(_, choice)| choice.right == right).unwrap();
+        match self.hand {
+            Hand::Mouse => self.submit("choice", &choice.value).await,
+            Hand::Keyboard => self.key(number).await,
+        }
+        self.reads(".dock .reply", if right { "Right." } else { "Try again." }).await;
+    }
+
+    /// Step the replicas in this order, such as `ABA`.
+    pub async fn step(&self, order: &str) {
+        for replica in order.chars() {
+            self.submit("step", &replica.to_string()).await;
+        }
     }
 
     /// Choose an option of a selection.
@@ -115,139 +166,18 @@ impl Learner {
         self.hand.give_file(self, &by(css), path).await;
     }
 
-    /// Open a stage with the button in the text, and wait for its replicas.
-    pub async fn open_stage(&self, stage: &str) {
-        let run = "return document.querySelector('#stage .run-id')?.getAttribute('href') ?? ''";
-        let before = self.script(run).await;
-        self.press_by(&format!("[id='open-{stage}']")).await;
-        let opened = format!(
-            "return document.querySelector('.lst-h code')?.textContent === '{stage}' && hydrated()
-               && document.querySelector('#stage .run-id').getAttribute('href') !== {before}"
-        );
-        self.until(stage, &opened).await;
-    }
-
-    /// Open a stage, and wait until its script has proved `marks` parts of a task.
-    pub async fn play(&self, stage: &str, task: &str, marks: usize) {
-        self.open_stage(stage).await;
-        self.until_within(SCRIPT, &format!("{stage} proves {marks} parts of task {task}"), &marked(task, marks)).await;
-    }
-
-    /// Play all scenes of a step: answer the prediction, watch, answer the question where the picture stops, first
-    /// wrongly and then rightly, and see what happens. The page is reloaded at a question.
-    pub async fn play_scenes(&self, step: u8) {
-        let text = app::lesson::Lesson::step(step).unwrap();
-        for (nth, scene) in text.scenes().enumerate() {
-            if nth > 0 {
-                self.press(&format!("Next: {}", scene.title)).await;
-            }
-            let title = Value::from(scene.title.as_str());
-            let title = format!("return document.querySelector('.dock h2')?.textContent === {title}");
-            self.until(&scene.title, &title).await;
-            match text.prediction(&scene.id) {
-                Some(question) => {
-                    self.hand.tick(self, ".dock form", &question.choices[0].value).await;
-                    self.press("Keep my answer and run").await;
-                }
-                None => self.press("Run: ").await,
-            }
-            for (at, run) in scene.runs.iter().enumerate() {
-                if at > 0 {
-                    self.press_by(&format!(".dock button[value='{}']", run.name)).await;
-                }
-                if let Some(key) = text.key(&scene.id).filter(|_| at == 0) {
-                    self.until_within(SCRIPT, "the question", "return document.querySelector('.lane.look') !== null")
-                        .await;
-                    self.keep(&format!("scene-{step}-{}", scene.id)).await;
-                    assert_eq!(self.accessibility_problems(None).await, Vec::<String>::new(), "{}", scene.id);
-                    let answer = |right| key.choices.iter().find(|choice| choice.right == right).unwrap();
-                    self.press_by(&format!(".dock .opt[value='{}']", answer(false).value)).await;
-                    self.until("the reply", "return document.querySelector('.dock .reply') !== null").await;
-                    self.refresh().await;
-                    self.until("the question again", "return document.querySelector('.lane.look') !== null").await;
-                    self.press_by(&format!(".dock .opt[value='{}']", answer(true).value)).await;
-                    self.press("See what happens").await;
-                }
-                let kept = format!(
-                    "return document.querySelector('.dock-k')?.textContent === 'Kept in your table: {}'
-                       && document.querySelector(\".cell[value='{}']\").textContent.match(/not run|runs|stopped/) === null",
-                    run.label, run.name
-                );
-                self.until_within(SCRIPT, &run.name, &kept).await;
-                if at == 0 {
-                    assert_eq!(self.accessibility_problems(None).await, Vec::<String>::new(), "{}", scene.id);
-                }
-            }
+    /// Check that the page fits the window, and optionally run axe. Keyboard walks use the dark theme, so that both
+    /// themes are checked.
+    pub async fn inspect(&self, name: &str, with_axe: bool) {
+        let (width, height) = self.size;
+        let theme = if self.hand == Hand::Keyboard { "dark" } else { "light" };
+        self.theme(theme).await;
+        self.keep(&format!("lesson-{name}-{theme}")).await;
+        assert_eq!(self.overflow(width).await, 0, "{name} is wider than the window");
+        let page_height = self.script("return document.documentElement.scrollHeight").await;
+        assert!(width < height || page_height == height, "{name} is {page_height} px high, and needs scrolling");
+        if with_axe {
+            assert_eq!(self.accessibility_problems(None).await, Vec::<String>::new(), "{name}");
         }
-        self.keep(&format!("scenes-{step}")).await;
-        let done = "return document.querySelector('.found-tasks .tick:not(.done)') === null";
-        self.until("all tasks are done", done).await;
-        self.refresh().await;
-        self.until("all tasks are still done", done).await;
-    }
-
-    /// Press a button that makes a move, and wait until the move is done.
-    pub async fn make_move(&self, text: &str) {
-        self.press(text).await;
-        self.until(text, "return document.querySelector('[aria-busy]') === null").await;
-    }
-
-    /// Let a replica take steps until a task is proved.
-    pub async fn step_until_proved(&self, replica: &str, task: &str) {
-        for _ in 0..12 {
-            if self.script(&ticked(task)).await == true {
-                return;
-            }
-            self.make_move(&format!("Step {replica}")).await;
-        }
-        self.until(&format!("task {task}"), &ticked(task)).await;
-    }
-
-    /// Let a replica pass a gate with the controls of the stage: the button, or the key `nth`.
-    pub async fn step_on_stage(&self, nth: u8, replica: &str, to: &str) {
-        match self.hand {
-            Hand::Mouse => self.press_by(&format!(".steps [data-step='{replica}']")).await,
-            Hand::Keyboard => self.key(char::from(b'0' + nth)).await,
-        }
-        self.until(&format!("{replica} reaches {to}"), &at(replica, to)).await;
-    }
-
-    /// Take the last move back, with the button or the key.
-    pub async fn step_back(&self) {
-        match self.hand {
-            Hand::Mouse => self.press_by("[data-back]").await,
-            Hand::Keyboard => self.key('z').await,
-        }
-    }
-
-    /// Wait until the hints of a task name `miss` as the missing part.
-    pub async fn misses(&self, task: &str, miss: &str) {
-        let missing = format!("return document.querySelector('#t-{task} .hints')?.dataset.miss === '{miss}'");
-        self.until(&format!("the hint {miss} of task {task}"), &missing).await;
-    }
-
-    /// Reload the page during a step. Answers, proofs and the stage must still be there.
-    pub async fn reload(&self) {
-        let Value::Array(before) = self.script(KEPT).await else { panic!("cannot read the page") };
-        self.refresh().await;
-        let kept = format!(
-            "const now = (() => {{ {KEPT} }})(), before = {};
-             return before.every(what => now.includes(what)) && (!document.getElementById('stage') || hydrated())",
-            Value::from(before)
-        );
-        self.until("everything is kept after a reload", &kept).await;
-    }
-
-    /// Wait until all tasks of the step are proved.
-    pub async fn step_is_done(&self) {
-        let done = "return document.querySelector('#l-tasks li:not(.done)') === null
-            && document.querySelector('#l-steps [aria-current] .sn.done') !== null";
-        self.until("all tasks are done", done).await;
     }
 }
-
-/// The answers and proofs on a page, and its current run, as a list of texts.
-const KEPT: &str = "return [
-    ...[...document.querySelectorAll('.ask .mine input')].map(input => input.closest('.ask').id + input.value),
-    ...[...document.querySelectorAll('#l-tasks li.done a')].map(link => link.textContent),
-    ...[...document.querySelectorAll('#stage .run-id')].map(link => link.getAttribute('href'))]";

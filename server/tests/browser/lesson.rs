@@ -1,4 +1,8 @@
-//! A page of the lesson with a stage: it fits every screen, and its size is limited.
+//! What all steps of the lesson share: terms, the explanation, forms without scripts, and the guide at the end.
+
+use app::lesson::Lesson;
+use app::scenes::decision::MAX_CHARS;
+use serde_json::{Map, Value, json};
 
 use crate::common::served::Served;
 use crate::hand::Hand;
@@ -12,31 +16,76 @@ const MAX_BYTES: u64 = 1_000_000;
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the page and a browser: scripts/test runs it"]
-async fn page_with_a_stage_fits_the_screen_and_is_small() {
+async fn terms_and_explanation_open_in_place() {
+    const ESCAPE: char = '\u{e00c}';
+    let lab = Served::start();
+    let one = Learner::open(Hand::Keyboard, 1440, 900).await;
+    one.to_step(&lab, 1).await;
+    let bytes = one.script(TRANSFERRED).await.as_u64().unwrap();
+
+    one.press_by("[popovertarget=term-slot]").await;
+    one.reads("#term-slot:popover-open", "One logical firing").await;
+    one.inspect("term", true).await;
+    one.key(ESCAPE).await;
+    one.sees("body:not(:has(:popover-open)) [popovertarget=term-slot]:focus").await;
+
+    one.press("Explanation").await;
+    one.reads(":popover-open details:not([open]) summary", "gives away").await;
+    one.key(ESCAPE).await;
+
+    // Without any help, the picture plays to its end and the result is kept.
+    one.press("Run without an answer").await;
+    one.sees(".dock[data-moment=keep]:focus").await;
+    assert!((1000..MAX_BYTES).contains(&bytes), "{bytes} bytes transferred");
+    one.close().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the page and a browser: scripts/test runs it"]
+async fn scene_with_moves_and_a_question_works_without_scripts() {
     let lab = Served::start();
     let one = Learner::open(Hand::Mouse, 1440, 900).await;
-    one.to_step(&lab, 3).await;
-    one.keep("lesson-before").await;
-    one.open_stage("look-then-take").await;
-    one.step_until_proved("A", "a").await;
-    for (name, width, height) in [("phone", 390, 844), ("desk", 1440, 900)] {
-        one.resize(width, height).await;
-        for scheme in ["light", "dark"] {
-            one.refresh().await;
-            one.until("the page", "return document.querySelector('.tl svg') !== null && hydrated()").await;
-            one.theme(scheme).await;
-            one.keep(&format!("lesson-{name}-{scheme}")).await;
-            assert_eq!(one.overflow(width).await, 0, "the lesson at {width} is wider than the screen");
-        }
+    one.forbid_scripts().await;
+    one.client.goto(&format!("{}/lesson/3", lab.url)).await.unwrap();
+    let (a, b) = (".turns [value=A]", ".turns [value=B]");
+    let until_question = [".found-t[value=both]", ".btn-quiet[name=open]", a, b, a, ".dock [value=overwrite]"];
+    for button in until_question.into_iter().chain(["[name=go_on]", b, a, b, a, b, "[name=seen]"]) {
+        one.navigate_by(button).await;
     }
-
-    // Check a page with a stage and its run, and a page without a stage, each with an empty cache.
-    for (step, whole) in [(3, "return hydrated()"), (8, "return document.querySelectorAll('.ask').length > 10")] {
-        one.forget().await;
-        one.to_step(&lab, step).await;
-        one.until("the whole page", whole).await;
-        let bytes = one.script(TRANSFERRED).await.as_u64().unwrap();
-        assert!((1000..MAX_BYTES).contains(&bytes), "step {step}: {bytes} bytes transferred");
-    }
+    let cell = one.script("return document.querySelector('.cell[name=watch]').textContent").await;
+    assert!(cell.as_str().unwrap().contains("both got in"), "{cell}");
     one.close().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the page and a browser: scripts/test runs it"]
+async fn decision_is_saved_and_the_fullest_guide_prints_on_one_page() {
+    let lab = Served::start();
+    let one = Learner::open(Hand::Mouse, 1440, 900).await;
+    one.to_step(&lab, 8).await;
+    assert_eq!(one.fetched("/api/lesson/progress", "POST", &full_progress().to_string()).await, Value::Null);
+    one.reload().await;
+    one.follow("#l-steps a[href='/lesson/guide']").await;
+    one.write("[name=job]", "</textarea><b>mail").await;
+    one.reads("#decision [role=status]", "Saved.").await;
+    one.reload().await;
+    one.reads(".decision-text", "Job: </textarea><b>mail. Cost").await;
+    assert_eq!(one.script("return document.querySelector('[name=job]').value").await, "</textarea><b>mail");
+
+    let pdf = one.client.print(fantoccini::wd::PrintConfiguration::default()).await.unwrap();
+    let pdf = String::from_utf8_lossy(&pdf);
+    assert_eq!(pdf.matches("/Type /Page").count() - pdf.matches("/Type /Pages").count(), 1);
+    one.close().await;
+}
+
+/// A progress file with a result for every run, and the longest possible decision.
+fn full_progress() -> Value {
+    let result = json!({ "run": "0".repeat(32), "result": { "words": "only A got in", "note": "paid twice" } });
+    let tables = Lesson::get().unwrap().steps.iter().map(|(number, text)| {
+        let runs = text.page.scenes.iter().flat_map(|scene| &scene.runs);
+        (number.to_string(), runs.map(|run| (run.stage.clone(), result.clone())).collect::<Value>())
+    });
+    let text = "word ".repeat(MAX_CHARS / 5);
+    let decision = json!({ "job": text, "cost": text, "lock": text, "check": text, "open": text });
+    json!({ "version": 1, "answers": [], "proofs": [], "results": tables.collect::<Map<_, _>>(), "decision": decision })
 }

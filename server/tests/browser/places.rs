@@ -56,8 +56,14 @@ pub async fn places(chrome: &Chrome, lab: &Served) -> Vec<Place> {
         place("choose", format!("/runs/compare?run={a}"), HEADING),
         place("agenda", "/lesson".to_owned(), HEADING),
         place("step", "/lesson/1".to_owned(), HEADING),
-        place("editor", "/lesson/7".to_owned(), HEADING),
-        place("quiz", "/lesson/8".to_owned(), HEADING),
+        place("editor", "/lesson/7?scene=a".to_owned(), HEADING),
+        place("quiz", "/lesson/8?scene=d".to_owned(), HEADING),
+        place("costs", "/lesson/8?scene=a".to_owned(), HEADING),
+        place("guide", "/lesson/guide".to_owned(), HEADING),
+        Place {
+            first: "document.getElementById('explanation').showPopover(); document.querySelector('#explanation summary').click()",
+            ..place("explanation", "/lesson/2".to_owned(), HEADING)
+        },
         place("homework", "/homework".to_owned(), HEADING),
         place("failed", "/homework/keep".to_owned(), EDITOR),
         place("passed", "/homework/redlock".to_owned(), EDITOR),

@@ -20,19 +20,8 @@ fn every_page_exists() {
     for step in locks::lesson::STEPS {
         assert!(agenda.contains(&format!("href=\"/lesson/{}\"", step.number)));
         let page = learner.page(&format!("/lesson/{}", step.number));
-        match step.scenes {
-            [] => {
-                for task in step.tasks {
-                    let (text, state) = (format!("id=\"task-{}\"", task.id), format!("id=\"t-{}\"", task.id));
-                    assert!(page.contains(&text) && page.contains(&state), "step {}: task {}", step.number, task.id);
-                }
-            }
-            scenes => {
-                let data = scene_data(&page);
-                assert_eq!(data["scenes"].as_array().unwrap().len(), scenes.len(), "step {}", step.number);
-                assert_eq!(data["tasks"].as_array().unwrap().len(), step.tasks.len(), "step {}", step.number);
-            }
-        }
+        assert!(page.contains("id=\"prediction\""), "step {} begins with a prediction", step.number);
+        assert!(learner.page(&format!("/lesson/{}/parts", step.number)).contains("id=\"l-steps\""));
         assert_eq!(page.matches("<main").count(), 1);
         assert_eq!(page.matches("<h1").count(), 1);
     }
@@ -43,10 +32,9 @@ fn every_page_exists() {
     }
 }
 
-/// The data that the page of a step with scenes embeds.
-fn scene_data(page: &str) -> Value {
-    let (_, data) = page.split_once("id=\"scenes-data\">").expect("the page has scenes");
-    serde_json::from_str(data.split_once("</script>").unwrap().0).unwrap()
+/// The state of a step, as its page fetches it.
+fn learned(learner: &Learner, step: u8) -> Value {
+    serde_json::from_str(&learner.page(&format!("/api/lesson/steps/{step}"))).unwrap()
 }
 
 #[test]
@@ -54,17 +42,17 @@ fn prediction_is_stored_for_its_learner_only() {
     let lab = Served::start();
     let (learner, other) = (Learner::new(&lab), Learner::new(&lab));
     let said = learner.press("/lesson/3", "choice=1&predict=p1");
-    assert_eq!((said.status, said.header("location")), (303, Some("/lesson/3#q-p1")), "{}", said.body);
-    let page = learner.page("/lesson/3");
-    assert!(page.contains("class=\"mine\"") && page.contains("Saved at"), "{page}");
-    assert!(!page.contains("measured</span>"), "the result is not shown before it was measured");
-    assert!(!other.page("/lesson/3").contains("class=\"mine\""));
+    assert_eq!((said.status, said.header("location")), (303, Some("/lesson/3")), "{}", said.body);
+    assert!(learner.page("/lesson/3").contains("Guess: One"));
+    assert!(!other.page("/lesson/3").contains("Guess: "));
     for (step, body, says) in [
         (3, "choice=three&predict=p1", "Choose one"),
         (3, "predict=p1", "Choose one"),
         (3, "choice=1&predict=p9", "no such question"),
         (3, "open=m1@pg-lease", "no such stage"),
-        (3, "do=b/9", "no such button"),
+        (3, "scene=nine", "no such scene"),
+        (3, "finish=a", "no such activity"),
+        (8, "finish=d", "not done yet"),
         (3, "jump=high", "no such button"),
         (1, "choice=three&predict=p1", "Choose one"),
         (1, "predict=p1", "Choose one"),
@@ -77,7 +65,7 @@ fn prediction_is_stored_for_its_learner_only() {
         assert_eq!(refused.status, 422, "{step}: {body}");
         assert!(refused.body.contains(says), "{step}, {body}: {}", refused.body);
     }
-    assert_eq!(learner.press("/lesson/3", "do=b/0").status, 409, "nothing runs yet");
+    assert_eq!(learner.press("/lesson/3", "step=A").status, 409, "nothing runs yet");
 }
 
 /// A task counts when the log proves it, the question was answered rightly, and the learner has seen the consequence.
@@ -86,36 +74,41 @@ async fn result_counts_when_it_was_explained_and_seen() {
     let mut lab = Served::start();
     let (cookie, file) = {
         let learner = Learner::new(&lab);
-        let learned = || scene_data(&learner.page("/lesson/2"))["learned"].take();
-        assert_eq!(learner.press("/lesson/2", "open=m2@pg-lease&predict=p1").status, 303);
+        let learned = || learned(&learner, 2);
+        assert_eq!(learner.press("/lesson/2", "open=m2@pg-lease&predict=p1&choice=tick").status, 303);
         let run = learned()["run"]["id"].as_str().unwrap().to_owned();
         let see = || learner.press("/lesson/2", &format!("seen={run}"));
+        let go_on = || learner.press("/lesson/2", &format!("go_on={run}")).status;
+        until("the run is stored", PROVED, || lab.get("/metrics").body.contains("aegis_live_sessions 0\n")).await;
+        let stopped = learned()["run"].take();
+        assert_eq!(stopped["status"], "Stopped");
+        assert!(!stopped.to_string().contains("two payments"), "the consequence is not sent before the answer");
         assert!(see().body.contains("Answer the question first"));
         assert_eq!(learner.press("/lesson/2", "predict=k1&choice=lock").status, 303);
-        assert!(see().body.contains("Answer the question first"), "a wrong answer does not count");
+        assert_eq!(go_on(), 409, "a wrong answer does not count");
         assert_eq!(learner.press("/lesson/2", "predict=k1&choice=nothing").status, 303);
+        assert_eq!(see().status, 409, "the picture is still stopped");
+        assert_eq!(go_on(), 303);
         assert!(learner.page("/lesson").contains("0 of 3 tasks"), "nobody has seen the result");
-        // Without scripts, a button keeps the result.
-        let button = format!("name=\"seen\" value=\"{run}\"");
-        assert!(learner.page("/lesson/2").contains(&button));
-        until("the run is over", PROVED, || see().status == 303).await;
+        assert_eq!(see().status, 303);
+        assert!(learner.press("/lesson/2", "predict=p1&choice=effect").body.contains("cannot be changed"));
         let learned = learned();
         assert_eq!(learned["results"]["m2@pg-lease"]["result"]["words"], "paid twice", "{learned}");
         assert_eq!(learned["done"], serde_json::json!(["b"]));
         assert!(learner.page("/lesson").contains("1 of 3 tasks"));
         assert!(learner.page("/lesson/certificate").contains("A lock that kept its promise"));
-        assert_eq!(learner.press("/lesson/2", "next=").status, 303);
-        let left = scene_data(&learner.page("/lesson/2"))["learned"]["run"].take();
+        assert_eq!(learner.press("/lesson/2", "scene=next").status, 303);
+        let left = self::learned(&learner, 2)["run"].take();
         assert!(left.is_null(), "the page shows the next scene: {left}");
         assert_eq!(learner.press("/lesson/2", "watch=m2@pg-lease").status, 303);
         (learner.cookie.clone(), learner.page("/api/lesson/progress"))
     };
     lab.restart();
     let learner = Learner { lab: &lab, cookie };
-    let data = scene_data(&learner.page("/lesson/2"));
-    assert_eq!(data["learned"]["results"]["m2@pg-lease"]["result"]["words"], "paid twice", "the result is kept");
-    assert!(data["events"].as_array().unwrap().len() > 100, "the page shows the stored run");
-    // The server stored the run while it shut down.
+    let data = learned(&learner, 2);
+    assert_eq!(data["results"]["m2@pg-lease"]["result"]["words"], "paid twice", "the result is kept");
+    assert!(data["run"].to_string().contains("two payments"), "the page shows the stored run");
+    assert!(learner.page("/runs").contains("Lesson 2: The same slot again"), "the list names the step of the run");
     let proofs: Value = serde_json::from_str(&file).unwrap();
     let run = proofs["proofs"][0]["run"].as_str().unwrap();
     assert_eq!(lab.get(&format!("/runs/{run}")).status, 200);
@@ -127,7 +120,9 @@ async fn result_counts_when_it_was_explained_and_seen() {
         (file.replace("2/b/done", "2/x/done"), "no task with the mark"),
         (file.replace("\"version\":1", "\"version\":7"), "has version 7"),
         ("[]".to_owned(), "not a progress file"),
-        (file.replace(run, "no run"), "not an event of a run"),
+        (file.replacen(run, "no run", 1), "not an event of a run"),
+        (file.replace("m2@pg-lease", "m9"), "has no run"),
+        (file.replace("paid twice", "\\u0000"), "is damaged"),
     ] {
         let refused = import(&wrong);
         assert_eq!(refused.status, 422, "{}", refused.body);
@@ -138,25 +133,48 @@ async fn result_counts_when_it_was_explained_and_seen() {
     let taken = import(&format!("\u{feff}{file}"));
     assert_eq!(taken.status, 204, "{}", taken.body);
     assert!(other.page("/lesson").contains("1 of 3 tasks"));
+    assert_eq!(learned(&other, 2)["results"], data["results"]);
 }
 
 #[test]
-fn answer_is_late_if_a_run_had_begun_before_the_server_restarted() {
-    let mut lab = Served::start();
-    let cookie = {
-        let learner = Learner::new(&lab);
-        assert_eq!(learner.press("/lesson/3", "open=look-then-take").status, 303);
-        learner.cookie
-    };
-    lab.restart();
-    let learner = Learner { lab: &lab, cookie };
-    let page = learner.page("/lesson/3");
-    assert!(page.contains("Nothing runs any more") && page.contains("value=\"look-then-take\""), "{page}");
-    assert_eq!(learner.press("/lesson/3", "choice=4&predict=p1").status, 303);
-    assert!(learner.page("/lesson/3").contains("after a run had begun"));
-    assert_eq!(learner.press("/lesson/5", "choice=1&predict=p1").status, 303);
-    assert!(!learner.page("/lesson/5").contains("after a run had begun"), "step 5 had no run");
-    assert!(learner.page("/runs").contains("Lesson 3: Look first, take second"), "the list names the step of the run");
+fn activity_counts_only_when_the_learner_keeps_its_result() {
+    let lab = Served::start();
+    let learner = Learner::new(&lab);
+    for question in app::lesson::Lesson::step(8).unwrap().quiz() {
+        let right = question.choices.iter().find(|choice| choice.right).unwrap();
+        assert_eq!(learner.press("/lesson/8", &format!("predict={}&choice={}", question.id, right.value)).status, 303);
+    }
+    assert!(learner.page("/lesson/8?scene=d").contains("Keep this result"));
+    assert_eq!(learned(&learner, 8)["done"], serde_json::json!([]));
+    assert_eq!(learner.press("/lesson/8", "finish=d").status, 303);
+    assert_eq!(learned(&learner, 8)["done"], serde_json::json!(["d"]));
+}
+
+#[test]
+fn decision_is_limited_and_an_import_does_not_replace_it() {
+    let lab = Served::start();
+    let (learner, other) = (Learner::new(&lab), Learner::new(&lab));
+    assert_eq!(learner.press("/lesson/guide", "job=mail&lock=a+lease").status, 303);
+    for (body, says) in
+        [(&*format!("job={}", "x".repeat(201)), "200 characters"), ("job=%00", "NUL"), ("x=1", "no field")]
+    {
+        let refused = learner.press("/lesson/guide", body);
+        assert!(refused.status == 422 && refused.body.contains(says), "{says}: {}", refused.body);
+    }
+    assert_eq!(other.press("/lesson/guide", "job=invoices&lock=").status, 303);
+    let file = learner.page("/api/lesson/progress");
+    assert_eq!(other.ask("POST", "/api/lesson/progress", "application/json", &file).status, 204);
+    let page = other.page("/lesson/guide");
+    assert!(page.contains("Job: invoices.") && page.contains("Lock: a lease."), "{page}");
+}
+
+#[test]
+fn own_scenario_stays_text_on_the_page() {
+    let lab = Served::start();
+    let learner = Learner::new(&lab);
+    assert_eq!(learner.press("/lesson/7", "run=own&strategy=none&script=</textarea></script><hr>").status, 303);
+    let page = learner.page("/lesson/7?scene=a");
+    assert!(page.contains("&lt;hr&gt;") && !page.contains("<hr>"), "{page}");
 }
 
 #[tokio::test]
@@ -177,13 +195,8 @@ async fn session_is_opened_even_if_the_client_disconnects() {
     let replicas = || processes_of(lab.data.path()).iter().any(|(_, command)| command.contains("aegis replica"));
     until("the session starts", PROVED, replicas).await;
     drop(connection);
-    let run = || scene_data(&learner.page("/lesson/2"))["learned"]["run"]["id"].as_str().map(str::to_owned);
-    until("the page shows the run", PROVED, || run().is_some()).await;
-    let seen = format!("seen={}", run().unwrap());
-    assert_eq!(learner.press("/lesson/2", "predict=k1&choice=nothing").status, 303);
-    until("the script ends", PROVED, || learner.press("/lesson/2", &seen).status == 303).await;
-    let sessions = |lab: &Served| lab.get("/metrics").body.contains("aegis_live_sessions 1\n");
-    assert!(sessions(&lab), "exactly one session is open");
+    until("the run reaches its question", PROVED, || learned(&learner, 2)["run"]["status"] == "Stopped").await;
+    until("the session is closed", PROVED, || lab.get("/metrics").body.contains("aegis_live_sessions 0\n")).await;
 }
 
 #[test]
@@ -211,8 +224,10 @@ async fn only_one_own_scenario_runs_at_a_time() {
     });
     taken.sort_unstable();
     assert_eq!(taken, [303, 422, 422, 422, 422, 422]);
-    until("the run is over", PROVED, || learner.page("/lesson/7").contains("Under pg-lease: all expectations held"))
-        .await;
+    until("the run is over", PROVED, || {
+        learner.page("/lesson/7?scene=a").contains("Under pg-lease: all expectations held")
+    })
+    .await;
     let runs: Value = serde_json::from_str(&learner.page("/api/runs")).unwrap();
     assert_eq!(runs.as_array().unwrap().len(), 1);
 }
@@ -231,12 +246,13 @@ async fn own_scenario_can_be_stopped() {
         learner.press("/lesson/7", &format!("run=own&strategy=pg-lease&script={coded}")).status
     };
     assert_eq!(run("{ lock = \"expired\", limit_ms = 86400000 }"), 303);
-    assert!(learner.page("/lesson/7").contains("Your scenario runs under pg-lease"));
+    assert!(learner.page("/lesson/7?scene=a").contains("Your scenario runs under pg-lease"));
     assert_eq!(learner.press("/lesson/7", "run=own&strategy=pg-lease&script=").status, 303);
-    until("the run is over", PROVED, || learner.page("/lesson/7").contains("Under pg-lease: stopped by you")).await;
+    until("the run is over", PROVED, || learner.page("/lesson/7?scene=a").contains("Under pg-lease: stopped by you"))
+        .await;
     assert_eq!(run("{ ms = 10 }"), 303);
     until("the next run is over", PROVED, || {
-        learner.page("/lesson/7").contains("Under pg-lease: all expectations held")
+        learner.page("/lesson/7?scene=a").contains("Under pg-lease: all expectations held")
     })
     .await;
 }

@@ -1,56 +1,96 @@
-//! The whole lesson: every task of every step, with some wrong answers and wrong moves, and a reload of each page
-//! during its step. The same script runs by mouse and by keyboard. Several learners work at once on one lab, each with
-//! their own browser: they must not affect each other, and nobody has to wait for another's leases.
+//! The whole lesson: every run and activity of every step, with wrong answers, wrong moves and reloads. Each test runs
+//! once by mouse and once by keyboard.
 
-mod costs;
-mod doubts;
-mod illusion;
-mod locks;
+mod editor;
+mod matrix;
+mod scenes;
+
+use app::lesson::Lesson;
 
 use crate::common::served::Served;
 use crate::hand::Hand;
 use crate::learner::Learner;
 
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs the page and a browser: scripts/test runs it"]
-async fn lesson_can_be_completed_by_mouse() {
-    walk(Hand::Mouse).await;
+macro_rules! walks {
+    ($($name:ident: $steps:expr, $size:expr;)*) => {$(
+        mod $name {
+            use super::*;
+
+            #[tokio::test(flavor = "multi_thread")]
+            #[ignore = "needs the page and a browser: scripts/test runs it"]
+            async fn by_mouse() {
+                walk(Hand::Mouse, $steps, $size).await;
+            }
+
+            #[tokio::test(flavor = "multi_thread")]
+            #[ignore = "needs the page and a browser: scripts/test runs it"]
+            async fn by_keyboard() {
+                walk(Hand::Keyboard, $steps, DESKTOP).await;
+            }
+        }
+    )*};
 }
 
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs the page and a browser: scripts/test runs it"]
-async fn lesson_can_be_completed_by_keyboard() {
-    walk(Hand::Keyboard).await;
+const DESKTOP: (u32, u32) = (1440, 900);
+const PHONE: (u32, u32) = (390, 844);
+
+// Step 8 builds on the matrix cells of step 6.
+walks! {
+    steps_1_and_2: &[1, 2], DESKTOP;
+    steps_3_and_4: &[3, 4], DESKTOP;
+    step_5: &[5], PHONE;
+    steps_6_and_8: &[6, 8], DESKTOP;
+    step_7: &[7], DESKTOP;
 }
 
-async fn walk(hand: Hand) {
+async fn walk(hand: Hand, steps: &[u8], (width, height): (u32, u32)) {
     let lab = Served::start();
-    let lab = &lab;
-    // Each learner begins with the part that takes longest: five kills, four stale effects, three leases, three slots.
-    tokio::join!(
-        learn(hand, async |one| {
-            doubts::tests(one, lab).await;
-            illusion::tick_to_release(one, lab).await;
-        }),
-        learn(hand, async |one| {
-            illusion::one_replica_too_many(one, lab).await;
-            illusion::boundaries(one, lab).await;
-            illusion::data_flow(one, lab).await;
-        }),
-        learn(hand, async |one| {
-            locks::states(one, lab).await;
-            locks::strategies(one, lab).await;
-        }),
-        learn(hand, async |one| {
-            costs::matrix(one, lab).await;
-            costs::guards(one, lab).await;
-        }),
-    );
+    let learner = Learner::open(hand, width, height).await;
+    learner.to_step(&lab, 1).await;
+    for &step in steps {
+        learner.follow(&format!("#l-steps a[href='/lesson/{step}']")).await;
+        for (index, scene) in Lesson::step(step).unwrap().page.scenes.iter().enumerate() {
+            if index > 0 {
+                learner.submit("scene", &scene.id).await;
+            }
+            match scene.activity {
+                None => scenes::play(&learner, step, scene).await,
+                Some(_) => activity(&learner, step, &scene.id).await,
+            }
+        }
+        let is_done = "#l-steps [aria-current] .sn.done";
+        learner.sees(is_done).await;
+        learner.reload().await;
+        learner.sees(is_done).await;
+    }
+    learner.close().await;
 }
 
-/// Run one learner from a fresh browser to its end.
-async fn learn(hand: Hand, walks: impl AsyncFnOnce(&Learner)) {
-    let learner = Learner::open(hand, 1440, 900).await;
-    walks(&learner).await;
-    learner.close().await;
+async fn activity(learner: &Learner, step: u8, task: &str) {
+    learner.at_moment("activity").await;
+    match (step, task) {
+        (6, "a") => matrix::races(learner).await,
+        (7, "a") => editor::holds_and_fails(learner).await,
+        (7, "b") => editor::command_line(learner).await,
+        (7, "c") => editor::same_seed_twice(learner).await,
+        (8, "a") => matrix::costs(learner).await,
+        (8, "c") => matrix::lock_and_guard(learner).await,
+        (8, "d") => quiz(learner, step).await,
+        _ => panic!("the walk lacks activity {step}{task}"),
+    }
+    learner.sees(".dock [name=finish]").await;
+    learner.inspect(&format!("{step}-{task}"), true).await;
+    learner.submit("finish", task).await;
+    learner.at_moment("keep").await;
+}
+
+/// Skips the first question, and answers eight others at the second try.
+async fn quiz(learner: &Learner, step: u8) {
+    learner.press("Skip this question").await;
+    for question in Lesson::step(step).unwrap().quiz().skip(1).take(8) {
+        learner.sees(&format!(".dock:not(:has([name=finish])) [value={}]", question.id)).await;
+        learner.answer(question, false).await;
+        learner.answer(question, true).await;
+        learner.press("Next question").await;
+    }
 }

@@ -1,23 +1,22 @@
-//! Step 7: the learner's own test, run on the page and on the command line; a seed; five kills.
+//! The activities of step 7: the learner's own test on the page, on the command line, and with a seed.
 
 use std::process::Command;
 use std::time::Duration;
 
-use crate::common::served::Served;
 use crate::common::{aegis, data_dir};
-use crate::learner::{Learner, ticked};
+use crate::learner::Learner;
 
 /// Time limit for a run of the learner's test.
 const MEASURED: Duration = Duration::from_secs(120);
 
-pub async fn tests(one: &Learner, lab: &Served) {
-    one.to_step(lab, 7).await;
-    one.answer("p1", "green").await;
+pub async fn holds_and_fails(one: &Learner) {
     run_own_test(one, "pg-lease", "an expectation failed").await;
+    one.reads(".dock .reply", "Now see it hold").await;
     run_own_test(one, "pg-row-lock", "all expectations held").await;
-    one.until("the test passes under one strategy and fails under another", &ticked("a")).await;
+}
 
-    // Run the same test on the command line, from a file with the text on the page.
+/// Runs the text of the editor with `aegis run`, and imports the recorded run.
+pub async fn command_line(one: &Learner) {
     let script = one.script("return document.getElementById('own-t').value").await;
     let folder = data_dir();
     let (file, out) = (folder.path().join("own.toml"), folder.path().join("out"));
@@ -28,13 +27,12 @@ pub async fn tests(one: &Learner, lab: &Served) {
     let ended = tokio::task::spawn_blocking(move || run.output()).await.unwrap().unwrap();
     assert_eq!(ended.status.code(), Some(1), "{}", String::from_utf8_lossy(&ended.stderr));
     let recorded = std::fs::read_dir(&out).unwrap().next().unwrap().unwrap().path();
-    one.press_by("#task-b a[href='/runs']").await;
-    one.until("the runs", "return location.pathname === '/runs'").await;
+    one.give_file("input[type=file]", file.to_str().unwrap()).await;
+    one.reads(".dock [role=alert]", "own.toml was not imported").await;
     one.give_file("input[type=file]", recorded.to_str().unwrap()).await;
-    one.until("the run is stored", "return location.pathname.startsWith('/runs/')").await;
-    one.follow_links_to(7).await;
-    one.until("the imported run proves the task", &ticked("b")).await;
+}
 
+pub async fn same_seed_twice(one: &Learner) {
     one.write("#own-t", CHAOS).await;
     one.reload().await;
     let kept = "return document.getElementById('own-t').value.includes('a series')";
@@ -42,10 +40,6 @@ pub async fn tests(one: &Learner, lab: &Served) {
     for _ in 0..2 {
         run_own_test(one, "pg-lease", "all expectations held").await;
     }
-    one.until("the same seed twice", &ticked("c")).await;
-    one.reload().await;
-    one.play("five-kills", "d", 1).await;
-    one.step_is_done().await;
 }
 
 const CHAOS: &str = "name = 'own'
@@ -65,7 +59,7 @@ stale_effects = 0
 /// Run the test on the page under a strategy, and wait for its outcome.
 async fn run_own_test(one: &Learner, strategy: &str, outcome: &str) {
     one.choose("#editor select", strategy).await;
-    one.make_move("Run it").await;
+    one.submit("run", "own").await;
     // The same outcome can come twice. A new run is recognised by its link.
     let over = format!(
         "const of = document.getElementById('l-own'), run = of.querySelector('a')?.getAttribute('href');

@@ -1,0 +1,58 @@
+//! The activities of steps 6 and 8 that use the matrix: races, predicted cells, and cells with a guard.
+
+use std::time::Duration;
+
+use crate::learner::Learner;
+
+/// Time limit for a race, or for a few cells.
+const MEASURED: Duration = Duration::from_secs(120);
+
+/// Runs three races, after predicting four cells of each.
+pub async fn races(one: &Learner) {
+    for race in ["two-at-once", "crash-while-holding", "pause-past-lease"] {
+        one.sees(".dock:not(:has([name=finish]))").await;
+        one.in_new_tab(&format!(".dock a[href='/matrix?race={race}']"), async || {
+            for strategy in ["pg-lease", "pg-claim", "redis-set-nx", "redlock"] {
+                predict(one, strategy, race).await;
+            }
+            one.press_by("button[name=race]").await;
+            let over = "return document.querySelector('[data-busy=false] .race-v b') !== null";
+            one.until_within(MEASURED, &format!("the race {race}"), over).await;
+        })
+        .await;
+    }
+}
+
+/// The twelve predictions were made with the races, whose runs also fill the table of costs.
+pub async fn costs(one: &Learner) {
+    let bars = format!(
+        "return document.querySelectorAll('#l-costs tbody tr').length === {}
+            && document.querySelectorAll('#l-costs rect').length > 10",
+        locks::strategy::ALL.len()
+    );
+    one.until("the costs as bars", &bars).await;
+}
+
+pub async fn lock_and_guard(one: &Learner) {
+    one.in_new_tab(".dock a[href='/matrix']", async || measure_with_guard(one).await).await;
+}
+
+async fn measure_with_guard(one: &Learner) {
+    one.press_by("#main a[href*='guard=current-epoch']").await;
+    one.sees("#main form[action*='guard=current-epoch']").await;
+    let faults = ["crash-while-holding", "pause-past-lease", "work-longer-than-lease", "cut-off"];
+    for fault in faults {
+        predict(one, "pg-lease", fault).await;
+        one.press_by(&format!("button[name=run][value='pg-lease/{fault}']")).await;
+    }
+    let shown = faults.map(|fault| format!("a.mx-b[href*='cell=pg-lease/{fault}']")).join(",");
+    let shown = format!("return document.querySelectorAll(\"{shown}\").length === 4");
+    one.until_within(MEASURED, "four cells behind the guard", &shown).await;
+}
+
+/// Predict that a strategy covers a fault.
+async fn predict(one: &Learner, strategy: &str, fault: &str) {
+    one.press_by(&format!("button[name=predict][value='{strategy}/{fault}/covered']")).await;
+    let kept = format!("return document.querySelector(\"button[name=run][value='{strategy}/{fault}']\") !== null");
+    one.until("the prediction is kept", &kept).await;
+}

@@ -1,0 +1,76 @@
+//! Plays all runs of a scene through their moments: predict, watch or step, stop, keep.
+
+use app::scenes::data::{Question, SceneData};
+
+use crate::learner::Learner;
+
+/// Pauses the picture as soon as it plays, so that it cannot reach its end while the test inspects it.
+const PAUSE: &str = "const button = document.querySelector('.dock .pause');
+    if (button?.textContent.includes('Pause') && document.querySelector('.lane .now')) button.click();
+    return button?.textContent.includes('Play')";
+
+pub async fn play(learner: &Learner, step: u8, scene: &SceneData) {
+    let name = |moment: &str| format!("{step}-{}-{moment}", scene.id);
+    // axe takes seconds, so it checks only the scenes that have all four moments.
+    let with_axe = scene.key.is_some();
+    learner.at_moment("predict").await;
+    learner.inspect(&name("predict"), with_axe).await;
+    learner.predict(&scene.prediction.as_ref().unwrap().choices[0].value).await;
+    for (index, run) in scene.runs.iter().enumerate() {
+        learner.submit("open", &run.stage).await;
+        if scene.is_by_hand {
+            by_hand(learner, scene, &name).await;
+        } else if index == 0 {
+            learner.until("the picture is paused", PAUSE).await;
+            learner.press("Forward").await;
+            learner.until("the picture is paused", PAUSE).await;
+            learner.inspect(&name("watch"), with_axe).await;
+            learner.press("Skip ahead").await;
+            if let Some(key) = &scene.key {
+                key_question(learner, key, &name("stop")).await;
+            }
+        }
+        learner.skip_to("keep").await;
+        learner.sees(&format!(".cell[name=watch][value='{}']", run.stage)).await;
+    }
+    learner.inspect(&name("keep"), with_axe).await;
+}
+
+/// Answers wrongly, reloads the page, and answers correctly.
+async fn key_question(learner: &Learner, key: &Question, name: &str) {
+    learner.skip_to("stop").await;
+    learner.sees(".lane.look").await;
+    learner.answer(key, false).await;
+    learner.reload().await;
+    learner.sees(".dock:not(:has([name=go_on])) .reply").await;
+    learner.answer(key, true).await;
+    learner.inspect(name, true).await;
+    learner.press("See what happens").await;
+    learner.sees(".dock:not([data-moment=stop])").await;
+}
+
+async fn by_hand(learner: &Learner, scene: &SceneData, name: &impl Fn(&str) -> String) {
+    match scene.id.as_str() {
+        "alone" => learner.step("AAAA").await,
+        "both" => {
+            // A takes the lock before B has looked. The page says so, and the learner takes the move back.
+            learner.step("AA").await;
+            learner.reads(".dock .reply", "cannot work at the same time any more").await;
+            learner.inspect(&name("step"), true).await;
+            learner.submit("back", "").await;
+            learner.reads(".turns [value=A]", "take the lock").await;
+            learner.step("BA").await;
+            key_question(learner, scene.key.as_ref().unwrap(), &name("stop")).await;
+            learner.step("BABAB").await;
+        }
+        "atomic" => {
+            // One replica after the other does not test the lock, so this run does not count.
+            learner.step("AAABBB").await;
+            learner.at_moment("retry").await;
+            learner.inspect(&name("retry"), true).await;
+            learner.submit("open", &scene.runs[0].stage).await;
+            learner.step("BABB").await;
+        }
+        other => panic!("the walk lacks the moves of scene {other}"),
+    }
+}
