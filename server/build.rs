@@ -1,12 +1,14 @@
-//! Puts the web page into the program, so that `aegis serve` works from any folder.
+//! Provides the web page that `src/main.rs` embeds, so that `aegis serve` works from any folder.
 //!
-//! - With `AEGIS_PAGE`, the page is the content of that folder. The scripts set it.
+//! - With `AEGIS_PAGE`, the page is the content of that folder (an absolute path). The scripts set it, and fill the
+//!   folder while the library compiles.
 //! - Otherwise a release build compiles and packs the page itself, for example during `cargo install`.
 //! - A debug build contains no page. It serves the one in `AEGIS_SITE` or `target/site`.
 
 use std::env;
 use std::error::Error;
 use std::ffi::OsString;
+use std::fmt::Display;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
@@ -27,42 +29,43 @@ const NOT_FOR_THE_PAGE: [&str; 8] = [
 ];
 
 fn main() -> ExitCode {
-    match embed() {
-        Ok(()) => ExitCode::SUCCESS,
+    match page_folder() {
+        Ok(folder) => {
+            instruct_cargo("rustc-env", format_args!("EMBEDDED_PAGE={}", folder.display()));
+            ExitCode::SUCCESS
+        }
         Err(error) => {
-            tell(&format!("cargo::error={error}"));
+            instruct_cargo("error", error);
             ExitCode::FAILURE
         }
     }
 }
 
 #[allow(clippy::print_stdout)] // Cargo reads the output of build scripts.
-fn tell(cargo: &str) {
-    println!("{cargo}");
+fn instruct_cargo(instruction: &str, value: impl Display) {
+    println!("cargo::{instruction}={value}");
 }
 
-/// Writes the page to `$OUT_DIR/page`, which `src/site.rs` includes.
-fn embed() -> Result<(), Box<dyn Error>> {
+/// Returns the folder to embed, and builds the page first if necessary.
+fn page_folder() -> Result<PathBuf, Box<dyn Error>> {
     let out = PathBuf::from(variable("OUT_DIR")?);
     let page = out.join("page");
-    tell("cargo::rerun-if-changed=build.rs");
-    if page.exists() {
-        fs::remove_dir_all(&page)?;
-    }
+    instruct_cargo("rerun-if-changed", "build.rs");
     if variable("PROFILE")? != "release" {
-        return Ok(fs::create_dir_all(&page)?);
+        fs::create_dir_all(&page)?;
+        return Ok(page);
     }
-    tell("cargo::rerun-if-env-changed=AEGIS_PAGE");
+    instruct_cargo("rerun-if-env-changed", "AEGIS_PAGE");
     if let Some(built) = env::var_os("AEGIS_PAGE") {
-        let built = Path::new(&built);
-        tell(&format!("cargo::rerun-if-changed={}", built.display()));
-        return copy(built, &page).map_err(|error| format!("AEGIS_PAGE={}: {error}", built.display()).into());
+        // No `rerun-if-changed` here: it would recompile the library. The compiler tracks embedded files itself.
+        return Ok(built.into());
     }
     let root = PathBuf::from(variable("CARGO_MANIFEST_DIR")?).join("..");
-    for source in ["Cargo.lock", "app", "frontend", "locks", "style", "scripts/bundle"] {
-        tell(&format!("cargo::rerun-if-changed={}", root.join(source).display()));
+    for source in ["Cargo.toml", "Cargo.lock", "app", "frontend", "locks", "style", "scripts/bundle"] {
+        instruct_cargo("rerun-if-changed", root.join(source).display());
     }
-    build(&root, &out.join("page-target"), &page)
+    build(&root, &out.join("page-target"), &page)?;
+    Ok(page)
 }
 
 /// Compiles the frontend for the browser and packs it into `page`.
@@ -91,22 +94,14 @@ fn build(root: &Path, target_dir: &Path, page: &Path) -> Result<(), Box<dyn Erro
         TARGET,
     ]))?;
     let wasm = target_dir.join(TARGET).join("wasm-release/frontend.wasm");
-    run(cargo("run")
-        .args(["--release", "--package", "bundle", "--example", "pack", "--", "--wasm"])
-        .arg(wasm)
-        .args(["--style", "style/main.css", "--assets", "style/static", "--out"])
-        .arg(page))
+    run(cargo("run").args(["--profile", "pack", "--package", "bundle", "--example", "pack", "--"]).arg(wasm).arg(page))
 }
 
-/// Runs a command. Its output is part of the error, because cargo hides that of build scripts.
+/// Cargo shows the command's output if this script fails.
 fn run(command: &mut Command) -> Result<(), Box<dyn Error>> {
-    let output = command.output()?;
-    match output.status.success() {
+    match command.status()?.success() {
         true => Ok(()),
-        false => {
-            let text = String::from_utf8_lossy(&output.stderr).replace('\n', " | ");
-            Err(format!("the web page could not be built: {text}").into())
-        }
+        false => Err("the web page could not be built. The output below shows the cause".into()),
     }
 }
 
@@ -121,19 +116,4 @@ fn has_library_for_wasm() -> Result<bool, Box<dyn Error>> {
 
 fn variable(name: &str) -> Result<OsString, String> {
     env::var_os(name).ok_or_else(|| format!("cargo did not set {name}"))
-}
-
-/// Copies a folder with all its subfolders.
-fn copy(from: &Path, to: &Path) -> std::io::Result<()> {
-    fs::create_dir_all(to)?;
-    for entry in fs::read_dir(from)? {
-        let entry = entry?;
-        let target = to.join(entry.file_name());
-        if entry.file_type()?.is_dir() {
-            copy(&entry.path(), &target)?;
-        } else {
-            fs::copy(entry.path(), &target)?;
-        }
-    }
-    Ok(())
 }

@@ -36,12 +36,10 @@ build_page() {
     mkdir -p "$ROOT/target"
     printf '%s' "${AEGIS_WASM_TOOLCHAIN:-any}" >"$PAGE_STAMP.new"
     wasm_cargo build -p frontend --profile wasm-release --locked
-    find_wasm_opt && wasm_opt=(--wasm-opt "$WASM_OPT")
+    find_wasm_opt && wasm_opt=("$WASM_OPT")
     say "   packing the page (the first time this builds the packing tool)"
-    cargo run --release --locked -q -p bundle --example pack -- \
-        --wasm "$ROOT/target/wasm/$WASM_TARGET/wasm-release/frontend.wasm" \
-        --style style/main.css --assets style/static --out "$SITE" \
-        ${wasm_opt[@]+"${wasm_opt[@]}"}
+    cargo run --profile pack --locked -q -p bundle --example pack --target-dir "$ROOT/target" -- \
+        "$ROOT/target/wasm/$WASM_TARGET/wasm-release/frontend.wasm" "$SITE" ${wasm_opt[@]+"${wasm_opt[@]}"}
     mv "$PAGE_STAMP.new" "$PAGE_STAMP"
 }
 

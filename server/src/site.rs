@@ -4,55 +4,58 @@
 use std::fmt;
 use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
 
-use include_dir::{Dir, include_dir};
+use include_dir::Dir;
 
-/// The browser's files, as part of the program. Empty in a debug build.
-static EMBEDDED: Dir<'_> = include_dir!("$OUT_DIR/page");
+static EMBEDDED: OnceLock<&Dir<'_>> = OnceLock::new();
 
 /// Where the scripts build the page, relative to the checkout.
 const BUILT: &str = "target/site";
 
-/// The browser program. Without it, pages do not react to clicks.
-const PROGRAM: &str = "pkg/aegis.js";
+/// The files that every page needs.
+const REQUIRED: [&str; 3] = ["pkg/aegis.js", "pkg/aegis.wasm", "pkg/aegis.css"];
 
-#[derive(Clone, Debug, PartialEq, Eq)]
+/// Registers the files that are part of the program. A debug build has none.
+pub fn set_embedded(files: &'static Dir<'static>) {
+    EMBEDDED.get_or_init(|| files);
+}
+
+#[derive(Clone, Debug)]
 pub enum Site {
-    Embedded,
+    Embedded(&'static Dir<'static>),
     Folder(PathBuf),
 }
 
 impl Site {
     /// `folder` is the value of `AEGIS_SITE`.
     pub fn find(folder: Option<&Path>) -> Site {
-        match folder {
-            Some(folder) => Site::Folder(folder.to_owned()),
-            None if EMBEDDED.contains(PROGRAM) => Site::Embedded,
-            None => Site::Folder(BUILT.into()),
+        match (folder, EMBEDDED.get()) {
+            (Some(folder), _) => Site::Folder(folder.to_owned()),
+            (None, Some(files)) if REQUIRED.iter().all(|file| files.contains(file)) => Site::Embedded(files),
+            (None, _) => Site::Folder(BUILT.into()),
         }
     }
 
     /// What is missing, and how to get it. `None` if pages will work.
     pub fn problem(&self) -> Option<String> {
-        match self {
-            Site::Folder(folder) if !folder.join(PROGRAM).is_file() => Some(format!(
-                "{PROGRAM} is missing in {}, so pages will not react to clicks. Build it with scripts/run, or set \
-                 AEGIS_SITE to a folder that contains it",
-                folder.display()
-            )),
-            _ => None,
-        }
+        let Site::Folder(folder) = self else { return None };
+        let missing = REQUIRED.iter().find(|file| !folder.join(file).is_file())?;
+        Some(format!(
+            "{missing} is missing in {}, so pages will not work. Correct or unset AEGIS_SITE if it is set, or build \
+             the page with scripts/run",
+            folder.display()
+        ))
     }
 
-    /// Returns the folder with the files. Files that are part of the program are first written to the new folder
-    /// `free`.
-    pub fn open(self, free: PathBuf) -> io::Result<PathBuf> {
+    /// Returns the folder with the files. Files that are part of the program are first written to `new_folder`.
+    pub fn open(self, new_folder: PathBuf) -> io::Result<PathBuf> {
         match self {
             Site::Folder(folder) => Ok(folder),
-            Site::Embedded => {
-                std::fs::create_dir_all(&free)?;
-                EMBEDDED.extract(&free)?;
-                Ok(free)
+            Site::Embedded(files) => {
+                std::fs::create_dir_all(&new_folder)?;
+                files.extract(&new_folder)?;
+                Ok(new_folder)
             }
         }
     }
@@ -61,7 +64,7 @@ impl Site {
 impl fmt::Display for Site {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Site::Embedded => f.write_str("part of the program"),
+            Site::Embedded(_) => f.write_str("part of the program"),
             Site::Folder(folder) => write!(f, "in {}", folder.display()),
         }
     }

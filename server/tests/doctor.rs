@@ -30,7 +30,11 @@ fn complete_machine_has_no_problems_and_a_missing_page_is_found() {
     assert!(lacking[0].contains("aegis.js is missing") && lacking[0].contains("scripts/run"), "{text}");
 
     std::fs::create_dir(page.path().join("pkg")).unwrap();
-    std::fs::write(page.path().join("pkg/aegis.js"), "").unwrap();
+    for file in ["pkg/aegis.js", "pkg/aegis.wasm", "pkg/aegis.css"] {
+        let (_, text) = doctor(&["--data-dir", folder, "--port", "0", "--site-root", site]);
+        assert!(text.contains(&format!("{file} is missing")), "{text}");
+        std::fs::write(page.path().join(file), "").unwrap();
+    }
     let (status, text) = doctor(&["--data-dir", folder, "--port", "0", "--site-root", site]);
     assert_eq!(status, 0, "{text}");
     for wanted in ["postgres", "redis", folder, "The lab can start."] {
