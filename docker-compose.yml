@@ -1,5 +1,5 @@
-# The lab on shared stores: one Postgres and five Redis nodes that every run uses side by side, instead of
-# the private ones that scripts/run starts. Faults that would need a store's process are refused here.
+# The lab on shared stores: one Postgres and five Redis nodes that all runs use. Faults that need a store's
+# process, such as a failover, are not applicable here.
 #
 #   docker compose up --build        then http://localhost:3000
 
@@ -7,7 +7,7 @@ x-redis: &redis
   image: redis:7-bookworm
   # The nodes write nothing. Without this, the image would leave an anonymous volume for each node.
   tmpfs: /data
-  # As the lab's own nodes: nothing on disk, expiries and their notices on time, no silent eviction.
+  # The settings of the lab's private nodes: no persistence, prompt expiry, keyspace notifications, no eviction.
   command: ["redis-server", "--save", "", "--hz", "100", "--notify-keyspace-events", "KEA", "--maxmemory-policy", "noeviction"]
   healthcheck:
     test: ["CMD", "redis-cli", "ping"]
@@ -19,7 +19,8 @@ x-redis: &redis
 services:
   postgres:
     image: postgres:17-bookworm
-    command: ["postgres", "-c", "max_connections=300"]
+    # The largest cell of the failure matrix has 50 replicas and needs up to 455 connections.
+    command: ["postgres", "-c", "max_connections=600"]
     environment:
       POSTGRES_USER: aegis
       POSTGRES_PASSWORD: aegis
@@ -27,7 +28,7 @@ services:
     volumes:
       - postgres:/var/lib/postgresql/data
     healthcheck:
-      # By TCP: while the image prepares its database, only the socket answers.
+      # Check over TCP: the Unix socket already answers while the image is still creating the database.
       test: ["CMD", "pg_isready", "--host", "127.0.0.1", "--username", "aegis", "--dbname", "aegis"]
       interval: 2s
       timeout: 2s
@@ -49,15 +50,15 @@ services:
     build:
       context: .
       dockerfile: server/Dockerfile
-    # Reaps what outlives its parent, and passes signals on.
+    # An init process reaps orphaned processes and forwards signals.
     init: true
     environment:
       AEGIS_POSTGRES_URL: postgres://aegis:aegis@postgres:5432/postgres
       AEGIS_REDIS_URLS: redis://redis-1:6379,redis://redis-2:6379,redis://redis-3:6379,redis://redis-4:6379,redis://redis-5:6379
-      # Learners, progress, runs: a database of its own, out of reach of every fault.
+      # Learners, progress and runs are stored in a separate database, which no fault touches.
       DATABASE_URL: postgres://aegis:aegis@postgres:5432/aegis
     ports:
-      # This machine only: the lab runs commands of whoever reaches it.
+      # Publish the port only on this machine: the lab has no login, and runs SQL and Lua for every visitor.
       - "127.0.0.1:3000:3000"
     volumes:
       - aegis:/data
@@ -79,7 +80,8 @@ services:
       interval: 5s
       timeout: 3s
       retries: 12
-    stop_grace_period: 20s
+    # The lab takes up to 30 seconds to store its open sessions.
+    stop_grace_period: 40s
     restart: unless-stopped
 
 volumes:

@@ -125,7 +125,11 @@ async fn check(args: &Args) -> Vec<Finding> {
         (Some(postgres), [_, ..]) => {
             let found = shared::SharedConfig::find(postgres, &args.lab.redis_urls).await;
             let advice = found.as_ref().map(|config| config.advice().to_vec()).unwrap_or_default();
-            all.add("shared stores", with_message(found.map(|_| "Postgres and five Redis nodes respond".to_owned())));
+            let text = found.map(|config| {
+                let connections = config.budget().capacity();
+                format!("Postgres and five Redis nodes respond; Postgres has {connections} connections for runs")
+            });
+            all.add("shared stores", with_message(text));
             let lacking = |text| Finding { what: "shared stores", state: State::Lacking, text };
             all.0.extend(advice.into_iter().map(lacking));
         }

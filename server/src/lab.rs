@@ -14,6 +14,7 @@ use tokio::sync::{Mutex, OnceCell};
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
+use crate::arena::budget::{ConnectionBudget, Reservation};
 use crate::arena::{self, Arena, ArenaConfig, StoreConfig};
 use crate::control::{Control, EmbeddedConfig};
 use crate::data_dir::{DataDir, LabFolder, PROCESSES};
@@ -172,6 +173,14 @@ impl Lab {
             }
         }
         join(self.spawn_arena(nodes.clone())).await
+    }
+
+    /// An empty reservation of Postgres connections for a new run. Runs with private stores never have to wait.
+    pub(crate) fn new_reservation(&self) -> Reservation {
+        match &self.arena_config.stores {
+            StoreConfig::Shared(shared) => shared.budget().empty_reservation(),
+            StoreConfig::Embedded(_) => ConnectionBudget::new(usize::MAX).empty_reservation(),
+        }
     }
 
     /// Open an arena in its own task. If the caller gives up, the arena is still opened completely and then dropped, so

@@ -6,9 +6,11 @@
 //! |---|---|
 //! | [`embedded`] | private stores that are started for this arena |
 //! | [`shared`] | stores that other arenas use too |
+//! | [`budget`] | the limit on connections to a shared Postgres |
 //! | [`store`] | the process of one store: pause, kill, start, restart |
 //! | [`replica`] | the processes of replicas and their pipes |
 
+pub mod budget;
 pub mod embedded;
 pub mod replica;
 pub mod shared;

@@ -16,6 +16,7 @@ use sqlx::{AssertSqlSafe, ConnectOptions, Connection, PgConnection};
 use tokio::time::timeout;
 
 use self::check::SettingAdvice;
+use super::budget::ConnectionBudget;
 use crate::address;
 use crate::error::LabError;
 use crate::link::Upstream;
@@ -31,6 +32,9 @@ const REDIS_URLS: &str = "AEGIS_REDIS_URLS";
 
 /// Time limit for creating or dropping a database.
 const DATABASE_LIMIT: Duration = Duration::from_secs(30);
+/// Connections that runs cannot reserve: ten for the control plane, which may use the same Postgres, and the rest for
+/// the spare arena and for replicas that reconnect.
+const SPARE_CONNECTIONS: usize = 16;
 /// File in the arena's folder that contains the name of its database and role. After a crash, the next lab drops them.
 const NOTE: &str = "shared";
 /// Prefix for names of databases and roles.
@@ -45,6 +49,7 @@ pub struct SharedConfig {
     advice: Vec<String>,
     /// Why the lab cannot observe locks in Redis. `None` if it can.
     blind: Option<String>,
+    budget: ConnectionBudget,
 }
 
 impl SharedConfig {
@@ -91,18 +96,22 @@ impl SharedConfig {
         let text = |(what, urls): (&SettingAdvice, &Vec<&str>)| address::unfit(REDIS_URLS, urls, &what.text);
         let advice = wrong.iter().map(text).collect();
         let blind = wrong.iter().find(|(what, _)| what.is_needed).map(text);
-        let config = SharedConfig { postgres, redis, upstreams, advice, blind };
         let answers = async {
-            let mut admin = config.admin().await?;
-            let unfit = check::postgres(&mut admin).await?;
+            let mut admin = connect(&postgres).await?;
+            let found = (check::postgres(&mut admin).await?, check::free_connections(&mut admin).await?);
             admin.close().await?;
-            Ok::<_, LabError>(unfit)
+            Ok::<_, LabError>(found)
         };
-        let unfit = answers.await.map_err(|error| address::no_answer(POSTGRES_URL, postgres_url, error))?;
-        match unfit {
-            Some(why) => Err(LabError::Config(address::unfit(POSTGRES_URL, &[postgres_url], why))),
-            None => Ok(config),
+        let (unfit, free) = answers.await.map_err(|error| address::no_answer(POSTGRES_URL, postgres_url, error))?;
+        if let Some(why) = unfit {
+            return Err(LabError::Config(address::unfit(POSTGRES_URL, &[postgres_url], why)));
         }
+        let budget = ConnectionBudget::new(free.saturating_sub(SPARE_CONNECTIONS));
+        Ok(SharedConfig { postgres, redis, upstreams, advice, blind, budget })
+    }
+
+    pub fn budget(&self) -> &ConnectionBudget {
+        &self.budget
     }
 
     /// Settings that the administrator of the stores should change. Until then, the lab works but can do less.
@@ -115,16 +124,9 @@ impl SharedConfig {
         self.blind.as_deref()
     }
 
-    async fn admin(&self) -> Result<PgConnection, LabError> {
-        match timeout(DATABASE_LIMIT, self.postgres.connect()).await {
-            Ok(connection) => Ok(connection?),
-            Err(_) => Err(LabError::Silent { what: "the shared Postgres".to_owned(), limit: DATABASE_LIMIT }),
-        }
-    }
-
     /// Drops everything that an arena has created in the stores.
     async fn drop_all(&self, name: &str) -> Result<(), LabError> {
-        let mut admin = self.admin().await?;
+        let mut admin = connect(&self.postgres).await?;
         // `with (force)` ends sessions of replicas. The role must be dropped last, because it has rights in the
         // database.
         for sql in [
@@ -164,6 +166,13 @@ impl SharedConfig {
             let _ = fs::remove_file(arena.path().join(NOTE));
         }
         true
+    }
+}
+
+async fn connect(postgres: &PgConnectOptions) -> Result<PgConnection, LabError> {
+    match timeout(DATABASE_LIMIT, postgres.connect()).await {
+        Ok(connection) => Ok(connection?),
+        Err(_) => Err(LabError::Silent { what: "the shared Postgres".to_owned(), limit: DATABASE_LIMIT }),
     }
 }
 
@@ -225,7 +234,7 @@ impl Shared {
 
     async fn make(&self) -> Result<(), LabError> {
         let (name, reader) = (&self.name, &self.reader);
-        let mut admin = self.config.admin().await?;
+        let mut admin = connect(&self.config.postgres).await?;
         sqlx::query(AssertSqlSafe(format!("create database {name}"))).execute(&mut admin).await?;
         admin.close().await?;
         let own = migrate(&ARENA, self.postgres_options()).await?;

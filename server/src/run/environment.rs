@@ -21,7 +21,6 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use super::aliases::Aliases;
-use super::catalog;
 use super::error::ActError;
 use super::faults::Faults;
 use super::log::{Log, Recorder, RunId, new_run_id};
@@ -31,7 +30,9 @@ use super::replicas::Replicas;
 use super::state_watch::StateWatch;
 use super::stores::Stores;
 use super::traffic::Traffic;
+use super::{catalog, connections};
 use crate::arena::Arena;
+use crate::arena::budget::Reservation;
 use crate::bank::{Bank, Settled};
 use crate::lab::Lab;
 use crate::link::{LinkError, Links, Passed};
@@ -86,6 +87,8 @@ pub struct EnvironmentParts {
     pub stores: Arc<Stores>,
     /// Starts, pauses and kills the replica processes.
     pub replicas: Replicas,
+    /// The connections to Postgres that this run may open.
+    pub(super) reservation: Reservation,
     traffic: Arc<Traffic>,
     plan: Plan,
     state: Mutex<MutableState>,
@@ -147,6 +150,17 @@ impl Deref for Environment {
 impl Environment {
     /// Starts everything that the run needs, and returns when all replicas are ready. The log begins with `began`.
     pub async fn open(lab: &Lab, plan: Plan) -> Result<Environment, ActError> {
+        let reservation = lab.new_reservation();
+        connections::reserve(&reservation, &plan.setup).await?;
+        Environment::open_reserved(lab, plan, reservation).await
+    }
+
+    /// Like [`Environment::open`], for a run whose connections are already reserved.
+    pub(super) async fn open_reserved(
+        lab: &Lab,
+        plan: Plan,
+        reservation: Reservation,
+    ) -> Result<Environment, ActError> {
         let arena = Arc::new(lab.arena(&plan.setup.node).await.map_err(ActError::arena)?);
         check_observable(&arena, &plan.setup)?;
         let recorder = Recorder::default();
@@ -189,6 +203,7 @@ impl Environment {
             observer,
             stores,
             replicas,
+            reservation,
             traffic,
             plan,
             state,
@@ -236,6 +251,7 @@ impl Environment {
         self.observer.close().await;
         self.recorder.note(Kind::Ended { why });
         self.arena.close().await;
+        self.reservation.release();
     }
 }
 

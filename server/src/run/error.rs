@@ -72,6 +72,9 @@ pub enum ActError {
     /// The action has an invalid value.
     #[error("{0}")]
     BadValue(String),
+    /// The shared Postgres has too few free connections.
+    #[error("{0}")]
+    NoConnections(String),
     /// A time limit ran out or a precondition was not met, so the run proves nothing.
     #[error("{0}")]
     Inconclusive(String),

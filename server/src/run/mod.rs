@@ -16,6 +16,7 @@
 //! | [`observer`] | reads locks, keys and rows directly from the stores |
 //! | [`outsider`], [`keys`], [`backends`] | commands that are sent to a store by the lab, not by a replica |
 //! | [`redis_pair`] | a Redis node with a replica: replication and failover |
+//! | `connections` | how many connections to Postgres a run needs |
 //! | [`aliases`] | which replica a name in a script refers to |
 //! | [`script`] | turns the log of a run into a scenario that repeats it |
 //! | [`journal`], [`store`], [`export`] | a run on disk, in the database, and as one JSON file |
@@ -26,6 +27,7 @@ pub mod aliases;
 pub mod backends;
 pub mod catalog;
 pub mod cli;
+mod connections;
 pub mod correlate;
 pub mod decisions;
 pub mod environment;

@@ -18,10 +18,10 @@ use locks::scenario::{Checked, Scenario};
 use sha2::{Digest, Sha256};
 use tokio_util::sync::CancellationToken;
 
-use super::actions;
 use super::environment::{Environment, Plan};
 use super::error::ActError;
 use super::export::judged;
+use super::{actions, connections};
 use crate::lab::Lab;
 
 /// The result of a run. Only `Held` and `Failed` say something about the strategy.
@@ -97,7 +97,13 @@ pub async fn run_cancellable(
         pairs: nodes_with_replica(scenario),
         live: false,
     };
-    let env = match Environment::open(lab, plan).await {
+    let reservation = lab.new_reservation();
+    match cancel.run_until_cancelled(reservation.grow_to(connections::of_scenario(scenario))).await {
+        Some(Ok(())) => {}
+        Some(Err(error)) => return not_started(scenario, Outcome::LabFailed(error.to_string())),
+        None => return not_started(scenario, Outcome::Interrupted),
+    }
+    let env = match Environment::open_reserved(lab, plan, reservation).await {
         Ok(env) => env,
         Err(error @ ActError::NotApplicable(_)) => {
             return not_started(scenario, Outcome::NotApplicable(error.to_string()));

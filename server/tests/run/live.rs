@@ -131,7 +131,7 @@ async fn a_session_without_an_open_page_is_closed_and_another_can_be_opened() {
     let same = sessions.open_with(OWNER, quiet()).await.unwrap();
     assert_eq!(same.id(), live.id(), "one learner has one session");
     let full = sessions.open_with("learner-2", quiet()).await.err().unwrap();
-    assert!(matches!(full, OpenError::Full { most: 1 }));
+    assert!(matches!(full, OpenError::Full(_)));
 
     tokio::time::sleep(limits.unwatched * 2).await;
     assert!(!live.is_over(), "the session is open while a page shows it");

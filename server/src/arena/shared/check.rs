@@ -35,6 +35,19 @@ pub(super) async fn postgres(admin: &mut PgConnection) -> Result<Option<String>,
     })
 }
 
+/// How many more connections Postgres accepts from ordinary users, once `admin` is closed.
+pub(super) async fn free_connections(admin: &mut PgConnection) -> Result<usize, LabError> {
+    let free: i64 = sqlx::query_scalar(
+        "select (select setting::int from pg_settings where name = 'max_connections') \
+         - (select sum(setting::int) from pg_settings \
+            where name in ('superuser_reserved_connections', 'reserved_connections')) \
+         - (select sum(numbackends) - 1 from pg_stat_database)",
+    )
+    .fetch_one(admin)
+    .await?;
+    Ok(usize::try_from(free).unwrap_or(0))
+}
+
 /// Why the lab cannot use this node. `None` if it can.
 pub(super) async fn redis(node: &mut MultiplexedConnection) -> Result<Option<String>, LabError> {
     let info: String = redis::cmd("INFO").arg("server").query_async(node).await?;

@@ -2,6 +2,7 @@
 
 use locks::setup::Setup;
 
+use crate::run::connections;
 use crate::run::environment::Environment;
 use crate::run::error::ActError;
 
@@ -15,6 +16,9 @@ pub(super) async fn run(env: &Environment, names: &[String]) -> Result<(), ActEr
     if existing.len() + names.len() > most {
         return Err(ActError::TooMany { what: "there would be too many replicas", most });
     }
+    let mut larger = env.state().setup.clone();
+    larger.replicas.extend_from_slice(names);
+    connections::reserve(&env.reservation, &larger).await?;
     for name in names {
         let setup = {
             let mut state = env.state();

@@ -7,6 +7,7 @@ use locks::strategy;
 
 use crate::protocol::control::Control;
 use crate::run::catalog;
+use crate::run::connections;
 use crate::run::environment::{Environment, check_observable, replicated_node};
 use crate::run::error::ActError;
 use crate::run::redis_pair;
@@ -24,6 +25,7 @@ pub(super) async fn run(env: &Environment, change: &SetupChange) -> Result<(), A
     if change.every_s.is_some() {
         env.stores.check_runs(Endpoint::Postgres)?;
     }
+    connections::reserve(&env.reservation, &setup).await?;
     if let Some(node) = replicated_node(&setup) {
         redis_pair::ready(env, node).await?;
     }

@@ -14,6 +14,7 @@ use futures_util::future::join_all;
 use locks::setup::Setup;
 
 pub use self::session::{DecisionSummary, LiveSession, WatchGuard};
+use super::error::ActError;
 use super::journal::{self, Journal};
 use super::log::{Log, RunId};
 use super::store::RunStore;
@@ -38,8 +39,9 @@ impl Default for Limits {
 /// Why a session could not be opened.
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum OpenError {
-    #[error("all {most} labs are in use; a lab becomes free a minute after its page is closed. Try again later")]
-    Full { most: usize },
+    /// The limit on sessions or on connections to shared stores is reached.
+    #[error("{0}")]
+    Full(String),
     #[error("the lab could not be opened: {0}")]
     Lab(String),
 }
@@ -131,10 +133,15 @@ impl Sessions {
     ) -> Result<Arc<LiveSession>, OpenError> {
         let most = self.0.limits.sessions;
         if self.count() >= most {
-            return Err(OpenError::Full { most });
+            return Err(OpenError::Full(format!(
+                "all {most} labs are in use; a lab becomes free a minute after its page is closed. Try again later"
+            )));
         }
         let opened = LiveSession::open(&self.0, owner, called, setup).await;
-        let live = opened.map_err(|error| OpenError::Lab(error.to_string()))?;
+        let live = opened.map_err(|error| match error {
+            ActError::NoConnections(why) => OpenError::Full(why),
+            error => OpenError::Lab(error.to_string()),
+        })?;
         self.0.open().push(live.clone());
         tokio::spawn(session::supervise(live.clone()));
         Ok(live)

@@ -1,0 +1,128 @@
+//! Keeps the runs of a lab below the connection limit of a shared Postgres. A run reserves its connections before it
+//! opens them, and waits while other runs hold too many.
+
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use tokio::sync::watch;
+
+use crate::error::LabError;
+
+/// How many connections to Postgres a run opens.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Demand {
+    /// Connections without which the run cannot work.
+    pub required: usize,
+    /// All connections, if every replica sends an effect at the same time.
+    pub peak: usize,
+}
+
+/// Clones share the same budget.
+///
+/// This is not a semaphore, because a semaphore serves in order: a large run that waits for the end of a live session
+/// would block all small runs.
+#[derive(Clone, Debug)]
+pub struct ConnectionBudget {
+    capacity: usize,
+    free: watch::Sender<usize>,
+}
+
+impl ConnectionBudget {
+    pub fn new(capacity: usize) -> ConnectionBudget {
+        ConnectionBudget { capacity, free: watch::Sender::new(capacity) }
+    }
+
+    pub fn capacity(&self) -> usize {
+        self.capacity
+    }
+
+    pub fn empty_reservation(&self) -> Reservation {
+        Reservation { budget: self.clone(), held: AtomicUsize::new(0) }
+    }
+}
+
+/// One run's part of the budget. Dropping it releases the connections.
+#[derive(Debug)]
+pub struct Reservation {
+    budget: ConnectionBudget,
+    /// Changed only while `budget.free` is locked.
+    held: AtomicUsize,
+}
+
+impl Reservation {
+    /// Waits until the reservation covers the demand. A run whose peak exceeds the budget gets the whole budget. Fails
+    /// at once if the required connections can never fit. Cancelling the future reserves nothing.
+    pub async fn grow_to(&self, demand: Demand) -> Result<(), LabError> {
+        let capacity = self.budget.capacity;
+        if demand.required > capacity {
+            return Err(LabError::Config(format!(
+                "this run needs {} connections to the shared Postgres, which has only {capacity} for runs. Use fewer \
+                 replicas, or raise max_connections of that Postgres and start the lab again",
+                demand.required
+            )));
+        }
+        let mut changes = self.budget.free.subscribe();
+        while !self.try_grow_to(demand.peak.min(capacity)) {
+            // Waiting cannot fail, because `self` keeps the sender alive.
+            let _ = changes.changed().await;
+        }
+        Ok(())
+    }
+
+    fn try_grow_to(&self, total: usize) -> bool {
+        self.budget.free.send_if_modified(|free| {
+            let missing = total.saturating_sub(self.held.load(Ordering::Relaxed));
+            let fits = missing <= *free;
+            if fits {
+                *free -= missing;
+                self.held.fetch_add(missing, Ordering::Relaxed);
+            }
+            fits
+        })
+    }
+
+    pub fn release(&self) {
+        self.budget.free.send_modify(|free| *free += self.held.swap(0, Ordering::Relaxed));
+    }
+}
+
+impl Drop for Reservation {
+    fn drop(&mut self) {
+        self.release();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::pin::pin;
+
+    use futures_util::FutureExt;
+
+    use super::*;
+
+    fn grows_at_once(reservation: &Reservation, peak: usize) -> bool {
+        matches!(reservation.grow_to(Demand { required: 1, peak }).now_or_never(), Some(Ok(())))
+    }
+
+    #[test]
+    fn large_run_waits_for_the_whole_budget_without_blocking_small_runs() {
+        let budget = ConnectionBudget::new(10);
+        let [first, large, small] = [(); 3].map(|()| budget.empty_reservation());
+        assert!(grows_at_once(&first, 6));
+        let mut waiting = pin!(large.grow_to(Demand { required: 10, peak: 20 }));
+        assert!(waiting.as_mut().now_or_never().is_none());
+        assert!(grows_at_once(&small, 4));
+        drop(first);
+        assert!(waiting.as_mut().now_or_never().is_none());
+        small.release();
+        assert!(matches!(waiting.now_or_never(), Some(Ok(()))));
+        assert!(!grows_at_once(&small, 1));
+    }
+
+    #[test]
+    fn growing_takes_only_the_difference() {
+        let budget = ConnectionBudget::new(10);
+        let [one, other] = [(); 2].map(|()| budget.empty_reservation());
+        assert!(grows_at_once(&one, 6) && grows_at_once(&one, 8));
+        assert!(!grows_at_once(&other, 3) && grows_at_once(&other, 2));
+    }
+}

@@ -1,0 +1,103 @@
+//! Counts the connections to Postgres that a run opens, and reserves them in the lab's budget (`arena::budget`).
+
+use std::time::Duration;
+
+use locks::action::Action;
+use locks::guard::Guard;
+use locks::ids::{Endpoint, SinkName};
+use locks::scenario::Scenario;
+use locks::setup::Setup;
+use locks::strategy::{self, Strategy, Visitor};
+use tokio::time::timeout;
+
+use super::error::ActError;
+use crate::arena::budget::{Demand, Reservation};
+
+/// Three connections of the observer, one of the bank, and one for steps that run SQL.
+const PER_RUN: usize = 5;
+/// Rows of the catalog (`migrations/arena`). A replica opens its strategy's sessions for each of them.
+const SCHEDULES: usize = 3;
+/// How long a learner waits for connections that other runs hold.
+const WAIT_LIMIT: Duration = Duration::from_secs(10);
+
+/// Reserves the connections of a set-up that a run starts with or changes to.
+pub(super) async fn reserve(reservation: &Reservation, setup: &Setup) -> Result<(), ActError> {
+    match timeout(WAIT_LIMIT, reservation.grow_to(of_setup(setup))).await {
+        Ok(reserved) => reserved.map_err(|error| ActError::NoConnections(error.to_string())),
+        Err(_) => Err(ActError::NoConnections(
+            "other runs use the connections of the shared Postgres. Try again when they have ended, or raise \
+             max_connections of that Postgres and start the lab again"
+                .to_owned(),
+        )),
+    }
+}
+
+/// The highest demand during a scenario. Reserving it at the start means that no step has to wait.
+pub(super) fn of_scenario(scenario: &Scenario) -> Demand {
+    let mut setup = scenario.setup.clone();
+    let mut highest = of_setup(&setup);
+    for step in &scenario.steps {
+        match &step.action {
+            Action::Add(names) => setup.replicas.extend_from_slice(names),
+            Action::Remove(names) => setup.replicas.retain(|name| !names.contains(name)),
+            Action::Set(change) => setup.apply(change),
+            _ => continue,
+        }
+        let now = of_setup(&setup);
+        highest = Demand { required: highest.required.max(now.required), peak: highest.peak.max(now.peak) };
+    }
+    highest
+}
+
+fn of_setup(setup: &Setup) -> Demand {
+    let of_replica = |name: &String| {
+        let own = setup.of_replica(name);
+        // A replica with an unknown strategy does not start, and reports that itself.
+        let for_lock = strategy::dispatch(&own.strategy, CountSessions(&own)).unwrap_or(0);
+        let (for_ledger, for_audit) = (usize::from(own.sink == SinkName::Ledger), 1);
+        SCHEDULES * (for_lock + for_ledger) + for_audit
+    };
+    let required = PER_RUN + setup.replicas.iter().map(of_replica).sum::<usize>();
+    // The bank uses one connection to record an effect, and another one to read the epoch.
+    let per_effect = match setup.sink {
+        SinkName::Bank => 1 + usize::from(setup.guard.contains(&Guard::CurrentEpoch)),
+        SinkName::Ledger => 0,
+    };
+    Demand { required, peak: required + per_effect * setup.replicas.len() }
+}
+
+/// Counts the sessions that a strategy opens on Postgres.
+struct CountSessions<'a>(&'a Setup);
+
+impl Visitor for CountSessions<'_> {
+    type Out = usize;
+
+    fn visit<S: Strategy>(self, mutant: Option<&'static str>) -> usize {
+        S::new(self.0, mutant, "").sessions().iter().filter(|session| session.to == Endpoint::Postgres).count()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn demand_of_a_scenario_is_that_of_its_largest_setup() {
+        let text = r#"
+            name = "grows"
+            title = "Grows and shrinks"
+            [setup]
+            strategy = "none"
+            replicas = ["A"]
+            [[step]]
+            add = "B"
+            [[step]]
+            set = { strategy = "pg-lease" }
+            [[step]]
+            remove = "B"
+        "#;
+        let scenario = Scenario::parse(text).unwrap();
+        assert_eq!(of_setup(&scenario.setup), Demand { required: 6, peak: 7 });
+        assert_eq!(of_scenario(&scenario), Demand { required: 13, peak: 15 });
+    }
+}
