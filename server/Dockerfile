@@ -18,5 +18,5 @@ COPY --from=build /src/target/release/aegis /usr/local/bin/aegis
 ENV AEGIS_DATA_DIR=/data
 USER aegis
 EXPOSE 3000
-# All addresses of the container; who reaches them is decided by the published port.
+# Listen on all addresses of the container. The published port decides who can connect.
 CMD ["aegis", "serve", "--host", "0.0.0.0", "--port", "3000"]

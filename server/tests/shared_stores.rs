@@ -13,7 +13,8 @@ use server::link::Upstream;
 use server::run::runner::{Outcome, run};
 use sqlx::{ConnectOptions, Connection};
 
-fn addresses(host: &Arena) -> (String, Vec<String>) {
+/// The URLs of the Postgres and of the Redis nodes.
+pub fn addresses(host: &Arena) -> (String, Vec<String>) {
     let nodes = (1..=5).map(|node| match host.upstream(Endpoint::Redis(node)) {
         Some(Upstream::Unix(path)) => format!("redis+unix://{}", path.display()),
         other => panic!("{other:?}"),
@@ -21,7 +22,8 @@ fn addresses(host: &Arena) -> (String, Vec<String>) {
     (host.postgres_options().to_url_lossy().to_string(), nodes.collect())
 }
 
-async fn names(host: &Arena) -> (Vec<String>, Vec<String>, Vec<String>) {
+/// The databases, roles and Redis keys that arenas have created in the stores.
+pub async fn names(host: &Arena) -> (Vec<String>, Vec<String>, Vec<String>) {
     let mut postgres = host.connect_postgres().await.unwrap();
     let like = |table: &str, column: &str| {
         sqlx::AssertSqlSafe(format!("select {column}::text from {table} where {column} like 'aegis\\_arena\\_%'"))

@@ -2,9 +2,8 @@
 
 use crate::common;
 
-use std::io::{BufRead, BufReader};
 use std::path::PathBuf;
-use std::process::{Command, Stdio};
+use std::process::Command;
 
 use common::learner::Learner;
 use common::served::{Served, serve};
@@ -53,16 +52,7 @@ async fn data_of_the_first_release_is_complete() {
     control.close().await.unwrap();
 
     let (data, url) = (data_dir(), options.to_url_lossy().to_string());
-    let mut process = serve(data.path(), 0).env("DATABASE_URL", &url).stdout(Stdio::piped()).spawn().unwrap();
-    let mut line = String::new();
-    BufReader::new(process.stdout.take().unwrap()).read_line(&mut line).unwrap();
-    let page = line
-        .split_whitespace()
-        .find(|word| word.starts_with("http://"))
-        .expect("the server should print its address")
-        .to_owned();
-    let port = page.rsplit(':').next().unwrap().parse().unwrap();
-    let served = Served { url: page, port, process, data };
+    let served = Served::spawn(serve(data.path(), 0).env("DATABASE_URL", &url), data);
     let learner = Learner { lab: &served, cookie: format!("aegis_learner={LEARNER}") };
 
     // Check the answers and proofs of the lesson.

@@ -7,6 +7,11 @@ use super::served::{Answer, Served};
 /// The content type of HTML forms.
 pub const FORM: &str = "application/x-www-form-urlencoded";
 
+/// Encode fields as the body of a form, or as a query.
+pub fn form(fields: &[(&str, &str)]) -> String {
+    url::form_urlencoded::Serializer::new(String::new()).extend_pairs(fields).finish()
+}
+
 pub struct Learner<'a> {
     pub lab: &'a Served,
     pub cookie: String,
@@ -34,6 +39,13 @@ impl<'a> Learner<'a> {
     /// Press a button of a page, as a browser without JavaScript does.
     pub fn press(&self, path: &str, body: &str) -> Answer {
         self.ask("POST", path, FORM, body)
+    }
+
+    /// The id of the run on the learner's lab page. Opens a live session if there is none.
+    pub fn live_run(&self) -> String {
+        let page = self.page("/lab");
+        let (_, link) = page.split_once("href=\"/runs/").expect("the page should link to the run");
+        link.chars().take_while(char::is_ascii_hexdigit).collect()
     }
 
     /// Load a page that must exist.

@@ -27,7 +27,12 @@ impl Served {
     /// Start a lab, and wait until it prints its URL.
     pub fn start() -> Served {
         let data = data_dir();
-        let mut process = serve(data.path(), 0).stdout(Stdio::piped()).spawn().unwrap();
+        Served::spawn(&mut serve(data.path(), 0), data)
+    }
+
+    /// Like [`Served::start`], with your own `aegis serve` command. `data` is removed after the lab has stopped.
+    pub fn spawn(command: &mut Command, data: tempfile::TempDir) -> Served {
+        let mut process = command.stdout(Stdio::piped()).spawn().unwrap();
         let lines = BufReader::new(process.stdout.take().unwrap()).lines();
         let url = lines
             .map_while(Result::ok)
@@ -82,7 +87,10 @@ impl Served {
 
 impl Drop for Served {
     fn drop(&mut self) {
-        if let Ok(pid) = i32::try_from(self.process.id()) {
+        // The pid of a lab that has ended may belong to another process by now.
+        if let Ok(None) = self.process.try_wait()
+            && let Ok(pid) = i32::try_from(self.process.id())
+        {
             let _ = kill(Pid::from_raw(pid), Signal::SIGTERM);
         }
         let _ = self.process.wait();

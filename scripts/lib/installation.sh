@@ -1,0 +1,45 @@
+# shellcheck shell=bash
+# Prepares the installation tests: installs the working tree with `cargo install --git`, and makes the packages from
+# that program. Writes only into INSTALLATION, which keeps compiled dependencies for the next time.
+# Needs say.sh, packages.sh, wasm.sh, CACHE and ROOT.
+
+INSTALLATION=$CACHE/installation
+
+need_packagers() {
+    have git || need git git
+    have objdump || need binutils binutils
+}
+
+# Runs git on a separate repository, without the user's hooks and signing settings.
+snapshot_git() {
+    env -u GIT_INDEX_FILE GIT_CONFIG_GLOBAL=/dev/null GIT_CONFIG_NOSYSTEM=1 \
+        git -C "$ROOT" --git-dir "$INSTALLATION/source.git" --work-tree . \
+        -c user.name=Aegis -c user.email=aegis@localhost "$@"
+}
+
+# Commits the working tree with its uncommitted changes. An unchanged tree keeps its commit, so cargo builds nothing.
+commit_snapshot() {
+    [ -d "$INSTALLATION/source.git" ] || git init --quiet --bare "$INSTALLATION/source.git"
+    snapshot_git add --all
+    snapshot_git diff --cached --quiet || snapshot_git commit --quiet --message "Snapshot of the working tree"
+}
+
+install_from_git() {
+    local cargo_home=$INSTALLATION/cargo-home config=${CARGO_HOME:-$HOME/.cargo}/config.toml
+    mkdir -p "$cargo_home"
+    # The user's configuration may name a mirror of the registry.
+    [ ! -e "$config" ] || ln -sf "$config" "$cargo_home/config.toml"
+    commit_snapshot
+    env -u AEGIS_PAGE -u CARGO_BUILD_BUILD_DIR "CARGO_HOME=$cargo_home" ${WASM_ENV[@]+"${WASM_ENV[@]}"} \
+        cargo install --locked --git "file://$INSTALLATION/source.git" \
+        --root "$INSTALLATION" --target-dir "$INSTALLATION/target"
+    # Remove cargo's checkout, so that the tests fail if the program reads files from its sources.
+    rm -rf "$cargo_home/git"
+}
+
+prepare_installation() {
+    # Without packages, the tests fail after a failed build instead of passing with the previous program.
+    rm -rf "$INSTALLATION/packages"
+    install_from_git
+    "$ROOT/scripts/package" --program "$INSTALLATION/bin/aegis" "$INSTALLATION/packages"
+}

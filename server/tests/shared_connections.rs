@@ -1,0 +1,103 @@
+//! Tests that a lab stays below the connection limit of a shared Postgres.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use locks::ids::Endpoint;
+use serde_json::{Value, json};
+use server::arena::Arena;
+use server::lab::Lab;
+use tokio::process::Command;
+
+use crate::common::learner::Learner;
+use crate::common::served::{Served, serve};
+use crate::common::{aegis, data_dir, lab};
+use crate::shared_stores::{addresses, names};
+
+/// Shared stores whose Postgres has enough connections for about two runs.
+struct SmallStores {
+    arena: Arena,
+    lab: Arc<Lab>,
+    _data: tempfile::TempDir,
+}
+
+impl SmallStores {
+    async fn start() -> SmallStores {
+        let data = data_dir();
+        let lab = lab(data.path()).await;
+        let arena = lab.arena(&BTreeMap::new()).await.unwrap();
+        let mut postgres = arena.connect_postgres().await.unwrap();
+        sqlx::raw_sql("alter system set max_connections = 50").execute(&mut postgres).await.unwrap();
+        arena.store(Endpoint::Postgres).unwrap().restart().await.unwrap();
+        SmallStores { arena, lab, _data: data }
+    }
+
+    fn variables(&self) -> [(&str, String); 2] {
+        let (postgres, redis) = addresses(&self.arena);
+        [("AEGIS_POSTGRES_URL", postgres), ("AEGIS_REDIS_URLS", redis.join(","))]
+    }
+
+    /// Runs `aegis matrix`, and returns its exit code, its cells and its error output.
+    async fn matrix(&self, arguments: &str) -> (Option<i32>, Vec<Value>, String) {
+        let data = data_dir();
+        let mut command = Command::new(aegis());
+        command.args(["matrix", "--json", "--data-dir"]).arg(data.path()).args(arguments.split(' '));
+        let output = command.envs(self.variables()).output().await.unwrap();
+        let errors = String::from_utf8(output.stderr).unwrap();
+        let json: Value = serde_json::from_slice(&output.stdout).expect(&errors);
+        (output.status.code(), json["cells"].as_array().unwrap().clone(), errors)
+    }
+
+    /// Fails if Postgres has refused a connection, or if a run has left something behind.
+    async fn close(self) {
+        let log = std::fs::read_to_string(self.arena.folder().join("postgres.log")).unwrap();
+        let refusal = log.lines().find(|line| line.contains("too many clients") || line.contains("connection slots"));
+        assert_eq!(refusal, None);
+        assert_eq!(names(&self.arena).await, (vec![], vec![], vec![]));
+        self.arena.close().await;
+        self.lab.close().await;
+    }
+}
+
+#[tokio::test]
+async fn matrix_with_32_jobs_stays_below_the_limit() {
+    let stores = SmallStores::start().await;
+    let selection = "--faults two-at-once --strategies pg-lease,pg-row-lock,redis-set-nx --guards all";
+    let (_, cells, errors) = stores.matrix(&format!("--jobs 32 {selection}")).await;
+    stores.close().await;
+    // The exit code is not checked, because a cell may be inconclusive on a busy machine.
+    assert_eq!(cells.len(), 12, "{errors}");
+    assert!(cells.iter().all(|cell| cell["differs"] == false), "{cells:?}");
+}
+
+#[tokio::test]
+async fn cells_that_the_stores_cannot_run_are_explained() {
+    let stores = SmallStores::start().await;
+    let (code, _, errors) = stores.matrix("--faults fifty-waiters --strategies pg-lease").await;
+    assert_eq!(code, Some(3));
+    assert!(errors.contains("needs 205 connections") && errors.contains("raise max_connections"), "{errors}");
+    let (code, cells, errors) = stores.matrix("--faults failover --strategies redis-set-nx").await;
+    assert_eq!((code, &cells[0]["measured"]), (Some(0), &json!("not-applicable")), "{errors}");
+    stores.close().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn live_session_cannot_grow_beyond_the_limit() {
+    let stores = SmallStores::start().await;
+    let data = data_dir();
+    let served = Served::spawn(serve(data.path(), 0).envs(stores.variables()), data);
+    let learner = Learner::new(&served);
+    let actions = format!("/api/runs/{}/actions", learner.live_run());
+    assert_eq!(learner.post(&actions, &json!({ "set": { "strategy": "pg-lease" } })).status, 202);
+    assert_eq!(learner.post(&actions, &json!({ "add": "D" })).status, 202);
+    for action in [json!({ "add": ["E", "F", "G"] }), json!({ "set": { "sink": "ledger" } })] {
+        let refused = learner.post(&actions, &action);
+        assert!(refused.status == 409 && refused.body.contains("max_connections"), "{action}: {}", refused.body);
+    }
+    let second_session = served.get("/lab").body;
+    assert!(second_session.contains("other runs use the connections"), "{second_session}");
+    // A session that ends releases its connections for the next one.
+    assert_eq!(learner.press("/lab", "gated=true").status, 303);
+    drop(served);
+    stores.close().await;
+}
