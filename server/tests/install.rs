@@ -130,12 +130,12 @@ async fn check_program(program: &Path) {
     assert!(learner.page("/homework").contains(&format!("1 of {} passed", EXERCISES.len())));
 }
 
-/// Starts the first scene with the main button. The page plays it, and then reports the run as seen.
+/// Starts the first scene without a prediction. The page plays it, and then reports the run as seen.
 async fn complete_first_task(chrome: &Chrome, learner: &Learner<'_>) {
     let is_done = || learner.page("/api/lesson/progress").contains("1/a/done");
     chrome.client.goto(&format!("{}/lesson/1", learner.lab.url)).await.unwrap();
     chrome.until("the hydrated lesson", "return document.querySelector('#scenes[data-hydrated]') !== null").await;
     assert!(!is_done());
-    chrome.client.find(Locator::Css(".dock .btn-main")).await.unwrap().click().await.unwrap();
+    chrome.client.find(Locator::Css(".dock .btn-quiet[name=open]")).await.unwrap().click().await.unwrap();
     until("the first task is done", 2 * PATIENCE, is_done).await;
 }
