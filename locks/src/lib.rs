@@ -21,7 +21,6 @@
 //! | [`matrix`] | whether a lock covers a failure, computed from a verdict |
 //! | [`lesson`] | the steps of the lesson: text, tasks, scenes and stages |
 //! | [`homework`] | the exercises, and the results of grading. Needs the feature `scenario` |
-//! | [`sorted`] | a map for few entries that compiles to little code |
 
 pub mod action;
 pub mod event;
@@ -39,5 +38,4 @@ mod pattern;
 pub mod role;
 pub mod scenario;
 pub mod setup;
-pub mod sorted;
 pub mod strategy;

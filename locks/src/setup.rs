@@ -188,10 +188,8 @@ pub struct Setup {
     /// Defects from [`BROKEN_PARTS`] that are switched on.
     pub mutant: Vec<String>,
     /// Settings of single replicas, by name.
-    #[borsh(deserialize_with = "crate::packed::map::read")]
     pub replica: BTreeMap<String, ReplicaSetup>,
     /// Settings of single Redis nodes, by `redis-1` to `redis-5`.
-    #[borsh(deserialize_with = "crate::packed::map::read")]
     pub node: BTreeMap<String, NodeSetup>,
 }
 

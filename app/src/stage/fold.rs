@@ -47,7 +47,7 @@ impl Stage {
                 self.setup = Setup::clone(setup);
                 self.catalog.clone_from(catalog);
                 for name in &setup.replicas {
-                    self.replicas.or_default(name.clone());
+                    self.replicas.entry(name.clone()).or_default();
                 }
             }
             Kind::Set { setup, .. } => {
@@ -87,7 +87,7 @@ impl Stage {
 
     fn push_process(&mut self, event: &Event, name: &str, pid: u32, incarnation: u32, state: ProcessState) {
         let at = event.at_us;
-        let replica = self.replicas.or_default(name.to_owned());
+        let replica = self.replicas.entry(name.to_owned()).or_default();
         match state {
             ProcessState::Started => {
                 *replica = Replica { pid, incarnation, since_us: at, ..Replica::default() };
@@ -148,7 +148,7 @@ impl Stage {
         self.topology.push_of_replica(event, name, incarnation);
         match &event.kind {
             Kind::Ready => {
-                let replica = self.replicas.or_default(name.to_owned());
+                let replica = self.replicas.entry(name.to_owned()).or_default();
                 replica.ready = true;
                 if replica.process == Process::Starting {
                     replica.set_process(Process::Running, at);
@@ -156,7 +156,7 @@ impl Stage {
             }
             Kind::SlotDue { attempt, slot, lock, .. } => {
                 self.note_slot(event, slot);
-                let replica = self.replicas.or_default(name.to_owned());
+                let replica = self.replicas.entry(name.to_owned()).or_default();
                 // A slot that becomes due while the replica still works on the previous slot is skipped at once. Keep
                 // showing the attempt at work.
                 let is_busy = replica
@@ -278,7 +278,7 @@ impl Stage {
             return;
         }
         reading.epoch = reading.epoch.filter(|_| self.has_epochs());
-        if self.locks.or_default(reading.lock.clone()).update(&reading) {
+        if self.locks.entry(reading.lock.clone()).or_default().update(&reading) {
             self.track.read_lock(&reading);
         }
     }

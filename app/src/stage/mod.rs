@@ -16,13 +16,14 @@
 //! | [`menu`] | the actions that a replica, a link or a store offers |
 //! | [`history`] | a log in memory, with checkpoints for scrubbing |
 
+use std::collections::BTreeMap;
+
 use borsh::{BorshDeserialize, BorshSerialize};
 
 use locks::event::{EffectAnswer, EndReason, Event, Kind, Problem, Schedule};
 use locks::ids::{LockName, Slot};
 use locks::judge::{Finding, Judge, Verdict};
 use locks::setup::{Gated, Setup, StrategyName};
-use locks::sorted::Map;
 use locks::strategy::{self, Info};
 
 pub mod era;
@@ -69,11 +70,11 @@ pub struct Stage {
     /// The strategies and guards so far, in order. The last entry is the current one.
     pub history: Vec<Era>,
     pub catalog: Vec<Schedule>,
-    pub replicas: Map<String, Replica>,
+    pub replicas: BTreeMap<String, Replica>,
     /// Locks as their stores report them.
-    pub locks: Map<LockName, Lock>,
+    pub locks: BTreeMap<LockName, Lock>,
     /// The latest slot of each schedule, by the schedule's name.
-    pub slots: Map<String, Slot>,
+    pub slots: BTreeMap<String, Slot>,
     pub track: Track,
     pub wire: Wire,
     pub tables: Tables,

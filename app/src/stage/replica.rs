@@ -4,13 +4,14 @@
 //! here a killed process ends its attempts. Only the latest attempt of each schedule is kept, because every page and
 //! every checkpoint contains these attempts.
 
+use std::collections::BTreeMap;
+
 use borsh::{BorshDeserialize, BorshSerialize};
 
 use locks::event::{EffectAnswer, Param, Reply};
 use locks::ids::{AttemptId, Gate, LockName, Slot, Token};
 use locks::judge::Job;
 use locks::machine::{Outcome, TaskState};
-use locks::sorted::Map;
 
 /// The state of a process.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
@@ -37,7 +38,7 @@ pub struct Replica {
     /// Whether the replica is being removed from the run.
     pub leaving: bool,
     /// The latest attempt of each schedule.
-    pub attempts: Map<String, AttemptView>,
+    pub attempts: BTreeMap<String, AttemptView>,
 }
 
 impl Replica {

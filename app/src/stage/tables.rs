@@ -7,7 +7,6 @@ use std::collections::BTreeMap;
 use locks::event::{Event, Kind};
 use locks::ids::{AttemptId, Endpoint, Slot};
 use locks::machine::Outcome;
-use locks::sorted::Map;
 use serde_json::Value;
 
 /// How many rows of each table are kept.
@@ -47,9 +46,9 @@ pub struct Audit {
 #[derive(Clone, Debug, Default, PartialEq, BorshSerialize, BorshDeserialize)]
 pub struct Tables {
     /// Rows by table, in order of their last change.
-    pub rows: Map<String, Vec<Row>>,
+    pub rows: BTreeMap<String, Vec<Row>>,
     /// Keys by Redis node.
-    pub keys: Map<Endpoint, Map<String, Key>>,
+    pub keys: BTreeMap<Endpoint, BTreeMap<String, Key>>,
     /// Audit rows, in order of their commit.
     pub audit: Vec<Audit>,
 }
@@ -58,7 +57,7 @@ impl Tables {
     pub(super) fn push(&mut self, event: &Event, store: Endpoint) {
         match &event.kind {
             Kind::Row { table, key, row } => {
-                let rows = self.rows.or_default(table.clone());
+                let rows = self.rows.entry(table.clone()).or_default();
                 rows.retain(|old| old.key != *key);
                 if let Some(cells) = row {
                     rows.push(Row { seq: event.seq, key: key.clone(), cells: cells.clone() });
@@ -68,7 +67,7 @@ impl Tables {
                 }
             }
             Kind::Key { key, value, pttl_ms } => {
-                let keys = self.keys.or_default(store);
+                let keys = self.keys.entry(store).or_default();
                 match value {
                     None => _ = keys.remove(key),
                     Some(value) => {

@@ -115,7 +115,6 @@ pub enum Kind {
         session: String,
         /// Parameters that the strategy set for the session.
         #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-        #[borsh(deserialize_with = "crate::packed::map::read")]
         settings: BTreeMap<String, String>,
     },
     /// A session's connection was lost, or the replica closed it.

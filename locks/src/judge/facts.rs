@@ -6,6 +6,7 @@
 //! Pages contain these facts for thousands of attempts, so the facts are small. Only commands that take a lock, or
 //! change or end a grant, are kept. Of a reply, only its meaning is kept: whether the command took effect.
 
+use std::collections::BTreeMap;
 use std::ops::Deref;
 
 use borsh::{BorshDeserialize, BorshSerialize};
@@ -14,7 +15,6 @@ use crate::action::{Action, Direction};
 use crate::event::{EffectAnswer, Event, Fault, Kind, Param, ProcessName, Reply};
 use crate::ids::{AttemptId, CommandId, Endpoint, Slot};
 use crate::log_model::{Attempt, FaultSpan, Faults, Moment, Processes, SettledEffect, token_in};
-use crate::sorted::Map;
 
 /// Commands that take a lock.
 const TAKES_LOCK: [&str; 2] = ["acquire", "rescue"];
@@ -85,7 +85,8 @@ pub(super) struct AttemptFacts {
     pub is_effect_settled: bool,
     /// The number of gates at which the attempt waits. There can be two, because a renewal waits at its own gate.
     pub gates: u32,
-    pub commands: Map<CommandId, Command>,
+    /// Boxed, because a map reserves room for unused entries, and pages keep many copies of the facts.
+    pub commands: BTreeMap<CommandId, Box<Command>>,
 }
 
 impl Deref for AttemptFacts {
@@ -112,7 +113,7 @@ impl AttemptFacts {
 
     fn releases(&self, since_us: u64) -> impl Iterator<Item = (&Command, Moment)> {
         let effective = self.commands.values().filter(|command| command.took_effect && command.can_end_grant());
-        let executed = effective.filter_map(|command| Some((command, command.executed()?)));
+        let executed = effective.filter_map(|command| Some((&**command, command.executed()?)));
         executed.filter(move |(_, at)| at.at_us >= since_us)
     }
 
@@ -145,13 +146,13 @@ pub(super) struct Facts {
     pub ended: Option<Moment>,
     /// When the run began in microseconds, and the machine's wall clock at that time in milliseconds.
     began: Option<(u64, i64)>,
-    /// Boxed, because most attempts are inserted in the middle of the map, which moves the entries after them.
-    pub attempts: Map<AttemptId, Box<AttemptFacts>>,
+    /// Boxed for the same reason as [`AttemptFacts::commands`].
+    pub attempts: BTreeMap<AttemptId, Box<AttemptFacts>>,
     pub processes: Processes,
     pub accepted: Vec<SettledEffect>,
     pub faults: Faults,
     /// Slots that `fire` gave to replicas.
-    pub fired: Map<Slot, FiredSlot>,
+    pub fired: BTreeMap<Slot, FiredSlot>,
     /// When the user reset the run.
     pub resets_us: Vec<u64>,
 }
@@ -181,7 +182,7 @@ impl Facts {
             Kind::Ended { .. } => self.ended = Some(at),
             Kind::StepBegan { action: Action::Reset, .. } => self.resets_us.push(event.at_us),
             Kind::SlotFired { slot, to, .. } => {
-                let fired = self.fired.or_default(slot.clone());
+                let fired = self.fired.entry(slot.clone()).or_default();
                 fired.at_us = event.at_us;
                 fired.replicas = fired.replicas.saturating_add(u32::try_from(to.len()).unwrap_or(u32::MAX));
             }
@@ -250,11 +251,8 @@ impl Facts {
     }
 
     fn attempt_mut(&mut self, id: &AttemptId, at: Moment) -> &mut AttemptFacts {
-        if !self.attempts.contains_key(id) {
-            let new = AttemptFacts { began_us: at.at_us, ..AttemptFacts::default() };
-            self.attempts.insert(id.clone(), Box::new(new));
-        }
-        let attempt = self.attempts.or_default(id.clone());
+        let new = || Box::new(AttemptFacts { began_us: at.at_us, ..AttemptFacts::default() });
+        let attempt = self.attempts.entry(id.clone()).or_insert_with(new);
         attempt.began_us = attempt.began_us.min(at.at_us);
         attempt
     }
@@ -264,7 +262,7 @@ impl Facts {
         if ![&TAKES_LOCK[..], &CHANGES_GRANT, &ENDS_GRANT].iter().any(|names| names.contains(&name)) {
             return None;
         }
-        let command = self.attempt_mut(id, at).commands.or_default(command);
+        let command = self.attempt_mut(id, at).commands.entry(command).or_default();
         if command.name.is_empty() {
             name.clone_into(&mut command.name);
         }

@@ -5,11 +5,12 @@
 //! the lock last at a store can only change its own. A command that carries the token of its own acquisition is never
 //! foreign, because the store would have refused it.
 
+use std::collections::BTreeMap;
+
 use super::facts::{AttemptFacts, Command};
 use super::{Finding, View, names};
 use crate::ids::{AttemptId, Endpoint};
 use crate::log_model::Moment;
-use crate::sorted::{Map, by_numbers};
 
 /// An attempt took a lock at a store, or may have taken it.
 struct Acquisition<'a> {
@@ -21,7 +22,7 @@ struct Acquisition<'a> {
 }
 
 /// Acquisitions by lock and store, in order of time.
-type Acquisitions<'a> = Map<(&'a str, Endpoint), Vec<Acquisition<'a>>>;
+type Acquisitions<'a> = BTreeMap<(&'a str, Endpoint), Vec<Acquisition<'a>>>;
 
 pub(super) fn find(view: &View) -> Vec<Finding> {
     let mut suspects = Vec::new();
@@ -54,7 +55,7 @@ fn acquisitions<'a>(view: &View<'a>) -> Acquisitions<'a> {
             let (Some(store), Some(at)) = (command.to, command.executed()) else { continue };
             if command.took_effect || command.is_unanswered {
                 let certain = command.took_effect || is_granted_by(store);
-                acquisitions.or_default((lock, store)).push(Acquisition { id, attempt, at, certain });
+                acquisitions.entry((lock, store)).or_default().push(Acquisition { id, attempt, at, certain });
                 asked.push(store);
             }
         }
@@ -62,12 +63,12 @@ fn acquisitions<'a>(view: &View<'a>) -> Acquisitions<'a> {
         if let Some(grant) = grant {
             for store in grant.nodes.iter().copied().filter(|store| !asked.contains(store)) {
                 let acquisition = Acquisition { id, attempt, at: grant.at, certain: true };
-                acquisitions.or_default((lock, store)).push(acquisition);
+                acquisitions.entry((lock, store)).or_default().push(acquisition);
             }
         }
     }
     for at_store in acquisitions.values_mut() {
-        by_numbers(at_store, |acquisition| (acquisition.at.at_us, acquisition.at.seq));
+        at_store.sort_by_key(|acquisition| (acquisition.at.at_us, acquisition.at.seq));
     }
     acquisitions
 }

@@ -27,6 +27,8 @@ mod takeover;
 #[cfg(test)]
 mod tests;
 
+use std::collections::BTreeMap;
+
 use borsh::{BorshDeserialize, BorshSerialize};
 
 use serde::{Deserialize, Serialize};
@@ -35,7 +37,6 @@ use crate::event::Event;
 use crate::ids::{AttemptId, Slot};
 use crate::log_model::Grant;
 use crate::machine::Outcome;
-use crate::sorted::{Map, by_numbers};
 use facts::{AttemptFacts, Facts};
 pub use job::Job;
 
@@ -97,10 +98,10 @@ struct View<'a> {
     /// Findings that were completed earlier do not count.
     done_us: u64,
     /// All grants that a store confirmed, by schedule, in order of time. Includes those of attempts that do not count.
-    grants: Map<&'a str, Vec<GrantOf<'a>>>,
+    grants: BTreeMap<&'a str, Vec<GrantOf<'a>>>,
     /// The same grants by lock, because each lock counts its own epochs. Each one comes with the highest epoch up to
     /// then.
-    epochs: Map<&'a str, Vec<(Option<u64>, GrantOf<'a>)>>,
+    epochs: BTreeMap<&'a str, Vec<(Option<u64>, GrantOf<'a>)>>,
 }
 
 /// A grant, and the attempt that got it.
@@ -124,12 +125,12 @@ impl<'a> View<'a> {
                 Some(GrantOf { id, attempt, lock, grant })
             })
             .collect();
-        by_numbers(&mut all, |one| (one.grant.at.at_us, one.grant.at.seq));
-        let (mut grants, mut epochs) = (Map::new(), Map::new());
+        all.sort_by_key(|one| (one.grant.at.at_us, one.grant.at.seq));
+        let (mut grants, mut epochs) = (BTreeMap::new(), BTreeMap::new());
         for one in all {
-            let of_schedule: &mut Vec<GrantOf> = grants.or_default(Job::of_lock(one.lock).schedule);
+            let of_schedule: &mut Vec<GrantOf> = grants.entry(Job::of_lock(one.lock).schedule).or_default();
             of_schedule.push(one);
-            let of_lock: &mut Vec<(Option<u64>, GrantOf)> = epochs.or_default(one.lock);
+            let of_lock: &mut Vec<(Option<u64>, GrantOf)> = epochs.entry(one.lock).or_default();
             let highest = of_lock.last().and_then(|(highest, _)| *highest);
             of_lock.push((highest.max(one.grant.epoch), one));
         }
@@ -150,7 +151,7 @@ impl<'a> View<'a> {
     /// Keep the findings that count, in the order of their completion.
     fn counted(&self, mut found: Vec<Finding>) -> Vec<Finding> {
         found.retain(|finding| finding.until_us >= self.done_us);
-        by_numbers(&mut found, |finding| (finding.until_us, finding.completed_by()));
+        found.sort_by_key(|finding| (finding.until_us, finding.completed_by()));
         found
     }
 
@@ -176,7 +177,7 @@ pub struct Verdict {
     /// Pairs of critical sections of the same job, by different attempts, that intersect. See [`Job`].
     pub overlaps: Vec<Finding>,
     /// The number of accepted effects of each slot. Slots without any have no entry.
-    pub effects_per_slot: Map<Slot, u32>,
+    pub effects_per_slot: BTreeMap<Slot, u32>,
     /// Effects accepted although a newer grant had been answered.
     pub stale_effects: Vec<Finding>,
     /// Releases, renewals or expiries that took effect on another attempt's grant.
@@ -189,7 +190,7 @@ pub struct Verdict {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub open_slots: Vec<Slot>,
     /// The outcomes of each replica's attempts, ordered by slot.
-    pub outcomes: Map<String, Vec<Outcome>>,
+    pub outcomes: BTreeMap<String, Vec<Outcome>>,
 }
 
 impl Verdict {

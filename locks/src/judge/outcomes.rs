@@ -1,23 +1,24 @@
 //! Outcomes of attempts, and slots without an accepted effect.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use super::View;
 use crate::ids::{AttemptId, Slot};
 use crate::machine::Outcome;
-use crate::sorted::Map;
 
 /// While a run goes on, a replica may start a slot this much later than the others.
 const LATE_US: u64 = 500_000;
 
 /// Each replica's outcomes, ordered by slot and then by attempt.
-pub(super) fn by_replica(view: &View) -> Map<String, Vec<Outcome>> {
-    let mut by_replica: Map<&str, Map<(i64, &Slot, &AttemptId), Outcome>> = Map::new();
+pub(super) fn by_replica(view: &View) -> BTreeMap<String, Vec<Outcome>> {
+    let mut by_replica: BTreeMap<&str, BTreeMap<(i64, &Slot, &AttemptId), Outcome>> = BTreeMap::new();
     for (id, attempt) in view.attempts() {
         let Some(slot) = &attempt.slot else { continue };
         if attempt.finished.is_some_and(|(_, finished)| finished.at_us < view.done_us) {
             continue;
         }
         let outcome = attempt.finished.map_or(Outcome::Open, |(outcome, _)| outcome);
-        by_replica.or_default(&id.replica).insert((slot.fire_ms, slot, id), outcome);
+        by_replica.entry(&id.replica).or_default().insert((slot.fire_ms, slot, id), outcome);
     }
     let outcomes =
         by_replica.into_iter().map(|(name, outcomes)| (name.to_owned(), outcomes.values().copied().collect()));
@@ -48,13 +49,13 @@ impl SlotAttempts {
 /// ones, which can. Slots that a reset interrupted are in neither list.
 pub(super) fn slots_without_effect(view: &View) -> (Vec<Slot>, Vec<Slot>) {
     let facts = view.facts;
-    let mut slots: Map<&Slot, SlotAttempts> = Map::new();
+    let mut slots: BTreeMap<&Slot, SlotAttempts> = BTreeMap::new();
     for (slot, fired) in &facts.fired {
-        slots.or_default(slot).began(fired.at_us);
+        slots.entry(slot).or_default().began(fired.at_us);
     }
     for (id, attempt) in &facts.attempts {
         let Some(slot) = &attempt.slot else { continue };
-        let attempts = slots.or_default(slot);
+        let attempts = slots.entry(slot).or_default();
         attempts.began(attempt.began_us);
         attempts.total += 1;
         let gone = facts.processes.of_attempt(id).and_then(|process| process.gone);
@@ -67,7 +68,7 @@ pub(super) fn slots_without_effect(view: &View) -> (Vec<Slot>, Vec<Slot>) {
             None => attempts.open += 1,
         }
     }
-    let accepted: Map<&Slot, ()> = facts.accepted.iter().map(|effect| (&effect.slot, ())).collect();
+    let accepted: BTreeSet<&Slot> = facts.accepted.iter().map(|effect| &effect.slot).collect();
     // A replica whose clock is ahead starts a slot before it is due. The other replicas will start it later.
     let wall_ms = facts.wall_ms().unwrap_or(i64::MAX);
     let is_missed = |slot: &Slot, attempts: &SlotAttempts| {
@@ -86,7 +87,7 @@ pub(super) fn slots_without_effect(view: &View) -> (Vec<Slot>, Vec<Slot>) {
         let began_us = attempts.began_us;
         let done_us = if attempts.open > 0 { facts.now_us } else { attempts.ended_us.max(began_us.unwrap_or(0)) };
         let interrupted = |reset_us: &u64| began_us <= Some(*reset_us) && *reset_us <= done_us;
-        if accepted.contains_key(slot) || facts.resets_us.iter().any(interrupted) {
+        if accepted.contains(slot) || facts.resets_us.iter().any(interrupted) {
             continue;
         }
         // Open slots are listed even if they began too early to count.

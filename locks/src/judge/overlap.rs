@@ -4,11 +4,12 @@
 //! A section includes its start but not its end. A paused replica is still inside. A section ends when the attempt
 //! leaves it, when its process is gone, or when the run ends.
 
+use std::collections::BTreeMap;
+
 use super::facts::AttemptFacts;
 use super::{Finding, Job, View, names};
 use crate::ids::AttemptId;
 use crate::log_model::Moment;
-use crate::sorted::{Map, by_numbers};
 
 /// Limit on the number of overlaps, higher than the longest run of the lab needs. The number of pairs grows with the
 /// square of the log's length, and logs can be imported.
@@ -23,19 +24,19 @@ struct Section<'a> {
 }
 
 pub(super) fn find(view: &View) -> Vec<Finding> {
-    let mut by_schedule: Map<&str, Vec<Section>> = Map::new();
+    let mut by_schedule: BTreeMap<&str, Vec<Section>> = BTreeMap::new();
     for (id, attempt) in view.attempts() {
         if let (Some(lock), Some(start)) = (attempt.lock.as_deref(), attempt.entered) {
             let end = end(view, id, attempt, start);
-            by_schedule.or_default(Job::of_lock(lock).schedule).push(Section { id, lock, start, end });
+            by_schedule.entry(Job::of_lock(lock).schedule).or_default().push(Section { id, lock, start, end });
         }
     }
     let mut found = Vec::new();
     for (_, mut sections) in by_schedule {
-        by_numbers(&mut sections, |section| (section.start.at_us, section.start.seq));
+        sections.sort_by_key(|section| (section.start.at_us, section.start.seq));
         // Open sections by the job's slot. A slot's lock only collides with locks of the same slot and of the whole
         // schedule, so only these are compared.
-        let mut inside: Map<Option<i64>, Vec<&Section>> = Map::new();
+        let mut inside: BTreeMap<Option<i64>, Vec<&Section>> = BTreeMap::new();
         for section in &sections {
             if found.len() >= MAX_OVERLAPS {
                 break;
@@ -54,11 +55,11 @@ pub(super) fn find(view: &View) -> Vec<Finding> {
                     }
                 }
             }
-            inside.or_default(slot).push(section);
+            inside.entry(slot).or_default().push(section);
         }
     }
     found.retain(|finding: &Finding| finding.until_us >= view.done_us);
-    by_numbers(&mut found, |finding| (finding.from_us, finding.completed_by()));
+    found.sort_by_key(|finding| (finding.from_us, finding.completed_by()));
     found
 }
 

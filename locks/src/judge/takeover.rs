@@ -4,13 +4,12 @@
 use super::View;
 use super::facts::{AttemptFacts, disabled_replica};
 use crate::ids::AttemptId;
-use crate::sorted::by_numbers;
 
 /// A time for each fault on a holder, in milliseconds. `None`: nobody took the lock over.
 pub(super) fn measure(view: &View) -> Vec<Option<u64>> {
     let faults = view.facts.faults.iter().filter(|fault| fault.began.at_us >= view.began_us);
     let mut faults: Vec<_> = faults.filter_map(|fault| Some((disabled_replica(&fault.what)?, fault.began))).collect();
-    by_numbers(&mut faults, |(_, began)| (began.at_us, began.seq));
+    faults.sort_by_key(|(_, began)| (began.at_us, began.seq));
     let measured = faults.into_iter().filter_map(|(replica, began)| {
         let at_us = began.at_us;
         let holding = view.attempts().filter(|(id, attempt)| id.replica == replica && held(view, at_us, id, attempt));

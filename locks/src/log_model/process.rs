@@ -1,11 +1,12 @@
 //! The processes of replicas.
 
+use std::collections::BTreeMap;
+
 use borsh::{BorshDeserialize, BorshSerialize};
 
 use super::Moment;
 use crate::event::{Event, Kind, ProcessName, ProcessState, Source};
 use crate::ids::AttemptId;
-use crate::sorted::Map;
 
 /// One process of a replica. A replica that is started again has a new process, with the next incarnation.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
@@ -22,7 +23,7 @@ pub struct Process {
 /// All processes of all replicas, by the replica's name and the incarnation.
 #[derive(Clone, Debug, Default, PartialEq, BorshSerialize, BorshDeserialize)]
 pub struct Processes {
-    by_id: Map<(String, u32), Process>,
+    by_id: BTreeMap<(String, u32), Process>,
 }
 
 impl Processes {
@@ -60,6 +61,6 @@ impl Processes {
     }
 
     fn get_mut(&mut self, replica: &str, incarnation: u32) -> &mut Process {
-        self.by_id.or_default((replica.to_owned(), incarnation))
+        self.by_id.entry((replica.to_owned(), incarnation)).or_default()
     }
 }

@@ -20,14 +20,13 @@ pub struct Info {
     pub lock_at: LockAt,
     /// The stores that the strategy always needs, whichever guard is used.
     pub uses: &'static [Endpoint],
-    /// The state machine's transitions: from, on, to. Empty without the feature `strategies`.
+    /// The state machine's transitions: from, on, to.
     pub transitions: &'static [(&'static str, &'static str, &'static str)],
-    /// The store commands. Empty without the feature `strategies`.
+    /// The store commands.
     pub commands: Commands,
     /// The folder's `expected.toml`: for each fault of the failure matrix whether the strategy covers it, and why.
-    /// Empty without the feature `strategies`.
     pub expected: &'static str,
-    /// The folder's `about.md`. Empty without the feature `strategies`.
+    /// The folder's `about.md`.
     pub about: &'static str,
 }
 
@@ -43,7 +42,7 @@ pub struct Mutant {
     pub text: &'static str,
     /// Whether the variant is broken on purpose. If so, a scenario must show the damage.
     pub broken: bool,
-    /// The commands whose text differs from the strategy's. Empty without the feature `strategies`.
+    /// The commands whose text differs from the strategy's.
     pub commands: Commands,
 }
 
@@ -122,15 +121,4 @@ impl Info {
         let own = mutant.map_or(&[][..], |mutant| mutant.commands);
         own.iter().chain(self.commands).find(|command| command.0 == name).map(|command| command.1)
     }
-}
-
-/// Returns the rows only with the feature `strategies`. The browser does not need them, and its program is about 1%
-/// smaller without them.
-pub(super) const fn machine_rows<T>(rows: &'static [T]) -> &'static [T] {
-    if cfg!(feature = "strategies") { rows } else { &[] }
-}
-
-/// Like [`machine_rows`], for the content of a file.
-pub(super) const fn machine_text(text: &'static str) -> &'static str {
-    if cfg!(feature = "strategies") { text } else { "" }
 }

@@ -43,7 +43,6 @@ pub use contract::{
     EffectAnswer, Input, Language, Op, Output, Param, Reply, Session, SessionSpec, Strategy, Visitor, Wire, WorkEnd,
 };
 pub use info::{Commands, Epochs, Info, LockAt, LockScope, Mutant};
-use info::{machine_rows, machine_text};
 pub use redlock::restart_delay_ms;
 
 /// Generates the code that needs all strategies, from one list of `module::StateMachine`.

@@ -1,7 +1,8 @@
 //! Tests of all findings except overlaps.
 
+use std::collections::BTreeMap;
+
 use super::*;
-use crate::sorted::Map;
 
 #[test]
 fn accepted_effects_are_counted_by_slot() {
@@ -9,7 +10,7 @@ fn accepted_effects_are_counted_by_slot() {
     log.accepted(10, "A.1.1", 1, None).accepted(11, "B.1.1", 1, None).accepted(12, "A.1.2", 2, None);
     log.settled(13, "B.1.2", 2, None, EffectAnswer::Rejected(crate::guard::Guard::UniqueSlot));
     let verdict = log.verdict();
-    assert_eq!(verdict.effects_per_slot, Map::from([(slot(1), 2), (slot(2), 1)]));
+    assert_eq!(verdict.effects_per_slot, BTreeMap::from([(slot(1), 2), (slot(2), 1)]));
     assert_eq!(verdict.most_effects(), 2);
 }
 
@@ -283,7 +284,7 @@ fn outcomes_are_ordered_by_slot_and_unfinished_attempts_are_open() {
     let mut log = Log::default();
     log.due(0, "A.1.2", 2).due(0, "A.1.1", 1).due(0, "B.1.1", 1).due(5, "A.2.1", 2);
     log.finished(1, "A.1.2", 2, Outcome::Lost).finished(2, "A.1.1", 1, Outcome::Executed);
-    let expected = Map::from([
+    let expected = BTreeMap::from([
         ("A".to_owned(), vec![Outcome::Executed, Outcome::Lost, Outcome::Open]),
         ("B".to_owned(), vec![Outcome::Open]),
     ]);
@@ -303,7 +304,7 @@ fn verdict_since_a_time_counts_attempts_that_began_then_or_later() {
     assert_eq!(judge.verdict().overlaps.len(), 3);
     let since = judge.verdict_since(100_000, 100_000);
     assert_eq!(since.overlaps, [], "A and B were due before");
-    assert_eq!(since.effects_per_slot, Map::from([(slot(2), 1)]));
+    assert_eq!(since.effects_per_slot, BTreeMap::from([(slot(2), 1)]));
     assert_eq!(since.outcomes.keys().collect::<Vec<_>>(), ["C"]);
     assert_eq!(judge.verdict_since(100_001, 0), Verdict { provisional: true, ..Verdict::default() });
 }

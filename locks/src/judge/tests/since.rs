@@ -1,7 +1,8 @@
 //! Tests of verdicts since the last change of the strategy or the guard.
 
+use std::collections::BTreeMap;
+
 use super::*;
-use crate::sorted::Map;
 
 /// A begins at 10. B begins at 200, within A's section. A's effect at 300 is stale.
 fn overlap_and_stale_effect() -> Log {
@@ -39,7 +40,7 @@ fn all_effects_of_a_slot_count_if_one_does() {
     log.due(10, "A.1.1", 1).due(10, "B.1.1", 1).due(10, "A.1.2", 2);
     log.accepted(100, "A.1.1", 1, None).accepted(300, "B.1.1", 1, None).accepted(101, "A.1.2", 2, None);
     let verdict = log.judge().verdict_since(0, 200_000);
-    assert_eq!(verdict.effects_per_slot, Map::from([(slot(1), 2)]));
+    assert_eq!(verdict.effects_per_slot, BTreeMap::from([(slot(1), 2)]));
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! `none`: no coordination. Every replica that gets a slot runs it. The other strategies are compared with it.
 
-use super::{Epochs, Info, LockAt, LockScope, machine_rows, machine_text};
+use super::{Epochs, Info, LockAt, LockScope};
 
 #[cfg(feature = "strategies")]
 mod machine;
@@ -16,7 +16,7 @@ pub const INFO: Info = Info {
     epochs: Epochs::None,
     lock_at: LockAt::Nowhere,
     uses: &[],
-    transitions: machine_rows(&[
+    transitions: &[
         ("idle", "slot due", "entering"),
         ("entering", "entered", "working"),
         ("entering", "entered, though cancelled", "stopping"),
@@ -31,8 +31,8 @@ pub const INFO: Info = Info {
         ("leaving", "left", "idle"),
         ("leaving", "left, but the effect is unanswered", "settling"),
         ("settling", "effect answered", "idle"),
-    ]),
+    ],
     commands: &[],
-    expected: machine_text(include_str!("expected.toml")),
-    about: machine_text(include_str!("about.md")),
+    expected: include_str!("expected.toml"),
+    about: include_str!("about.md"),
 };

@@ -9,7 +9,7 @@
 //! ends as `doubtful` and never runs again, because its effect may have arrived. Each claim and each rescue raises the
 //! version, which is also the epoch. All later statements of a claim compare it.
 
-use super::{Commands, Epochs, Info, LockAt, LockScope, Mutant, machine_rows, machine_text};
+use super::{Commands, Epochs, Info, LockAt, LockScope, Mutant};
 use crate::ids::Endpoint;
 
 #[cfg(feature = "strategies")]
@@ -54,7 +54,7 @@ pub const INFO: Info = Info {
             name: CLAIMS_BY_ID,
             text: "The claim checks neither the version nor the old state: two replicas that saw the slot due both win.",
             broken: true,
-            commands: machine_rows(&[("acquire", sql::CLAIM_BY_ID)]),
+            commands: &[("acquire", sql::CLAIM_BY_ID)],
         },
         Mutant {
             name: RESCUES_LIVE,
@@ -68,14 +68,14 @@ pub const INFO: Info = Info {
             text: "Completing a slot does not check the owner: a replica whose claim was taken over also completes \
                    the slot, so it is completed twice.",
             broken: true,
-            commands: machine_rows(&[("complete", sql::COMPLETE_ANY)]),
+            commands: &[("complete", sql::COMPLETE_ANY)],
         },
         Mutant {
             name: EFFECT_BEFORE_KEY,
             text: "Nothing is written before the effect is sent: if the replica dies after the effect, its claim \
                    looks as if nothing had been done.",
             broken: true,
-            commands: machine_rows(&[("complete", sql::COMPLETE_WITHOUT_KEY)]),
+            commands: &[("complete", sql::COMPLETE_WITHOUT_KEY)],
         },
     ],
     scope: LockScope::Slot,
@@ -83,7 +83,7 @@ pub const INFO: Info = Info {
     epochs: Epochs::Granted,
     lock_at: LockAt::SlotRow,
     uses: &[Endpoint::Postgres],
-    transitions: machine_rows(&[
+    transitions: &[
         ("idle", "slot due", "looking"),
         ("looking", "due, or dead for the second time", "acquiring"),
         ("looking", "claimed, dead for the first time, or no answer", "waiting"),
@@ -118,8 +118,8 @@ pub const INFO: Info = Info {
         ("settling", "effect rejected", "releasing"),
         ("completing", "completed, ended by another replica, or no answer in time", "idle"),
         ("releasing", "released, taken over by another replica, or lease expired", "idle"),
-    ]),
-    commands: machine_rows(COMMANDS),
-    expected: machine_text(include_str!("expected.toml")),
-    about: machine_text(include_str!("about.md")),
+    ],
+    commands: COMMANDS,
+    expected: include_str!("expected.toml"),
+    about: include_str!("about.md"),
 };

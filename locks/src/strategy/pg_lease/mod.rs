@@ -1,7 +1,7 @@
 //! `pg-lease`: a lease in a Postgres row. One statement takes the lock, if its `where` clause allows it, and raises the
 //! lock's epoch. The database's clock measures the lease.
 
-use super::{Commands, Epochs, Info, LockAt, LockScope, Mutant, machine_rows, machine_text};
+use super::{Commands, Epochs, Info, LockAt, LockScope, Mutant};
 use crate::ids::Endpoint;
 
 #[cfg(feature = "strategies")]
@@ -35,34 +35,34 @@ pub const INFO: Info = Info {
             text: "The lease is compared with the replica's own clock: a replica whose clock is ahead takes a lock \
                    that is still held.",
             broken: true,
-            commands: machine_rows(&[
+            commands: &[
                 ("acquire", sql::ACQUIRE_REPLICA),
                 ("renew", sql::RENEW_REPLICA),
                 ("release", sql::RELEASE_REPLICA),
-            ]),
+            ],
         },
         Mutant {
             name: ZONE_LESS,
             text: "The end of the lease is stored without a time zone: sessions in other zones read a wrong time.",
             broken: true,
-            commands: machine_rows(&[
+            commands: &[
                 ("acquire", sql::ACQUIRE_ZONE_LESS),
                 ("renew", sql::RENEW_ZONE_LESS),
                 ("release", sql::RELEASE_ZONE_LESS),
-            ]),
+            ],
         },
         Mutant {
             name: NO_OWNER_CHECK,
             text: "Renewal and release do not check the owner: a late holder releases or extends another replica's lock.",
             broken: true,
-            commands: machine_rows(&[("renew", sql::RENEW_ANY), ("release", sql::RELEASE_ANY)]),
+            commands: &[("renew", sql::RENEW_ANY), ("release", sql::RELEASE_ANY)],
         },
         Mutant {
             name: HOST_TOKEN,
             text: "The token is the host name, and the lock is re-entrant for the same token: two processes on one \
                    host both hold the lock.",
             broken: true,
-            commands: machine_rows(&[("acquire", sql::OR_SAME_TOKEN)]),
+            commands: &[("acquire", sql::OR_SAME_TOKEN)],
         },
         Mutant {
             name: TIMEOUT_AS_GRANTED,
@@ -83,8 +83,8 @@ pub const INFO: Info = Info {
     epochs: Epochs::Granted,
     lock_at: LockAt::LocksRow,
     uses: &[Endpoint::Postgres],
-    transitions: machine_rows(super::lease::TRANSITIONS),
-    commands: machine_rows(COMMANDS),
-    expected: machine_text(include_str!("expected.toml")),
-    about: machine_text(include_str!("about.md")),
+    transitions: super::lease::TRANSITIONS,
+    commands: COMMANDS,
+    expected: include_str!("expected.toml"),
+    about: include_str!("about.md"),
 };

@@ -5,7 +5,7 @@
 //! transaction that is idle for [`BOUND`] leases. The replica does not trust its lock for longer than that either. A
 //! holder that is paused for longer loses the lock, just as it would lose a lease.
 
-use super::{Commands, Epochs, Info, LockAt, LockScope, Mutant, machine_rows, machine_text};
+use super::{Commands, Epochs, Info, LockAt, LockScope, Mutant};
 use crate::ids::Endpoint;
 
 #[cfg(feature = "strategies")]
@@ -58,7 +58,7 @@ pub const INFO: Info = Info {
             text: "The lock is taken in a REPEATABLE READ transaction: a replica that waited for it does not see what \
                    the last holder wrote.",
             broken: true,
-            commands: machine_rows(&[("begin", sql::BEGIN_REPEATABLE)]),
+            commands: &[("begin", sql::BEGIN_REPEATABLE)],
         },
         Mutant {
             name: NO_BOUND,
@@ -79,7 +79,7 @@ pub const INFO: Info = Info {
     epochs: Epochs::Minted,
     lock_at: LockAt::RowLock,
     uses: &[Endpoint::Postgres],
-    transitions: machine_rows(&[
+    transitions: &[
         ("idle", "slot due", "ensuring"),
         ("idle", "slot due, the row exists", "beginning"),
         ("idle", "slot due, and a guard checks epochs", "minting"),
@@ -127,8 +127,8 @@ pub const INFO: Info = Info {
         ("settling", "effect answered: end the transaction", "releasing"),
         ("releasing", "committed or rolled back, or the connection closed", "idle"),
         ("releasing", "released, but the effect is unanswered", "settling"),
-    ]),
-    commands: machine_rows(COMMANDS),
-    expected: machine_text(include_str!("expected.toml")),
-    about: machine_text(include_str!("about.md")),
+    ],
+    commands: COMMANDS,
+    expected: include_str!("expected.toml"),
+    about: include_str!("about.md"),
 };

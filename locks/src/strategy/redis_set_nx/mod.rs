@@ -3,7 +3,7 @@
 //!
 //! A failover, a restart or a clock jump of the node can lose the key, and the lock with it.
 
-use super::{Commands, Epochs, Info, LockAt, LockScope, Mutant, epochs, machine_rows, machine_text, redis_keys};
+use super::{Commands, Epochs, Info, LockAt, LockScope, Mutant, epochs, redis_keys};
 use crate::ids::Endpoint;
 
 #[cfg(feature = "strategies")]
@@ -37,7 +37,7 @@ const COMMANDS: Commands = &[
 ];
 
 const fn broken(name: &'static str, text: &'static str, commands: Commands) -> Mutant {
-    Mutant { name, text, broken: true, commands: machine_rows(commands) }
+    Mutant { name, text, broken: true, commands }
 }
 
 pub const INFO: Info = Info {
@@ -49,7 +49,7 @@ pub const INFO: Info = Info {
             name: WAIT_1,
             text: "A grant only counts once a replica of the node has it too (WAIT 1). Otherwise the lock is released.",
             broken: false,
-            commands: machine_rows(&[("confirm", redis_keys::WAIT)]),
+            commands: &[("confirm", redis_keys::WAIT)],
         },
         broken(
             PLAIN_DEL,
@@ -111,8 +111,8 @@ pub const INFO: Info = Info {
     epochs: Epochs::Minted,
     lock_at: LockAt::Keys { nodes: 1, quorum: 1 },
     uses: &[Endpoint::Redis(1)],
-    transitions: machine_rows(super::lease::MINTING_TRANSITIONS),
-    commands: machine_rows(COMMANDS),
-    expected: machine_text(include_str!("expected.toml")),
-    about: machine_text(include_str!("about.md")),
+    transitions: super::lease::MINTING_TRANSITIONS,
+    commands: COMMANDS,
+    expected: include_str!("expected.toml"),
+    about: include_str!("about.md"),
 };

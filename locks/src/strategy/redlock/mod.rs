@@ -2,7 +2,7 @@
 //! timeout. It holds the lock if three nodes granted it and the lease has time left, after subtracting the time that
 //! asking took and the possible drift of the nodes' clocks. Otherwise it releases the key on every node.
 
-use super::{Commands, Epochs, Info, LockAt, LockScope, Mutant, epochs, machine_rows, machine_text, redis_keys};
+use super::{Commands, Epochs, Info, LockAt, LockScope, Mutant, epochs, redis_keys};
 use crate::ids::Endpoint;
 use crate::setup::{Setup, StrategyName};
 
@@ -66,7 +66,7 @@ pub const INFO: Info = Info {
             name: PLAIN_DEL,
             text: "The release is a plain DEL: a late holder releases another replica's lock.",
             broken: true,
-            commands: machine_rows(&[("release", redis_keys::DELETE)]),
+            commands: &[("release", redis_keys::DELETE)],
         },
     ],
     scope: LockScope::Schedule,
@@ -74,10 +74,10 @@ pub const INFO: Info = Info {
     epochs: Epochs::Minted,
     lock_at: LockAt::Keys { nodes: NODES.len() as u8, quorum: QUORUM },
     uses: &NODES,
-    transitions: machine_rows(super::lease::MINTING_TRANSITIONS),
-    commands: machine_rows(COMMANDS),
-    expected: machine_text(include_str!("expected.toml")),
-    about: machine_text(include_str!("about.md")),
+    transitions: super::lease::MINTING_TRANSITIONS,
+    commands: COMMANDS,
+    expected: include_str!("expected.toml"),
+    about: include_str!("about.md"),
 };
 
 /// How long a restarted Redis node must not answer under this set-up, in milliseconds. Under `redlock/delayed-restart`

@@ -2,9 +2,10 @@
 //! (what the store says); the sink (what it accepted); the judge. New events never move marks that are already placed,
 //! so that a live run only slides the picture.
 
+use std::collections::BTreeMap;
+
 use crate::html::{Html, Size};
 use locks::judge::Job;
-use locks::sorted::Map;
 
 use crate::stage::Stage;
 use crate::stage::track::{Section, Span};
@@ -151,6 +152,6 @@ fn sections<'a>(stage: &'a Stage, shown: &'a ShownSchedules) -> impl Iterator<It
 }
 
 /// The event of the latest effect of each slot.
-fn last_of_slot(stage: &Stage) -> Map<&locks::ids::Slot, u64> {
+fn last_of_slot(stage: &Stage) -> BTreeMap<&locks::ids::Slot, u64> {
     stage.track.effects.iter().map(|effect| (&effect.slot, effect.seq)).collect()
 }

@@ -1,7 +1,8 @@
 //! Converts times to positions. The scale is linear, except that long periods without events are shortened to a fixed
 //! width. Positions count from the first event that is kept, so they do not change while the run goes on.
 
-use locks::sorted::Map;
+use std::collections::BTreeMap;
+
 
 /// Width of a shortened gap, in pixels.
 pub const GAP: f64 = 44.0;
@@ -38,12 +39,12 @@ impl Scale {
         let before = (BEFORE / per_us) as u64;
         let after = (AFTER / per_us) as u64;
         // Add space around the periods, and join those that touch.
-        let mut starts: Map<u64, u64> = Map::new();
+        let mut starts: BTreeMap<u64, u64> = BTreeMap::new();
         for (from, to) in busy {
             let from = from.saturating_sub(before).max(origin_us);
             // The page's clock may be behind an event. Then a period that lasts until now would end before its start.
             let to = to.saturating_add(after).max(from);
-            let end = starts.or_default(from);
+            let end = starts.entry(from).or_default();
             *end = (*end).max(to);
         }
         let mut joined: Vec<(u64, u64)> = Vec::new();

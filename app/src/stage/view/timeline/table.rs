@@ -1,7 +1,8 @@
 //! The timeline as a table, with the same marks as text.
 
+use std::cmp::Reverse;
+
 use locks::event::EffectAnswer;
-use locks::sorted::by_numbers;
 
 use super::{ShownSchedules, clashes, marks, schedule_of, sections};
 use crate::html::{Html, Size};
@@ -100,7 +101,7 @@ pub fn table(stage: &Stage, shown: &ShownSchedules, now_us: u64, max: usize) -> 
         };
         add("you", None, (cause.at_us, Some(cause.at_us)), what, false);
     }
-    by_numbers(&mut rows, |(at_us, _)| (u64::MAX - at_us, 0));
+    rows.sort_by_key(|(at_us, _)| Reverse(*at_us));
     rows.into_iter().take(max).map(|(_, row)| row).collect()
 }
 

@@ -3,9 +3,10 @@
 //! same way. Each direction takes at least 300 ms, so that it is visible. On a slow link it takes longer, up to 1.2 s,
 //! and the message waits in the middle.
 
+use std::cmp::Reverse;
+
 use locks::action::Direction;
 use locks::event::EffectAnswer;
-use locks::sorted::by_numbers;
 
 use super::labels::{LabelSpace, MapLabel};
 use super::{MapView, links};
@@ -99,7 +100,7 @@ pub fn svg(view: &MapView<'_>) -> String {
     let mut under_way: Vec<(&Packet, Place)> =
         view.stage.topology.packets.iter().filter_map(|packet| Some((packet, placed(view, packet)?))).collect();
     // Waiting messages get their place first, then the newest ones.
-    by_numbers(&mut under_way, |(packet, place)| (place.waits_us.is_none().into(), u64::MAX - packet.sent_us));
+    under_way.sort_by_key(|(packet, place)| (place.waits_us.is_none(), Reverse(packet.sent_us)));
     for (packet, place) in under_way {
         draw(view, packet, place, &mut space, &mut out);
     }
