@@ -35,10 +35,11 @@ use serde::{Deserialize, Serialize};
 
 use crate::event::Event;
 use crate::ids::{AttemptId, Slot};
-use crate::log_model::Grant;
+use crate::log_model::{Grant, SettledEffect};
 use crate::machine::Outcome;
 use facts::{AttemptFacts, Facts};
 pub use job::Job;
+use overlap::OpenSections;
 
 /// Version of the judge's rules. Raise it with every change that can change a log's verdict, so that the stored
 /// verdicts of earlier versions are computed again.
@@ -58,17 +59,23 @@ impl Judge {
 
     /// The verdict on the whole log so far. Provisional until the run has ended.
     pub fn verdict(&self) -> Verdict {
-        self.verdict_since(0, 0)
+        self.verdict_of(View::new(&self.facts, 0, 0), OpenSections::UntilLastReport)
     }
 
-    /// The verdict on attempts that began at or after `began_us`, and on findings that were completed at or after
-    /// `done_us`. Pages pass the times when the strategy and the guard were last changed.
+    /// The verdict that the stage shows: on attempts that began at or after `began_us`, and on findings that were
+    /// completed at or after `done_us`. These are the times when the strategy and the guard were last changed.
+    ///
+    /// Like everything else on the stage, this verdict takes a replica to be inside until the log says that it has
+    /// left. So an overlap counts from the event at which the second replica enters.
     pub fn verdict_since(&self, began_us: u64, done_us: u64) -> Verdict {
-        let view = View::new(&self.facts, began_us, done_us);
+        self.verdict_of(View::new(&self.facts, began_us, done_us), OpenSections::UntilNow)
+    }
+
+    fn verdict_of(&self, view: View, open: OpenSections) -> Verdict {
         let (missed_slots, open_slots) = outcomes::slots_without_effect(&view);
         Verdict {
             provisional: self.facts.ended.is_none(),
-            overlaps: overlap::find(&view),
+            overlaps: overlap::find(&view, open),
             effects_per_slot: effects::count(&view),
             stale_effects: stale::find(&view),
             foreign_releases: foreign::find(&view),
@@ -82,6 +89,11 @@ impl Judge {
     /// The number of attempts in the log so far.
     pub fn attempts(&self) -> usize {
         self.facts.attempts.len()
+    }
+
+    /// The accepted effects of the whole run, in order of arrival.
+    pub fn accepted_effects(&self) -> &[SettledEffect] {
+        &self.facts.accepted
     }
 
     /// Stale effects of the whole run. Later changes of the set-up do not matter.

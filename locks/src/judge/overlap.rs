@@ -23,11 +23,20 @@ struct Section<'a> {
     end: (u64, u64),
 }
 
-pub(super) fn find(view: &View) -> Vec<Finding> {
+/// How long a section counts as certain while the log does not have its end.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum OpenSections {
+    /// Until the latest event of its replica, unless the replica is stopped or waits at a gate.
+    UntilLastReport,
+    /// Up to and including the latest time in the log.
+    UntilNow,
+}
+
+pub(super) fn find(view: &View, open: OpenSections) -> Vec<Finding> {
     let mut by_schedule: BTreeMap<&str, Vec<Section>> = BTreeMap::new();
     for (id, attempt) in view.attempts() {
         if let (Some(lock), Some(start)) = (attempt.lock.as_deref(), attempt.entered) {
-            let end = end(view, id, attempt, start);
+            let end = end(view, id, attempt, start, open);
             by_schedule.entry(Job::of_lock(lock).schedule).or_default().push(Section { id, lock, start, end });
         }
     }
@@ -64,12 +73,16 @@ pub(super) fn find(view: &View) -> Vec<Finding> {
 }
 
 /// When a section ended: the earliest and the latest possible time, in microseconds.
-fn end(view: &View, id: &AttemptId, attempt: &AttemptFacts, start: Moment) -> (u64, u64) {
+fn end(view: &View, id: &AttemptId, attempt: &AttemptFacts, start: Moment, open: OpenSections) -> (u64, u64) {
     let facts = view.facts;
     let process = facts.processes.of_attempt(id);
     let known = attempt.left.or(process.and_then(|process| process.gone)).or(facts.ended);
     if let Some(end) = known {
         return (end.at_us, end.until_us);
+    }
+    if open == OpenSections::UntilNow {
+        let end_us = facts.now_us.saturating_add(1);
+        return (end_us, end_us);
     }
     // The run goes on. A replica that is stopped or waits at a gate is still inside. Any other replica was inside when
     // it wrote its latest event, but its `left` event may be on the way.
