@@ -10,7 +10,7 @@ use crate::visit::Visit;
 
 /// How often the page is opened.
 const TIMES: usize = 7;
-const LIMIT: Duration = Duration::from_secs(1);
+const LIMIT: Duration = Duration::from_millis(300);
 
 /// Stores the time at which the first frame with the map is done. Only the hydrated page draws the map.
 const NOTE: &str = "
@@ -40,11 +40,11 @@ pub async fn measure(visit: &Visit) -> Result<Figure, Failure> {
     Ok(Figure {
         what: "page interactive, cold cache".to_owned(),
         measured: seconds(median),
-        limit: Some("1 s"),
+        limit: Some("0.3 s"),
         over: median >= LIMIT,
         how: format!(
-            "`/lab` of a session that goes on, with the browser's cache emptied before: from the beginning of the visit \
-             to the end of the first frame of the page that came to life; median of {TIMES}, longest {}",
+            "`/lab` of a live session, with the browser's cache emptied before: from the beginning of the visit \
+             to the end of the first frame after hydration; median of {TIMES}, longest {}",
             seconds(took.longest())
         ),
     })
