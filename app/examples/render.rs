@@ -80,19 +80,6 @@ async fn log(Path(id): Path<String>, Query(query): Query<LogQuery>) -> String {
     pack_text(&events.into_iter().skip(query.after as usize).take(query.limit as usize).collect::<Vec<_>>())
 }
 
-#[derive(serde::Deserialize)]
-struct MachineQuery {
-    at: u64,
-    schedule: String,
-    replica: String,
-}
-
-async fn machine(Path(id): Path<String>, Query(query): Query<MachineQuery>) -> Html<String> {
-    let events = events(&id).unwrap_or_default();
-    let past = events.iter().take_while(|event| event.seq <= query.at);
-    Html(app::machine::html(past, &query.schedule, &query.replica))
-}
-
 #[tokio::main]
 async fn main() {
     let mut arguments = std::env::args().skip(1);
@@ -104,7 +91,6 @@ async fn main() {
         .route("/runs", get(async || runs()))
         .route("/runs/{id}", get(async |Path(id): Path<String>| run(&id, false)))
         .route("/api/runs/{id}/log", get(log))
-        .route("/api/runs/{id}/machine", get(machine))
         .fallback_service(tower_http::services::ServeDir::new(site));
     let listener = tokio::net::TcpListener::bind(&address).await.expect("cannot listen on the address");
     axum::serve(listener, pages).await.expect("the server failed");

@@ -6,7 +6,7 @@ use locks::event::{EndReason, Event, Whose};
 use serde::{Deserialize, Serialize};
 
 use crate::stage::Stage;
-use crate::stage::view::{figures, sessions};
+use crate::stage::view::sessions;
 
 /// A run as a page shows it: its state, and what the reader may do with it.
 #[derive(Clone, Debug, PartialEq, BorshSerialize, BorshDeserialize)]
@@ -20,11 +20,21 @@ pub struct RunPage {
     pub owner: bool,
     /// The event that is shown first, unless the address names one. `None`: the end of the run.
     pub at: Option<u64>,
-    /// For a run that has ended, markup with its title, strategies and verdict. Empty while it is live.
-    pub heading: String,
-    /// Whether the run is a graded schedule of the homework. The heading then shows its database sessions, and the
-    /// stage is hidden, because the run has no replicas.
-    pub is_homework: bool,
+    pub heading: Heading,
+}
+
+/// What is shown above the stage.
+#[derive(Clone, Debug, PartialEq, BorshSerialize, BorshDeserialize)]
+pub enum Heading {
+    None,
+    /// A notice that the previous lab was closed because no page showed it.
+    NewLab {
+        previous_run: String,
+    },
+    /// Title, strategies and verdict of a run that has ended.
+    Verdict,
+    /// The steps of a graded schedule of the homework. Such a run has no replicas, so most of the stage is hidden.
+    Homework(Vec<sessions::Step>),
 }
 
 impl RunPage {
@@ -33,12 +43,11 @@ impl RunPage {
         let mut stage = Stage::default();
         events.clone().for_each(|event| stage.push(event));
         if live {
-            return RunPage { id, stage, live, owner, at: None, heading: String::new(), is_homework: false };
+            return RunPage { id, stage, live, owner, at: None, heading: Heading::None };
         }
-        let (at, sessions) = (stage.opening(events.clone()), sessions::html(events));
-        let is_homework = sessions.is_some();
-        let heading = sessions.unwrap_or_else(|| figures::run_html(&id, &stage));
-        RunPage { id, stage, live, owner, at, heading, is_homework }
+        let at = stage.opening(events.clone());
+        let heading = sessions::steps(events).map_or(Heading::Verdict, Heading::Homework);
+        RunPage { id, stage, live, owner, at, heading }
     }
 }
 

@@ -10,7 +10,7 @@ use locks::setup::{ReplicaSetup, Setup, SetupChange};
 
 use app::stage::Stage;
 use app::stage::view::caption::{Caption, caption};
-use app::stage::view::figures::{figures, figures_html};
+use app::stage::view::figures::{figures, pending};
 use app::stage::view::timeline::{ShownSchedules, clashes};
 use sample::{Log, SETTLE};
 
@@ -96,11 +96,11 @@ fn missed_slots_are_unknown_while_a_slot_is_open() {
     log.finish(1100.0, &a, TaskState::Due, Outcome::Skipped, "cancelled");
     let (stage, open) = caption_of(&log);
     assert_eq!(figures(&stage).pop().unwrap().value, "–");
-    assert!(figures_html(&stage).contains("not settled yet") && open.why.contains("not settled yet"), "{open:?}");
+    assert!(pending(&stage).unwrap().contains("not settled yet") && open.why.contains("not settled yet"), "{open:?}");
     log.pause(2000.0, "B");
     let (stage, over) = caption_of(&log);
     assert_eq!(figures(&stage).pop().unwrap().value, "1");
-    assert!(!figures_html(&stage).contains("not settled yet") && over.why.contains("was not settled"), "{over:?}");
+    assert!(!pending(&stage).unwrap().contains("not settled yet") && over.why.contains("was not settled"), "{over:?}");
 }
 
 #[test]

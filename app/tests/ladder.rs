@@ -1,9 +1,10 @@
 //! The panel with the decisions of all guards, compared with what sinks really did.
 
 use crate::sample;
+use crate::stage::page;
 
 use app::stage::Stage;
-use app::stage::view::ladder::{Decision, Ladder, html, ladder};
+use app::stage::view::ladder::{Decision, Ladder, ladder};
 use locks::event::EffectAnswer;
 use locks::guard::Guard;
 use locks::setup::{Setup, SetupChange};
@@ -101,10 +102,10 @@ fn decision_is_unknown_if_the_grant_has_no_epoch() {
 #[test]
 fn without_a_late_effect_the_panel_is_empty() {
     assert_eq!(ladder_of(&dead_holder()), None);
-    let idle = html(None);
+    let idle = page(&dead_holder());
     assert!(idle.contains("What each guard would do") && idle.contains("current-epoch"));
     let stage = Stage::of(&rejected_effect().events);
     let go = Go { id: "A.1.5".parse().unwrap(), slot: settle_slot(16) };
     assert!(stage.track.effects.iter().any(|effect| effect.attempt == go.id));
-    assert!(html(ladder_of(&rejected_effect()).as_ref()).contains("rejects: 8 ≠ 9, current"));
+    assert!(page(&rejected_effect()).contains("rejects: 8 ≠ 9, current"));
 }

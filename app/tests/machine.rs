@@ -2,8 +2,8 @@
 
 use crate::sample;
 
-use app::machine::{Trace, html};
-use locks::event::Kind;
+use app::machine::{Positions, Trace, html};
+use locks::event::{Event, Kind};
 use locks::setup::{Setup, SetupChange};
 use sample::{Go, Log, SETTLE};
 
@@ -32,58 +32,56 @@ fn log() -> Log {
     log
 }
 
-/// The CSS class of a part of the picture.
-fn class(drawn: &str, part: &str) -> String {
-    let at = drawn.find(&format!("data-m=\"{part}\"")).unwrap_or_else(|| panic!("{part} in {drawn}"));
-    let class = drawn[..at].rfind("class=\"").unwrap() + 7;
-    drawn[class..].split('"').next().unwrap().to_owned()
+fn positions(events: &[Event], chosen: &str) -> Positions {
+    Positions::new(Trace::of(events, SETTLE), chosen)
 }
 
-fn badges(drawn: &str, state: &str) -> Vec<String> {
-    let at = drawn.find(&format!("data-m=\"w:{state}\"")).unwrap();
-    let inner = drawn[at..].split("</g>").next().unwrap();
-    inner
-        .split("</text>")
-        .filter_map(|part| part.rsplit('>').next().filter(|name| !name.is_empty()))
-        .map(str::to_owned)
-        .collect()
+#[test]
+fn every_transition_is_in_both_pictures_and_in_the_list() {
+    for info in locks::strategy::ALL {
+        let page = html(&Log::new(Setup { strategy: info.name.into(), ..Setup::live() }).events, SETTLE, "A");
+        for (from, on, to) in info.transitions {
+            assert_eq!(page.matches(&format!("<title>{from} → {to}: {on}<")).count(), 2, "{}: {on}", info.name);
+            assert_eq!(page.matches(&format!("<b>{from} → {to}</b> {on}<")).count(), 1, "{}: {on}", info.name);
+        }
+    }
 }
 
 #[test]
 fn replicas_are_shown_at_their_state() {
     let log = log();
-    let drawn = html(&log.events, SETTLE, "");
-    assert_eq!(badges(&drawn, "working"), ["A"]);
-    assert_eq!(badges(&drawn, "waiting"), ["B"]);
-    assert_eq!(badges(&drawn, "idle"), ["C"]);
-    assert!(badges(&drawn, ".").is_empty());
+    let drawn = positions(&log.events, "");
+    assert_eq!(drawn.replicas_in("working"), ["A"]);
+    assert_eq!(drawn.replicas_in("waiting"), ["B"]);
+    assert_eq!(drawn.replicas_in("idle"), ["C"]);
+    assert!(drawn.replicas_in(".").is_empty());
 }
 
 #[test]
 fn path_of_the_selected_replica_is_marked() {
     let log = log();
-    let of_a = html(&log.events, SETTLE, "");
-    assert_eq!(class(&of_a, "s:working"), "sm-s lit s-a", "A entered last");
-    assert_eq!(class(&of_a, "s:acquiring"), "sm-s took");
-    assert_eq!(class(&of_a, "e:entering&gt;working"), "sm-e took");
-    assert_eq!(class(&of_a, "e:working&gt;effecting"), "sm-e next");
-    assert_eq!(class(&of_a, "e:acquiring&gt;waiting"), "sm-e");
+    let of_a = positions(&log.events, "");
+    assert_eq!(of_a.state_class("working"), "sm-s lit s-a", "A entered last");
+    assert_eq!(of_a.state_class("acquiring"), "sm-s took");
+    assert_eq!(of_a.transition_class("entering", "working"), "sm-e took");
+    assert_eq!(of_a.transition_class("working", "effecting"), "sm-e next");
+    assert_eq!(of_a.transition_class("acquiring", "waiting"), "sm-e");
 
-    let of_b = html(&log.events, SETTLE, "B");
-    assert_eq!(class(&of_b, "s:waiting"), "sm-s lit s-b");
-    assert_eq!(class(&of_b, "e:acquiring&gt;waiting"), "sm-e took");
-    assert!(of_b.contains("2×"), "B asked twice");
-    assert_eq!(badges(&of_b, "working"), ["A"], "the positions of the other replicas do not change");
+    let of_b = positions(&log.events, "B");
+    assert_eq!(of_b.state_class("waiting"), "sm-s lit s-b");
+    assert_eq!(of_b.transition_class("acquiring", "waiting"), "sm-e took");
+    assert!(html(&log.events, SETTLE, "B").contains("2×"), "B asked twice");
+    assert_eq!(of_b.replicas_in("working"), ["A"], "the positions of the other replicas do not change");
 }
 
 #[test]
 fn picture_of_an_earlier_event_ignores_later_ones() {
     let log = log();
     let entering = log.events.iter().position(|e| matches!(&e.kind, Kind::Strategy { to, .. } if to == "entering"));
-    let drawn = html(&log.events[..=entering.unwrap()], SETTLE, "A");
-    assert_eq!(class(&drawn, "s:entering"), "sm-s lit s-a");
-    assert_eq!(class(&drawn, "e:entering&gt;working"), "sm-e next");
-    assert_eq!(badges(&drawn, "idle"), ["B", "C"]);
+    let drawn = positions(&log.events[..=entering.unwrap()], "A");
+    assert_eq!(drawn.state_class("entering"), "sm-s lit s-a");
+    assert_eq!(drawn.transition_class("entering", "working"), "sm-e next");
+    assert_eq!(drawn.replicas_in("idle"), ["B", "C"]);
 }
 
 #[test]
@@ -91,11 +89,11 @@ fn finished_replica_stays_at_the_end_until_its_next_slot() {
     let mut log = log();
     let a = Go { id: "A.1.1".parse().unwrap(), slot: sample::settle_slot(1) };
     moves(&mut log, 1400.0, &a, &["working", "effecting", "effect sent", "leaving", "releasing", "idle"]);
-    let drawn = html(&log.events, SETTLE, "A");
-    assert_eq!(badges(&drawn, "."), ["A"]);
-    assert_eq!((class(&drawn, "s:.").as_str(), class(&drawn, "s:idle").as_str()), ("sm-s lit s-a", "sm-s took"));
+    let drawn = positions(&log.events, "A");
+    assert_eq!(drawn.replicas_in("."), ["A"]);
+    assert_eq!((drawn.state_class(".").as_str(), drawn.state_class("idle").as_str()), ("sm-s lit s-a", "sm-s took"));
     log.due(6000.0, "A", SETTLE);
-    assert_eq!(badges(&html(&log.events, SETTLE, "A"), "idle"), ["A", "C"]);
+    assert_eq!(positions(&log.events, "A").replicas_in("idle"), ["A", "C"]);
 }
 
 /// An attempt keeps the strategy under which it began. Later attempts use the new one.
@@ -103,9 +101,9 @@ fn finished_replica_stays_at_the_end_until_its_next_slot() {
 fn running_attempt_keeps_the_machine_of_its_strategy() {
     let mut log = log();
     log.set(2000.0, SetupChange { strategy: Some("redlock".into()), ..SetupChange::default() });
-    let drawn = html(&log.events, SETTLE, "A");
-    assert!(drawn.contains("State machine of pg-lease") && drawn.contains("idle under redlock"));
-    assert_eq!((badges(&drawn, "working"), badges(&drawn, "idle")), (vec!["A".to_owned()], vec![]));
+    let drawn = positions(&log.events, "A");
+    assert_eq!((drawn.strategy, drawn.status("C").as_str()), (Some("pg-lease"), "idle under redlock"));
+    assert_eq!((drawn.replicas_in("working"), drawn.replicas_in("idle")), (vec!["A".to_owned()], vec![]));
     assert!(html(&log.events, SETTLE, "C").contains("State machine of redlock"));
 }
 

@@ -9,21 +9,28 @@ use locks::machine::{LockState, Outcome, TaskState};
 use locks::packed::{pack_text, unpack_text};
 use locks::setup::{Setup, SetupChange};
 
+use app::data::RunPage;
 use app::stage::Stage;
 use app::stage::era::{eras, listed};
 use app::stage::history::History;
 use app::stage::replica::Process;
-use app::stage::view::caption::{caption, strategy_html};
+use app::stage::view::caption::{caption, strategy_note};
 use app::stage::view::card::{Card, Joint, card};
-use app::stage::view::figures::{figures, figures_html, run_html, settled_twice};
-use app::stage::view::lock_card::lock_card;
+use app::stage::view::figures::{duplicates, figures};
+use app::stage::view::lock_card::{Transition, lock_card};
 use app::stage::view::rows;
+use app::{Page, document};
 use sample::{Log, SETTLE, collision, dead_holder, paused_holder, rejected_effect};
 
 fn at_end(log: &Log) -> (Stage, u64) {
     let stage = Stage::of(&log.events);
     let now = stage.at_us;
     (stage, now)
+}
+
+/// The page of a stored run with this log.
+pub fn page(log: &Log) -> String {
+    document(Page::Run(Box::new(RunPage::new("run".to_owned(), log.events.iter(), false, false))))
 }
 
 fn card_of(log: &Log, name: &str) -> Card {
@@ -44,10 +51,13 @@ fn without_a_lock_all_replicas_overlap_and_settle() {
     let shown = caption(&stage, SETTLE, now);
     assert_eq!(shown.chip, Some("Overlap"));
     assert_eq!(shown.what, "A, B and C are inside at the same time.");
-    assert_eq!(settled_twice(&stage), 5, "every finished slot was settled three times");
+    assert_eq!(
+        duplicates(&stage).unwrap(),
+        "bank settled 5 slots of dispatch-orders and settle-invoices more than once"
+    );
     let proof = figures(&stage)[1].event.and_then(|seq| log.events.iter().find(|event| event.seq == seq)).unwrap();
     assert!(matches!(proof.kind, Kind::EffectSettled { nth: 3, .. }), "the latest of three: {proof:?}");
-    assert!(figures_html(&stage).contains("settle-invoices more than once"));
+    assert!(page(&log).contains("settle-invoices more than once"));
     let harmed: Vec<&str> = figures(&stage).iter().filter(|figure| figure.harm).map(|figure| figure.name).collect();
     assert!(harmed.contains(&"overlaps") && harmed.contains(&"effects per slot"), "{harmed:?}");
 }
@@ -214,15 +224,15 @@ fn lock_card_tells_overwritten_from_released() {
     let before = |log: &Log| {
         let (stage, now) = at_end(log);
         let lock = lock_card(&stage, SETTLE, now);
-        (lock.before, lock.machine.matches("sm-l took").count())
+        (lock.before, lock.path)
     };
     // Only the arrow of the grant is marked.
-    assert_eq!(before(&log), ("A, epoch 1, overwritten".to_owned(), 1));
+    assert_eq!(before(&log), ("A, epoch 1, overwritten".to_owned(), vec![Transition::Grant]));
     log.store_says(1020.0, &b, LockState::Free, None);
     assert_eq!(before(&log).0, "B, epoch 2, taken away");
     let mut log = Log::new(Setup { strategy: "pg-lease".into(), ..Setup::live() });
     log.lease_slot(1000.0, SETTLE, &["A"], 4);
-    assert_eq!(before(&log), ("A, epoch 4, released".to_owned(), 1));
+    assert_eq!(before(&log), ("A, epoch 4, released".to_owned(), vec![Transition::Release]));
 }
 
 #[test]
@@ -244,7 +254,7 @@ fn work_longer_than_the_lease_shows_a_warning() {
     let warns = |strategy: &str, work_ms: u64, renew: bool| {
         let strategy = strategy.into();
         let log = Log::new(Setup { strategy, work_ms, renew, lease_ms: 1500, ..Setup::live() });
-        strategy_html(&at_end(&log).0).contains("outlasts the lease")
+        page(&log).contains("outlasts the lease")
     };
     assert!(warns("pg-lease", 1500, false) && warns("redis-set-nx/look-then-take", 4000, false));
     assert!(!warns("pg-lease", 1499, false) && !warns("pg-lease", 4000, true));
@@ -392,8 +402,8 @@ fn stored_run_shows_all_strategies_and_the_verdict_on_the_whole_run() {
     assert_eq!(listed(&stage.history), "none, then pg-lease, then guard max-seen, then redlock, then guard none");
     assert_eq!(eras(&log.events), stage.history);
     assert!(figures(&stage).iter().all(|figure| figure.value == "0" || figure.value == "–"), "since redlock");
-    let html = run_html(&stage.run, &stage);
-    assert!(html.contains("none, then pg-lease") && html.contains("harm"), "{html}");
+    let html = page(&log);
+    assert!(html.contains("none, then pg-lease") && html.contains("which proves the latest case"), "{html}");
 }
 
 #[test]
@@ -405,11 +415,12 @@ fn process_without_a_pid_is_shown_as_starting() {
 
 #[test]
 fn strategy_text_marks_broken_variants() {
-    let how =
-        |name: &str| strategy_html(&Stage::of(&Log::new(Setup { strategy: name.into(), ..Setup::live() }).events));
-    assert!(how("pg-lease").contains("One row per lock") && !how("pg-lease").contains("broken"));
+    let how = |name: &str| {
+        strategy_note(&Stage::of(&Log::new(Setup { strategy: name.into(), ..Setup::live() }).events)).unwrap()
+    };
+    assert!(how("pg-lease").text.contains("One row per lock") && !how("pg-lease").is_broken);
     let mutant = how("pg-lease/no-owner-check");
-    assert!(mutant.contains("broken on purpose") && mutant.contains("do not check the owner"), "{mutant}");
+    assert!(mutant.is_broken && mutant.text.contains("do not check the owner"), "{mutant:?}");
 }
 
 #[test]
@@ -421,7 +432,7 @@ fn missed_slot_counts_as_harm_and_figures_have_explanations() {
     let (stage, _) = at_end(&log);
     let missed = figures(&stage).pop().unwrap();
     assert_eq!((missed.value.as_str(), missed.harm), ("1", true));
-    let html = figures_html(&stage);
+    let html = page(&log);
     assert!(
         html.contains("title=\"Slots that were due") && html.contains("title=\"Time from the latest fault"),
         "{html}"

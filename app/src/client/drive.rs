@@ -14,8 +14,6 @@ use crate::components::view_state::{Head, Stream, ViewState};
 
 /// Minimum time between two updates of texts and numbers.
 const WORDS_MS: f64 = 100.0;
-/// Minimum time between two runs of the judge.
-const JUDGE_MS: f64 = 300.0;
 /// Minimum time between two updates if the reader prefers reduced motion.
 const CALM_MS: f64 = 500.0;
 /// While playing, a period without events is shortened to this time.
@@ -31,7 +29,6 @@ struct FrameLoop {
     offset: Cell<f64>,
     last_frame: Cell<f64>,
     last_slide: Cell<f64>,
-    last_judge: Cell<f64>,
     gone: Cell<bool>,
 }
 
@@ -45,7 +42,6 @@ pub(crate) fn drive(state: ViewState) {
         offset: Cell::new(state.last_us() as f64 - now * 1000.0),
         last_frame: Cell::new(now),
         last_slide: Cell::new(0.0),
-        last_judge: Cell::new(0.0),
         gone: Cell::new(false),
     });
 
@@ -95,10 +91,6 @@ impl FrameLoop {
                 self.offset.set(self.offset.get().max(latest as f64 - now * 1000.0));
             }
             self.state.extend(events);
-            if now - self.last_judge.get() >= JUDGE_MS {
-                self.last_judge.set(now);
-                self.state.judge();
-            }
             if self.state.stream.get_untracked() == Stream::None {
                 listener.close();
             }

@@ -5,18 +5,19 @@ use leptos::prelude::*;
 use locks::event::Event;
 use locks::packed::unpack_text;
 use serde_json::Value;
-use wasm_bindgen::prelude::*;
 
 use crate::components::view_state::{Notice, ViewState};
 
 mod changes;
 mod drive;
 pub(crate) mod http;
+mod moves;
 mod stream;
 
 pub(crate) use changes::on_change;
 pub(crate) use drive::drive;
 use http::{Body, send};
+pub(crate) use moves::Moves;
 pub(crate) use stream::Listener;
 
 /// Number of events per request when the log is fetched.
@@ -42,12 +43,6 @@ pub(crate) fn is_narrow() -> bool {
 pub(crate) fn event_in_address() -> Option<u64> {
     let search = window().location().search().ok()?;
     web_sys::UrlSearchParams::new_with_str(&search).ok()?.get("at")?.parse().ok()
-}
-
-/// The value of an attribute on the clicked element or its nearest ancestor that has it.
-pub(crate) fn clicked(event: &web_sys::MouseEvent, attribute: &str) -> Option<String> {
-    let target = event.target()?.dyn_into::<web_sys::Element>().ok()?;
-    target.closest(&format!("[{attribute}]")).ok()??.get_attribute(attribute)
 }
 
 /// Keep a signal equal to the width of an element.
@@ -83,13 +78,8 @@ pub(crate) fn post_action(state: ViewState, action: Value) {
     });
 }
 
-/// Fetch text. The callback is boxed, not generic, so that this function is compiled only once.
-pub(crate) fn fetch_text(path: String, then: Box<dyn FnOnce(Result<String, Notice>)>) {
-    leptos::task::spawn_local(async move { then(send("GET", &path, Body::Empty).await) });
-}
-
-/// Fetch the log page by page until it reaches the events that the stream delivered, then call `then`.
-pub(crate) fn fetch_log(state: ViewState, then: impl FnOnce() + 'static) {
+/// Fetch the log page by page until it reaches the events that the stream delivered.
+pub(crate) fn fetch_log(state: ViewState) {
     leptos::task::spawn_local(async move {
         let id = state.id.get_value();
         let mut after = 0;
@@ -114,8 +104,5 @@ pub(crate) fn fetch_log(state: ViewState, then: impl FnOnce() + 'static) {
             }
         }
         state.finish_log();
-        if state.log_complete.get_untracked() {
-            then();
-        }
     });
 }

@@ -5,15 +5,16 @@ use leptos::prelude::*;
 
 use super::icons::Icon;
 use super::map::{self, Map};
-use super::view_state::{Part, view_state_of};
+use super::task_machine::TaskMachine;
+use super::view_state::view_state;
+use super::witnesses::{JointMark, Witnesses};
 use crate::stage::menu::Target;
 use crate::stage::replica::Process;
-use crate::stage::view::machine::TASK_BOX;
 use crate::stage::view::{card, hue};
 
 #[component]
 pub(crate) fn Cards() -> impl IntoView {
-    let state = view_state_of(Part::Cards);
+    let state = view_state();
     let names = Memo::new(move |_| state.with(|stage| stage.replicas.keys().cloned().collect::<Vec<_>>()));
     view! {
         <section
@@ -43,7 +44,7 @@ pub(crate) fn Cards() -> impl IntoView {
 
 #[component]
 fn CardView(name: String) -> impl IntoView {
-    let state = view_state_of(Part::Cards);
+    let state = view_state();
     let replica = StoredValue::new(name);
     let card = Memo::new(move |_| {
         let (schedule, now) = (state.schedule.get(), state.now.get());
@@ -60,47 +61,61 @@ fn CardView(name: String) -> impl IntoView {
         let selected = replica.with_value(|name| state.selected.read().as_ref() == Some(name));
         format!("card{process}{agrees}{}", if selected { " selected" } else { "" })
     };
-    let truth = Memo::new(move |_| card.read().truth());
     let name = replica.get_value();
+    let (label, hue) = (format!("Replica {name}"), hue(&name));
+    view! {
+        <article class=class aria-label=label>
+            <div class="card-top">
+                <CardHeader name card />
+                <TaskMachine path=Memo::new(move |_| card.read().path.clone()) hue />
+                <p class="state-w">{move || card.read().state}</p>
+            </div>
+            <Witnesses card />
+        </article>
+    }
+    .into_any()
+}
+
+#[component]
+fn CardHeader(name: String, card: Memo<card::Card>) -> impl IntoView {
+    let is_halted = move || matches!(card.read().process, Process::Stopped | Process::Dead);
+    // A folded card has room only for the more important joint.
+    let joint =
+        Memo::new(move |_| card.with(|card| if card.first.is_disagreement() { card.first } else { card.second }));
+    view! {
+        <header class="card-h">
+            <span class=format!("rep {} rep-l", hue(&name))>{name.clone()}</span>
+            <h3 class="name">{format!("Replica {name}")}</h3>
+            <span class="pid num">{move || card.read().pid.clone()}</span>
+            <span class="grow"></span>
+            <span class=move || if is_halted() { "chip chip-solid" } else { "chip" }>
+                <svg class="ic" aria-hidden="true"><use href=move || format!("#i-{}", card.read().chip.0) /></svg>
+                {move || card.read().chip.1.clone()}
+            </span>
+            <span class="fold show-s"><JointMark joint /></span>
+            {view_state().owner.then(|| view! { <MenuButton name=name.clone() /> })}
+        </header>
+    }
+    .into_any()
+}
+
+#[component]
+fn MenuButton(name: String) -> impl IntoView {
+    let state = view_state();
     let target = Target::Replica(name.clone());
     let target_text = target.to_string();
     let is_open = move || state.menu.read().as_ref().is_some_and(|opened| opened.target == target);
-    let expanded = Memo::new(move |_| if is_open() { "true" } else { "false" });
     view! {
-        <article class=class aria-label=format!("Replica {name}")>
-            <div class="card-top">
-                <header class="card-h">
-                    <span class=format!("rep {} rep-l", hue(&name))>{name.clone()}</span>
-                    <h3 class="name">"Replica " {name.clone()}</h3>
-                    <span class="pid num">{move || card.read().pid.clone()}</span>
-                    <span class="grow"></span>
-                    <span class=move || card.read().chip_class() inner_html=move || card.read().chip_html()></span>
-                    <span class="fold show-s" inner_html=move || card.read().fold()></span>
-                    <Show when=move || state.owner>
-                        <button
-                            class="btn btn-quiet btn-s btn-ic"
-                            id=move || replica.with_value(|name| format!("menu-{name}"))
-                            aria-haspopup="menu"
-                            data-to=target_text.clone()
-                            aria-expanded=expanded
-                            aria-label=move || replica.with_value(|name| format!("Actions for replica {name}"))
-                        >
-                            <Icon name="dots" />
-                        </button>
-                    </Show>
-                </header>
-                <svg
-                    class="tsm"
-                    viewBox=TASK_BOX
-                    preserveAspectRatio="xMinYMid meet"
-                    role="img"
-                    aria-label=move || format!("Task: {}", card.read().state)
-                    inner_html=move || card.read().machine.clone()
-                ></svg>
-                <p class="state-w">{move || card.read().state}</p>
-            </div>
-            <div class="truth" inner_html=move || truth.get()></div>
-        </article>
+        <button
+            class="btn btn-quiet btn-s btn-ic"
+            id=format!("menu-{name}")
+            aria-haspopup="menu"
+            data-to=target_text
+            aria-expanded=move || is_open().to_string()
+            aria-label=format!("Actions for replica {name}")
+        >
+            <Icon name="dots" />
+        </button>
     }
     .into_any()
 }

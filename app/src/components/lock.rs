@@ -1,20 +1,144 @@
-//! The column with the lock and, below it, what each guard would do with an effect that comes too late. The column is
-//! not interactive, so it is inserted as markup.
+//! The column with the lock, as its store reports it, and the guards below it.
 
 use leptos::prelude::*;
+use locks::machine::LockState;
 
+use super::badge::Badge;
+use super::guards::Guards;
 use super::view_state::view_state;
-use crate::stage::view::ladder::{self, ladder};
-use crate::stage::view::lock_card::lock_card;
+use crate::stage::view::hue;
+use crate::stage::view::lock_card::{LockCard, Transition, lock_card};
+
+/// Circumference of the ring that shows the time to live.
+const CIRCUMFERENCE: f64 = 226.2;
+
+/// The states of the lock, each with the left edge and the width of its box.
+const STATES: [(LockState, u32, u32); 3] =
+    [(LockState::Free, 4, 60), (LockState::Held, 114, 66), (LockState::Expired, 228, 62)];
 
 #[component]
 pub(crate) fn LockColumn() -> impl IntoView {
     let state = view_state();
-    let panels = move || {
+    let lock = Memo::new(move |_| {
         let (schedule, now) = (state.schedule.get(), state.now.get());
-        state.with(|stage| {
-            lock_card(stage, &schedule, now).html() + &ladder::html(ladder(stage, &schedule, now).as_ref())
-        })
+        state.with(|stage| lock_card(stage, &schedule, now))
+    });
+    view! {
+        <div class="col side">
+            <section class="panel" aria-label="Lock">
+                <header class="panel-h">
+                    <h2>"Lock " <code>{text(lock, |lock| &lock.name)}</code></h2>
+                    <span class="grow"></span>
+                    <span class="src">{text(lock, |lock| &lock.source)}</span>
+                </header>
+                <div class="lock-b"><TimeToLive lock /><LockFacts lock /></div>
+                <div class="lock-m"><LockMachine lock /></div>
+            </section>
+            <Guards />
+        </div>
+    }
+    .into_any()
+}
+
+/// One text of the panel, kept up to date.
+fn text(lock: Memo<LockCard>, read: fn(&LockCard) -> &String) -> impl Fn() -> String {
+    move || read(&lock.read()).clone()
+}
+
+#[component]
+fn TimeToLive(lock: Memo<LockCard>) -> impl IntoView {
+    let track = move || if lock.read().state == Some(LockState::Expired) { "tr-x" } else { "tr0" };
+    let colour = move || format!("tr1 r-{}", lock.read().ring.hue);
+    let dashes = move || format!("{:.1} {CIRCUMFERENCE}", lock.read().ring.part * CIRCUMFERENCE);
+    view! {
+        <svg class="ring" viewBox="0 0 92 92" role="img" aria-label=text(lock, |lock| &lock.ring.label)>
+            <circle cx="46" cy="46" r="36" class=track></circle>
+            <circle cx="46" cy="46" r="36" class=colour stroke-dasharray=dashes transform="rotate(-90 46 46)"></circle>
+            <text x="46" y="50" class="big">{text(lock, |lock| &lock.ring.value)}</text>
+            <text x="46" y="63" class="sm">{text(lock, |lock| &lock.ring.note)}</text>
+        </svg>
+    }
+    .into_any()
+}
+
+#[component]
+fn LockFacts(lock: Memo<LockCard>) -> impl IntoView {
+    let holder = Memo::new(move |_| lock.read().holder.clone());
+    let holder = move || match holder.get() {
+        Some(name) => view! { <span class="row row-5"><Badge name=name.clone() />" "{name}</span> }.into_any(),
+        None => "–".into_any(),
     };
-    view! { <div class="col side" inner_html=panels></div> }.into_any()
+    view! {
+        <dl class="kv">
+            <dt>"holder"</dt><dd class="b">{holder}</dd>
+            <dt>"epoch"</dt><dd class="num b">{text(lock, |lock| &lock.epoch)}</dd>
+            <dt>"token"</dt><dd class="mono">{text(lock, |lock| &lock.token)}</dd>
+            <dt>"before"</dt><dd>{text(lock, |lock| &lock.before)}</dd>
+            <Show when=move || lock.read().nodes.is_some()>
+                <dt>"nodes"</dt><dd class="num">{move || lock.read().nodes.clone()}</dd>
+            </Show>
+        </dl>
+    }
+    .into_any()
+}
+
+/// The lock's state machine. The latest transitions are dark, and a held lock has its holder's colour.
+#[component]
+fn LockMachine(lock: Memo<LockCard>) -> impl IntoView {
+    let holder =
+        Memo::new(move |_| lock.with(|lock| lock.holder.clone().filter(|_| lock.state == Some(LockState::Held))));
+    let label = move || match (holder.get(), lock.with(|lock| lock.state)) {
+        (Some(holder), _) => format!("Lock: held by {holder}."),
+        (_, Some(state)) => format!("Lock: {}.", state.name()),
+        (_, None) => "Lock: no store is asked.".to_owned(),
+    };
+    let state_box = move |(state, x, width): (LockState, u32, u32)| {
+        let class = |lit: &'static str, plain| move || if lock.read().state == Some(state) { lit } else { plain };
+        view! {
+            <rect x=x y="12" width=width height="24" rx="12" class=class("sm-n lit", "sm-n")></rect>
+            <text x=x + width / 2 y="28" class=class("t t-b", "t") text-anchor="middle">{state.name()}</text>
+        }
+        .into_any()
+    };
+    view! {
+        <svg viewBox="0 0 294 54" role="img" aria-label=label>
+            <Arrow lock transition=Transition::Grant />
+            <Arrow lock transition=Transition::Expire />
+            <Arrow lock transition=Transition::TakeOver />
+            <Arrow lock transition=Transition::Release />
+            {STATES.map(state_box).collect_view()}
+            {move || holder.get().map(|holder| view! { <HeldBy holder /> })}
+        </svg>
+    }
+    .into_any()
+}
+
+#[component]
+fn Arrow(lock: Memo<LockCard>, transition: Transition) -> impl IntoView {
+    let (line, x, y, name) = match transition {
+        Transition::Grant => ("M66 24H112", "89", "18", "grant"),
+        Transition::Expire => ("M182 20H226", "204", "14", "ttl over"),
+        Transition::TakeOver => ("M226 29H182", "204", "43", "take over"),
+        Transition::Release => ("M146 36C140 52 60 52 42 38", "92", "45", "release"),
+    };
+    let if_taken = |yes: &'static str, no| move || if lock.read().path.contains(&transition) { yes } else { no };
+    view! {
+        <path d=line class=if_taken("sm-l took", "sm-l") marker-end=if_taken("url(#ar)", "url(#ar0)")></path>
+        <text x=x y=y class=if_taken("sm-t took", "sm-t") text-anchor="middle">{name}</text>
+    }
+    .into_any()
+}
+
+/// Covers the box of the state "Held".
+#[component]
+fn HeldBy(holder: String) -> impl IntoView {
+    let hue = hue(&holder);
+    view! {
+        <g>
+            <rect x="114" y="12" width="66" height="24" rx="12" class=format!("f-{hue} lit-e")></rect>
+            <rect x="114" y="12" width="66" height="24" rx="12" fill=format!("url(#h{hue})")></rect>
+            <text x="147" y="28.5" class=format!("t t-7 i-{hue} h-{hue}") text-anchor="middle">"Held · "{holder}</text>
+        </g>
+    }
+    .into_any()
 }

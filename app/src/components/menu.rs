@@ -2,16 +2,16 @@
 //! The entries come from [`crate::stage::menu`] and do not change while the menu is open, so that nothing moves under
 //! the pointer. The menu always acts on the live run, and says so if the page shows an earlier moment.
 
-use leptos::ev::{KeyboardEvent, MouseEvent};
+use leptos::ev::KeyboardEvent;
 use leptos::html;
 use leptos::prelude::*;
 use wasm_bindgen::JsCast;
 use web_sys::HtmlElement;
 
+use super::badge::Badge;
+use super::icons::Icon;
 use super::map::focus;
-use super::view_state::{Head, ViewState, view_state};
-use crate::client;
-use crate::html::{Html, Size};
+use super::view_state::{ViewState, view_state};
 use crate::stage::menu::{Entry, EntryKind, Target, entries};
 use crate::stage::view::words;
 
@@ -29,37 +29,26 @@ pub(crate) struct Opened {
 }
 
 /// The entries for a target in the latest state of the run.
-pub(crate) fn live_entries(play: ViewState, target: &Target) -> Vec<Entry> {
-    untrack(|| play.with_live(|stage| entries(stage, target)))
+pub(crate) fn live_entries(state: ViewState, target: &Target) -> Vec<Entry> {
+    untrack(|| state.with_live(|stage| entries(stage, target)))
 }
 
 #[component]
 pub(crate) fn Menu() -> impl IntoView {
-    let play = view_state();
-    // The menu's entries, followed by those of each open submenu, each list with its title. The last list is visible.
-    let lists = RwSignal::new(Vec::<(String, Vec<Entry>)>::new());
-    let pop = NodeRef::<html::Div>::new();
-    Effect::new(move |_| {
-        let first = play.menu.read().as_ref().map(|opened| (opened.target.words(), live_entries(play, &opened.target)));
-        lists.set(first.into_iter().collect());
-    });
-    let content = Memo::new(move |_| {
-        let lists = lists.read();
-        let opened = play.menu.read();
-        let (Some((title, list)), Some(opened)) = (lists.last(), opened.as_ref()) else { return String::new() };
-        let ahead = (play.head.get() != Head::End).then(|| play.last_us().saturating_sub(play.now.get()));
-        list_html(opened, title, list, lists.len() > 1, ahead)
-    });
-    // When the list changes, place the popover within the window and focus the first entry.
-    Effect::new(move |_| {
-        content.track();
-        if let (Some(pop), Some(opened)) = (pop.get(), play.menu.get()) {
-            move_to(&pop, opened.place);
-            focus(".pop [role=menuitem]");
-        }
-    });
+    let state = view_state();
+    (move || state.menu.get().map(|opened| view! { <Popover opened /> })).into_any()
+}
+
+#[component]
+fn Popover(opened: Opened) -> impl IntoView {
+    let state = view_state();
+    let Opened { target, place, .. } = opened;
+    let label = format!("Actions for {}", target.words());
+    // The menu's entries, followed by those of each open submenu with its title. The last list is visible.
+    let lists = RwSignal::new(vec![(None::<String>, live_entries(state, &target))]);
+    let popover = NodeRef::<html::Div>::new();
     let close = move || {
-        if let Some(opened) = play.menu.try_update(Option::take).flatten() {
+        if let Some(opened) = state.menu.try_update(Option::take).flatten() {
             focus(&opened.back);
         }
     };
@@ -70,23 +59,29 @@ pub(crate) fn Menu() -> impl IntoView {
             close();
         }
     };
-    let choose = move |at: usize| {
-        let chosen = lists.read_untracked().last().and_then(|(_, list)| list.get(at)).cloned();
-        match chosen {
-            Some(Entry { kind: EntryKind::Action(action), .. }) => {
-                play.act(action);
-                close();
-            }
-            Some(Entry { label, kind: EntryKind::Submenu(list), .. }) => {
-                lists.update(|lists| lists.push((label, list)))
-            }
-            _ => {}
+    let choose = Callback::new(move |entry: Entry| match entry.kind {
+        EntryKind::Action(action) => {
+            state.act(action);
+            close();
         }
-    };
-    let on_click = move |event: MouseEvent| match client::clicked(&event, "data-at").as_deref() {
-        Some("back") => back(),
-        Some(at) => at.parse().into_iter().for_each(choose),
-        None => {}
+        EntryKind::Submenu(entries) => lists.update(|lists| lists.push((Some(entry.label), entries))),
+        EntryKind::Unavailable => {}
+    });
+    let visible_list = move || {
+        let (title, entries) = lists.read().last().cloned().unwrap_or_default();
+        // This effect runs when the new list is on the page, so that its height is known.
+        Effect::new(move |_| {
+            if let Some(popover) = popover.get() {
+                move_to(&popover, place);
+                focus(".pop [role=menuitem]");
+            }
+        });
+        view! {
+            <div role="none">
+                {title.map(|title| view! { <BackItem title back=Callback::new(move |()| back()) /> })}
+                {entries.into_iter().map(|entry| view! { <MenuItem entry choose /> }).collect_view()}
+            </div>
+        }
     };
     let on_key = move |event: KeyboardEvent| {
         match event.key().as_str() {
@@ -103,55 +98,68 @@ pub(crate) fn Menu() -> impl IntoView {
         event.stop_propagation();
     };
     view! {
-        <Show when=move || play.menu.read().is_some()>
-            <div class="veil" on:click=move |_| close()></div>
-            <div
-                class="pop"
-                role="menu"
-                aria-label=move || play.menu.read().as_ref().map(|opened| format!("Actions for {}", opened.target.words()))
-                node_ref=pop
-                on:keydown=on_key
-                on:click=on_click
-                inner_html=move || content.get()
-            ></div>
-        </Show>
+        <div class="veil" on:click=move |_| close()></div>
+        <div class="pop" role="menu" aria-label=label node_ref=popover on:keydown=on_key>
+            <MenuHeader target />
+            {visible_list}
+        </div>
     }
     .into_any()
 }
 
-fn list_html(opened: &Opened, title: &str, list: &[Entry], is_inner: bool, ahead: Option<u64>) -> String {
-    let mut html = Html::new();
-    html.class("p", "pop-h");
-    if let Target::Replica(name) | Target::Link(name, _) = &opened.target
-        && !name.contains('-')
-    {
-        html.badge(Some(name), Size::Small);
+#[component]
+fn MenuHeader(target: Target) -> impl IntoView {
+    let state = view_state();
+    let replica = match &target {
+        // A link can also start at a store, such as `redis-1`.
+        Target::Replica(name) | Target::Link(name, _) if !name.contains('-') => Some(name.clone()),
+        _ => None,
+    };
+    let ahead = move || words::short(state.with_live(|stage| stage.at_us).saturating_sub(state.now.get()));
+    view! {
+        <p class="pop-h">
+            {replica.map(|name| view! { <Badge name /> })}
+            <span class="b ink">{target.words()}</span>
+            <span class="grow"></span>
+            {move || (!state.is_at_end()).then(|| format!("acts on the live run, +{}", ahead()))}
+        </p>
     }
-    html.element("span", "b ink", &opened.target.words()).element("span", "grow", "");
-    if let Some(ahead) = ahead {
-        html.text(&format!("acts on the live run, +{}", words::short(ahead)));
+    .into_any()
+}
+
+/// The first item of a submenu, which closes it.
+#[component]
+fn BackItem(title: String, back: Callback<()>) -> impl IntoView {
+    view! {
+        <button role="menuitem" tabindex="-1" on:click=move |_| back.run(())>
+            <Icon name="prev" />
+            <span class="b">{title}</span>
+        </button>
+        <hr />
     }
-    html.close();
-    if is_inner {
-        html.open("button").attr("role", "menuitem").attr("tabindex", "-1").attr("data-at", "back");
-        html.icon("prev", false).element("span", "b", title).close().open("hr").close();
+    .into_any()
+}
+
+#[component]
+fn MenuItem(entry: Entry, choose: Callback<Entry>) -> impl IntoView {
+    let Entry { label, how, key, icon, kind } = entry.clone();
+    let has_submenu = matches!(kind, EntryKind::Submenu(_));
+    view! {
+        <button
+            role="menuitem"
+            tabindex="-1"
+            aria-haspopup=has_submenu.then_some("menu")
+            aria-disabled=(kind == EntryKind::Unavailable).then_some("true")
+            on:click=move |_| choose.run(entry.clone())
+        >
+            <Icon name=icon />
+            <span>{label}</span>
+            <span class="what">{how}</span>
+            {has_submenu.then(|| view! { <Icon name="right" /> })}
+            {(!has_submenu && !key.is_empty()).then(|| view! { <kbd>{key}</kbd> })}
+        </button>
     }
-    for (at, entry) in list.iter().enumerate() {
-        html.open("button").attr("role", "menuitem").attr("tabindex", "-1").attr("data-at", &at.to_string());
-        match entry.kind {
-            EntryKind::Submenu(_) => _ = html.attr("aria-haspopup", "menu"),
-            EntryKind::Unavailable => _ = html.attr("aria-disabled", "true"),
-            EntryKind::Action(_) => {}
-        }
-        html.icon(entry.icon, false).element("span", "", &entry.label).element("span", "what", &entry.how);
-        match entry.kind {
-            EntryKind::Submenu(_) => _ = html.icon("right", false),
-            _ if entry.key.is_empty() => {}
-            _ => _ = html.element("kbd", "", entry.key),
-        }
-        html.close();
-    }
-    html.finish()
+    .into_any()
 }
 
 /// Moves the popover close to a position, but keeps it within the window.

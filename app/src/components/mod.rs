@@ -2,21 +2,34 @@
 //! [`view_state::ViewState`] when the reader clicks something.
 
 pub(crate) mod announce;
+mod badge;
 pub(crate) mod caption;
 pub(crate) mod card;
 pub(crate) mod draw_schedule;
-mod drawn;
+mod event_link;
+mod figures;
+mod guards;
+mod heading;
 pub(crate) mod icons;
 pub(crate) mod inspector;
 pub(crate) mod keys;
 pub(crate) mod lock;
+pub(crate) mod machine;
 mod map;
 pub(crate) mod menu;
 pub(crate) mod notice;
-pub(crate) mod rows;
 pub(crate) mod run_bar;
 pub(crate) mod run_view;
 pub(crate) mod steps;
+mod task_machine;
 pub(crate) mod timeline;
 pub(crate) mod transport;
 pub(crate) mod view_state;
+mod witnesses;
+
+/// Renders a view that is never hydrated, so without the markers that Leptos adds for hydration.
+#[cfg(feature = "ssr")]
+fn static_html(view: impl FnOnce() -> leptos::prelude::AnyView) -> String {
+    use leptos::prelude::{Owner, RenderHtml};
+    Owner::new().with(|| view().to_html()).replace("<!>", "")
+}

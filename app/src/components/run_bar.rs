@@ -9,7 +9,6 @@ use serde_json::{Value, json};
 use super::icons::Icon;
 use super::keys::fire;
 use super::view_state::{ViewState, view_state};
-use crate::html::Html;
 use crate::stage::Stage;
 use crate::stage::view::words;
 
@@ -19,20 +18,6 @@ pub(crate) fn RunBar() -> impl IntoView {
     let setup = Memo::new(move |_| state.with_setup(|stage| stage.setup.clone()));
     let count = Memo::new(move |_| state.with_setup(|stage| stage.replicas.len()));
     let open = RwSignal::new(false);
-    // Replicas are added and removed one at a time. Clicks are ignored until the run has confirmed the last change.
-    let pending = RwSignal::new(false);
-    Effect::new(move |_| {
-        state.refused.track();
-        count.track();
-        pending.set(false);
-    });
-    let change_replicas = move |action: Option<Value>| {
-        if let (false, Some(action)) = (pending.get_untracked(), action) {
-            pending.set(true);
-            state.act(action);
-        }
-    };
-    let busy = move || if pending.get() { "true" } else { "false" };
     let id = state.id.get_value();
     let summary = move || {
         let n = count.get();
@@ -60,65 +45,8 @@ pub(crate) fn RunBar() -> impl IntoView {
                 <span class="muted">{summary}</span>
             </button>
             <div class=move || if open.get() { "setup open" } else { "setup" } id="setup">
-                <Pick
-                    label="Strategy"
-                    mono=true
-                    groups=strategies()
-                    value=Signal::derive(move || setup.read().strategy.to_string())
-                    change=|value| json!({ "strategy": value })
-                />
-                <Pick
-                    label="Guard"
-                    mono=true
-                    groups=guards()
-                    value=Signal::derive(move || words::guards(&setup.read().guard))
-                    change=|value| json!({ "guard": value })
-                />
-                <Number label="Lease" unit="ms" min=100 max=600_000 value=|setup| setup.lease_ms key="lease_ms" setup />
-                <Number label="Work" unit="ms" min=0 max=60_000 value=|setup| setup.work_ms key="work_ms" setup />
-                <Number label="Every" unit="s" min=1 max=60 value=|setup| setup.every_s key="every_s" setup />
-                <Pick
-                    label="Handler"
-                    mono=false
-                    groups=handlers()
-                    value=Signal::derive(move || words::handler(setup.read().handler).to_owned())
-                    change=|value| json!({ "handler": value })
-                />
-                <label class="check" title=words::RENEW>
-                    <input
-                        type="checkbox"
-                        disabled=!state.owner
-                        checked=setup.get_untracked().renew
-                        prop:checked=move || {
-                            state.refused.track();
-                            setup.read().renew
-                        }
-                        on:change=move |event| change_setup(state, json!({ "renew": event_target_checked(&event) }))
-                    />
-                    "Renew"
-                </label>
-                <span class="field">
-                    <span>"Replicas"</span>
-                    <span class="seg seg-s" role="group" aria-label="Replicas">
-                        <button
-                            aria-label="Remove a replica"
-                            disabled=move || { !state.owner || count.get() <= 1 }
-                            aria-disabled=busy
-                            on:click=move |_| change_replicas(last_replica(state).map(|name| json!({ "remove": name })))
-                        >
-                            <Icon name="minus" small=true />
-                        </button>
-                        <span class="num b ink">{count}</span>
-                        <button
-                            aria-label="Add a replica"
-                            disabled=move || { !state.owner || count.get() >= Setup::MAX_LIVE_REPLICAS }
-                            aria-disabled=busy
-                            on:click=move |_| change_replicas(unused_name(state).map(|name| json!({ "add": name })))
-                        >
-                            <Icon name="plus" small=true />
-                        </button>
-                    </span>
-                </span>
+                <Settings setup />
+                <ReplicaCount count />
             </div>
             <span class="grow hide-s"></span>
             {state.owner.then(|| view! { <StepSwitch /> })}
@@ -137,16 +65,110 @@ pub(crate) fn RunBar() -> impl IntoView {
     .into_any()
 }
 
+#[component]
+fn Settings(setup: Memo<Setup>) -> impl IntoView {
+    let state = view_state();
+    view! {
+        <Pick
+            label="Strategy"
+            mono=true
+            groups=strategies()
+            value=Signal::derive(move || setup.read().strategy.to_string())
+            change=|value| json!({ "strategy": value })
+        />
+        <Pick
+            label="Guard"
+            mono=true
+            groups=guards()
+            value=Signal::derive(move || words::guards(&setup.read().guard))
+            change=|value| json!({ "guard": value })
+        />
+        <Number label="Lease" unit="ms" min=100 max=600_000 value=|setup| setup.lease_ms key="lease_ms" setup />
+        <Number label="Work" unit="ms" min=0 max=60_000 value=|setup| setup.work_ms key="work_ms" setup />
+        <Number label="Every" unit="s" min=1 max=60 value=|setup| setup.every_s key="every_s" setup />
+        <Pick
+            label="Handler"
+            mono=false
+            groups=handlers()
+            value=Signal::derive(move || words::handler(setup.read().handler).to_owned())
+            change=|value| json!({ "handler": value })
+        />
+        <label class="check" title=words::RENEW>
+            <input
+                type="checkbox"
+                disabled=!state.owner
+                checked=setup.get_untracked().renew
+                prop:checked=move || {
+                    state.refused.track();
+                    setup.read().renew
+                }
+                on:change=move |event| change_setup(state, json!({ "renew": event_target_checked(&event) }))
+            />
+            "Renew"
+        </label>
+    }
+    .into_any()
+}
+
+#[component]
+fn ReplicaCount(count: Memo<usize>) -> impl IntoView {
+    let state = view_state();
+    // Replicas are added and removed one at a time. Clicks are ignored until the run has confirmed the last change.
+    let pending = RwSignal::new(false);
+    Effect::new(move |_| {
+        state.refused.track();
+        count.track();
+        pending.set(false);
+    });
+    let change_replicas = move |action: Option<Value>| {
+        if let (false, Some(action)) = (pending.get_untracked(), action) {
+            pending.set(true);
+            state.act(action);
+        }
+    };
+    let busy = move || if pending.get() { "true" } else { "false" };
+    view! {
+        <span class="field">
+            <span>"Replicas"</span>
+            <span class="seg seg-s" role="group" aria-label="Replicas">
+                <button
+                    aria-label="Remove a replica"
+                    disabled=move || { !state.owner || count.get() <= 1 }
+                    aria-disabled=busy
+                    on:click=move |_| change_replicas(last_replica(state).map(|name| json!({ "remove": name })))
+                >
+                    <Icon name="minus" small=true />
+                </button>
+                <span class="num b ink">{count}</span>
+                <button
+                    aria-label="Add a replica"
+                    disabled=move || { !state.owner || count.get() >= Setup::MAX_LIVE_REPLICAS }
+                    aria-disabled=busy
+                    on:click=move |_| change_replicas(unused_name(state).map(|name| json!({ "add": name })))
+                >
+                    <Icon name="plus" small=true />
+                </button>
+            </span>
+        </span>
+    }
+    .into_any()
+}
+
 /// A button that starts a new run in which replicas move only step by step. If they already do, they run freely in the
 /// new run.
 #[component]
 fn StepSwitch() -> impl IntoView {
     let gated = view_state().peek(Stage::is_gated);
     let (to, name) = if gated { ("false", "Run freely") } else { ("true", "Step by step") };
-    let button = format!(
-        r#"<button class="btn" name="gated" value="{to}" title="Starts a new run. The current run stays under Runs.">{name} <span class="sr">, starts a new run</span></button>"#
-    );
-    view! { <form method="post" action="/lab" inner_html=button></form> }.into_any()
+    view! {
+        <form method="post" action="/lab">
+            <button class="btn" name="gated" value=to title="Starts a new run. The current run stays under Runs.">
+                {name}
+                <span class="sr">", starts a new run"</span>
+            </button>
+        </form>
+    }
+    .into_any()
 }
 
 fn change_setup(state: ViewState, change: Value) {
@@ -213,52 +235,46 @@ fn Pick(
     change: fn(String) -> Value,
 ) -> impl IntoView {
     let state = view_state();
-    let options = Memo::new(move |_| options(&groups, &value.read()));
+    let listed: Vec<String> =
+        groups.iter().flat_map(|(_, choices)| choices).map(|choice| choice.value.clone()).collect();
+    // A scenario can set a value that is not offered here, such as a list of guards.
+    let unlisted = Memo::new(move |_| Some(value.get()).filter(|value| !listed.contains(value)));
+    let options = groups.into_iter().map(|group| view! { <Options group selected=value.get_untracked() /> });
     view! {
         <label class="field">
             <span>{label}</span>
             <select
                 class=if mono { "pick mono" } else { "pick" }
                 disabled=!state.owner
-                inner_html=move || options.get()
                 prop:value=move || {
                     state.refused.track();
                     value.get()
                 }
                 on:change=move |event| change_setup(state, change(event_target_value(&event)))
-            ></select>
+            >
+                {move || unlisted.get().map(|value| view! { <option selected>{value}</option> })}
+                {options.collect_view()}
+            </select>
         </label>
     }
     .into_any()
 }
 
-/// The markup of the options. If the current value is not an option, such as a list of guards, it is added first.
-fn options(groups: &[Group], current: &str) -> String {
-    let mut html = Html::new();
-    if !groups.iter().any(|(_, values)| values.iter().any(|choice| choice.value == current)) {
-        option(&mut html, &choice(current, ""), current);
+/// The options of a group, under its heading if it has one.
+#[component]
+fn Options(group: Group, selected: String) -> impl IntoView {
+    let (heading, choices) = group;
+    let option = |choice: Choice| {
+        let is_selected = choice.value == selected;
+        let label = format!("{}{}", choice.value, if choice.broken { " (broken)" } else { "" });
+        view! { <option value=choice.value title=choice.text selected=is_selected>{label}</option> }
+    };
+    let options = choices.into_iter().map(option).collect_view();
+    if heading.is_empty() {
+        options.into_any()
+    } else {
+        view! { <optgroup label=heading>{options}</optgroup> }.into_any()
     }
-    for (heading, values) in groups {
-        if !heading.is_empty() {
-            html.open("optgroup").attr("label", heading);
-        }
-        values.iter().for_each(|choice| option(&mut html, choice, current));
-        if !heading.is_empty() {
-            html.close();
-        }
-    }
-    html.finish()
-}
-
-fn option(html: &mut Html, choice: &Choice, current: &str) {
-    html.open("option").attr("value", &choice.value);
-    if !choice.text.is_empty() {
-        html.attr("title", &choice.text);
-    }
-    if choice.value == current {
-        html.attr("selected", "");
-    }
-    html.text(&choice.value).text(if choice.broken { " (broken)" } else { "" }).close();
 }
 
 /// A number field that changes one setting of the run.

@@ -5,12 +5,12 @@ use leptos::prelude::*;
 use super::announce::Announce;
 use super::caption::CaptionBar;
 use super::card::Cards;
+use super::heading::RunHeading;
 use super::inspector::Inspector;
 use super::keys;
 use super::lock::LockColumn;
 use super::menu::Menu;
 use super::notice::Notices;
-use super::rows::seek;
 use super::run_bar::RunBar;
 use super::steps::Steps;
 use super::timeline::TimelinePanel;
@@ -25,7 +25,7 @@ const ROOT: &str = "stage";
 #[cfg(feature = "ssr")]
 pub(crate) fn render(page: RunPage) -> String {
     let data = crate::data::embed(&page);
-    let class = if page.is_homework { "root told" } else { "root" };
+    let class = if matches!(page.heading, crate::data::Heading::Homework(_)) { "root told" } else { "root" };
     let stage = run_view(page).to_html();
     format!("<div id=\"{ROOT}\" class=\"{class}\">{stage}</div>{data}")
 }
@@ -43,7 +43,7 @@ pub fn hydrate() {
     }
 }
 
-fn run_view(page: RunPage) -> impl IntoView {
+fn run_view(page: RunPage) -> AnyView {
     let (at, heading) = (page.at, page.heading.clone());
     let steps = page.owner && page.live && page.stage.is_gated();
     let state = ViewState::new(page);
@@ -60,17 +60,7 @@ fn run_view(page: RunPage) -> impl IntoView {
         <RunBar />
         <div class="stage">
             <Notices />
-            {(!heading.is_empty())
-                .then(|| {
-                    view! {
-                        <section
-                            class="panel run-h wide"
-                            aria-label="This run"
-                            on:click=move |event| seek(state, &event)
-                            inner_html=heading
-                        ></section>
-                    }
-                })}
+            <RunHeading heading />
             <CaptionBar />
             {steps.then(|| view! { <Steps /> })}
             <div class="col">
@@ -83,4 +73,5 @@ fn run_view(page: RunPage) -> impl IntoView {
         <Menu />
         <Announce />
     }
+    .into_any()
 }

@@ -3,7 +3,7 @@
 //! instead.
 
 use leptos::prelude::*;
-use locks::event::{Event, Kind};
+use locks::event::Event;
 use serde_json::Value;
 
 pub(crate) use super::draw_schedule::Part;
@@ -15,6 +15,10 @@ use crate::stage::Stage;
 use crate::stage::history::History;
 use crate::stage::view::deed;
 use crate::stage::view::timeline::ShownSchedules;
+
+mod playhead;
+#[cfg(test)]
+mod tests;
 
 /// Initial scale of the timeline, in pixels per second.
 const DEFAULT_ZOOM: f64 = 420.0;
@@ -58,8 +62,6 @@ pub(crate) struct ViewState {
     live: StoredValue<Stage>,
     /// The stage at the playhead. `None` while the playhead is at the end of the run.
     scrubbed: StoredValue<Option<Stage>>,
-    /// The last event that the judge has seen.
-    judged: StoredValue<u64>,
     draws: DrawSchedule,
     /// Changes whenever this part of the stage is redrawn. See [`ViewState::for_part`].
     frame: RwSignal<u64>,
@@ -98,6 +100,8 @@ pub(crate) struct ViewState {
     pub log_complete: RwSignal<bool>,
     /// Whether the log is being fetched.
     fetching_log: StoredValue<bool>,
+    /// The latest move of the playhead that waits for the log.
+    waiting_move: StoredValue<Option<Box<dyn FnOnce() + Send + Sync>>>,
 }
 
 impl ViewState {
@@ -117,7 +121,6 @@ impl ViewState {
             frame_now: RwSignal::new(stage.at_us),
             live: StoredValue::new(stage),
             scrubbed: StoredValue::new(None),
-            judged: StoredValue::new(0),
             head: RwSignal::new(Head::End),
             playing: RwSignal::new(false),
             speed: RwSignal::new(1.0),
@@ -135,6 +138,7 @@ impl ViewState {
             tail: StoredValue::new(Vec::new()),
             log_complete: RwSignal::new(false),
             fetching_log: StoredValue::new(false),
+            waiting_move: StoredValue::new(None),
         }
     }
 
@@ -208,7 +212,7 @@ impl ViewState {
             return;
         }
         let ended = self.live.try_update_value(|stage| {
-            events.iter().for_each(|event| stage.push(event));
+            stage.extend(&events);
             stage.ended.is_some()
         });
         if self.log_complete.get_untracked() {
@@ -218,18 +222,8 @@ impl ViewState {
         }
         if ended == Some(true) {
             self.stream.set(Stream::None);
-            self.judge();
         }
         self.draws.mark_stale();
-    }
-
-    /// Pass the events that arrived since the last call to the judge.
-    pub(crate) fn judge(self) {
-        if self.judged.get_value() != self.last_seq() {
-            self.judged.set_value(self.last_seq());
-            self.live.update_value(Stage::judge);
-            self.draws.mark_stale();
-        }
     }
 
     /// The number of the last event of the run.
@@ -256,136 +250,17 @@ impl ViewState {
         self.confirmation.set(elsewhere.then(|| deed::in_live_run(action, ahead)));
     }
 
-    /// Move the playhead to the end of the run, and keep it there.
-    pub(crate) fn follow(self) {
-        self.confirmation.set(None);
-        self.playing.set(false);
-        self.pan.set(0.0);
-        self.scrubbed.set_value(None);
-        self.head.set(Head::End);
-        let now = self.last_us();
-        self.frame_now.set(now);
-        self.draws.draw_all(now);
-    }
-
-    /// Move the playhead to an event. The log is fetched first if it is not in memory.
-    pub(crate) fn seek(self, seq: u64) {
-        if !self.log_complete.get_untracked() {
-            self.fetch_log(move || self.seek(seq));
-            return;
-        }
-        let seq = seq.clamp(1, self.last_seq().max(1));
-        let stage = self.history.with_value(|history| history.at(seq));
-        // Events can arrive late, so use the latest time that the stage has seen. Otherwise the playhead would jump
-        // back.
-        let at_us = stage.at_us;
-        self.scrubbed.set_value(Some(stage));
-        self.head.set(Head::At(seq));
-        self.frame_now.set(at_us);
-        self.draws.draw_all(at_us);
-    }
-
-    /// Move the playhead to an event. If it is an effect, select its schedule, so that the reader sees it on the stage.
-    pub(crate) fn show_event(self, seq: u64) {
-        if !self.log_complete.get_untracked() {
-            self.fetch_log(move || self.show_event(seq));
-            return;
-        }
-        let schedule =
-            self.history.with_value(|history| match history.events().get(seq.saturating_sub(1) as usize)?.kind {
-                Kind::EffectSettled { ref slot, .. } => Some(slot.schedule.clone()),
-                _ => None,
-            });
-        if let Some(schedule) = schedule.filter(|schedule| *schedule != *self.schedule.read_untracked()) {
-            self.schedule.set(schedule);
-        }
-        self.seek(seq);
-    }
-
-    /// Move the playhead to a time.
-    pub(crate) fn seek_us(self, at_us: u64) {
-        if !self.log_complete.get_untracked() {
-            self.fetch_log(move || self.seek_us(at_us));
-            return;
-        }
-        let seq = self.history.with_value(|history| history.seq_at(at_us));
-        self.seek(seq);
-    }
-
-    /// Move the playhead by a number of events. If it reaches the last event, it follows the end of the run again.
-    pub(crate) fn step(self, by: i64) {
-        self.playing.set(false);
-        let at = match self.head.get_untracked() {
-            Head::End => self.last_seq(),
-            Head::At(seq) => seq,
-        };
-        let to = at.saturating_add_signed(by).max(1);
-        if to >= self.last_seq() && self.head.get_untracked() != Head::End {
-            self.follow();
-        } else if to < self.last_seq() {
-            self.seek(to);
+    /// Fetch the whole log into memory, unless it is there or on its way.
+    pub(crate) fn fetch_log(self) {
+        if !self.log_complete.get_untracked() && !self.fetching_log.get_value() {
+            self.fetching_log.set_value(true);
+            client::fetch_log(self);
         }
     }
 
-    /// Start or stop the playhead.
-    pub(crate) fn toggle_playing(self) {
-        if self.is_at_end() {
-            if self.stream.get_untracked() == Stream::None {
-                self.seek(1);
-                self.playing.set(true);
-            } else {
-                // The run continues. Only the picture stops.
-                self.seek(self.last_seq());
-            }
-        } else {
-            self.playing.update(|playing| *playing = !*playing);
-        }
-    }
-
-    /// Move the playhead on to a time, applying the events until then. Returns false at the end of the run.
-    pub(crate) fn advance(self, to_us: u64) -> bool {
-        let Head::At(seq) = self.head.get_untracked() else { return false };
-        let mut at = seq;
-        self.history.with_value(|history| {
-            self.scrubbed.update_value(|scrubbed| {
-                let Some(stage) = scrubbed else { return };
-                for event in history.events().get(seq as usize..).unwrap_or_default() {
-                    if event.at_us > to_us {
-                        break;
-                    }
-                    stage.push(event);
-                    at = event.seq;
-                }
-                if at != seq {
-                    stage.judge();
-                }
-            });
-        });
-        if at >= self.last_seq() {
-            self.follow();
-            return false;
-        }
-        if at != seq {
-            self.head.set(Head::At(at));
-            self.draws.mark_stale();
-        }
-        self.frame_now.set(to_us);
-        true
-    }
-
-    /// The time of the next event after the playhead.
-    pub(crate) fn next_us(self) -> Option<u64> {
-        let Head::At(seq) = self.head.get_untracked() else { return None };
-        self.history.with_value(|history| history.events().get(seq as usize).map(|event| event.at_us))
-    }
-
-    /// Fetch the whole log into memory, then call `then`.
-    pub(crate) fn fetch_log(self, then: impl FnOnce() + 'static) {
-        if self.fetching_log.get_value() {
-            return;
-        }
-        self.fetching_log.set_value(true);
-        client::fetch_log(self, then);
+    fn after_fetching_log(self, move_playhead: impl FnOnce() + Send + Sync + 'static) {
+        self.waiting_move.set_value(Some(Box::new(move_playhead)));
+        self.fetch_log();
     }
 
     /// Add a page of the log. Returns the number of events in memory.
@@ -405,6 +280,10 @@ impl ViewState {
         self.fetching_log.set_value(false);
         self.log_complete.set(self.history.with_value(History::len) >= self.last_seq());
         self.draws.mark_stale();
+        let waiting_move = self.waiting_move.write_value().take();
+        if let Some(waiting_move) = waiting_move.filter(|_| self.log_complete.get_untracked()) {
+            waiting_move();
+        }
     }
 
     pub(crate) fn log_failed(self, notice: Notice) {

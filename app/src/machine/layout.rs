@@ -25,7 +25,7 @@ const PAIR: f64 = 4.0;
 
 /// The direction of the spine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Orientation {
+pub(crate) enum Orientation {
     /// The spine runs from left to right.
     Across,
     /// The spine runs from top to bottom.

@@ -2,10 +2,9 @@
 
 use locks::strategy::ALL;
 
-use super::draw::{Shown, svg};
+use super::draw::Drawing;
 use super::graph::Graph;
 use super::layout::{Box_, Layout, Orientation};
-use super::{Trace, picture};
 
 fn laid_out(graph: &Graph) -> [Layout; 2] {
     [
@@ -116,31 +115,11 @@ fn transitions_to_different_states_do_not_overlap() {
 }
 
 #[test]
-fn every_transition_is_in_both_pictures_and_in_the_list() {
-    for info in ALL {
-        let drawn = picture(info, &Trace::default(), "A");
-        for (from, on, to) in info.transitions {
-            assert_eq!(drawn.matches(&format!("data-m=\"e:{from}&gt;{to}\"")).count(), 2, "{}: {from} {to}", info.name);
-            assert_eq!(drawn.matches(&format!("data-m=\"l:{from}&gt;{to}\"")).count(), 1, "{}: {from} {to}", info.name);
-            assert!(drawn.contains(on), "{}: {on}", info.name);
-        }
-        assert_eq!(drawn.matches("data-m=\"s:.\"").count(), 2, "the end of {}", info.name);
-    }
-}
-
-#[test]
 fn the_horizontal_picture_fits_a_wide_screen_and_the_vertical_one_a_phone() {
     for info in ALL {
-        let graph = Graph::new(info.transitions);
-        let trace = Trace::default();
-        let shown = Shown { info, trace: &trace, whose: "A" };
-        let size = |way: Orientation| {
-            let drawn = svg(&graph, way, &shown);
-            let of = |name: &str| {
-                let from = drawn.find(&format!("{name}=\"")).unwrap() + name.len() + 2;
-                drawn[from..].split('"').next().unwrap().parse::<f64>().unwrap()
-            };
-            (of(" width"), of(" height"))
+        let size = |orientation| {
+            let drawing = Drawing::new(info.transitions, orientation);
+            (drawing.width, drawing.height)
         };
         let (across, down) = (size(Orientation::Across), size(Orientation::Down));
         assert!(across.0 <= 1384.0 && across.1 <= 260.0, "{}: {across:?}", info.name);

@@ -62,7 +62,7 @@ impl Trace {
         trace
     }
 
-    fn push(&mut self, event: &Event, schedule: &str) {
+    pub(crate) fn push(&mut self, event: &Event, schedule: &str) {
         match (&event.source, &event.kind) {
             (_, Kind::Began { setup, .. }) => {
                 self.setup = Setup::clone(setup);

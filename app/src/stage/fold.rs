@@ -4,6 +4,7 @@ use locks::action::Action;
 use locks::event::{Event, Kind, ProcessName, ProcessState, Source};
 use locks::ids::{AttemptId, Endpoint, Slot};
 use locks::log_model::LockReading;
+use locks::machine::TaskState;
 use locks::setup::{Setup, StrategyName};
 use locks::strategy::{self, LockAt};
 
@@ -52,6 +53,7 @@ impl Stage {
             }
             Kind::Set { setup, .. } => {
                 if self.history.last().is_none_or(|last| !last.has_setup(setup)) {
+                    self.guard_seq = event.seq;
                     self.begin_era(at, setup);
                 }
                 self.setup = Setup::clone(setup);
@@ -178,9 +180,10 @@ impl Stage {
                     attempt.machine.clone_from(to);
                 }
             }
-            Kind::GateReached { attempt, gate, .. } => {
+            Kind::GateReached { attempt, gate, text, params } => {
                 if let Some(attempt) = self.attempt_mut(attempt) {
                     attempt.gate = Some(gate.clone());
+                    attempt.next_command = view::rows::command(text, params);
                 }
             }
             Kind::GatePassed { attempt, .. } => {
@@ -225,6 +228,8 @@ impl Stage {
             Kind::Entered { attempt: id, lock, epoch } => {
                 let Some(attempt) = self.attempt_mut(id) else { return };
                 attempt.entered_us = Some(at);
+                // The replica reports this state with its next event, but links to an overlap lead to this one.
+                attempt.move_to(TaskState::Running, at);
                 let (schedule, began_us) = (attempt.slot.schedule.clone(), attempt.began_us);
                 let elsewhere = began_us < self.store_us;
                 self.track.end_wait(id, at);

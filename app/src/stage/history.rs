@@ -1,7 +1,8 @@
 //! A log in memory, for moving the playhead. Every 1,000 events it has a checkpoint of the stage. The stage at any
 //! event is computed from the checkpoint before that event and the events in between.
 
-use locks::event::Event;
+use locks::event::{Event, Kind};
+use locks::judge::Job;
 
 use super::Stage;
 
@@ -48,11 +49,21 @@ impl History {
         let seq = seq.min(self.len());
         let mut stage = self.checkpoints.get((seq.saturating_sub(1) / EVERY) as usize).cloned().unwrap_or_default();
         let from = stage.seq as usize;
-        for event in self.events.get(from..seq as usize).unwrap_or_default() {
-            stage.push(event);
-        }
-        stage.judge();
+        stage.extend(self.events.get(from..seq as usize).unwrap_or_default());
         stage
+    }
+
+    /// The schedule of the catalog that an event is about, if it is about one.
+    pub fn schedule_of(&self, seq: u64) -> Option<&str> {
+        let schedule = match &self.events.get(seq.checked_sub(1)? as usize)?.kind {
+            Kind::EffectSent { slot, .. } | Kind::EffectSettled { slot, .. } => &slot.schedule,
+            Kind::Sent { lock, .. }
+            | Kind::Answered { lock, .. }
+            | Kind::Granted { lock, .. }
+            | Kind::Entered { lock, .. } => Job::of_lock(lock).schedule,
+            _ => return None,
+        };
+        self.end.catalog.iter().map(|known| known.name.as_str()).find(|name| *name == schedule)
     }
 
     /// The number of the last event that happened at or before a time.

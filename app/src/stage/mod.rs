@@ -65,6 +65,8 @@ pub struct Stage {
     pub strategy_us: u64,
     /// When the strategy or the guard was last changed.
     pub guard_us: u64,
+    /// The event that last changed the strategy or the guard. 0: there was none.
+    pub guard_seq: u64,
     /// When the locks last moved to another place, because the strategy was changed.
     pub store_us: u64,
     /// The strategies and guards so far, in order. The last entry is the current one.
@@ -98,11 +100,14 @@ impl Stage {
     /// The stage at the end of a log.
     pub fn of<'a>(events: impl IntoIterator<Item = &'a Event>) -> Stage {
         let mut stage = Stage::default();
-        for event in events {
-            stage.push(event);
-        }
-        stage.judge();
+        stage.extend(events);
         stage
+    }
+
+    /// Apply the next events and judge them, so that the verdict describes the same moment as the rest of the stage.
+    pub fn extend<'a>(&mut self, events: impl IntoIterator<Item = &'a Event>) {
+        events.into_iter().for_each(|event| self.push(event));
+        self.judge();
     }
 
     /// Update the verdict. This is not done for each event, because the cost grows with the number of attempts.
@@ -121,9 +126,10 @@ impl Stage {
     pub fn opening<'a>(&self, events: impl IntoIterator<Item = &'a Event>) -> Option<u64> {
         let verdict = self.whole_verdict();
         let certain = |found: &&Finding| found.certain;
-        let overlap = verdict.overlaps.iter().find(certain).map(|found| (found.events.last().copied(), found.until_us));
+        let overlap =
+            verdict.overlaps.iter().find(certain).map(|found| (found.events.iter().max().copied(), found.until_us));
         let late = [&verdict.stale_effects, &verdict.foreign_releases].into_iter().flatten().filter(certain);
-        let late = late.filter_map(|found| found.events.last().copied()).min();
+        let late = late.filter_map(|found| found.events.iter().max().copied()).min();
         let (mut overlapping, mut duplicate, mut entered) = (None, None, None);
         for event in events {
             if let Some((began, until_us)) = overlap

@@ -99,6 +99,8 @@ pub struct AttemptView {
     /// Whether a store answered "busy" in the present try.
     is_busy: bool,
     pub gate: Option<Gate>,
+    /// The command or effect that the attempt sends when it passes its gate.
+    pub next_command: String,
     pub grant: Option<Grant>,
     pub entered_us: Option<u64>,
     pub left_us: Option<u64>,
@@ -127,6 +129,7 @@ impl AttemptView {
             is_asking: false,
             is_busy: false,
             gate: None,
+            next_command: String::new(),
             grant: None,
             entered_us: None,
             left_us: None,

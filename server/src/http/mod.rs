@@ -16,6 +16,7 @@
 //! | `GET /api/runs/{id}/log?after=N&limit=M` | a part of the event log |
 //! | `GET /api/runs/{id}/machine?at=N&schedule=S&replica=R` | the strategy's state machine at an event, as HTML |
 //! | `GET /api/runs/{id}/steps?at=N&schedule=S` | the next step of each replica at an event, as HTML |
+//! | `GET /api/runs/{id}/moves` | the moves of a step-by-step session that can be taken back |
 //! | `GET /api/runs/{id}/scenario` | the run as a scenario file |
 //! | `GET /api/runs/{id}/export` | the run as one JSON file |
 //! | `POST /api/runs/import` | store an exported file as a new run |

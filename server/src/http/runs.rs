@@ -15,6 +15,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use tokio::sync::Semaphore;
 
+use app::stage::Stage;
 use app::steps::MoveHistory;
 
 use super::App;
@@ -42,6 +43,7 @@ pub fn router() -> Router<App> {
         .route("/api/runs/{id}/log", get(log))
         .route("/api/runs/{id}/machine", get(machine))
         .route("/api/runs/{id}/steps", get(steps))
+        .route("/api/runs/{id}/moves", get(moves))
         .route("/api/runs/{id}/scenario", get(scenario))
         .route("/api/runs/{id}/export", get(export))
         .route("/api/runs/import", post(import).layer(DefaultBodyLimit::max(IMPORT_LIMIT)))
@@ -114,14 +116,23 @@ async fn steps(
 ) -> Result<Html<String>, ApiError> {
     let log = readable(&app, &id, &learner).await?;
     let events = log.page(0, usize::try_from(position.at).unwrap_or(usize::MAX));
-    let decided = match app.sessions.get(&id) {
-        Some(live) => {
-            let live::DecisionSummary { address, count, taken_back } = live.decision_summary().await;
-            Some(MoveHistory { moves: count, address, taken_back: taken_back.unwrap_or_default() })
-        }
-        None => None,
-    };
-    Ok(Html(app::steps::html(events.iter().map(|event| &**event), &position.schedule, decided.as_ref())))
+    let stage = Stage::of(events.iter().map(Arc::as_ref));
+    Ok(Html(app::steps::html(&stage, &position.schedule, move_history(&app, &id).await)))
+}
+
+/// The moves that can be taken back. `null` if the run has ended.
+async fn moves(
+    State(app): State<App>,
+    Path(id): Path<String>,
+    learner: Learner,
+) -> Result<Json<Option<MoveHistory>>, ApiError> {
+    readable(&app, &id, &learner).await?;
+    Ok(Json(move_history(&app, &id).await))
+}
+
+async fn move_history(app: &App, id: &str) -> Option<MoveHistory> {
+    let live::DecisionSummary { address, count, taken_back } = app.sessions.get(id)?.decision_summary().await;
+    Some(MoveHistory { moves: count, address, taken_back: taken_back.unwrap_or_default() })
 }
 
 async fn scenario(

@@ -80,5 +80,19 @@ async fn machine_shows_the_state_at_an_event_and_can_be_stepped() {
     chrome.keep("steps-phone").await;
     chrome.press("Step").await;
     chrome.until("A is about to leave", &at("A", "leave")).await;
+    let is_focused = "return document.activeElement.closest('.steps') !== null";
+    chrome.script("document.querySelector('[data-back]').focus()").await;
+
+    // The key z and the button each take one move back.
+    let status =
+        |text: &str| format!("return document.querySelector('.steps [role=status]').textContent.includes('{text}')");
+    chrome.until("the number of moves", &status("4 moves.")).await;
+    chrome.keys("z").await;
+    chrome.until("one move less", &status("Taken back: A. 3 moves.")).await;
+    chrome.until("A is about to write again", &at("A", "effect")).await;
+    assert_eq!(chrome.script(is_focused).await, true, "the panel keeps the focus while it changes");
+    chrome.press("Step back").await;
+    chrome.until("two moves less", &status("Taken back: A. 2 moves.")).await;
+    chrome.until("A is about to enter again", &at("A", "enter")).await;
     chrome.close().await;
 }

@@ -2,7 +2,8 @@
 
 use leptos::prelude::*;
 
-use crate::components::rows::Rows;
+use crate::components::badge::Badge;
+use crate::components::event_link::EventLink;
 use crate::components::view_state::{Part, view_state_of};
 use crate::stage::view::rows::{self, LogLine};
 
@@ -14,11 +15,7 @@ pub(super) fn Log() -> impl IntoView {
     let state = view_state_of(Part::Inspector);
     let filter = RwSignal::new(String::new());
     // The log is fetched only when this tab is opened.
-    Effect::new(move |_| {
-        if !state.log_complete.get_untracked() {
-            state.fetch_log(|| {});
-        }
-    });
+    Effect::new(move |_| state.fetch_log());
     let rows = Memo::new(move |_| {
         let pattern = filter.read().to_ascii_lowercase();
         let (seq, origin) = state.with(|stage| (stage.seq, stage.origin_us));
@@ -26,7 +23,7 @@ pub(super) fn Log() -> impl IntoView {
             let past = events.get(..(seq as usize).min(events.len())).unwrap_or_default();
             let lines = past.iter().rev().map(|event| rows::log_line(event, origin));
             let found = lines.filter(|line| matches(line, &pattern)).take(MAX_LINES);
-            found.map(|line| rows::log_row(&line, line.seq == seq)).collect::<Vec<_>>()
+            found.map(|line| (line.seq == seq, line)).collect::<Vec<_>>()
         })
     });
     view! {
@@ -61,9 +58,33 @@ pub(super) fn Log() -> impl IntoView {
                         <th class="w60">"what"</th>
                     </tr>
                 </thead>
-                <Rows state rows />
+                <tbody>
+                    <For
+                        each=move || rows.get()
+                        key=|(is_current, line)| (*is_current, line.seq)
+                        children=|(is_current, line)| view! { <LogRow line is_current /> }
+                    />
+                </tbody>
             </table>
         </div>
+    }
+    .into_any()
+}
+
+#[component]
+fn LogRow(line: LogLine, is_current: bool) -> impl IntoView {
+    let source = match line.replica {
+        Some(name) => view! { <Badge name /> }.into_any(),
+        None => line.source.into_any(),
+    };
+    view! {
+        <tr class:chg=is_current>
+            <td class="num"><EventLink seq=line.seq /></td>
+            <td class="r num">{line.at}</td>
+            <td>{source}</td>
+            <td>{line.kind}</td>
+            <td class="w60">{line.text}</td>
+        </tr>
     }
     .into_any()
 }

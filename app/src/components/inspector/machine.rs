@@ -1,28 +1,46 @@
-//! The tab with the strategy's state machine and each replica's position in it. The server draws the picture from the
-//! log, as of the event at the playhead. `live.js` fetches it from the address in `data-src` and replaces what has
-//! changed.
+//! The tab with the strategy's state machine and each replica's position in it, as of the event at the playhead.
 
 use leptos::prelude::*;
+use locks::event::Event;
 
-use crate::client;
-use crate::components::drawn::drawn;
-use crate::components::rows::seek;
+use crate::components::machine::StateMachine;
 use crate::components::view_state::{Part, view_state_of};
+use crate::machine::{Positions, Trace};
+
+/// Keeps the latest trace, so that only new events are read while the playhead moves forward.
+#[derive(Default)]
+struct TraceCache {
+    schedule: String,
+    events_read: usize,
+    trace: Trace,
+}
+
+impl TraceCache {
+    fn trace(&mut self, events: &[Event], schedule: String) -> Trace {
+        if schedule != self.schedule || events.len() < self.events_read {
+            *self = TraceCache { schedule, ..TraceCache::default() };
+        }
+        events[self.events_read..].iter().for_each(|event| self.trace.push(event, &self.schedule));
+        self.events_read = events.len();
+        self.trace.clone()
+    }
+}
 
 #[component]
 pub(super) fn Machine() -> impl IntoView {
     let state = view_state_of(Part::Inspector);
-    let source = move || {
-        state.now.track();
-        let (id, seq) = (state.id.get_value(), state.peek(|stage| stage.seq));
-        let (schedule, replica) = (state.schedule.get(), state.selected.get().unwrap_or_default());
-        format!("/api/runs/{id}/machine?at={seq}&schedule={schedule}&replica={replica}")
-    };
-    let choose = move |event: web_sys::MouseEvent| {
-        if let Some(replica) = client::clicked(&event, "data-rep") {
-            state.selected.set(Some(replica));
-        }
-        seek(state, &event);
-    };
-    drawn("mach scroll-x", "State machine", Box::new(source), Box::new(choose))
+    Effect::new(move |_| state.fetch_log());
+    let cache = StoredValue::new(TraceCache::default());
+    let positions = Memo::new(move |_| {
+        let (seq, schedule) = (state.with(|stage| stage.seq as usize), state.schedule.get());
+        let trace = state.with_log(|events| cache.write_value().trace(events.get(..seq).unwrap_or_default(), schedule));
+        Positions::new(trace, &state.selected.get().unwrap_or_default())
+    });
+    view! {
+        <div class="mach scroll-x" role="group" aria-label="State machine">
+            {move || (!state.log_complete.get()).then(|| view! { <p class="empty">"Loading the log …"</p> })}
+            <StateMachine positions selected=state.selected />
+        </div>
+    }
+    .into_any()
 }

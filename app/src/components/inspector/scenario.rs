@@ -3,6 +3,7 @@
 use leptos::prelude::*;
 
 use crate::client;
+use crate::client::http::{Body, send};
 use crate::components::icons::Icon;
 use crate::components::view_state::{Part, view_state_of};
 
@@ -17,11 +18,14 @@ pub(super) fn Scenario() -> impl IntoView {
     // Fetch the scenario again after each action.
     Effect::new(move |_| {
         steps.track();
-        let then = move |fetched| match fetched {
-            Ok(toml) => text.set(toml),
-            Err(notice) => state.notice.set(Some(notice)),
-        };
-        client::fetch_text(source.clone(), Box::new(then));
+        let source = source.clone();
+        leptos::task::spawn_local(async move {
+            match send("GET", &source, Body::Empty).await {
+                // The reader may have closed the tab in the meantime.
+                Ok(toml) => _ = text.try_set(toml),
+                Err(notice) => state.notice.set(Some(notice)),
+            }
+        });
     });
     let export = format!("/api/runs/{}/export", state.id.get_value());
     let race = move || {

@@ -2,21 +2,54 @@
 
 use leptos::prelude::*;
 
+use crate::components::badge::Badge;
+use crate::components::icons::Icon;
 use crate::components::view_state::{Part, view_state_of};
-use crate::stage::view::rows;
+use crate::stage::view::rows::{self, Cell, Sheet};
 
 #[component]
 pub(super) fn Sheets() -> impl IntoView {
     let state = view_state_of(Part::Inspector);
     let sheets = Memo::new(move |_| {
         let schedule = (!state.all_schedules.get()).then(|| state.schedule.get());
-        state.with(|stage| rows::sheets_html(&rows::sheets(stage, schedule.as_deref())))
+        state.with(|stage| rows::sheets(stage, schedule.as_deref()))
     });
     view! {
-        <div class="rk" inner_html=move || sheets.get()></div>
+        <div class="rk">
+            <For each=move || sheets.get() key=Sheet::clone children=|sheet| view! { <SheetTable sheet /> } />
+        </div>
         <p class="foot">
             "The newest rows of each table. Rows that the event at the playhead wrote are coloured. Every value was read from the store, nothing is computed."
         </p>
     }
     .into_any()
+}
+
+#[component]
+fn SheetTable(sheet: Sheet) -> impl IntoView {
+    let is_empty = sheet.rows.is_empty();
+    let heads = sheet.heads.into_iter().map(|(name, is_number)| view! { <th class:r=is_number>{name}</th> });
+    let rows = sheet.rows.into_iter().map(|(is_new, cells)| {
+        view! { <tr class:chg=is_new>{cells.into_iter().map(|cell| view! { <SheetCell cell /> }).collect_view()}</tr> }
+    });
+    view! {
+        <div>
+            <h3>{sheet.store}" "<span>{sheet.table}</span></h3>
+            <table class="rows">
+                <thead><tr>{heads.collect_view()}</tr></thead>
+                <tbody>{rows.collect_view()}</tbody>
+            </table>
+            {is_empty.then(|| view! { <p class="empty">"No row yet."</p> })}
+        </div>
+    }
+    .into_any()
+}
+
+#[component]
+fn SheetCell(cell: Cell) -> impl IntoView {
+    match cell.replica {
+        Some(name) => view! { <td><Badge name /></td> }.into_any(),
+        None if cell.harm => view! { <td class="bad b"><Icon name="oct" small=true />{cell.text}</td> }.into_any(),
+        None => view! { <td class=cell.number.then_some("r num")>{cell.text}</td> }.into_any(),
+    }
 }

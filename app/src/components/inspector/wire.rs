@@ -3,30 +3,30 @@
 use leptos::prelude::*;
 
 use super::Tab;
-use crate::client;
-use crate::components::rows::Rows;
-use crate::components::view_state::{Part, view_state_of};
-use crate::stage::view::rows;
+use crate::components::badge::Badge;
+use crate::components::event_link::EventLink;
+use crate::components::view_state::{Part, view_state, view_state_of};
+use crate::stage::view::rows::{self, WireLine};
+use crate::stage::view::sql::{self, Piece};
 
-/// A click on a command's state selects its replica and opens the tab with the state machine.
+/// Maximum number of commands shown.
+const MAX_LINES: usize = 40;
+/// Number of commands shown until the reader scrolls: a few more than fit. The rest would be a quarter of the page's
+/// elements, which the browser lays out at the start and after each jump of the playhead.
+const FIRST_LINES: usize = 15;
+
 #[component]
 pub(super) fn Wire(tab: RwSignal<Tab>) -> impl IntoView {
     let state = view_state_of(Part::Inspector);
-    let show_in_machine = move |event: web_sys::MouseEvent| {
-        if let Some(replica) = client::clicked(&event, "data-rep") {
-            state.selected.set(Some(replica));
-            tab.set(Tab::Machine);
-        }
-    };
+    let max_lines = RwSignal::new(FIRST_LINES);
+    let show_all = move |_| max_lines.set(MAX_LINES);
     let rows = Memo::new(move |_| {
         let schedule = (!state.all_schedules.get()).then(|| state.schedule.get());
         let now = state.now.get();
-        state.with(|stage| {
-            rows::wire(stage, schedule.as_deref(), now, 40).iter().map(rows::wire_row).collect::<Vec<_>>()
-        })
+        state.with(|stage| rows::wire(stage, schedule.as_deref(), now, max_lines.get()))
     });
     view! {
-        <div class="scroll-x tab-s" tabindex="0" role="group" aria-label="Commands, scrolls" on:click=show_in_machine>
+        <div class="scroll-x tab-s" tabindex="0" role="group" aria-label="Commands, scrolls" on:scroll=show_all>
             <table class="wire">
                 <thead>
                     <tr>
@@ -40,7 +40,9 @@ pub(super) fn Wire(tab: RwSignal<Tab>) -> impl IntoView {
                         <th class="w60">"command, as sent"</th>
                     </tr>
                 </thead>
-                <Rows state rows />
+                <tbody>
+                    <For each=move || rows.get() key=WireLine::clone children=move |line| view! { <WireRow line tab /> } />
+                </tbody>
             </table>
             <Show when=move || rows.read().is_empty()>
                 <p class="empty">
@@ -54,4 +56,50 @@ pub(super) fn Wire(tab: RwSignal<Tab>) -> impl IntoView {
         </div>
     }
     .into_any()
+}
+
+#[component]
+fn WireRow(line: WireLine, tab: RwSignal<Tab>) -> impl IntoView {
+    let WireLine { seq, replica, machine, .. } = line;
+    let class = if line.current { Some("cur") } else { line.open.then_some("open") };
+    let state = (!machine.is_empty()).then(|| view! { <StateLink seq replica=replica.clone() name=machine tab /> });
+    view! {
+        <tr class=class>
+            <td class="num"><EventLink seq /></td>
+            <td class="num r">{line.at}</td>
+            <td><span class="row row-5"><Badge name=replica /><span class="ink2">{format!("→ {}", line.to)}</span></span></td>
+            <td class=line.open.then_some("b")>{line.result}</td>
+            <td class="num r">{line.latency}</td>
+            <td class="ink2">{state}</td>
+            <td class="ink2">{line.task}</td>
+            <CommandCell text=line.text params=line.params />
+        </tr>
+    }
+    .into_any()
+}
+
+/// Opens the tab with the state machine, at the event at which a replica sent a command.
+#[component]
+fn StateLink(seq: u64, replica: String, name: String, tab: RwSignal<Tab>) -> impl IntoView {
+    let (state, selected) = (view_state(), replica.clone());
+    let show = move |_| {
+        state.selected.set(Some(selected.clone()));
+        state.show_event(seq);
+        tab.set(Tab::Machine);
+    };
+    view! {
+        <button class="link" title="Show this state in the state machine" data-rep=replica on:click=show>{name}</button>
+    }
+    .into_any()
+}
+
+/// A command with syntax highlighting, followed by the values of its parameters.
+#[component]
+fn CommandCell(text: String, params: String) -> impl IntoView {
+    let pieces = sql::pieces(&text).into_iter().map(|(piece, text)| match piece {
+        Piece::Plain => text.into_any(),
+        marked => view! { <span class=marked.class()>{text}</span> }.into_any(),
+    });
+    let params = (!params.is_empty()).then(|| view! { <span class="p">{format!(" -- {params}")}</span> });
+    view! { <td class="cmd">{pieces.collect_view()}{params}</td> }.into_any()
 }

@@ -8,7 +8,7 @@ use super::View;
 use crate::client;
 use crate::components::view_state::{Head, Part, view_state_of};
 use crate::stage::view::timeline::{self, Lanes, Mark};
-use crate::stage::view::words;
+use crate::stage::view::{hue, words};
 use crate::stage::wire::Wire;
 
 #[component]
@@ -126,20 +126,7 @@ pub(super) fn Picture(view: View) -> impl IntoView {
                         height=move || height() - 18.0
                         class="later"
                     ></rect>
-                    {move || {
-                        let not_asked = state.with(|stage| {
-                            (!stage.asks_a_store()).then(|| format!("not asked: {} asks no store", stage.setup.strategy))
-                        });
-                        not_asked
-                            .map(|text| {
-                                let y = lanes.read().store + lanes.read().store_height / 2.0 + 4.0;
-                                view! {
-                                    <text x="8" y=y class="t t-s">
-                                        {text}
-                                    </text>
-                                }
-                            })
-                    }}
+                    <NoStoreNote lanes />
                     <g clip-path="url(#past)">
                         <g transform=shift>
                             <g inner_html=move || ground.get()></g>
@@ -168,12 +155,36 @@ pub(super) fn Picture(view: View) -> impl IntoView {
     .into_any()
 }
 
+/// Explains the empty lane of the store if the strategy uses none.
+#[component]
+fn NoStoreNote(lanes: Memo<Lanes>) -> impl IntoView {
+    let state = view_state_of(Part::Timeline);
+    let note = move || {
+        state
+            .with(|stage| (!stage.asks_a_store()).then(|| format!("not asked: {} asks no store", stage.setup.strategy)))
+    };
+    let y = move || lanes.with(|lanes| lanes.store + lanes.store_height / 2.0 + 4.0);
+    view! { <text x="8" y=y class="t t-s">{note}</text> }.into_any()
+}
+
 #[component]
 fn LaneNames(lanes: Memo<Lanes>) -> impl IntoView {
     let state = view_state_of(Part::Timeline);
-    let names = Memo::new(move |_| {
-        let sink = state.with(|stage| stage.setup.sink.to_string());
-        timeline::lane_names(&lanes.read(), &sink)
-    });
-    view! { <div class="tl-lanes" aria-hidden="true" inner_html=move || names.get()></div> }
+    let replicas = move || lanes.read().replicas.iter().map(|(name, _)| name.clone()).collect::<Vec<_>>();
+    let replica_lane = |name: String| {
+        let class = format!("rep {}", hue(&name));
+        view! { <div class="ln-rep"><span class=class>{name}</span><span class="wide-only">"believes"</span></div> }
+    };
+    let sink = move || state.with(|stage| stage.setup.sink.to_string());
+    view! {
+        <div class="tl-lanes" aria-hidden="true">
+            <div class="ln-axis"></div>
+            <div class="ln-you">"you"</div>
+            <For each=replicas key=String::clone children=replica_lane />
+            <div class="ln-store"><span class="nm">"store"</span><span class="wide-only">"says"</span></div>
+            <div class="ln-sink"><span class="nm">{sink}</span><span class="wide-only">"took"</span></div>
+            <div class="ln-judge">"judge"</div>
+        </div>
+    }
+    .into_any()
 }

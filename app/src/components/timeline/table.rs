@@ -2,15 +2,17 @@
 
 use leptos::prelude::*;
 
+use crate::components::badge::Badge;
+use crate::components::icons::Icon;
 use crate::components::view_state::{Part, view_state_of};
-use crate::stage::view::timeline;
+use crate::stage::view::timeline::{self, TableRow};
 
 #[component]
 pub(super) fn Table() -> impl IntoView {
     let state = view_state_of(Part::Timeline);
     let rows = Memo::new(move |_| {
         let (shown, now) = (state.shown_schedules(), state.now.get());
-        state.with(|stage| timeline::table_html(&timeline::table(stage, &shown, now, 60)))
+        state.with(|stage| timeline::table(stage, &shown, now, 60))
     });
     view! {
         <div class="scroll-x tl-table" tabindex="0" role="group" aria-label="Timeline as a table, newest first">
@@ -24,9 +26,30 @@ pub(super) fn Table() -> impl IntoView {
                         <th>"what"</th>
                     </tr>
                 </thead>
-                <tbody inner_html=move || rows.get()></tbody>
+                <tbody>
+                    // Two marks can have the same text, so the position is part of the key.
+                    <For
+                        each=move || rows.get().into_iter().enumerate()
+                        key=Clone::clone
+                        children=|(_, row)| view! { <MarkRow row /> }
+                    />
+                </tbody>
             </table>
         </div>
+    }
+    .into_any()
+}
+
+#[component]
+fn MarkRow(row: TableRow) -> impl IntoView {
+    view! {
+        <tr>
+            <td>{row.replica.map(|name| view! { <Badge name /> })}" "{row.lane}</td>
+            <td class="r num">{row.from}</td>
+            <td class="r num">{row.to}</td>
+            <td class="r num">{row.duration}</td>
+            <td class=row.harm.then_some("bad b")>{row.harm.then(|| view! { <Icon name="oct" small=true /> })}{row.what}</td>
+        </tr>
     }
     .into_any()
 }

@@ -251,31 +251,31 @@ impl Caption {
     }
 }
 
-/// One sentence on how the strategy works, as markup. For a variant, the sentence says what differs. A set-up that
-/// cannot work is mentioned first.
-pub fn strategy_html(stage: &Stage) -> String {
-    let setup = &stage.setup;
-    let Ok((info, mutant)) = strategy::find(&setup.strategy) else { return String::new() };
-    let mut html = Html::new();
-    let text = mutant.map_or(info.text, |mutant| mutant.text);
-    html.class("p", "how").attr("title", text);
-    if info.has_lease && !setup.renew && setup.work_ms >= setup.lease_ms {
-        html.element("b", "", "The work outlasts the lease, and the lease is not renewed.").text(" ");
-    }
-    html.element("code", "", &setup.strategy.to_string()).text(": ");
-    if mutant.is_some_and(|mutant| mutant.broken) {
-        html.element("b", "", "broken on purpose").text(". ");
-    }
-    html.text(text);
-    html.finish()
+/// The line below the caption, which explains the strategy.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct StrategyNote {
+    pub name: String,
+    /// How the strategy works. For a variant: what differs.
+    pub text: &'static str,
+    /// Whether the variant is broken on purpose.
+    pub is_broken: bool,
+    /// Whether the work takes longer than the lease, which is not renewed.
+    pub outlasts_lease: bool,
 }
 
-/// The notice above a new lab, if the previous lab was closed because no page showed it. `run` is the id of the
-/// previous lab's run.
-pub fn after_html(run: &str) -> String {
-    let mut html = Html::new();
-    html.element("h2", "", "A new lab").open("span");
-    html.text("The previous lab was closed because no page showed it for a minute. Its run is stored: ");
-    html.open("a").attr("href", &format!("/runs/{run}")).text("watch it").close().text(".").close();
-    html.finish()
+/// `None` if this build does not contain the strategy.
+pub fn strategy_note(stage: &Stage) -> Option<StrategyNote> {
+    let setup = &stage.setup;
+    let (info, mutant) = strategy::find(&setup.strategy).ok()?;
+    Some(StrategyNote {
+        name: setup.strategy.to_string(),
+        text: mutant.map_or(info.text, |mutant| mutant.text),
+        is_broken: mutant.is_some_and(|mutant| mutant.broken),
+        outlasts_lease: info.has_lease && !setup.renew && setup.work_ms >= setup.lease_ms,
+    })
+}
+
+/// The heading of a new lab that follows the lab with this run.
+pub fn after_html(run: &str) -> crate::data::Heading {
+    crate::data::Heading::NewLab { previous_run: run.to_owned() }
 }

@@ -7,7 +7,7 @@ use locks::event::EffectAnswer;
 use locks::machine::{LockState, Outcome, TaskState};
 use locks::strategy::{LockAt, pg_row_lock};
 
-use super::{epoch_words, machine, words};
+use super::{epoch_words, words};
 use crate::stage::Stage;
 use crate::stage::lock::{HoldEnd, Lock};
 use crate::stage::replica::{AttemptView, Process, Replica};
@@ -67,8 +67,8 @@ pub struct Card {
     pub process: Process,
     /// Icon and text of the process's state.
     pub chip: (&'static str, String),
-    /// The state machine of the task, as SVG.
-    pub machine: String,
+    /// The states of the task so far. The last one is the current state.
+    pub path: Vec<TaskState>,
     /// The name of the task's current state.
     pub state: &'static str,
     pub believes: Witness,
@@ -112,7 +112,7 @@ pub fn card(stage: &Stage, name: &str, schedule: &str, now_us: u64) -> Card {
         },
         process: replica.process,
         chip: chip(replica, attempt, now_us),
-        machine: machine::task(attempt, name),
+        path: attempt.map_or_else(|| vec![TaskState::Scheduled], |attempt| attempt.path.clone()),
         state: attempt.map_or(TaskState::Scheduled, |attempt| attempt.state).name(),
         believes: belief(stage, replica, attempt, name, now_us),
         store: store_says(stage, lock, attempt, name, now_us),

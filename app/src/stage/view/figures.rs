@@ -1,15 +1,14 @@
-//! The judge's six figures, as values and as markup. In a live run they count from the last change of strategy or
-//! guard, so that the reader sees the effect of the change.
+//! The judge's six figures. In a live run they count from the last change of strategy or guard, so that
+//! the reader sees the effect of the change.
 
-use locks::event::EffectAnswer;
-use locks::ids::Slot;
 use locks::judge::{Finding, Verdict};
 
 use super::{listed, words};
-use crate::html::Html;
 use crate::stage::Stage;
-use crate::stage::era;
-use crate::stage::track::Effect;
+
+/// Explains the figure "overlaps".
+const OVERLAPS: &str =
+    "Pairs of replicas that were inside at the same time. A replica is inside until the log says that it has left";
 
 /// Explains the figure "takeover".
 pub const TAKEOVER: &str = "Time from the latest fault on a holder until another replica was granted its lock";
@@ -29,37 +28,39 @@ pub struct Figure {
     pub title: &'static str,
     /// Whether the value is a violation.
     pub harm: bool,
-    /// The event that proves the latest violation.
+    /// The event that proves the latest violation. At that event, the figure has its present value.
     pub event: Option<u64>,
 }
 
 /// The figures since the last change of strategy or guard.
 pub fn figures(stage: &Stage) -> Vec<Figure> {
-    figures_of(&stage.verdict, latest_duplicate(stage, &stage.verdict))
+    figures_of(stage, &stage.verdict, stage.guard_seq)
 }
 
 /// The figures of the whole run.
 pub fn whole_figures(stage: &Stage) -> Vec<Figure> {
-    let verdict = stage.whole_verdict();
-    figures_of(&verdict, latest_duplicate(stage, &verdict))
+    figures_of(stage, &stage.whole_verdict(), 0)
 }
 
-fn figures_of(verdict: &Verdict, duplicate: Option<u64>) -> Vec<Figure> {
+/// `first_seq` is the event from which the figures count. An overlap can begin earlier, but its link must not lead there.
+fn figures_of(stage: &Stage, verdict: &Verdict, first_seq: u64) -> Vec<Figure> {
     let count = |found: &[Finding]| found.iter().filter(|found| found.certain).count() as u64;
     let figure = |n: u64, one: &'static str, many: &'static str, allowed: u64, event: Option<u64>| Figure {
         value: words::grouped(n),
         title: "",
         name: if n == 1 { one } else { many },
         harm: n > allowed,
-        event: event.filter(|_| n > allowed),
+        event: event.filter(|_| n > allowed).map(|seq| seq.max(first_seq)),
     };
     let found = |one, many, found: &[Finding]| {
-        let latest = found.iter().rev().find(|found| found.certain);
-        figure(count(found), one, many, 0, latest.and_then(|found| found.events.last().copied()))
+        // Events can arrive late, so the proof is complete at the highest number, not at the latest time.
+        let proofs = found.iter().filter(|found| found.certain).flat_map(|found| &found.events);
+        figure(count(found), one, many, 0, proofs.max().copied())
     };
     let takeover = verdict.takeover_ms.last().copied().flatten();
+    let duplicate = worst_duplicate(stage, verdict);
     vec![
-        found("overlap", "overlaps", &verdict.overlaps),
+        Figure { title: OVERLAPS, ..found("overlap", "overlaps", &verdict.overlaps) },
         figure(u64::from(verdict.most_effects()), "effect per slot", "effects per slot", 1, duplicate),
         found("stale effect", "stale effects", &verdict.stale_effects),
         found("foreign release", "foreign releases", &verdict.foreign_releases),
@@ -84,100 +85,47 @@ fn missed(verdict: &Verdict) -> Figure {
     Figure { value, name: "missed", title, harm: count > 0, event: None }
 }
 
-/// How many slots are not settled yet.
-fn open_words(verdict: &Verdict) -> String {
-    match verdict.open_slots.as_slice() {
+/// The latest accepted effect of a slot with the most effects.
+fn worst_duplicate(stage: &Stage, verdict: &Verdict) -> Option<u64> {
+    let most = verdict.most_effects();
+    let mut effects = stage.judge.accepted_effects().iter();
+    effects.rfind(|effect| verdict.effects_per_slot.get(&effect.slot) == Some(&most)).map(|effect| effect.at.seq)
+}
+
+/// Says which slots are not settled yet. There is a text for as long as the run is live, so that the content below does
+/// not move when a slot is settled.
+pub fn pending(stage: &Stage) -> Option<String> {
+    stage.ended.is_none().then(|| match stage.verdict.open_slots.as_slice() {
         [] => "no slot pending".to_owned(),
         [slot] => format!("slot {} not settled yet", words::clock(slot.fire_ms)),
         more => format!("{} slots not settled yet", more.len()),
-    }
+    })
 }
 
-/// Number of slots that were settled more than once since the last change of strategy or guard.
-pub fn settled_twice(stage: &Stage) -> usize {
-    twice(stage).count()
-}
-
-fn twice(stage: &Stage) -> impl Iterator<Item = &Slot> {
-    stage.verdict.effects_per_slot.iter().filter(|(_, effects)| **effects > 1).map(|(slot, _)| slot)
-}
-
-/// Names of the schedules with slots that were settled more than once.
-fn of_schedules(stage: &Stage) -> String {
-    let mut names: Vec<&str> = twice(stage).map(|slot| slot.schedule.as_str()).collect();
-    names.dedup();
-    listed(&names)
-}
-
-/// The latest accepted effect for a slot that was settled before, unless it is too old to be kept.
-fn latest_duplicate(stage: &Stage, verdict: &Verdict) -> Option<u64> {
-    let counts = |effect: &Effect| verdict.effects_per_slot.get(&effect.slot).is_some_and(|n| *n > 1);
-    let is_duplicate = |effect: &&Effect| effect.nth > 1 && effect.answer == EffectAnswer::Accepted && counts(effect);
-    stage.track.effects.iter().rev().find(is_duplicate).map(|effect| effect.seq)
-}
-
-/// Says from when the figures count. `None`: from the beginning of the run.
-pub fn since(stage: &Stage) -> Option<String> {
-    let guard = match stage.setup.guard.as_slice() {
-        [] => String::new(),
-        guards => format!(", guard {}", words::guards(guards)),
+/// Says how many slots were settled more than once since the last change of strategy or guard, if any.
+pub fn duplicates(stage: &Stage) -> Option<String> {
+    let slots = stage.verdict.effects_per_slot.iter().filter(|(_, effects)| **effects > 1);
+    let mut schedules: Vec<&str> = slots.map(|(slot, _)| slot.schedule.as_str()).collect();
+    let slots = match schedules.len() {
+        0 => return None,
+        1 => "1 slot".to_owned(),
+        count => format!("{count} slots"),
     };
-    (stage.guard_us > stage.origin_us).then(|| format!("since {}{guard}", stage.setup.strategy))
+    schedules.dedup();
+    Some(format!("{} settled {slots} of {} more than once", stage.setup.sink, listed(&schedules)))
 }
 
-pub fn figures_html(stage: &Stage) -> String {
-    let mut html = Html::new();
-    html.class("p", "since");
-    let since = since(stage);
-    match stage.catalog.len() > 1 {
-        true => html.text("all schedules").text(&since.map(|since| format!(", {since}")).unwrap_or_default()),
-        false => html.text(&since.unwrap_or_default()),
-    };
-    // Shown for as long as the run is live, so that the content below does not move when a slot is settled.
-    if stage.ended.is_none() {
-        html.element("span", "", &open_words(&stage.verdict));
+/// Says what the figures count. `None`: the whole run, which has only one schedule.
+pub fn scope(stage: &Stage) -> Option<String> {
+    let mut parts = Vec::new();
+    if stage.catalog.len() > 1 {
+        parts.push("all schedules".to_owned());
     }
-    let twice = settled_twice(stage);
-    if twice > 0 {
-        let slots = if twice == 1 { "slot" } else { "slots" };
-        let text = format!("{} settled {twice} {slots} of {} more than once", stage.setup.sink, of_schedules(stage));
-        html.class("span", "viol").icon("oct", true).text(&text).close();
-    }
-    html.close();
-    tally(&mut html, "Verdict so far, judged from the log", figures(stage));
-    html.finish()
-}
-
-/// The heading of a stored run as markup: title, strategies, and the verdict of the whole run.
-pub fn run_html(id: &str, stage: &Stage) -> String {
-    let mut html = Html::new();
-    html.element("h2", "", &stage.title).element("code", "", &era::listed(&stage.history));
-    html.class("a", "btn btn-s").attr("href", &format!("/runs/compare?run={id}")).text("Compare with …").close();
-    html.element("span", "grow", "").element("span", "muted", "the whole run");
-    tally(&mut html, "Verdict of the whole run", whole_figures(stage));
-    html.finish()
-}
-
-fn tally(html: &mut Html, label: &str, figures: Vec<Figure>) {
-    html.class("dl", "tally").attr("aria-label", label);
-    for figure in figures {
-        html.class("div", if figure.harm { "harm" } else { "" });
-        if !figure.title.is_empty() {
-            html.attr("title", figure.title);
+    if stage.guard_us > stage.origin_us {
+        parts.push(format!("since {}", stage.setup.strategy));
+        if !stage.setup.guard.is_empty() {
+            parts.push(format!("guard {}", words::guards(&stage.setup.guard)));
         }
-        html.element("dt", "", figure.name).open("dd");
-        if figure.harm {
-            html.icon("oct", true);
-        }
-        match figure.event {
-            Some(seq) => {
-                let title = format!("Show event #{seq}, which proves the latest case");
-                html.class("button", "link num").attr("title", &title).attr("data-seq", &seq.to_string());
-                html.text(&figure.value).close()
-            }
-            None => html.text(&figure.value),
-        };
-        html.close().close();
     }
-    html.close();
+    (!parts.is_empty()).then(|| parts.join(", "))
 }

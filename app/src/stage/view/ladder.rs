@@ -8,8 +8,7 @@ use locks::guard::{Guard, Seen, rejects};
 use locks::ids::{AttemptId, LockName, Slot};
 use locks::strategy::Epochs;
 
-use super::{epoch_words, hue, words};
-use crate::html::escaped;
+use super::{epoch_words, words};
 use crate::stage::Stage;
 use crate::stage::replica::Process;
 use crate::stage::track::{Effect, Flight};
@@ -213,43 +212,4 @@ fn why(guard: Guard, epoch: Option<u64>, seen: &Seen) -> String {
             Some(current) => format!("{epoch} ≠ {current}, current"),
         },
     }
-}
-
-/// The panel as markup.
-pub fn html(ladder: Option<&Ladder>) -> String {
-    let (mut rungs, mut hue_of) = (String::new(), 'n');
-    match ladder {
-        Some(ladder) => {
-            hue_of = hue(&ladder.replica);
-            for Rung { guard, decision, why, set } in &ladder.rungs {
-                let decision = match decision {
-                    Decision::Accepts => ("accepts: ", 'f'),
-                    Decision::Rejects => ("rejects: ", 's'),
-                    Decision::Unknown => ("", 'g'),
-                };
-                rung(&mut rungs, *guard, decision, why, *set, hue_of);
-            }
-        }
-        None => {
-            let text = "no late or second effect yet";
-            rung(&mut rungs, None, ("", 'g'), text, false, hue_of);
-            for guard in Guard::LADDER {
-                rung(&mut rungs, Some(guard), ("", 'g'), text, false, hue_of);
-            }
-        }
-    }
-    let (title, note) = ladder.map_or(("What each guard would do", ""), |ladder| (&ladder.title, &ladder.note));
-    format!(
-        r#"<section class="panel" aria-label="Guards"><header class="panel-h"><h2>{}</h2><span class="grow"></span><span class="src">{note}</span></header><dl class="ladder">{rungs}</dl></section>"#,
-        escaped(title)
-    )
-}
-
-fn rung(out: &mut String, guard: Option<Guard>, decision: (&str, char), why: &str, set: bool, hue: char) {
-    let name = guard.map_or_else(|| "none".to_owned(), |guard| guard.to_string());
-    let (class, set) = if set { (" b", " (set)") } else { ("", "") };
-    let (decision, fill) = decision;
-    *out += &format!(
-        r#"<div class="rung{class}"><svg viewBox="0 0 16 16" class="does-{fill} f-{hue} s-{hue}" aria-hidden="true"><path d="M8 1.5 14.5 8 8 14.5 1.5 8z"/><path d="M4.8 11.2 11.2 4.8"/></svg><dt class="mono">{name}</dt><dd>{decision}{why}{set}</dd></div>"#
-    );
 }

@@ -5,22 +5,18 @@ use locks::ids::{Endpoint, Token};
 use locks::machine::{LockState, TaskState};
 use locks::strategy::LockAt;
 
-use super::machine::LOCK_BOX;
-use super::{machine, ring, words};
-use crate::html::{Html, Size, escaped};
+use super::ring::{Ring, ring};
+use super::words;
 use crate::stage::Stage;
 use crate::stage::lock::{HoldEnd, PreviousHold};
 
 /// The content of the panel.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct LockCard {
     pub name: String,
     /// Where the information comes from.
     pub source: String,
-    /// The remaining time to live as a ring, as SVG.
-    pub ring: String,
-    /// The remaining time to live as text, for screen readers.
-    pub ring_words: String,
+    pub ring: Ring,
     pub holder: Option<String>,
     /// The current epoch, or a dash.
     pub epoch: String,
@@ -30,44 +26,19 @@ pub struct LockCard {
     pub nodes: Option<String>,
     /// The previous holder, and how its hold ended.
     pub before: String,
-    /// The lock's state machine, as SVG.
-    pub machine: String,
-    /// The state of the lock as text, for screen readers.
-    pub machine_words: String,
+    /// `None`: the strategy asks no store.
+    pub state: Option<LockState>,
+    /// The transitions that led to the state, since the previous hold.
+    pub path: Vec<Transition>,
 }
 
-impl LockCard {
-    /// The whole panel as markup.
-    pub fn html(&self) -> String {
-        let name = escaped(&self.name);
-        let LockCard { source, ring, ring_words, machine, machine_words, .. } = self;
-        let facts = self.facts();
-        format!(
-            r#"<section class="panel" aria-label="Lock"><header class="panel-h"><h2>Lock <code>{name}</code></h2><span class="grow"></span><span class="src">{source}</span></header><div class="lock-b"><svg class="ring" viewBox="0 0 92 92" role="img" aria-label="{ring_words}">{ring}</svg><dl class="kv">{facts}</dl></div><div class="lock-m"><svg viewBox="{LOCK_BOX}" role="img" aria-label="{machine_words}">{machine}</svg></div></section>"#
-        )
-    }
-
-    /// The facts next to the ring, as the rows of a list.
-    pub fn facts(&self) -> String {
-        let mut html = Html::new();
-        html.element("dt", "", "holder").class("dd", "b");
-        match self.holder.as_deref() {
-            None => html.text("–"),
-            Some(holder) => {
-                html.class("span", "row row-5").badge(Some(holder), Size::Small).text(" ").text(holder).close()
-            }
-        };
-        html.close();
-        for (name, class, value) in
-            [("epoch", "num b", &self.epoch), ("token", "mono", &self.token), ("before", "", &self.before)]
-        {
-            html.element("dt", "", name).element("dd", class, value);
-        }
-        if let Some(nodes) = &self.nodes {
-            html.element("dt", "", "nodes").element("dd", "num", nodes);
-        }
-        html.finish()
-    }
+/// A transition of the lock's state machine.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Transition {
+    Grant,
+    Expire,
+    TakeOver,
+    Release,
 }
 
 /// Compute the panel of a schedule's lock.
@@ -77,7 +48,6 @@ pub fn lock_card(stage: &Stage, schedule: &str, now_us: u64) -> LockCard {
     let lock = stage.locks.get(&name).filter(|_| asked);
     let default = crate::stage::lock::Lock::default();
     let shown = lock.or_else(|| asked.then_some(&default));
-    let (ring, ring_words) = ring::ring(shown, now_us);
     let dash = || "–".to_owned();
     let held = lock.is_some_and(|lock| lock.state == LockState::Held);
     let was_taken = lock.and_then(|lock| lock.before.as_ref()).is_some_and(|before| was_taken(stage, before));
@@ -99,6 +69,11 @@ pub fn lock_card(stage: &Stage, schedule: &str, now_us: u64) -> LockCard {
         format!("{owner}{epoch}, {end}")
     });
     let nodes = nodes(stage, &name, lock.and_then(|lock| lock.token.as_ref()));
+    let (ended_by, granted_by) = match lock.and_then(|lock| lock.before.as_ref()).map(|before| before.end) {
+        Some(HoldEnd::Expired) => (Some(Transition::Expire), Transition::TakeOver),
+        Some(HoldEnd::Released) if !was_taken => (Some(Transition::Release), Transition::Grant),
+        _ => (None, Transition::Grant),
+    };
     LockCard {
         source: match (asked, lock.and_then(|lock| lock.endpoint)) {
             (false, _) => format!("{} asks no store", stage.setup.strategy),
@@ -109,8 +84,7 @@ pub fn lock_card(stage: &Stage, schedule: &str, now_us: u64) -> LockCard {
                 None => format!("as {endpoint} reports it"),
             },
         },
-        ring,
-        ring_words,
+        ring: ring(shown, now_us),
         holder: lock.and_then(|lock| lock.owner.as_ref()).map(|owner| owner.replica.clone()),
         epoch: lock.and_then(|lock| lock.epoch).map_or_else(dash, |epoch| epoch.to_string()),
         token: lock.and_then(|lock| lock.token.as_ref()).map_or_else(dash, |token| words::token(&token.0)),
@@ -120,8 +94,8 @@ pub fn lock_card(stage: &Stage, schedule: &str, now_us: u64) -> LockCard {
             (n, least) if n >= least => format!("{}: a quorum", having.join(" ")),
             _ => format!("{}: no quorum", having.join(" ")),
         }),
-        machine: machine::lock(shown, was_taken),
-        machine_words: machine::lock_words(shown),
+        state: shown.map(|lock| lock.state),
+        path: ended_by.into_iter().chain(held.then_some(granted_by)).collect(),
         name,
     }
 }

@@ -1,5 +1,5 @@
 //! Everything that the page displays, computed from a stage and a time: values, texts and pictures, no components.
-//! Pictures are SVG markup. These functions are pure, so they are easy to test, and cheap to hydrate.
+//! Timeline and map are SVG markup (see [`crate::html`]). These functions are pure, so tests need no browser.
 //!
 //! | module | what it computes |
 //! |---|---|
@@ -9,8 +9,7 @@
 //! | [`figures`] | the judge's figures |
 //! | [`ladder`] | what each guard would do with a late or second effect |
 //! | [`lock_card`] | the lock: holder, epoch, time to live, state |
-//! | [`machine`] | the pictures of both state machines |
-//! | [`ring`] | the picture of a remaining time to live |
+//! | [`ring`] | the remaining time to live |
 //! | [`timeline`] | lanes and marks, as a picture and as a table |
 //! | [`topology`] | the map: links, stores, messages |
 //! | [`rows`] | the contents of the inspector |
@@ -20,12 +19,10 @@
 
 pub mod caption;
 pub mod card;
-mod card_html;
 pub mod deed;
 pub mod figures;
 pub mod ladder;
 pub mod lock_card;
-pub mod machine;
 pub mod ring;
 pub mod rows;
 pub mod sessions;

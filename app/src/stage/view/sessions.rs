@@ -1,35 +1,34 @@
 //! A stored run of the homework. Its actors are database sessions in a sandbox, not replicas with critical sections. So
-//! it is shown as a list of steps, each with its answer and the changes that it made. Rendered on the server only.
+//! it is shown as a list of steps, each with its answer and the changes that it made.
 
 use std::collections::BTreeMap;
 
+use borsh::{BorshDeserialize, BorshSerialize};
 use locks::action::{Action, Wait};
 use locks::event::{Event, Kind, Param, Reply};
 use serde_json::Value;
 
-use crate::html::{Html, Size};
-
 /// One step of the schedule and its results.
-struct Step {
+#[derive(Clone, Debug, PartialEq, BorshSerialize, BorshDeserialize)]
+pub struct Step {
     /// The event that began the step.
-    seq: u64,
+    pub seq: u64,
     /// The session. `None`: the grader itself.
-    session: Option<String>,
-    action: String,
-    answers: Vec<String>,
-    changes: Vec<String>,
+    pub session: Option<String>,
+    pub action: String,
+    pub answers: Vec<String>,
+    pub changes: Vec<String>,
     /// The rule that this step broke.
-    violation: Option<String>,
+    pub violation: Option<String>,
 }
 
-/// The heading and the steps as markup. `None` if the run does not belong to the homework.
-pub fn html<'a>(events: impl Iterator<Item = &'a Event>) -> Option<String> {
-    let (mut title, mut steps) = ("", Vec::<Step>::new());
+/// The steps of a run. `None` if the run does not belong to the homework.
+pub fn steps<'a>(events: impl Iterator<Item = &'a Event>) -> Option<Vec<Step>> {
+    let mut steps = Vec::<Step>::new();
     for event in events {
         match (&event.kind, steps.last_mut()) {
-            (Kind::Began { title: name, tag, .. }, _) => {
+            (Kind::Began { tag, .. }, _) => {
                 tag.as_ref().filter(|tag| tag.starts_with("homework/"))?;
-                title = name;
             }
             (Kind::StepBegan { action, .. }, _) => steps.push(step(event.seq, action)),
             (Kind::Answered { reply, .. }, Some(step)) => step.answers.push(answer(reply)),
@@ -44,42 +43,7 @@ pub fn html<'a>(events: impl Iterator<Item = &'a Event>) -> Option<String> {
             _ => {}
         }
     }
-    (!steps.is_empty()).then(|| table(title, &steps))
-}
-
-fn table(title: &str, steps: &[Step]) -> String {
-    let mut html = Html::new();
-    html.element("h2", "sess", title);
-    html.element(
-        "p",
-        "ink2",
-        "A run of the homework: the steps of database sessions in a sandbox, which no longer exists. Click a number \
-         to see the log at that step.",
-    );
-    html.class("div", "scroll-x sess-t").attr("tabindex", "0").attr("role", "group").attr("aria-label", "The steps");
-    html.class("table", "rows tr-t").attr("id", "sessions").open("thead").open("tr");
-    for head in ["event", "session", "step", "answer", "changes"] {
-        html.element("th", "", head);
-    }
-    html.close().close().open("tbody");
-    for step in steps {
-        html.class("tr", if step.violation.is_some() { "fail" } else { "" });
-        let seq = step.seq.to_string();
-        html.open("td").class("button", "link num").attr("data-seq", &seq).text(&format!("#{seq}")).close().close();
-        html.open("td");
-        match &step.session {
-            Some(name) => html.badge(Some(name), Size::Small),
-            None => html.element("span", "muted", "grader"),
-        };
-        html.close().element("td", "w", &step.action).open("td");
-        html.text(&step.answers.join("; "));
-        if let Some(why) = &step.violation {
-            html.class("p", "viol").icon("oct", true).text(why).close();
-        }
-        html.close().element("td", "w", &step.changes.join("; ")).close();
-    }
-    html.close().close().close();
-    html.finish()
+    (!steps.is_empty()).then_some(steps)
 }
 
 fn step(seq: u64, action: &Action) -> Step {

@@ -3,8 +3,6 @@
 use locks::event::{Event, Kind, ProcessState, Source};
 
 use super::wire::{answer_words, result};
-use super::{Row, event_cell};
-use crate::html::{Html, Size};
 use crate::stage::view::{epoch_words, words};
 use crate::stage::wire::Answer;
 
@@ -42,19 +40,6 @@ pub fn log_line(event: &Event, origin_us: u64) -> LogLine {
         kind: kind.to_owned(),
         text,
     }
-}
-
-/// A line of the log as a table row. `current`: it is the event at the playhead.
-pub fn log_row(line: &LogLine, current: bool) -> Row {
-    let mut html = Html::new();
-    event_cell(&mut html, line.seq);
-    html.element("td", "r num", &line.at).open("td");
-    match &line.replica {
-        Some(name) => html.badge(Some(name), Size::Small),
-        None => html.text(&line.source),
-    };
-    html.close().element("td", "", &line.kind).element("td", "w60", &line.text);
-    Row { class: if current { "chg" } else { "" }, cells: html.finish() }
 }
 
 /// The name of an event's kind, and its content.

@@ -2,10 +2,7 @@
 
 use locks::event::{EffectAnswer, Param, Reply};
 
-use super::{Row, event_cell};
-use crate::html::{Html, Size};
 use crate::stage::Stage;
-use crate::stage::view::sql::{self, Piece};
 use crate::stage::view::words;
 use crate::stage::wire::{Answer, WireRow};
 
@@ -42,38 +39,6 @@ pub struct WireLine {
 pub fn wire(stage: &Stage, schedule: Option<&str>, now_us: u64, max: usize) -> Vec<WireLine> {
     let is_wanted = |row: &&WireRow| schedule.is_none_or(|schedule| schedule_of(row) == schedule);
     stage.wire.rows.iter().rev().filter(is_wanted).take(max).map(|row| wire_line(stage, row, now_us)).collect()
-}
-
-/// A line as a table row.
-pub fn wire_row(line: &WireLine) -> Row {
-    let mut html = Html::new();
-    event_cell(&mut html, line.seq);
-    html.element("td", "num r", &line.at);
-    html.open("td").class("span", "row row-5").badge(Some(&line.replica), Size::Small);
-    html.class("span", "ink2").text("→ ").text(&line.to).close().close().close();
-    html.element("td", if line.open { "b" } else { "" }, &line.result);
-    html.element("td", "num r", &line.latency).class("td", "ink2");
-    if !line.machine.is_empty() {
-        html.class("button", "link").attr("title", "Show this state in the state machine");
-        html.attr("data-seq", &line.seq.to_string()).attr("data-rep", &line.replica).text(&line.machine).close();
-    }
-    html.close().element("td", "ink2", &line.task);
-    html.class("td", "cmd");
-    for (piece, text) in sql::pieces(&line.text) {
-        match piece {
-            Piece::Plain => html.text(&text),
-            marked => html.element("span", marked.class(), &text),
-        };
-    }
-    if !line.params.is_empty() {
-        html.class("span", "p").text(" -- ").text(&line.params);
-    }
-    let class = match (line.current, line.open) {
-        (true, _) => "cur",
-        (_, true) => "open",
-        _ => "",
-    };
-    Row { class, cells: html.finish() }
 }
 
 fn schedule_of(row: &WireRow) -> &str {

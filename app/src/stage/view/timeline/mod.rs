@@ -22,7 +22,7 @@ pub use ground::{ground, scheduled};
 pub use marks::{Mark, marks};
 pub use mini::mini;
 pub use scale::{Piece, Scale};
-pub use table::{TableRow, table, table_html};
+pub use table::{TableRow, table};
 
 /// Height of the axis, in pixels.
 pub const AXIS: f64 = 18.0;

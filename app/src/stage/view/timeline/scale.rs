@@ -3,7 +3,6 @@
 
 use std::collections::BTreeMap;
 
-
 /// Width of a shortened gap, in pixels.
 pub const GAP: f64 = 44.0;
 /// Space before the first mark of a busy period, and after the last one for its label, in pixels.

@@ -5,13 +5,12 @@ use std::cmp::Reverse;
 use locks::event::EffectAnswer;
 
 use super::{ShownSchedules, clashes, marks, schedule_of, sections};
-use crate::html::{Html, Size};
 use crate::stage::Stage;
 use crate::stage::track::Span;
 use crate::stage::view::words;
 
 /// One mark as text.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct TableRow {
     pub lane: String,
     /// The replica of the lane, shown as its badge.
@@ -103,23 +102,4 @@ pub fn table(stage: &Stage, shown: &ShownSchedules, now_us: u64, max: usize) -> 
     }
     rows.sort_by_key(|(at_us, _)| Reverse(*at_us));
     rows.into_iter().take(max).map(|(_, row)| row).collect()
-}
-
-/// The rows as markup.
-pub fn table_html(rows: &[TableRow]) -> String {
-    let mut html = Html::new();
-    for row in rows {
-        html.open("tr").open("td");
-        if let Some(name) = &row.replica {
-            html.badge(Some(name), Size::Small);
-        }
-        html.text(" ").text(&row.lane).close();
-        html.element("td", "r num", &row.from).element("td", "r num", &row.to).element("td", "r num", &row.duration);
-        html.class("td", if row.harm { "bad b" } else { "" });
-        if row.harm {
-            html.icon("oct", true);
-        }
-        html.text(&row.what).close().close();
-    }
-    html.finish()
 }

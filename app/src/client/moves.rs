@@ -1,0 +1,71 @@
+//! The moves of a step-by-step run. The log does not say which moves can be taken back, so the page asks the server.
+
+use leptos::prelude::*;
+use leptos::task::spawn_local;
+
+use super::http::{self, Body};
+use crate::components::view_state::ViewState;
+use crate::steps::MoveHistory;
+
+#[derive(Clone, Copy)]
+pub(crate) struct Moves {
+    state: ViewState,
+    /// `None` until the server has answered, and after the run has ended.
+    pub history: RwSignal<Option<MoveHistory>>,
+    pub is_undoing: RwSignal<bool>,
+    is_outdated: StoredValue<bool>,
+    is_fetching: StoredValue<bool>,
+}
+
+impl Moves {
+    /// Fetches the moves now, and again after new events.
+    pub(crate) fn watch(state: ViewState) -> Moves {
+        let moves = Moves {
+            state,
+            history: RwSignal::new(None),
+            is_undoing: RwSignal::new(false),
+            is_outdated: StoredValue::new(false),
+            is_fetching: StoredValue::new(false),
+        };
+        let last_seq = Memo::new(move |_| state.with_live(|stage| stage.seq));
+        Effect::watch(move || last_seq.get(), move |_, _, _| moves.refresh(), true);
+        moves
+    }
+
+    /// Sends one request at a time, so that an older answer cannot replace a newer one.
+    fn refresh(self) {
+        self.is_outdated.set_value(true);
+        if self.is_fetching.get_value() {
+            return;
+        }
+        self.is_fetching.set_value(true);
+        spawn_local(async move {
+            while self.is_outdated.get_value() {
+                self.is_outdated.set_value(false);
+                // A failure needs no notice: the event stream reports a lost connection.
+                if let Ok(history) = http::json("GET", &self.path("moves"), Body::Empty).await {
+                    self.history.set(history);
+                }
+            }
+            self.is_fetching.set_value(false);
+        });
+    }
+
+    /// Takes the last move back, if there is one.
+    pub(crate) fn undo(self) {
+        let has_moves = self.history.read_untracked().as_ref().is_some_and(|history| history.moves > 0);
+        if self.is_undoing.get_untracked() || !has_moves {
+            return;
+        }
+        self.is_undoing.set(true);
+        spawn_local(async move {
+            self.state.notice.set(http::send("POST", &self.path("back"), Body::Empty).await.err());
+            self.is_undoing.set(false);
+            self.refresh();
+        });
+    }
+
+    fn path(self, route: &str) -> String {
+        format!("/api/runs/{}/{route}", self.state.id.get_value())
+    }
+}

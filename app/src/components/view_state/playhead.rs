@@ -1,0 +1,127 @@
+//! Moves the playhead: to an event, to a time, to the end of the run, or on while the run is played.
+
+use leptos::prelude::*;
+
+use super::{Head, Stream, ViewState};
+
+impl ViewState {
+    /// Move the playhead to the end of the run, and keep it there.
+    pub(crate) fn follow(self) {
+        self.confirmation.set(None);
+        self.playing.set(false);
+        self.pan.set(0.0);
+        self.scrubbed.set_value(None);
+        self.head.set(Head::End);
+        let now = self.last_us();
+        self.frame_now.set(now);
+        self.draws.draw_all(now);
+    }
+
+    /// Move the playhead to an event. The log is fetched first if it is not in memory.
+    pub(crate) fn seek(self, seq: u64) {
+        if !self.log_complete.get_untracked() {
+            self.after_fetching_log(move || self.seek(seq));
+            return;
+        }
+        let seq = seq.clamp(1, self.last_seq().max(1));
+        let stage = self.history.with_value(|history| history.at(seq));
+        // Events can arrive late, so use the latest time that the stage has seen. Otherwise the playhead would jump
+        // back.
+        let at_us = stage.at_us;
+        self.scrubbed.set_value(Some(stage));
+        self.head.set(Head::At(seq));
+        self.frame_now.set(at_us);
+        self.draws.draw_all(at_us);
+    }
+
+    /// Stop the playhead at an event, and select its schedule, so that the reader sees the event on the stage.
+    pub(crate) fn show_event(self, seq: u64) {
+        if !self.log_complete.get_untracked() {
+            self.after_fetching_log(move || self.show_event(seq));
+            return;
+        }
+        self.playing.set(false);
+        let schedule = self.history.with_value(|history| history.schedule_of(seq).map(str::to_owned));
+        if let Some(schedule) = schedule.filter(|schedule| *schedule != *self.schedule.read_untracked()) {
+            self.schedule.set(schedule);
+        }
+        self.seek(seq);
+    }
+
+    /// Move the playhead to a time.
+    pub(crate) fn seek_us(self, at_us: u64) {
+        if !self.log_complete.get_untracked() {
+            self.after_fetching_log(move || self.seek_us(at_us));
+            return;
+        }
+        let seq = self.history.with_value(|history| history.seq_at(at_us));
+        self.seek(seq);
+    }
+
+    /// Move the playhead by a number of events. If it reaches the last event, it follows the end of the run again.
+    pub(crate) fn step(self, by: i64) {
+        self.playing.set(false);
+        let at = match self.head.get_untracked() {
+            Head::End => self.last_seq(),
+            Head::At(seq) => seq,
+        };
+        let to = at.saturating_add_signed(by).max(1);
+        if to >= self.last_seq() && self.head.get_untracked() != Head::End {
+            self.follow();
+        } else if to < self.last_seq() {
+            self.seek(to);
+        }
+    }
+
+    /// Start or stop the playhead.
+    pub(crate) fn toggle_playing(self) {
+        if self.is_at_end() {
+            if self.stream.get_untracked() == Stream::None {
+                self.seek(1);
+                self.playing.set(true);
+            } else {
+                // The run continues. Only the picture stops.
+                self.seek(self.last_seq());
+            }
+        } else {
+            self.playing.update(|playing| *playing = !*playing);
+        }
+    }
+
+    /// Move the playhead on to a time, applying the events until then. Returns false at the end of the run.
+    pub(crate) fn advance(self, to_us: u64) -> bool {
+        let Head::At(seq) = self.head.get_untracked() else { return false };
+        let mut at = seq;
+        self.history.with_value(|history| {
+            self.scrubbed.update_value(|scrubbed| {
+                let Some(stage) = scrubbed else { return };
+                for event in history.events().get(seq as usize..).unwrap_or_default() {
+                    if event.at_us > to_us {
+                        break;
+                    }
+                    stage.push(event);
+                    at = event.seq;
+                }
+                if at != seq {
+                    stage.judge();
+                }
+            });
+        });
+        if at >= self.last_seq() {
+            self.follow();
+            return false;
+        }
+        if at != seq {
+            self.head.set(Head::At(at));
+            self.draws.mark_stale();
+        }
+        self.frame_now.set(to_us);
+        true
+    }
+
+    /// The time of the next event after the playhead.
+    pub(crate) fn next_us(self) -> Option<u64> {
+        let Head::At(seq) = self.head.get_untracked() else { return None };
+        self.history.with_value(|history| history.events().get(seq as usize).map(|event| event.at_us))
+    }
+}

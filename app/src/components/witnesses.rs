@@ -1,0 +1,75 @@
+//! The three lines of a card: what the replica believes, what the store says, and what the sink accepted. A joint
+//! between two lines shows whether they agree.
+
+use leptos::prelude::*;
+
+use crate::stage::view::card::{Card, Joint, Witness};
+use crate::stage::view::hue;
+
+#[component]
+pub(super) fn Witnesses(card: Memo<Card>) -> impl IntoView {
+    let witness = |read: fn(&Card) -> &Witness| Memo::new(move |_| read(&card.read()).clone());
+    let joint = |read: fn(&Card) -> Joint| Memo::new(move |_| read(&card.read()));
+    view! {
+        <div class="truth">
+            <WitnessLine witness=witness(|card| &card.believes)>"believes"</WitnessLine>
+            <WitnessLine witness=witness(|card| &card.store) joint=joint(|card| card.first)>" store says"</WitnessLine>
+            <WitnessLine witness=witness(|card| &card.sink) joint=joint(|card| card.second)>
+                {move || format!(" {} took", card.read().sink_name)}
+            </WitnessLine>
+        </div>
+    }
+    .into_any()
+}
+
+/// `joint` connects the line with the line above. The children name the witness.
+#[component]
+fn WitnessLine(
+    witness: Memo<Witness>,
+    #[prop(optional)] joint: Option<Memo<Joint>>,
+    children: Children,
+) -> impl IntoView {
+    let class = move || match joint.map(|joint| joint.get()) {
+        Some(Joint::Harm) => "tr cut harm",
+        Some(Joint::Differs) => "tr cut",
+        _ => "tr",
+    };
+    let text = |read: fn(&Witness) -> String| move || read(&witness.read());
+    let badge = text(|witness| witness.of.clone().unwrap_or_else(|| "–".to_owned()));
+    let badge_class = text(|witness| match &witness.of {
+        Some(name) => format!("rep {} rep-s", hue(name)),
+        None => "rep ghost rep-s".to_owned(),
+    });
+    let note = text(|witness| witness.note.clone());
+    view! {
+        <div class=class>
+            <span class="who">{joint.map(|joint| view! { <JointMark joint /> })}{children()}</span>
+            <span class="bd"><span class=badge_class>{badge}</span></span>
+            <span class="val">{text(|witness| witness.value.clone())}</span>
+            <span class="note" title=note>{note}</span>
+        </div>
+    }
+    .into_any()
+}
+
+/// A circle with `=`, `?` or `≠`.
+#[component]
+pub(super) fn JointMark(joint: Memo<Joint>) -> impl IntoView {
+    let class = move || match joint.get() {
+        Joint::Equal => "joint",
+        Joint::Open => "joint open",
+        Joint::Differs => "joint ne",
+        Joint::Harm => "joint ne harm",
+    };
+    let sign = move || match joint.get() {
+        Joint::Equal => "M1.5 3.6h7M1.5 6.4h7",
+        Joint::Open => "M3.4 3.4A1.7 1.7 0 1 1 5.8 5c-.5.3-.8.6-.8 1.2M5 8.2v.05",
+        Joint::Differs | Joint::Harm => "M1.5 3.6h7M1.5 6.4h7M7 .8 3 9.2",
+    };
+    view! {
+        <span class=class role="img" aria-label=move || joint.get().words()>
+            <svg viewBox="0 0 10 10"><path d=sign></path></svg>
+        </span>
+    }
+    .into_any()
+}

@@ -1,0 +1,110 @@
+//! Where the replicas are in a state machine, and the path of the selected replica.
+
+use locks::strategy::{self, Info, Mutant};
+
+use super::graph::END;
+use super::trace::{Move, Trace, Way};
+use crate::stage::view::{hue, words};
+
+#[derive(Clone, Debug, PartialEq)]
+pub struct Positions {
+    trace: Trace,
+    /// The replica whose path is highlighted. Empty if the run has no replica.
+    pub selected: String,
+    /// The strategy of the selected replica. `None` without a replica, or if this build does not contain the strategy.
+    pub strategy: Option<&'static str>,
+}
+
+impl Positions {
+    /// Selects the chosen replica, or else the replica that entered last.
+    pub fn new(trace: Trace, chosen: &str) -> Positions {
+        let selected = trace.whose(chosen);
+        let strategy = selected.and_then(|name| strategy::info(&trace.strategy(name).strategy)).map(|info| info.name);
+        Positions { selected: selected.unwrap_or_default().to_owned(), strategy, trace }
+    }
+
+    fn info(&self) -> Option<&'static Info> {
+        strategy::info(self.strategy?)
+    }
+
+    fn initial_state(&self) -> &'static str {
+        self.info().and_then(|info| info.transitions.first()).map_or("", |row| row.0)
+    }
+
+    fn path(&self) -> Option<&Way> {
+        self.trace.who.get(&self.selected)?.way.as_ref()
+    }
+
+    /// The key of a replica's state.
+    fn state_of(&self, replica: &str) -> &str {
+        self.trace.who.get(replica).map_or("", |who| who.key(self.initial_state()))
+    }
+
+    fn uses_this_machine(&self, replica: &str) -> bool {
+        self.strategy == Some(&self.trace.strategy(replica).strategy)
+    }
+
+    pub fn replicas(&self) -> Vec<String> {
+        self.trace.who.keys().cloned().collect()
+    }
+
+    /// The living replicas in the state with this key.
+    pub fn replicas_in(&self, key: &str) -> Vec<String> {
+        let living = self.trace.who.iter().filter(|(_, who)| who.process != "dead").map(|(name, _)| name);
+        living.filter(|name| self.state_of(name) == key && self.uses_this_machine(name)).cloned().collect()
+    }
+
+    /// The transition, if the selected replica has taken it.
+    pub fn taken(&self, from: &str, to: &str) -> Option<&Move> {
+        self.path()?.took(from, to)
+    }
+
+    /// The CSS class of a transition: taken, possible next, or neither.
+    pub fn transition_class(&self, from: &str, to: &str) -> &'static str {
+        match self.taken(from, to) {
+            Some(_) => "sm-e took",
+            None if from == self.state_of(&self.selected) => "sm-e next",
+            None => "sm-e",
+        }
+    }
+
+    /// The CSS class of a state: current, passed, or neither.
+    pub fn state_class(&self, key: &str) -> String {
+        if key == self.state_of(&self.selected) {
+            return format!("sm-s lit s-{}", hue(&self.selected));
+        }
+        let is_passed = self.path().is_some_and(|path| path.moves.iter().any(|taken| taken.from == key));
+        if is_passed { "sm-s took" } else { "sm-s" }.to_owned()
+    }
+
+    /// The state of a replica in words, such as `working, stopped`.
+    pub fn status(&self, replica: &str) -> String {
+        let state = match self.state_of(replica) {
+            END => "idle again",
+            key => key,
+        };
+        let status = match self.trace.who.get(replica).map(|who| who.process) {
+            Some("dead") => "dead".to_owned(),
+            Some("stopped") => format!("{state}, stopped"),
+            _ => state.to_owned(),
+        };
+        if self.uses_this_machine(replica) {
+            status
+        } else {
+            format!("{status} under {}", self.trace.strategy(replica))
+        }
+    }
+
+    /// Says whose path is highlighted.
+    pub fn legend(&self) -> String {
+        match self.path() {
+            Some(path) => format!("The path of {} for slot {}.", self.selected, words::clock(path.slot.fire_ms)),
+            None => "This replica has had no slot yet.".to_owned(),
+        }
+    }
+
+    /// The variant of the strategy that the selected replica uses, if any.
+    pub fn variant(&self) -> Option<&'static Mutant> {
+        self.info()?.mutant(&self.trace.strategy(&self.selected).mutant?)
+    }
+}
