@@ -4,6 +4,7 @@ use locks::action::Action;
 use locks::event::{Event, Kind, ProcessName, ProcessState, Source};
 use locks::ids::{AttemptId, Endpoint, Slot};
 use locks::log_model::LockReading;
+use locks::machine::TaskState;
 use locks::setup::{Setup, StrategyName};
 use locks::strategy::{self, LockAt};
 
@@ -47,11 +48,12 @@ impl Stage {
                 self.setup = Setup::clone(setup);
                 self.catalog.clone_from(catalog);
                 for name in &setup.replicas {
-                    self.replicas.or_default(name.clone());
+                    self.replicas.entry(name.clone()).or_default();
                 }
             }
             Kind::Set { setup, .. } => {
                 if self.history.last().is_none_or(|last| !last.has_setup(setup)) {
+                    self.guard_seq = event.seq;
                     self.begin_era(at, setup);
                 }
                 self.setup = Setup::clone(setup);
@@ -87,7 +89,7 @@ impl Stage {
 
     fn push_process(&mut self, event: &Event, name: &str, pid: u32, incarnation: u32, state: ProcessState) {
         let at = event.at_us;
-        let replica = self.replicas.or_default(name.to_owned());
+        let replica = self.replicas.entry(name.to_owned()).or_default();
         match state {
             ProcessState::Started => {
                 *replica = Replica { pid, incarnation, since_us: at, ..Replica::default() };
@@ -148,7 +150,7 @@ impl Stage {
         self.topology.push_of_replica(event, name, incarnation);
         match &event.kind {
             Kind::Ready => {
-                let replica = self.replicas.or_default(name.to_owned());
+                let replica = self.replicas.entry(name.to_owned()).or_default();
                 replica.ready = true;
                 if replica.process == Process::Starting {
                     replica.set_process(Process::Running, at);
@@ -156,7 +158,7 @@ impl Stage {
             }
             Kind::SlotDue { attempt, slot, lock, .. } => {
                 self.note_slot(event, slot);
-                let replica = self.replicas.or_default(name.to_owned());
+                let replica = self.replicas.entry(name.to_owned()).or_default();
                 // A slot that becomes due while the replica still works on the previous slot is skipped at once. Keep
                 // showing the attempt at work.
                 let is_busy = replica
@@ -178,9 +180,10 @@ impl Stage {
                     attempt.machine.clone_from(to);
                 }
             }
-            Kind::GateReached { attempt, gate, .. } => {
+            Kind::GateReached { attempt, gate, text, params } => {
                 if let Some(attempt) = self.attempt_mut(attempt) {
                     attempt.gate = Some(gate.clone());
+                    attempt.next_command = view::rows::command(text, params);
                 }
             }
             Kind::GatePassed { attempt, .. } => {
@@ -225,6 +228,8 @@ impl Stage {
             Kind::Entered { attempt: id, lock, epoch } => {
                 let Some(attempt) = self.attempt_mut(id) else { return };
                 attempt.entered_us = Some(at);
+                // The replica reports this state with its next event, but links to an overlap lead to this one.
+                attempt.move_to(TaskState::Running, at);
                 let (schedule, began_us) = (attempt.slot.schedule.clone(), attempt.began_us);
                 let elsewhere = began_us < self.store_us;
                 self.track.end_wait(id, at);
@@ -278,7 +283,7 @@ impl Stage {
             return;
         }
         reading.epoch = reading.epoch.filter(|_| self.has_epochs());
-        if self.locks.or_default(reading.lock.clone()).update(&reading) {
+        if self.locks.entry(reading.lock.clone()).or_default().update(&reading) {
             self.track.read_lock(&reading);
         }
     }

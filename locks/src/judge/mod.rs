@@ -27,17 +27,19 @@ mod takeover;
 #[cfg(test)]
 mod tests;
 
+use std::collections::BTreeMap;
+
 use borsh::{BorshDeserialize, BorshSerialize};
 
 use serde::{Deserialize, Serialize};
 
 use crate::event::Event;
 use crate::ids::{AttemptId, Slot};
-use crate::log_model::Grant;
+use crate::log_model::{Grant, SettledEffect};
 use crate::machine::Outcome;
-use crate::sorted::{Map, by_numbers};
 use facts::{AttemptFacts, Facts};
 pub use job::Job;
+use overlap::OpenSections;
 
 /// Version of the judge's rules. Raise it with every change that can change a log's verdict, so that the stored
 /// verdicts of earlier versions are computed again.
@@ -57,17 +59,23 @@ impl Judge {
 
     /// The verdict on the whole log so far. Provisional until the run has ended.
     pub fn verdict(&self) -> Verdict {
-        self.verdict_since(0, 0)
+        self.verdict_of(View::new(&self.facts, 0, 0), OpenSections::UntilLastReport)
     }
 
-    /// The verdict on attempts that began at or after `began_us`, and on findings that were completed at or after
-    /// `done_us`. Pages pass the times when the strategy and the guard were last changed.
+    /// The verdict that the stage shows: on attempts that began at or after `began_us`, and on findings that were
+    /// completed at or after `done_us`. These are the times when the strategy and the guard were last changed.
+    ///
+    /// Like everything else on the stage, this verdict takes a replica to be inside until the log says that it has
+    /// left. So an overlap counts from the event at which the second replica enters.
     pub fn verdict_since(&self, began_us: u64, done_us: u64) -> Verdict {
-        let view = View::new(&self.facts, began_us, done_us);
+        self.verdict_of(View::new(&self.facts, began_us, done_us), OpenSections::UntilNow)
+    }
+
+    fn verdict_of(&self, view: View, open: OpenSections) -> Verdict {
         let (missed_slots, open_slots) = outcomes::slots_without_effect(&view);
         Verdict {
             provisional: self.facts.ended.is_none(),
-            overlaps: overlap::find(&view),
+            overlaps: overlap::find(&view, open),
             effects_per_slot: effects::count(&view),
             stale_effects: stale::find(&view),
             foreign_releases: foreign::find(&view),
@@ -81,6 +89,11 @@ impl Judge {
     /// The number of attempts in the log so far.
     pub fn attempts(&self) -> usize {
         self.facts.attempts.len()
+    }
+
+    /// The accepted effects of the whole run, in order of arrival.
+    pub fn accepted_effects(&self) -> &[SettledEffect] {
+        &self.facts.accepted
     }
 
     /// Stale effects of the whole run. Later changes of the set-up do not matter.
@@ -97,10 +110,10 @@ struct View<'a> {
     /// Findings that were completed earlier do not count.
     done_us: u64,
     /// All grants that a store confirmed, by schedule, in order of time. Includes those of attempts that do not count.
-    grants: Map<&'a str, Vec<GrantOf<'a>>>,
+    grants: BTreeMap<&'a str, Vec<GrantOf<'a>>>,
     /// The same grants by lock, because each lock counts its own epochs. Each one comes with the highest epoch up to
     /// then.
-    epochs: Map<&'a str, Vec<(Option<u64>, GrantOf<'a>)>>,
+    epochs: BTreeMap<&'a str, Vec<(Option<u64>, GrantOf<'a>)>>,
 }
 
 /// A grant, and the attempt that got it.
@@ -124,12 +137,12 @@ impl<'a> View<'a> {
                 Some(GrantOf { id, attempt, lock, grant })
             })
             .collect();
-        by_numbers(&mut all, |one| (one.grant.at.at_us, one.grant.at.seq));
-        let (mut grants, mut epochs) = (Map::new(), Map::new());
+        all.sort_by_key(|one| (one.grant.at.at_us, one.grant.at.seq));
+        let (mut grants, mut epochs) = (BTreeMap::new(), BTreeMap::new());
         for one in all {
-            let of_schedule: &mut Vec<GrantOf> = grants.or_default(Job::of_lock(one.lock).schedule);
+            let of_schedule: &mut Vec<GrantOf> = grants.entry(Job::of_lock(one.lock).schedule).or_default();
             of_schedule.push(one);
-            let of_lock: &mut Vec<(Option<u64>, GrantOf)> = epochs.or_default(one.lock);
+            let of_lock: &mut Vec<(Option<u64>, GrantOf)> = epochs.entry(one.lock).or_default();
             let highest = of_lock.last().and_then(|(highest, _)| *highest);
             of_lock.push((highest.max(one.grant.epoch), one));
         }
@@ -150,7 +163,7 @@ impl<'a> View<'a> {
     /// Keep the findings that count, in the order of their completion.
     fn counted(&self, mut found: Vec<Finding>) -> Vec<Finding> {
         found.retain(|finding| finding.until_us >= self.done_us);
-        by_numbers(&mut found, |finding| (finding.until_us, finding.completed_by()));
+        found.sort_by_key(|finding| (finding.until_us, finding.completed_by()));
         found
     }
 
@@ -176,7 +189,7 @@ pub struct Verdict {
     /// Pairs of critical sections of the same job, by different attempts, that intersect. See [`Job`].
     pub overlaps: Vec<Finding>,
     /// The number of accepted effects of each slot. Slots without any have no entry.
-    pub effects_per_slot: Map<Slot, u32>,
+    pub effects_per_slot: BTreeMap<Slot, u32>,
     /// Effects accepted although a newer grant had been answered.
     pub stale_effects: Vec<Finding>,
     /// Releases, renewals or expiries that took effect on another attempt's grant.
@@ -189,7 +202,7 @@ pub struct Verdict {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub open_slots: Vec<Slot>,
     /// The outcomes of each replica's attempts, ordered by slot.
-    pub outcomes: Map<String, Vec<Outcome>>,
+    pub outcomes: BTreeMap<String, Vec<Outcome>>,
 }
 
 impl Verdict {

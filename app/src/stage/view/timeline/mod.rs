@@ -2,9 +2,10 @@
 //! (what the store says); the sink (what it accepted); the judge. New events never move marks that are already placed,
 //! so that a live run only slides the picture.
 
+use std::collections::BTreeMap;
+
 use crate::html::{Html, Size};
 use locks::judge::Job;
-use locks::sorted::Map;
 
 use crate::stage::Stage;
 use crate::stage::track::{Section, Span};
@@ -21,7 +22,7 @@ pub use ground::{ground, scheduled};
 pub use marks::{Mark, marks};
 pub use mini::mini;
 pub use scale::{Piece, Scale};
-pub use table::{TableRow, table, table_html};
+pub use table::{TableRow, table};
 
 /// Height of the axis, in pixels.
 pub const AXIS: f64 = 18.0;
@@ -151,6 +152,6 @@ fn sections<'a>(stage: &'a Stage, shown: &'a ShownSchedules) -> impl Iterator<It
 }
 
 /// The event of the latest effect of each slot.
-fn last_of_slot(stage: &Stage) -> Map<&locks::ids::Slot, u64> {
+fn last_of_slot(stage: &Stage) -> BTreeMap<&locks::ids::Slot, u64> {
     stage.track.effects.iter().map(|effect| (&effect.slot, effect.seq)).collect()
 }

@@ -1,16 +1,16 @@
 //! The timeline as a table, with the same marks as text.
 
+use std::cmp::Reverse;
+
 use locks::event::EffectAnswer;
-use locks::sorted::by_numbers;
 
 use super::{ShownSchedules, clashes, marks, schedule_of, sections};
-use crate::html::{Html, Size};
 use crate::stage::Stage;
 use crate::stage::track::Span;
 use crate::stage::view::words;
 
 /// One mark as text.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct TableRow {
     pub lane: String,
     /// The replica of the lane, shown as its badge.
@@ -100,25 +100,6 @@ pub fn table(stage: &Stage, shown: &ShownSchedules, now_us: u64, max: usize) -> 
         };
         add("you", None, (cause.at_us, Some(cause.at_us)), what, false);
     }
-    by_numbers(&mut rows, |(at_us, _)| (u64::MAX - at_us, 0));
+    rows.sort_by_key(|(at_us, _)| Reverse(*at_us));
     rows.into_iter().take(max).map(|(_, row)| row).collect()
-}
-
-/// The rows as markup.
-pub fn table_html(rows: &[TableRow]) -> String {
-    let mut html = Html::new();
-    for row in rows {
-        html.open("tr").open("td");
-        if let Some(name) = &row.replica {
-            html.badge(Some(name), Size::Small);
-        }
-        html.text(" ").text(&row.lane).close();
-        html.element("td", "r num", &row.from).element("td", "r num", &row.to).element("td", "r num", &row.duration);
-        html.class("td", if row.harm { "bad b" } else { "" });
-        if row.harm {
-            html.icon("oct", true);
-        }
-        html.text(&row.what).close().close();
-    }
-    html.finish()
 }
