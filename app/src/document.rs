@@ -1,5 +1,5 @@
 //! The document around every page: head, top bar, help, and the SVG symbols that pictures refer to. Server only. The
-//! browser hydrates only the element `#stage`. Documents contain no inline scripts, so a strict content security policy
+//! browser hydrates only the roots inside it. Documents contain no inline scripts, so a strict content security policy
 //! works without exceptions.
 
 use leptos::prelude::*;
@@ -48,13 +48,15 @@ impl Page {
             Page::Lesson(LessonPage::Scenes(step)) => ("/lesson", "Lesson", lesson::scenes::main(*step)),
             Page::Lesson(LessonPage::Glossary) => ("/lesson", "Glossary", lesson::glossary::main()),
             Page::Lesson(LessonPage::Certificate(of)) => ("/lesson", "What was proved", lesson::certificate::main(&of)),
-            Page::Matrix(matrix) => ("/matrix", "Matrix", crate::matrix::page::main(&matrix)),
+            Page::Matrix(matrix) => ("/matrix", "Matrix", crate::matrix::ROOT.render(*matrix).to_html()),
             Page::Homework(HomeworkPage::List(standing)) => ("/homework", "Homework", homework::list::main(&standing)),
             Page::Homework(HomeworkPage::Exercise(of)) => ("/homework", of.exercise.title, homework::page::main(&of)),
-            Page::Runs(runs) => ("/runs", "Runs", page::runs::page(runs).to_html()),
-            Page::Compare(runs) => ("/runs", "Two runs", page::compare::page(*runs)),
-            Page::CompareWith(run, others) => ("/runs", "Two runs", page::compare::choose(&run, &others)),
-            Page::Moves(moves) => ("/lab", "Moves", page::moves::main(&moves)),
+            Page::Runs(runs) => ("/runs", "Runs", page::runs::ROOT.render(runs).to_html()),
+            Page::Compare(runs) => ("/runs", "Two runs", page::compare::page(*runs).to_html()),
+            Page::CompareWith(run, others) => {
+                ("/runs", "Two runs", page::compare::choose::page(&run, &others).to_html())
+            }
+            Page::Moves(moves) => ("/lab", "Moves", page::moves::page(moves).to_html()),
             Page::Missing => ("", "Not found", page::missing::page().to_html()),
             Page::Problem(problem) => ("", "Not shown", page::problem::page(problem).to_html()),
         }
@@ -69,14 +71,11 @@ fn stage(heading: &str, run: RunPage) -> String {
 /// Render the whole document of a page.
 pub fn document(page: Page) -> String {
     let program = match &page {
-        Page::Start => START.to_owned(),
-        Page::Run(_) => PROGRAM.to_owned(),
+        Page::Start | Page::Run(_) | Page::Matrix(_) | Page::Runs(_) => PROGRAM.to_owned(),
         Page::Lesson(LessonPage::Step(step)) if step.stage.is_some() => format!("{PROGRAM}{LESSON}"),
         Page::Lesson(LessonPage::Scenes(_)) => PROGRAM.to_owned(),
         Page::Lesson(_) => LESSON.to_owned(),
-        Page::Matrix(_) => MATRIX.to_owned(),
         Page::Homework(HomeworkPage::Exercise(_)) => HOMEWORK.to_owned(),
-        Page::Runs(_) => RUNS.to_owned(),
         _ => String::new(),
     };
     let owner = Owner::new();
@@ -98,19 +97,11 @@ const HEAD: &str = r#"<!DOCTYPE html><html lang="en"><head><meta charset="utf-8"
 <script src="/frame.js" defer></script>
 "#;
 
-/// Loads the WebAssembly program. Preloaded, because the stage does not react before the program has arrived.
+/// Loads the WebAssembly program. Preloaded, because a page does not react before the program has arrived.
 const PROGRAM: &str = r#"<link rel="modulepreload" href="/pkg/aegis.js">
 <link rel="preload" href="/pkg/aegis.wasm" as="fetch" type="application/wasm" crossorigin>
 <script type="module" src="/hydrate.js"></script>
-<script type="module" src="/live.js"></script>
 "#;
-
-/// Updates the matrix page without reloading it. The page works without this script.
-const MATRIX: &str = r#"<script type="module" src="/matrix.js"></script>
-"#;
-
-/// Plays the run on the start page. Blocks rendering, so that the end of the run is not visible first.
-const START: &str = "<script src=\"/start.js\" defer blocking=\"render\"></script>\n";
 
 /// Updates the lesson without reloading it and ticks tasks as soon as they are done. The page works without this
 /// script.
@@ -121,6 +112,3 @@ const LESSON: &str = r#"<script type="module" src="/lesson.js"></script>
 /// page works without this script.
 const HOMEWORK: &str = r#"<script type="module" src="/homework.js"></script>
 "#;
-
-/// Deletes and imports runs, and compares two of them.
-const RUNS: &str = "<script src=\"/runs.js\" defer></script>\n";

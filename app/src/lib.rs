@@ -7,31 +7,32 @@
 //! | [`data`] | the data that a page is rendered from |
 //! | [`stage`] | the state of a run, computed from its event log; pure, tested without a browser |
 //! | [`scenes`] | a lesson step as scenes: predict, watch, answer, keep |
-//! | [`matrix`] | the matrix page and the race, as markup |
+//! | [`matrix`] | the matrix page and the race |
 //! | `homework` | texts and pages of the homework; server only |
 //! | `lesson` | texts and pages of the lesson; server only |
-//! | [`machine`] | a strategy's state machine as a picture, with the replicas' positions; server only |
-//! | [`steps`] | the next step of each replica, in a run that is stepped by hand; server only |
-//! | [`html`] | writes markup, for server and browser |
-//! | `document`, `page` | whole documents; server only |
-//! | `components` | interactive components, one per file |
-//! | [`client`] | event stream, commands and animation; browser only |
+//! | [`machine`] | a strategy's state machine as a picture, with the replicas' positions |
+//! | [`steps`] | the next step of each replica, in a run that is stepped by hand |
+//! | [`picture`] | still pictures of finished runs |
+//! | `page` | top bar, help, start page, list of runs, comparison and error pages |
+//! | `document` | the document around every page; server only |
+//! | `root` | renders an interactive part of a page with its data, and hydrates it |
+//! | `components` | the components of the stage |
+//! | [`html`] | writes markup as a string, for the homework and for pictures that are redrawn at frame rate |
+//! | [`client`] | requests, event streams and animation; browser only |
 //!
-//! # Size of the browser's program
-//! The WebAssembly program must stay under 1 MB compressed (`scripts/bench` measures it), however many pages there
-//! are. So it contains only what is interactive:
-//! - A page is markup from the server (`page`, compiled for the server only) with plain links. Pages without a stage
-//!   load no WebAssembly. Their keyboard shortcuts are in `frame.js`.
-//! - A page with a stage has one root element, `#stage`, and next to it the data that it was rendered from
-//!   ([`data::embed`]). [`hydrate`] hydrates only that element. A second interactive area needs its own root element.
-//!   If it is large, give it its own crate like `frontend`, loaded only by its page.
-//! - Within the root, controls are Leptos components. Everything that only displays something (tables, pictures, lines
-//!   of cards) is a function that returns a string, written with [`html::Html`] and inserted by `inner_html`. A Leptos
-//!   view adds three to ten times the size of its markup to the program, a string only its own size.
-//! - Generic code is compiled once per type. So this crate uses `locks::sorted::Map` and `locks::sorted::by_numbers`:
-//!   each map type or sort of `std` adds kilobytes.
-//! - Data from the server is packed in a binary format (`locks::packed`), which needs no JSON deserialiser for each
-//!   type.
+//! # How to build a page
+//! - Write the page as Leptos components, and add it to [`Page`]. The server renders it. Use links and forms where you
+//!   can, so that the page also works without scripts.
+//! - Make each interactive part a `root::Root`: a component and the data that it starts from. Add the root to
+//!   `hydrate`, and let [`document`] load the WebAssembly program for the page. To update a root, fetch new data with
+//!   `client::http`, never HTML.
+//! - Readers can see a root's data in the page's source. Leave out what they must not know yet, such as the result of
+//!   something that they are asked to predict.
+//! - The content security policy forbids inline scripts and style attributes.
+//! - All pages share one WebAssembly program, which must stay under 1 MB compressed (`scripts/bench` measures it). Keep
+//!   what only the server needs behind the feature `ssr`, and send the browser data that is ready to show.
+//! - Keep `view!` blocks small, and end each component with `.into_any()`. `cargo install` compiles without
+//!   `--cfg erase_components`, and nested view types then take much time and memory to compile.
 
 pub mod client;
 mod components;
@@ -45,8 +46,8 @@ pub mod html;
 pub mod lesson;
 pub mod machine;
 pub mod matrix;
-#[cfg(feature = "ssr")]
 mod page;
+pub mod picture;
 mod root;
 pub mod scenes;
 pub mod stage;
@@ -57,6 +58,9 @@ pub mod steps;
 pub fn hydrate() {
     components::run_view::hydrate();
     scenes::ROOT.hydrate();
+    matrix::ROOT.hydrate();
+    page::runs::ROOT.hydrate();
+    page::start::ROOT.hydrate();
 }
 
 #[cfg(feature = "ssr")]

@@ -1,26 +1,31 @@
-//! The matrix page as markup: its cells, the opened cell, and the common scale of a race.
-
-use crate::sample;
+//! The matrix page as the server renders it: its cells, the opened cell, and the pictures of a race.
+#![cfg(feature = "ssr")]
 
 use std::sync::Arc;
 
-use app::matrix::strip::{Shared, strip};
 use app::matrix::{
-    Cell, CellName, Expected, Line, MatrixPage, Measured, Opened, Place, Race, Row, Run, Said, Tally, UnderWay,
+    Cell, CellName, Expected, MatrixPage, Measured, OpenedCell, Place, Prediction, Race, Row, Score, UnderWay,
 };
-use app::matrix::{page, picture};
+use app::picture::strip::{RaceScale, strip};
+use app::picture::timeline::{FinishedRun, active_period};
+use app::{Page, document};
 use locks::matrix::{Coverage, Figures, Limit};
-use sample::{collision, dead_holder, paused_holder, rejected_effect};
 
-fn stages() -> Vec<Arc<Run>> {
+use crate::sample::{self, collision, dead_holder, paused_holder, rejected_effect};
+
+const FAULT: &str = "pause-past-lease";
+/// The column of the opened cell.
+const OPENED: usize = 3;
+
+fn runs() -> Vec<Arc<FinishedRun>> {
     [collision(), paused_holder(), rejected_effect(), dead_holder()]
         .iter()
-        .map(|log| Arc::new(Run::of(&log.events)))
+        .map(|log| Arc::new(FinishedRun::of(&log.events)))
         .collect()
 }
 
 fn cell(strategy: &str) -> Cell {
-    Cell { strategy: strategy.to_owned(), applies: true, said: None, measured: None, under_way: None }
+    Cell { strategy: strategy.to_owned(), applies: true, prediction: None, measured: None, under_way: None }
 }
 
 fn measured(coverage: Coverage) -> Option<Measured> {
@@ -28,58 +33,49 @@ fn measured(coverage: Coverage) -> Option<Measured> {
     Some(Measured { coverage, why: None, figures, run: Some("c51e".repeat(8)), outdated: false })
 }
 
-fn said(covered: bool) -> Option<Said> {
-    Some(Said { covered, at_ms: 1_795_986_000_000 })
+fn prediction(covered: bool) -> Option<Prediction> {
+    Some(Prediction { covered, at_ms: 1_795_986_000_000 })
 }
 
 /// One row with a cell in each state: not applicable, to predict, to run, wrongly predicted, rightly predicted,
 /// inconclusive, running.
-fn matrix() -> MatrixPage {
-    let cells = vec![
+fn cells() -> Vec<Cell> {
+    vec![
         Cell { applies: false, ..cell("none") },
         cell("pg-lease"),
-        Cell { said: said(true), ..cell("pg-claim") },
-        Cell { said: said(true), measured: measured(Coverage::NotCovered), ..cell("pg-row-lock") },
-        Cell { said: said(false), measured: measured(Coverage::NotCovered), ..cell("redis-set-nx") },
-        Cell { said: said(false), measured: measured(Coverage::Inconclusive), ..cell("redlock") },
+        Cell { prediction: prediction(true), ..cell("pg-claim") },
+        Cell { prediction: prediction(true), measured: measured(Coverage::NotCovered), ..cell("pg-row-lock") },
+        Cell { prediction: prediction(false), measured: measured(Coverage::NotCovered), ..cell("redis-set-nx") },
+        Cell { prediction: prediction(false), measured: measured(Coverage::Inconclusive), ..cell("redlock") },
         Cell { under_way: Some(UnderWay::Runs), ..cell("k8s-lease") },
-    ];
-    let stage = stages().swap_remove(1);
-    let line = |cell: &Cell| Line {
-        strategy: cell.strategy.clone(),
-        summary: "a <lock>".to_owned(),
-        cell: cell.clone(),
-        stage: cell.measured.as_ref().map(|_| stage.clone()),
-    };
-    let name = CellName::new("pg-row-lock", "pause-past-lease");
+    ]
+}
+
+fn matrix(cells: Vec<Cell>) -> MatrixPage {
+    let run = runs().swap_remove(1);
+    let lines: Vec<_> = cells.iter().map(|cell| (cell.clone(), cell.measured.as_ref().map(|_| run.clone()))).collect();
+    let row = Row { fault: FAULT.to_owned(), title: "A long pause".to_owned(), group: "Processes".to_owned(), cells };
+    let expected = Expected { coverage: Coverage::Covered, limit: None, why: "the session <is> lost".to_owned() };
     MatrixPage {
-        place: Place { cell: Some(name.clone()), ..Place::default() },
-        strategies: cells.iter().map(|cell| cell.strategy.clone()).collect(),
-        tally: Tally { predicted: 4, revealed: 2, right: 1 },
-        opened: Some(Opened {
-            title: "Pause past the lease".to_owned(),
-            name,
-            cell: cells[3].clone(),
-            expected: Some(Expected {
-                coverage: Coverage::Covered,
-                limit: None,
-                why: "the session <is> lost".to_owned(),
-            }),
-            stage: Some(stage.clone()),
-        }),
-        race: Race {
-            script: "pause-past-lease".to_owned(),
-            title: "Pause past the lease".to_owned(),
-            terms: "one scale".to_owned(),
-            lines: cells.iter().map(line).collect(),
-        },
-        rows: vec![Row {
-            fault: "pause-past-lease".to_owned(),
-            title: "Pause past the lease".to_owned(),
-            group: "Processes".to_owned(),
-            cells,
-        }],
+        place: Place { cell: Some(CellName::new("pg-row-lock", FAULT)), ..Place::default() },
+        strategies: row.cells.iter().map(|cell| cell.strategy.clone()).collect(),
+        score: Score { predicted: 4, revealed: 2, right: 1 },
+        opened: Some(OpenedCell::new(&row, &row.cells[OPENED], Some(expected), Some(&run))),
+        race: Race::new(FAULT.to_owned(), row.title.clone(), "a <lock>".to_owned(), &lines),
+        rows: vec![row],
     }
+}
+
+fn with_opened(cell: Cell) -> MatrixPage {
+    let mut cells = cells();
+    cells[OPENED] = Cell { strategy: "pg-row-lock".to_owned(), ..cell };
+    matrix(cells)
+}
+
+/// The page's `main` element, without the markers that Leptos adds for hydration.
+fn render(page: MatrixPage) -> String {
+    let html = document(Page::Matrix(Box::new(page)));
+    html[html.find("<main").unwrap()..html.find("</main>").unwrap()].replace("<!>", "")
 }
 
 fn row(html: &str) -> Vec<&str> {
@@ -89,7 +85,7 @@ fn row(html: &str) -> Vec<&str> {
 
 #[test]
 fn each_cell_offers_its_next_action() {
-    let html = page::main(&matrix());
+    let html = render(matrix(cells()));
     let cells = row(&html);
     assert!(cells[0].contains("n/a") && !cells[0].contains("<button"));
     assert!(cells[1].contains("predict first") && cells[1].contains("value=\"pg-lease/pause-past-lease/not-covered\""));
@@ -104,7 +100,7 @@ fn each_cell_offers_its_next_action() {
 
 #[test]
 fn unexpected_result_is_harm_but_a_wrong_prediction_is_not() {
-    let html = page::main(&matrix());
+    let html = render(matrix(cells()));
     let facts = html.split("class=\"facts\"").nth(1).unwrap().split("</dl>").next().unwrap();
     assert_eq!(facts.matches("tr2 cut harm").count(), 1);
     let (predicted, expected) = facts.split_once("lab expects").unwrap();
@@ -116,7 +112,6 @@ fn unexpected_result_is_harm_but_a_wrong_prediction_is_not() {
 
 #[test]
 fn limit_is_shown_wherever_the_cell_is_shown() {
-    let mut page = matrix();
     let figures = Figures {
         effects_per_slot: 1,
         limit: Some(Limit::UpToLeases(3)),
@@ -125,17 +120,12 @@ fn limit_is_shown_wherever_the_cell_is_shown() {
     };
     let limited =
         Measured { coverage: Coverage::Covered, figures: Some(figures), ..measured(Coverage::Covered).unwrap() };
-    let cell = Cell { measured: Some(limited), ..cell("pg-row-lock") };
-    page.rows[0].cells[3] = cell.clone();
-    page.race.lines[3].cell = cell.clone();
-    let opened = page.opened.as_mut().unwrap();
-    opened.cell = cell;
-    let html = page::main(&page);
+    let html = render(with_opened(Cell { measured: Some(limited), ..cell("pg-row-lock") }));
     assert!(html.contains("1 of 1 covered, 1 with a limit"));
     assert!(
-        row(&html)[3].contains("<span class=\"w\">covered</span><small>up to 3 leases</small>"),
+        row(&html)[OPENED].contains("<span class=\"w\">covered</span><small>up to 3 leases</small>"),
         "{}",
-        row(&html)[3]
+        row(&html)[OPENED]
     );
     let (_, opened) = html.split_once("id=\"cell\"").unwrap();
     let (opened, race) = opened.split_once("id=\"race\"").unwrap();
@@ -146,25 +136,39 @@ fn limit_is_shown_wherever_the_cell_is_shown() {
 
 #[test]
 fn result_of_an_older_script_is_marked() {
-    let mut page = matrix();
     let old = Measured { outdated: true, ..measured(Coverage::NotCovered).unwrap() };
-    page.rows[0].cells[3].measured = Some(old.clone());
-    page.opened.as_mut().unwrap().cell.measured = Some(old);
-    let html = page::main(&page);
-    assert!(row(&html)[3].contains("older script") && row(&html)[3].starts_with("class=\"mc inc"));
+    let html = render(with_opened(Cell { measured: Some(old), ..cell("pg-row-lock") }));
+    assert!(row(&html)[OPENED].contains("older script") && row(&html)[OPENED].contains("class=\"mc inc"));
     let opened = html.split("id=\"cell\"").nth(1).unwrap();
     assert!(opened.contains("Measured with an older script") && !opened.contains("tr2 cut harm"), "{opened}");
 }
 
 #[test]
-fn every_element_is_closed_and_ids_are_unique() {
-    let html = page::main(&matrix());
-    for tag in
-        ["main", "form", "table", "tr", "td", "th", "button", "a", "details", "aside", "figure", "svg", "g", "text"]
-    {
-        let opened = html.matches(&format!("<{tag} ")).count() + html.matches(&format!("<{tag}>")).count();
-        assert_eq!(opened, html.matches(&format!("</{tag}>")).count(), "{tag}");
-    }
+fn expected_result_is_secret_while_the_cell_can_be_predicted() {
+    let reveals = |column: usize| {
+        let source = document(Page::Matrix(Box::new(with_opened(cells().swap_remove(column)))));
+        source.contains("he session") || source.contains("lab expects")
+    };
+    let revealed: Vec<usize> = (1..cells().len()).filter(|column| reveals(*column)).collect();
+    assert_eq!(revealed, [3, 4], "only these cells have a conclusive result");
+}
+
+#[test]
+fn browser_can_read_the_data_of_the_page() {
+    let page = matrix(cells());
+    assert_eq!(serde_json::from_str::<MatrixPage>(&serde_json::to_string(&page).unwrap()).unwrap(), page);
+}
+
+#[test]
+fn race_of_a_stored_run_counts_in_addition_to_the_table() {
+    let waiting = Cell { under_way: Some(UnderWay::Waits), ..cell("none") };
+    let race = Race::new("c51e".repeat(8), "run c51e".to_owned(), String::new(), &[(waiting, None)]);
+    assert!(render(MatrixPage { race, ..matrix(cells()) }).contains("1 running, 1 waiting"));
+}
+
+#[test]
+fn ids_are_unique_and_coordinates_are_finite() {
+    let html = render(with_opened(cell("pg-row-lock")));
     let ids: Vec<&str> = html.split(" id=\"").skip(1).filter_map(|rest| rest.split('"').next()).collect();
     let mut once = ids.clone();
     once.sort_unstable();
@@ -175,26 +179,37 @@ fn every_element_is_closed_and_ids_are_unique() {
 
 #[test]
 fn all_lines_of_a_race_share_one_scale() {
-    let stages = stages();
-    let shared = Shared::new(stages.iter().map(|run| &***run), 1032.0);
-    for stage in &stages {
-        let (from, to) = picture::span(stage, &picture::look(stage));
-        assert!(to - from <= shared.length_us);
+    let runs = runs();
+    let scale = RaceScale::new(runs.iter().map(Arc::as_ref), 1032.0);
+    let grid = |run| strip(run, scale, true, "a line").shapes.swap_remove(0);
+    for run in &runs {
+        let (from, to) = active_period(&run.stage);
+        assert!(to - from <= scale.duration_us);
+        assert_eq!(grid(run), grid(&runs[0]));
     }
-    let ticks = |svg: &str| svg.split("class=\"axl\"").count();
-    let lines: Vec<String> = stages.iter().map(|stage| strip(stage, shared, true, "a line")).collect();
-    assert!(lines.iter().all(|line| ticks(line) == ticks(&lines[0])));
+}
+
+/// The HTML of the wide and of the narrow picture in a race with only this run.
+fn race_pictures(run: Arc<FinishedRun>) -> (String, String) {
+    let line = (Cell { measured: measured(Coverage::NotCovered), ..cell("none") }, Some(run));
+    let race = Race::new(FAULT.to_owned(), String::new(), String::new(), &[line]);
+    let html = render(MatrixPage { race, ..matrix(cells()) });
+    let (wide, narrow) = html.split_once("none, scrolls sideways").unwrap().1.split_once("show-s").unwrap();
+    (wide.to_owned(), narrow.to_owned())
 }
 
 #[test]
 fn line_of_a_race_shows_its_events() {
-    let stages = stages();
-    let shared = Shared::new(stages.iter().map(|run| &***run), 1032.0);
-    let line = |nth: usize| strip(&stages[nth], shared, true, "a line");
-    assert!(line(0).contains("no lock") && line(0).contains("× for this slot") && line(0).contains("url(#vi)"));
-    assert!(line(1).contains("class=\"hollow s-a\"") && line(1).contains("class=\"frost\""));
-    assert!(line(2).contains("rejected by current-epoch"));
-    assert!(!strip(&stages[0], shared, false, "a line").contains("<text"), "no labels on narrow screens");
+    let expected: [&[&str]; 3] = [
+        &["no lock", "× for this slot", "url(#vi)"],
+        &["class=\"hollow s-a\"", "class=\"frost\""],
+        &["rejected by current-epoch"],
+    ];
+    for (run, parts) in runs().into_iter().zip(expected) {
+        let (wide, narrow) = race_pictures(run);
+        assert!(parts.iter().all(|part| wide.contains(part)), "{parts:?} are not all in {wide}");
+        assert!(!narrow.contains("<text"), "a narrow screen has no room for labels");
+    }
 }
 
 /// A gets three of five nodes, which is a quorum, and B gets two. The log has each node's own report.
@@ -222,14 +237,15 @@ fn quorum_is_shown_per_node() {
         log.say(1002.0, Source::Store(Endpoint::Redis(node)), Kind::Key { key: key.clone(), value, pttl_ms: 1500 });
     }
     log.say(1400.0, Source::Store(Endpoint::Redis(4)), Kind::Key { key: key.clone(), value: None, pttl_ms: -2 });
-    let run = Run::of(&log.events);
+    let run = FinishedRun::of(&log.events);
     assert_eq!(run.quorum.nodes, 5);
-    let of = |name: &str| run.quorum.stood.iter().filter(|one| one.replica.as_deref() == Some(name)).count();
+    let of = |name: &str| run.quorum.periods.iter().filter(|one| one.replica.as_deref() == Some(name)).count();
     assert_eq!((of("A"), of("B")), (3, 2));
-    let ended: Vec<u8> = run.quorum.stood.iter().filter(|one| one.span.1.is_some()).map(|one| one.node).collect();
+    let ended: Vec<u8> = run.quorum.periods.iter().filter(|one| one.span.1.is_some()).map(|one| one.node).collect();
     assert_eq!(ended, [4], "released on this node only");
-    let (names, drawn) = picture::picture(&run, 306.0, "a run");
-    assert!(names.contains("nodes") && drawn.matches("has the token of A").count() == 3);
-    assert!(strip(&run, Shared::new([&*run], 1032.0), true, "a line").contains("redis-4 has the token of B"));
-    assert_eq!(Run::of(&paused_holder().events).quorum.nodes, 0, "one store has no quorum");
+    let timeline = run.timeline(306.0, "a run".to_owned());
+    assert!(timeline.has_nodes);
+    assert_eq!(format!("{timeline:?}").matches("has the token of A").count(), 3);
+    assert!(race_pictures(Arc::new(run)).0.contains("<title>redis-4 has the token of B</title>"));
+    assert_eq!(FinishedRun::of(&paused_holder().events).quorum.nodes, 0, "one store has no quorum");
 }

@@ -1,13 +1,14 @@
 //! The result of a submission. The four results (passed, failed, an error in the learner's code, an error of the lab)
 //! have different colours, icons and words, so that they cannot be confused.
 
+use leptos::prelude::*;
 use locks::homework::{Failure, Graded, Language, Mistake};
 
 use super::page::ExercisePage;
 use super::state::SubmissionView;
 use super::trace;
 use crate::html::Html;
-use crate::matrix::Joint;
+use crate::page::agreement::{Agreement, AgreementSign};
 use crate::stage::view::words;
 
 /// The panel with the result. It is empty before the first submission.
@@ -31,14 +32,14 @@ pub(super) fn panel(html: &mut Html, page: &ExercisePage) {
             }
             Graded::Failed(failure) => {
                 let what = format!("{}.", failure.why.trim_end_matches('.'));
-                let where_ = match failure.schedule.chars().next() {
+                let schedule = match failure.schedule.chars().next() {
                     Some(c) if c.is_ascii_digit() && !failure.schedule.contains(' ') => {
                         format!("Schedule {}: {}.", failure.schedule, failure.title.trim_end_matches('.'))
                     }
                     _ if failure.title.trim_end_matches('.') == failure.why.trim_end_matches('.') => String::new(),
                     _ => format!("{}.", failure.title.trim_end_matches('.')),
                 };
-                header(html, attempt, ("viol-chip", "oct", "Failed"), &what, &where_);
+                header(html, attempt, ("viol-chip", "oct", "Failed"), &what, &schedule);
                 failed(html, page, attempt, failure);
             }
             Graded::YourError(mistake) => {
@@ -122,30 +123,23 @@ fn failed(html: &mut Html, page: &ExercisePage, attempt: &SubmissionView, failur
     super::worded(html, &failure.expected);
     html.close().close();
     html.class("div", "xo");
-    harm(html);
+    html.raw(&view! { <AgreementSign agreement=Agreement::Differs is_harm=true /> }.to_html());
     html.element("h3", "", "observed").open("p");
     super::worded(html, &failure.observed);
     html.close().close().close().close();
     let Some(run) = &failure.run else { return };
     html.class("footer", "res-f");
-    let (href, says) = match failure.at {
+    let (href, text) = match failure.at {
         0 => (format!("/runs/{run}"), "Open the run".to_owned()),
         at => (format!("/runs/{run}?at={at}"), format!("Open at event #{at}")),
     };
-    html.class("a", "btn").attr("href", &href).icon("play", false).text(&says).close();
+    html.class("a", "btn").attr("href", &href).icon("play", false).text(&text).close();
     // Offer a file only if the steps are a scenario. Other steps are the trace of a search.
     if failure.steps.contains("[[step]]") {
         html.class("a", "btn").attr("href", &format!("/api/runs/{run}/scenario")).icon("file", false);
         html.text("The schedule as a file").close();
     }
     html.close();
-}
-
-/// The separator between the expected and the observed result.
-fn harm(html: &mut Html) {
-    let mut joint = Html::new();
-    crate::matrix::table::joint(&mut joint, Some(Joint::Differs));
-    html.raw(&joint.finish().replace("joint ne", "joint ne harm"));
 }
 
 fn place(mistake: &Mistake) -> String {

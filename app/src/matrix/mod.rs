@@ -1,49 +1,119 @@
-//! Renders the matrix page: which failure each lock covers, the learner's predictions, and the race. The server passes
-//! in predictions and measurements, and gets HTML. The page consists of links and one form, and needs no code in the
-//! browser.
+//! The matrix page: which failure each lock covers, the learner's predictions, and the race. The page consists of links
+//! and one form, so it works without scripts. After hydration, the same links and buttons fetch a new [`MatrixPage`]
+//! instead of a new document.
 //!
-//! | module | responsibility |
+//! | module | what it holds |
 //! |---|---|
-//! | [`place`] | the state of the page, as its address |
-//! | [`state`] | what a cell shows, and how predictions compare with measurements |
-//! | `table` | the table of faults and strategies |
-//! | `opened` | the details of the opened cell |
-//! | [`picture`] | the small timeline of a finished run |
-//! | [`quorum`] | whose token was on which node, for locks on several nodes |
-//! | [`strip`], `race` | the same script under several strategies, on one time scale |
-//! | [`page`](page::main) | the whole page |
+//! | [`place`] | the part of the page's state that is stored in its address |
+//! | `cell` | what a cell shows, and how predictions compare with results |
+//! | `opened`, `race` | compute the data of the opened cell and of the race from runs; server only |
+//! | `state` | the page's data in the browser, and the requests that update it |
+//! | `focus` | moves the keyboard focus, and keeps it when the data changes |
+//! | `view` | the components |
 
-use std::sync::Arc;
-
-use locks::event::Event;
 use locks::matrix::{Coverage, Figures, Limit};
+use serde::{Deserialize, Serialize};
 
-use crate::stage::Stage;
+use crate::picture::{Picture, Timeline};
+use crate::root::Root;
 
+mod cell;
+mod focus;
+#[cfg(feature = "ssr")]
 mod opened;
-pub mod page;
-pub mod picture;
 pub mod place;
-pub mod quorum;
+#[cfg(feature = "ssr")]
 mod race;
-pub mod state;
-pub mod strip;
-pub(crate) mod table;
+mod state;
+mod view;
 
+pub use cell::{CellState, Score};
 pub use place::{CellName, Place};
-use quorum::Quorum;
-pub use state::{Joint, State, Tally};
 
-/// The learner's prediction for a cell.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Said {
+// `Joint` and `table::joint` are used only by `lesson::parts`, which writes markup.
+#[cfg(feature = "ssr")]
+pub(crate) use crate::page::agreement::Agreement as Joint;
+#[cfg(feature = "ssr")]
+pub(crate) mod table {
+    use leptos::prelude::*;
+
+    use crate::page::agreement::{Agreement, AgreementSign};
+
+    pub(crate) fn joint(html: &mut crate::html::Html, agreement: Option<Agreement>) {
+        html.raw(&agreement.map(|agreement| view! { <AgreementSign agreement /> }).to_html());
+    }
+}
+
+pub(crate) const ROOT: Root<MatrixPage> = Root { id: "matrix-page", view: view::matrix_page };
+
+/// Everything that the page shows. The browser receives all of it, so it must not contain a result that the learner
+/// can still predict.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct MatrixPage {
+    pub place: Place,
+    /// The strategies, one per column.
+    pub strategies: Vec<String>,
+    /// Rows of the same group follow each other.
+    pub rows: Vec<Row>,
+    /// The learner's predictions, over all guards.
+    pub score: Score,
+    pub opened: Option<OpenedCell>,
+    pub race: Race,
+}
+
+impl MatrixPage {
+    fn cells(&self) -> impl Iterator<Item = &Cell> {
+        self.rows.iter().flat_map(|row| &row.cells)
+    }
+
+    /// The unfinished runs of the table and of the race.
+    fn unfinished_runs(&self) -> impl Iterator<Item = UnderWay> {
+        // The race of a fault consists of the cells in that fault's row, which must not count twice.
+        let is_row = self.rows.iter().any(|row| row.fault == self.race.script);
+        let race = self.race.lines.iter().filter(move |_| !is_row).map(|line| &line.cell);
+        self.cells().chain(race).filter_map(|cell| cell.under_way)
+    }
+
+    /// The strategy whose column a narrow screen shows. The default is the first strategy with a lock.
+    fn selected_strategy(&self) -> String {
+        let opened = self.place.cell.as_ref().map(|cell| &cell.strategy);
+        let named = self.place.strategy.as_ref().or(opened).filter(|name| self.strategies.contains(name));
+        named.or_else(|| self.strategies.iter().find(|name| *name != "none")).cloned().unwrap_or_default()
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Row {
+    /// The name of the fault in addresses.
+    pub fault: String,
+    pub title: String,
+    /// The heading above the row.
+    pub group: String,
+    /// The row's cells, in the order of the columns.
+    pub cells: Vec<Cell>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Cell {
+    pub strategy: String,
+    /// Whether the fault can happen to the strategy.
+    pub applies: bool,
+    pub prediction: Option<Prediction>,
+    /// The latest result.
+    pub measured: Option<Measured>,
+    /// `None` if no run of this cell is waiting or running.
+    pub under_way: Option<UnderWay>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Prediction {
     pub covered: bool,
     /// The time of the prediction, in milliseconds since the Unix epoch.
     pub at_ms: i64,
 }
 
 /// The result of a run, for a cell or for a line of the race.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Measured {
     pub coverage: Coverage,
     /// Why the result is inconclusive or not applicable. For other results of a race: the replicas that the faults hit.
@@ -60,117 +130,78 @@ impl Measured {
     pub fn limit(&self) -> Option<Limit> {
         self.figures.as_ref().and_then(|figures| figures.limit)
     }
-}
 
-/// The expected result of a cell.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Expected {
-    pub coverage: Coverage,
-    pub limit: Option<Limit>,
-    /// The reason, in a few words.
-    pub why: String,
+    /// Whether the run decided between "covered" and "not covered".
+    pub fn is_conclusive(&self) -> bool {
+        matches!(self.coverage, Coverage::Covered | Coverage::NotCovered)
+    }
 }
 
 /// The state of an unfinished run.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum UnderWay {
     /// The cell waits in the queue.
     Waits,
     Runs,
 }
 
-/// One cell of the table.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Cell {
-    pub strategy: String,
-    /// Whether the fault can happen to the strategy.
-    pub applies: bool,
-    pub said: Option<Said>,
-    /// The latest result.
-    pub measured: Option<Measured>,
-    /// The state of this cell's unfinished run. `None`: no run is waiting or running.
-    pub under_way: Option<UnderWay>,
+/// The result that the lab expects for a cell.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Expected {
+    pub coverage: Coverage,
+    pub limit: Option<Limit>,
+    pub why: String,
 }
 
-/// One row of the table.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Row {
-    /// The name of the fault in addresses.
-    pub fault: String,
-    pub title: String,
-    /// The heading above the row.
-    pub group: String,
-    /// The row's cells, in the order of the columns.
-    pub cells: Vec<Cell>,
-}
-
-/// A finished run, prepared for drawing.
-#[derive(Clone, Debug)]
-pub struct Run {
-    stage: Stage,
-    /// Whose token was on which node.
-    pub quorum: Quorum,
-}
-
-impl Run {
-    /// Reads a complete log.
-    pub fn of<'a>(events: impl IntoIterator<Item = &'a Event> + Clone) -> Run {
-        let stage = picture::settled(Stage::of(events.clone()));
-        Run { quorum: Quorum::of(&stage, events), stage }
-    }
-}
-
-impl std::ops::Deref for Run {
-    type Target = Stage;
-    fn deref(&self) -> &Stage {
-        &self.stage
-    }
-}
-
-/// The opened cell, whose details are shown beside the table.
-#[derive(Clone, Debug)]
-pub struct Opened {
+/// The cell whose details are shown beside the table.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct OpenedCell {
     /// The title of the cell's row.
-    pub title: String,
-    pub name: CellName,
-    pub cell: Cell,
-    pub expected: Option<Expected>,
-    /// The run that was measured.
-    pub stage: Option<Arc<Run>>,
+    title: String,
+    name: CellName,
+    cell: Cell,
+    /// `None` until the cell has a conclusive result.
+    expected: Option<Expected>,
+    /// This field and the next two come from the run's log. They are `None` if no run is stored.
+    timeline: Option<Timeline>,
+    foreign_releases: Option<usize>,
+    /// The number of the event that proves the failure.
+    proof: Option<u64>,
 }
 
-/// One line of the race.
-#[derive(Clone, Debug)]
-pub struct Line {
-    pub strategy: String,
-    /// The lock in a few words.
-    pub summary: String,
-    pub cell: Cell,
-    /// The run that was measured.
-    pub stage: Option<Arc<Run>>,
-}
-
-/// The race: the same script under several strategies.
-#[derive(Clone, Debug)]
+/// The same script under several strategies.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Race {
     /// The name of the script in addresses.
-    pub script: String,
-    pub title: String,
+    script: String,
+    title: String,
     /// What the set-ups of all lines have in common, in a few words.
-    pub terms: String,
-    pub lines: Vec<Line>,
+    setup: String,
+    /// `None` if no line has pictures.
+    axis: Option<Picture>,
+    lines: Vec<RaceLine>,
 }
 
-/// Everything that the page shows.
-#[derive(Clone, Debug)]
-pub struct MatrixPage {
-    pub place: Place,
-    /// The strategies, one per column.
-    pub strategies: Vec<String>,
-    /// Rows of the same group follow each other.
-    pub rows: Vec<Row>,
-    /// The learner's predictions, over all guards.
-    pub tally: Tally,
-    pub opened: Option<Opened>,
-    pub race: Race,
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+struct RaceLine {
+    cell: Cell,
+    /// Short texts below the strategy's name.
+    notes: Vec<String>,
+    /// The pictures of the run, or the reason why there are none.
+    pictures: Result<RacePictures, String>,
+    verdict: Option<RaceVerdict>,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+struct RacePictures {
+    lane_names: Picture,
+    wide: Picture,
+    narrow: Picture,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+struct RaceVerdict {
+    is_harm: bool,
+    title: String,
+    note: String,
 }

@@ -5,9 +5,10 @@ use std::fmt;
 use std::str::FromStr;
 
 use locks::guard::Guard;
+use serde::{Deserialize, Serialize};
 
 /// The name of a cell: its strategy and its fault, such as `redlock/clock-jump`.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct CellName {
     pub strategy: String,
     pub fault: String,
@@ -41,7 +42,7 @@ impl FromStr for CellName {
 }
 
 /// The state of the matrix page, as its address stores it.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Place {
     pub guard: Option<Guard>,
     /// The opened cell.
@@ -58,8 +59,12 @@ pub fn guard_name(guard: Option<Guard>) -> String {
 }
 
 impl Place {
-    /// The address of the page in this state. Names need no escaping.
     pub fn href(&self) -> String {
+        format!("/matrix{}", self.query())
+    }
+
+    /// The query with its `?`, or nothing for the default state. Names need no escaping.
+    pub(super) fn query(&self) -> String {
         let mut parts = Vec::new();
         if self.guard.is_some() {
             parts.push(format!("guard={}", guard_name(self.guard)));
@@ -73,26 +78,23 @@ impl Place {
         if let Some(strategy) = &self.strategy {
             parts.push(format!("strategy={strategy}"));
         }
-        if parts.is_empty() { "/matrix".to_owned() } else { format!("/matrix?{}", parts.join("&")) }
+        if parts.is_empty() { String::new() } else { format!("?{}", parts.join("&")) }
     }
 
-    /// This state with another guard.
-    pub fn behind(&self, guard: Option<Guard>) -> Place {
+    pub fn with_guard(&self, guard: Option<Guard>) -> Place {
         Place { guard, ..self.clone() }
     }
 
-    /// This state with another opened cell, or without an opened cell.
+    /// Opening a cell also selects its strategy for narrow screens.
     pub fn with_cell(&self, cell: Option<CellName>) -> Place {
         let strategy = cell.as_ref().map(|cell| cell.strategy.clone()).or_else(|| self.strategy.clone());
         Place { cell, strategy, ..self.clone() }
     }
 
-    /// This state with another race.
     pub fn with_race(&self, race: &str) -> Place {
         Place { race: Some(race.to_owned()), ..self.clone() }
     }
 
-    /// This state with another strategy on a narrow screen.
     pub fn with_strategy(&self, strategy: &str) -> Place {
         Place { strategy: Some(strategy.to_owned()), ..self.clone() }
     }
@@ -105,7 +107,8 @@ mod tests {
     #[test]
     fn an_address_leaves_out_defaults() {
         assert_eq!(Place::default().href(), "/matrix");
-        let place = Place::default().behind(Some(Guard::MaxSeen)).with_cell(Some(CellName::new("redlock", "failover")));
+        let place =
+            Place::default().with_guard(Some(Guard::MaxSeen)).with_cell(Some(CellName::new("redlock", "failover")));
         assert_eq!(place.href(), "/matrix?guard=max-seen&cell=redlock/failover&strategy=redlock");
         assert_eq!(place.with_cell(None).href(), "/matrix?guard=max-seen&strategy=redlock");
     }

@@ -7,9 +7,13 @@ use crate::components::icons::Icon;
 /// Icons, hatches and other SVG definitions. Pictures refer to them by id.
 const SYMBOLS: &str = include_str!("marks.svg");
 
+const PAGES: [(&str, &str); 5] =
+    [("/lesson", "Lesson"), ("/lab", "Lab"), ("/matrix", "Matrix"), ("/homework", "Homework"), ("/runs", "Runs")];
+
 /// The top bar. `here` is the path of the current entry. `frame.js` handles its buttons.
-pub(crate) fn bar(here: &'static str) -> impl IntoView {
-    let current = |path: &str| (path == here).then_some("page");
+pub(crate) fn bar(here: &'static str) -> AnyView {
+    let links = PAGES
+        .map(|(path, name)| view! { <a href=path aria-current=(path == here).then_some("page")>{name}</a> }.into_any());
     view! {
         <svg class="defs" aria-hidden="true" inner_html=SYMBOLS></svg>
         <a class="skip" href="#main">
@@ -20,23 +24,7 @@ pub(crate) fn bar(here: &'static str) -> impl IntoView {
                 <svg viewBox="0 0 18 20" aria-hidden="true" inner_html=SHIELD></svg>
                 "Aegis"
             </a>
-            <nav class="nav" aria-label="Pages">
-                <a href="/lesson" aria-current=current("/lesson")>
-                    "Lesson"
-                </a>
-                <a href="/lab" aria-current=current("/lab")>
-                    "Lab"
-                </a>
-                <a href="/matrix" aria-current=current("/matrix")>
-                    "Matrix"
-                </a>
-                <a href="/homework" aria-current=current("/homework")>
-                    "Homework"
-                </a>
-                <a href="/runs" aria-current=current("/runs")>
-                    "Runs"
-                </a>
-            </nav>
+            <nav class="nav" aria-label="Pages">{links}</nav>
             <span class="grow"></span>
             <button class="btn btn-quiet btn-ic" id="theme-b" aria-label="Switch between light and dark (t)">
                 <Icon name="sun" />
@@ -46,6 +34,7 @@ pub(crate) fn bar(here: &'static str) -> impl IntoView {
             </button>
         </header>
     }
+    .into_any()
 }
 
 /// The logo: a shield with the sign "≠".

@@ -74,7 +74,8 @@ fn terms() -> impl Iterator<Item = (String, &'static str)> {
 }
 
 /// The dialog. `frame.js` opens and closes it.
-pub(crate) fn dialog() -> impl IntoView {
+pub(crate) fn dialog() -> AnyView {
+    let keys = KEYS.map(|(key, action)| view! { <dt><kbd>{key}</kbd></dt><dd>{action}</dd> }.into_any());
     view! {
         <dialog class="help" id="help" aria-labelledby="help-h">
             <header class="panel-h">
@@ -84,38 +85,27 @@ pub(crate) fn dialog() -> impl IntoView {
                     <Icon name="x" />
                 </button>
             </header>
-            <div class="help-b">
-                <dl class="keys">
-                    {KEYS
-                        .map(|(key, what)| {
-                            view! {
-                                <dt>
-                                    <kbd>{key}</kbd>
-                                </dt>
-                                <dd>{what}</dd>
-                            }
-                        })
-                        .collect_view()}
-                </dl>
-                <div class="help-m">
-                    <p class="ink2">
-                        "The shape shows the source: a bar is what a replica believes, a block what the store says, a diamond what the sink accepted. The circle between two shapes shows whether they agree."
-                    </p>
-                    <ul class="swatches">
-                        {MARKS
-                            .map(|(svg, what)| {
-                                view! {
-                                    <li>
-                                        <svg viewBox="0 0 26 12" aria-hidden="true" inner_html=svg></svg>
-                                        {what}
-                                    </li>
-                                }
-                            })
-                            .collect_view()}
-                    </ul>
-                    <dl class="terms">{terms().map(|(term, text)| view! { <dt>{term}</dt><dd>{text}</dd> }).collect_view()}</dl>
-                </div>
-            </div>
+            <div class="help-b"><dl class="keys">{keys}</dl><MarksAndTerms /></div>
         </dialog>
     }
+    .into_any()
+}
+
+#[component]
+fn MarksAndTerms() -> impl IntoView {
+    let marks = MARKS.map(|(svg, meaning)| {
+        view! { <li><svg viewBox="0 0 26 12" aria-hidden="true" inner_html=svg></svg>{meaning}</li> }.into_any()
+    });
+    let terms = terms().map(|(term, meaning)| view! { <dt>{term}</dt><dd>{meaning}</dd> }.into_any());
+    view! {
+        <div class="help-m">
+            <p class="ink2">
+                "The shape shows the source: a bar is what a replica believes, a block what the store says, a diamond \
+                 what the sink accepted. The circle between two shapes shows whether they agree."
+            </p>
+            <ul class="swatches">{marks}</ul>
+            <dl class="terms">{terms.collect_view()}</dl>
+        </div>
+    }
+    .into_any()
 }

@@ -3,19 +3,20 @@
 use leptos::prelude::*;
 
 /// The server sends this page with status 404.
-pub(crate) fn page() -> impl IntoView {
+pub(crate) fn page() -> AnyView {
     view! {
         <main id="main" class="plain">
             <h1>"There is no such page"</h1>
             <p class="ink2">"The address may be mistyped, or the run that it names was deleted."</p>
             <p class="row">
-                <a class="btn btn-main" href="/lab" rel="external">
+                <a class="btn btn-main" href="/lab">
                     "Open the lab"
                 </a>
-                <a class="btn" href="/runs" rel="external">
+                <a class="btn" href="/runs">
                     "See stored runs"
                 </a>
             </p>
         </main>
     }
+    .into_any()
 }

@@ -5,6 +5,7 @@
 //! |---|---|
 //! | `GET /matrix?guard=&cell=&race=&strategy=` | the page |
 //! | `POST /matrix?…` | a button of the page |
+//! | `GET /api/matrix/page?…`, `POST /api/matrix/page?…` | the same two for the hydrated page: its data, and a button |
 //! | `GET /api/matrix?guard=` | the learner's cells |
 //! | `POST /api/matrix/predictions` | `{ cell, covered, guard? }` |
 //! | `POST /api/matrix/runs` | `{ cell \| row \| column \| all \| race, guard? }` |
@@ -13,7 +14,7 @@
 //! | `GET /api/matrix/events` | an event stream that notifies of changes |
 
 use app::Page;
-use app::matrix::{CellName, Place};
+use app::matrix::{CellName, MatrixPage, Place};
 use axum::extract::{Query, State};
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Redirect, Response};
@@ -42,6 +43,7 @@ const BURST: u32 = 60;
 pub fn router() -> Router<App> {
     let changes = Router::new()
         .route("/matrix", post(press))
+        .route("/api/matrix/page", post(press_in_background))
         .route("/api/matrix/predictions", post(predict))
         .route("/api/matrix/runs", post(run).delete(cancel));
     let limit = GovernorConfigBuilder::default().per_millisecond(1000 / PER_SECOND).burst_size(BURST).finish();
@@ -52,6 +54,7 @@ pub fn router() -> Router<App> {
     Router::new()
         .route("/matrix", get(page))
         .route("/api/matrix", get(cells))
+        .route("/api/matrix/page", get(page_data))
         .route("/api/matrix/export", get(export))
         .merge(changes)
 }
@@ -126,6 +129,14 @@ async fn page(State(app): State<App>, Query(params): Query<Params>, learner: Lea
     }
 }
 
+async fn page_data(
+    State(app): State<App>,
+    Query(params): Query<Params>,
+    learner: Learner,
+) -> Result<Json<MatrixPage>, ApiError> {
+    Ok(Json(app.board.page(&learner.0, params.place()?).await?))
+}
+
 /// What a button or an API request asks for.
 enum Command {
     Predict { cell: CellName, covered: bool },
@@ -142,7 +153,7 @@ enum Target {
     Race(String),
 }
 
-/// Handle a button of the page.
+/// Handle a button of a page that is not hydrated.
 async fn press(
     State(app): State<App>,
     Query(params): Query<Params>,
@@ -160,8 +171,19 @@ async fn press(
     }
 }
 
+/// Handle a button of the hydrated page.
+async fn press_in_background(
+    State(app): State<App>,
+    Query(params): Query<Params>,
+    learner: Learner,
+    Form(fields): Form<Vec<(String, String)>>,
+) -> Result<StatusCode, ApiError> {
+    execute(&app, &learner, params.place()?.guard, command(&fields)?).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
 fn command(fields: &[(String, String)]) -> Result<Command, ApiError> {
-    let unknown = || ApiError::Bad("This page has no such button.".to_owned());
+    let unknown = || ApiError::Bad("This page has no such button. Reload the page.".to_owned());
     let [(name, value)] = fields else { return Err(unknown()) };
     Ok(match name.as_str() {
         "predict" => {

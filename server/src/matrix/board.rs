@@ -6,8 +6,9 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use app::matrix::place::guard_name;
 use app::matrix::{
-    Cell, CellName, Expected, Line, MatrixPage, Measured, Opened, Place, Race, Row, Run, Said, Tally, UnderWay,
+    Cell, CellName, Expected, MatrixPage, Measured, OpenedCell, Place, Prediction, Race, Row, Score, UnderWay,
 };
+use app::picture::timeline::FinishedRun;
 use app::stage::view::words;
 use locks::guard::Guard;
 use locks::scenario::Scenario;
@@ -22,7 +23,7 @@ use super::job::{Job, Script, refusal};
 use super::queue::{Key, MatrixQueue, coverage};
 use super::report::Matrix;
 use super::today;
-use crate::control::matrix::{MeasuredRow, Prediction};
+use crate::control::matrix::MeasuredRow;
 use crate::error::LabError;
 use crate::lab::Lab;
 use crate::run::live::Sessions;
@@ -61,14 +62,14 @@ pub struct Board {
     sessions: Arc<Sessions>,
     queue: Arc<MatrixQueue>,
     /// Recently shown runs by id.
-    cache: Mutex<VecDeque<(String, Arc<Run>)>>,
+    cache: Mutex<VecDeque<(String, Arc<FinishedRun>)>>,
     /// The scenarios of recent races of live sessions. See [`Board::keep_raced`].
     raced: Mutex<VecDeque<(String, Arc<Scenario>)>>,
 }
 
 /// Everything that the page shows about one learner.
 struct LearnerData {
-    said: BTreeMap<(String, String, String), Said>,
+    predictions: BTreeMap<(String, String, String), Prediction>,
     measured: BTreeMap<(String, String, String), Measured>,
     under_way: BTreeMap<Key, UnderWay>,
     learner: String,
@@ -82,7 +83,7 @@ impl LearnerData {
         Cell {
             strategy: strategy.to_owned(),
             applies,
-            said: self.said.get(&key).copied(),
+            prediction: self.predictions.get(&key).copied(),
             measured: self.measured.get(&key).cloned(),
             under_way: self.under_way.get(&job).copied(),
         }
@@ -102,13 +103,13 @@ impl LearnerData {
         faults::ALL.iter().map(row).collect()
     }
 
-    fn tally(&self) -> Tally {
-        let mut tally = Tally::default();
-        for (key, said) in &self.said {
+    fn score(&self) -> Score {
+        let mut score = Score::default();
+        for (key, prediction) in &self.predictions {
             let measured = self.measured.get(key).filter(|measured| !measured.outdated);
-            tally.count(said.covered, measured.map(|measured| measured.coverage));
+            score.count(prediction.covered, measured.map(|measured| measured.coverage));
         }
-        tally
+        score
     }
 }
 
@@ -131,7 +132,6 @@ impl Board {
         Ok(Job { script: Script::Fault(fault), strategy: name.strategy.as_str().into(), guard })
     }
 
-    /// Store a prediction.
     pub async fn predict(
         &self,
         learner: &str,
@@ -154,7 +154,7 @@ impl Board {
     ) -> Result<Vec<Job>, BoardError> {
         let rows = self.learner_data(learner).await?.rows(guard);
         let unmeasured = rows.iter().flat_map(|row| {
-            row.cells.iter().filter(|cell| cell.is_left()).map(|cell| CellName::new(&cell.strategy, &row.fault))
+            row.cells.iter().filter(|cell| cell.needs_run()).map(|cell| CellName::new(&cell.strategy, &row.fault))
         });
         unmeasured.filter(|name| filter(name)).map(|name| Board::job(&name, guard)).collect()
     }
@@ -165,7 +165,7 @@ impl Board {
         let data = self.learner_data(learner).await?;
         let all = self.race_lines(&data, &script, guard);
         let applicable: Vec<&Cell> = all.iter().filter(|cell| cell.applies).collect();
-        let mut jobs: Vec<&Cell> = applicable.iter().copied().filter(|cell| cell.is_left()).collect();
+        let mut jobs: Vec<&Cell> = applicable.iter().copied().filter(|cell| cell.needs_run()).collect();
         if jobs.is_empty() {
             jobs.clone_from(&applicable);
         }
@@ -222,8 +222,8 @@ impl Board {
         let control = self.lab.control().await?;
         // Read the jobs before the results: a job that ends in between is then shown as running, not as missing.
         let under_way = self.queue.under_way(learner);
-        let predictions = control.predictions(learner).await?.into_iter().map(|row: Prediction| {
-            let prediction = Said { covered: row.covered, at_ms: row.said_at.timestamp_millis() };
+        let predictions = control.predictions(learner).await?.into_iter().map(|row| {
+            let prediction = Prediction { covered: row.covered, at_ms: row.said_at.timestamp_millis() };
             ((row.fault, row.strategy, row.guard), prediction)
         });
         let mut measured = BTreeMap::new();
@@ -231,7 +231,7 @@ impl Board {
             let (key, row) = read_row(row)?;
             measured.insert(key, row);
         }
-        Ok(LearnerData { said: predictions.collect(), measured, under_way, learner: learner.to_owned() })
+        Ok(LearnerData { predictions: predictions.collect(), measured, under_way, learner: learner.to_owned() })
     }
 
     /// The content of the page at this address.
@@ -244,28 +244,22 @@ impl Board {
         };
         let race = self.race(&data, &place).await?;
         let strategies = strategy::ALL.iter().map(|info| info.name.to_owned()).collect();
-        Ok(MatrixPage { tally: data.tally(), place, strategies, rows, opened, race })
+        Ok(MatrixPage { score: data.score(), place, strategies, rows, opened, race })
     }
 
-    async fn opened(&self, rows: &[Row], name: &CellName, guard: Option<Guard>) -> Result<Opened, BoardError> {
+    async fn opened(&self, rows: &[Row], name: &CellName, guard: Option<Guard>) -> Result<OpenedCell, BoardError> {
         let row = rows.iter().find(|row| row.fault == name.fault);
         let row = row.ok_or_else(|| BoardError::NoFault { name: name.fault.clone() })?;
         let cell = row.cells.iter().find(|cell| cell.strategy == name.strategy && cell.applies).ok_or_else(|| {
             let fault = faults::find(&name.fault).map_or("This", |fault| fault.title);
             BoardError::NotApplicable { fault, strategy: name.strategy.clone() }
         })?;
-        let expected = expected::of(&name.fault, &name.strategy);
-        Ok(Opened {
-            title: row.title.clone(),
-            name: name.clone(),
-            stage: self.stage(cell.measured.as_ref()).await,
-            cell: cell.clone(),
-            expected: expected.map(|expected| Expected {
-                coverage: expected.behind(guard),
-                limit: expected.limit(guard),
-                why: expected.why.clone(),
-            }),
-        })
+        let expected = expected::of(&name.fault, &name.strategy).map(|expected| Expected {
+            coverage: expected.behind(guard),
+            limit: expected.limit(guard),
+            why: expected.why.clone(),
+        });
+        Ok(OpenedCell::new(row, cell, expected, self.stored_run(cell).await.as_deref()))
     }
 
     async fn race(&self, data: &LearnerData, place: &Place) -> Result<Race, BoardError> {
@@ -273,8 +267,8 @@ impl Board {
         let script = self.script(&data.learner, name).await?;
         let mut lines = Vec::new();
         for cell in self.race_lines(data, &script, place.guard) {
-            let stage = self.stage(cell.measured.as_ref()).await;
-            lines.push(Line { strategy: cell.strategy.clone(), summary: summary(&cell.strategy), cell, stage });
+            let run = self.stored_run(&cell).await;
+            lines.push((cell, run));
         }
         let (title, scenario) = match &script {
             Script::Fault(fault) => (fault.title.to_owned(), any_scenario(fault)),
@@ -282,7 +276,7 @@ impl Board {
                 (format!("run {}", id.get(..4).unwrap_or(id)), Some(Scenario::clone(scenario)))
             }
         };
-        let terms = scenario.map_or_else(String::new, |scenario| {
+        let setup = scenario.map_or_else(String::new, |scenario| {
             let setup = scenario.setup;
             format!(
                 "lease {} ms, work {} ms, guard {}, same time scale",
@@ -291,25 +285,25 @@ impl Board {
                 guard_name(place.guard)
             )
         });
-        Ok(Race { script: name.to_owned(), title, terms, lines })
+        Ok(Race::new(name.to_owned(), title, setup, &lines))
     }
 
     /// The run of a result in the form that the page shows. `None` also if the stored run cannot be read.
-    async fn stage(&self, measured: Option<&Measured>) -> Option<Arc<Run>> {
-        let run = measured?.run.as_ref()?;
-        if let Some((_, stage)) = self.cache().iter().find(|(id, _)| id == run) {
-            return Some(stage.clone());
+    async fn stored_run(&self, cell: &Cell) -> Option<Arc<FinishedRun>> {
+        let run = cell.measured.as_ref()?.run.as_ref()?;
+        if let Some((_, finished)) = self.cache().iter().find(|(id, _)| id == run) {
+            return Some(finished.clone());
         }
         match self.run_store.log(run).await {
             Ok(log) => {
                 let events = log.after(0);
-                let stage = Arc::new(Run::of(events.iter().map(Arc::as_ref)));
+                let finished = Arc::new(FinishedRun::of(events.iter().map(Arc::as_ref)));
                 let mut cache = self.cache();
                 if cache.len() >= MAX_CACHED {
                     cache.pop_front();
                 }
-                cache.push_back((run.clone(), stage.clone()));
-                Some(stage)
+                cache.push_back((run.clone(), finished.clone()));
+                Some(finished)
             }
             Err(error) => {
                 tracing::warn!(%error, run, "the run of a cell cannot be shown");
@@ -319,7 +313,7 @@ impl Board {
     }
 
     /// Safe after a panic: entries are inserted and removed completely or not at all.
-    fn cache(&self) -> std::sync::MutexGuard<'_, VecDeque<(String, Arc<Run>)>> {
+    fn cache(&self) -> std::sync::MutexGuard<'_, VecDeque<(String, Arc<FinishedRun>)>> {
         self.cache.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -332,7 +326,7 @@ impl Board {
                 let measured = cell.measured.as_ref();
                 json!({
                     "cell": CellName::new(&cell.strategy, &row.fault).to_string(),
-                    "predicted": cell.said.map(|said| said.covered),
+                    "predicted": cell.prediction.map(|prediction| prediction.covered),
                     "under_way": cell.under_way.map(|each| match each {
                         UnderWay::Waits => "waits",
                         UnderWay::Runs => "runs",
@@ -378,20 +372,6 @@ fn read_row(row: MeasuredRow) -> Result<((String, String, String), Measured), La
     let outdated = !today::is_todays(&row.script, &row.strategy, &row.guard, row.script_hash.as_deref());
     let measured = Measured { coverage: coverage(&row.coverage)?, why: row.why, figures, run: row.run, outdated };
     Ok(((row.script, row.strategy, row.guard), measured))
-}
-
-/// Describes where a strategy keeps its lock.
-fn summary(name: &str) -> String {
-    use locks::strategy::LockAt;
-    let Some(info) = strategy::info(name) else { return String::new() };
-    match info.lock_at {
-        LockAt::Nowhere => "no coordination".to_owned(),
-        LockAt::LocksRow => "a row with a lease".to_owned(),
-        LockAt::SlotRow => "the slot’s row".to_owned(),
-        LockAt::RowLock => "a row lock".to_owned(),
-        LockAt::Keys { nodes: 1, .. } => "a key".to_owned(),
-        LockAt::Keys { nodes, .. } => format!("keys on {nodes} nodes"),
-    }
 }
 
 /// The fault's script for the first strategy that it applies to. The set-up is the same for all strategies.

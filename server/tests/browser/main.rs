@@ -19,7 +19,9 @@ mod machine;
 mod matrix;
 mod page;
 mod places;
+mod runs;
 mod shots;
+mod start;
 mod tabs;
 mod walk;
 

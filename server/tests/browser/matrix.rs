@@ -3,9 +3,11 @@
 use std::time::{Duration, Instant};
 
 use fantoccini::Locator;
+use fantoccini::key::Key;
 
 use crate::chrome::Chrome;
 use crate::common::served::Served;
+use crate::places::measure;
 
 /// Time limit for the runs of cells and races.
 const RUNS: Duration = Duration::from_secs(90);
@@ -15,7 +17,7 @@ const RUNS: Duration = Duration::from_secs(90);
 async fn predict_reveal_and_race() {
     let lab = Served::start();
     let chrome = Chrome::open(1440, 900).await;
-    chrome.client.goto(&format!("{}/matrix", lab.url)).await.unwrap();
+    open(&chrome, &lab, "").await;
     chrome.until("the table", "return document.querySelectorAll('.mc.un .say').length > 50").await;
     chrome.script("window.same = true").await;
 
@@ -30,9 +32,9 @@ async fn predict_reveal_and_race() {
     chrome.button("run", "none/two-at-once").await;
     chrome.until_within(RUNS, "the result of the cell", &shows("none", "two-at-once", "not covered")).await;
     chrome.until_within(RUNS, "the cell is measured", &shows("pg-lease", "two-at-once", "covered")).await;
-    let joints = "const joint = id => document.querySelector(`#c-${id} .joint`).ariaLabel;
-        return joint('none-two-at-once') === 'disagrees with' && joint('pg-lease-two-at-once') === 'agrees with'";
-    chrome.until("the prediction is compared with the result", joints).await;
+    let signs = "const sign = id => document.querySelector(`#c-${id} .joint`).ariaLabel;
+        return sign('none-two-at-once') === 'disagrees with' && sign('pg-lease-two-at-once') === 'agrees with'";
+    chrome.until("the prediction is compared with the result", signs).await;
     chrome
         .until(
             "a wrong prediction is not shown as harm",
@@ -43,10 +45,10 @@ async fn predict_reveal_and_race() {
     // The opened cell shows its timeline, and the event that proves the result.
     chrome.client.wait().for_element(Locator::Id("c-none-two-at-once")).await.unwrap().click().await.unwrap();
     chrome.until("the cell's timeline", "return document.querySelector('#cell svg .viol-solid') !== null").await;
-    let run = chrome.script("return document.querySelector('#cell [data-leaves]').getAttribute('href')").await;
+    let run = chrome.script("return document.querySelector('#cell footer a').getAttribute('href')").await;
     chrome.press("Run again").await;
     let another = format!(
-        "const run = document.querySelector('#cell [data-leaves]')?.getAttribute('href');
+        "const run = document.querySelector('#cell footer a')?.getAttribute('href');
          return run && run !== {run} && document.querySelector('#cell svg .viol-solid') !== null"
     );
     chrome.until_within(RUNS, "the cell is measured again", &another).await;
@@ -66,13 +68,16 @@ async fn predict_reveal_and_race() {
     chrome.until("a table", "return window.table.includes('| Two replicas at once | not covered')").await;
 
     // The race: all strategies on one scale, each with its verdict.
-    chrome.client.goto(&format!("{}/matrix?race=two-at-once&cell=none/two-at-once", lab.url)).await.unwrap();
+    open(&chrome, &lab, "?race=two-at-once&cell=none/two-at-once").await;
     let two = "return document.querySelectorAll('.race-v b').length === 2";
     chrome.until("the verdicts of the measured cells", two).await;
     chrome.button("race", "two-at-once").await;
     let all = "const verdicts = [...document.querySelectorAll('.race-v b')].map(b => b.textContent);
         return verdicts.length >= 6 && ['Overlap', 'No overlap'].every(word => verdicts.some(text => text.includes(word)))";
     chrome.until_within(RUNS, "all verdicts", all).await;
+    let is_over = "return document.getElementById('main').dataset.busy === 'false'";
+    chrome.until_within(RUNS, "the race ends", is_over).await;
+    until_focused(&chrome, "button[name=race]").await;
     for width in [390, 768, 1024, 1440] {
         chrome.resize(width, 844).await;
         assert_eq!(chrome.overflow(width).await, 0, "at {width} the page is wider than the screen");
@@ -82,6 +87,73 @@ async fn predict_reveal_and_race() {
     chrome
         .until("the run, at that event", "return document.querySelector('.caption')?.textContent.includes('inside')")
         .await;
+    chrome.close().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the page and a browser: scripts/test runs it"]
+async fn keyboard_focus_survives_every_update() {
+    let lab = Served::start();
+    let chrome = Chrome::open(1440, 900).await;
+    open(&chrome, &lab, "").await;
+    chrome.script("document.getElementById('c-pg-lease-two-at-once').focus()").await;
+    // The second Left would leave the table.
+    chrome.keys(&format!("{}{}{}{}n", Key::Down, Key::Up, Key::Left, Key::Left)).await;
+    until_focused(&chrome, "[aria-label*='you predicted not covered'] + #c-none-two-at-once").await;
+    chrome.keys("c").await;
+    until_focused(&chrome, "[aria-label*='you predicted covered'] + #c-none-two-at-once").await;
+    chrome.keys(&Key::Enter).await;
+    until_focused(&chrome, "a#c-none-two-at-once").await;
+    chrome.keys(&Key::Enter).await;
+    until_focused(&chrome, "a#c-none-two-at-once.open").await;
+    chrome.script("document.querySelector('#cell [aria-label=Close]').focus()").await;
+    chrome.keys(&Key::Enter).await;
+    until_focused(&chrome, "a#c-none-two-at-once:not(.open)").await;
+
+    chrome.button("run-all", "all").await;
+    until_focused(&chrome, "[name=cancel]").await;
+    chrome.keys(&Key::Enter).await;
+    until_focused(&chrome, "[name=run-all]").await;
+    chrome.close().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the page and a browser: scripts/test runs it"]
+async fn menu_closes_on_escape_on_a_choice_and_on_a_click_outside() {
+    let lab = Served::start();
+    let chrome = Chrome::open(1440, 900).await;
+    open(&chrome, &lab, "").await;
+    chrome.script("document.querySelector('#race summary').focus()").await;
+    for key in [Key::Escape, Key::Enter] {
+        chrome.keys(&format!("{}{}", Key::Enter, Key::Tab)).await;
+        until_focused(&chrome, "#race .menu[open] a").await;
+        chrome.keys(&key).await;
+        until_focused(&chrome, "#race .menu:not([open]) summary").await;
+    }
+    chrome.until("the chosen race", "return document.querySelector('[name=race]').value === 'two-at-once'").await;
+    chrome.keys(&Key::Enter).await;
+    until_focused(&chrome, "#race .menu[open] summary").await;
+    chrome.client.find(Locator::Css("#race h2")).await.unwrap().click().await.unwrap();
+    chrome.until("the menu is closed", "return !document.querySelector('.menu[open]')").await;
+    chrome.close().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the page and a browser: scripts/test runs it"]
+async fn refusal_is_shown_until_the_next_action() {
+    let lab = Served::start();
+    let chrome = Chrome::open(1440, 900).await;
+    open(&chrome, &lab, "").await;
+    // The page does not notice this run, as if another tab had started it.
+    measure(&chrome, "none/two-at-once").await;
+    chrome.button("predict", "none/two-at-once/not-covered").await;
+    chrome.until("the page has caught up", &shows("none", "two-at-once", "not covered")).await;
+    let notice = "return document.querySelector('.mx-notice')";
+    chrome.until("the reason", &format!("{notice}.textContent.includes('already seen the result')")).await;
+    let console = chrome.console().await;
+    assert!(console.iter().all(|line| line.contains("status of 409")), "{console:?}");
+    chrome.button("predict", "pg-lease/two-at-once/covered").await;
+    chrome.until("the notice is gone", &format!("{notice}.offsetParent === null")).await;
     chrome.close().await;
 }
 
@@ -105,6 +177,16 @@ async fn matrix_works_without_scripts() {
     let opened = chrome.client.wait().for_element(Locator::Id("cell")).await.unwrap().text().await.unwrap();
     assert!(opened.contains("you said") && opened.contains("not covered"), "{opened}");
     chrome.close().await;
+}
+
+async fn open(chrome: &Chrome, lab: &Served, query: &str) {
+    chrome.client.goto(&format!("{}/matrix{query}", lab.url)).await.unwrap();
+    chrome.until("the matrix is hydrated", "return document.querySelector('#matrix-page[data-hydrated]')").await;
+}
+
+async fn until_focused(chrome: &Chrome, selector: &str) {
+    let condition = format!("return document.activeElement.matches({selector:?})");
+    chrome.until_within(RUNS, &format!("the focus on {selector}"), &condition).await;
 }
 
 fn shows(strategy: &str, fault: &str, text: &str) -> String {

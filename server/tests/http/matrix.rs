@@ -44,8 +44,8 @@ fn by_command(fault: &str, strategy: &str) -> Value {
     let data = data_dir();
     let mut command = Command::new(aegis());
     command.args(["matrix", "--json", "--faults", fault, "--strategies", strategy, "--data-dir"]).arg(data.path());
-    let told: Value = serde_json::from_slice(&command.output().unwrap().stdout).unwrap();
-    told["cells"][0].clone()
+    let report: Value = serde_json::from_slice(&command.output().unwrap().stdout).unwrap();
+    report["cells"][0].clone()
 }
 
 #[tokio::test]
@@ -67,8 +67,8 @@ async fn cell_has_the_same_result_as_aegis_matrix_and_survives_a_restart() {
         // A measured cell cannot be predicted any more, and an earlier prediction stays.
         let late = learner.post("/api/matrix/predictions", &json!({ "cell": name, "covered": false }));
         assert_eq!(late.status, 409, "{}", late.body);
-        let unsaid = learner.post("/api/matrix/runs", &json!({ "cell": "pg-lease/two-at-once" }));
-        assert_eq!(unsaid.status, 202, "{}", unsaid.body);
+        let unpredicted = learner.post("/api/matrix/runs", &json!({ "cell": "pg-lease/two-at-once" }));
+        assert_eq!(unpredicted.status, 202, "{}", unpredicted.body);
         learner.measured("pg-lease/two-at-once").await;
         let late = json!({ "cell": "pg-lease/two-at-once", "covered": true });
         assert_eq!(learner.post("/api/matrix/predictions", &late).status, 409);
@@ -88,16 +88,32 @@ async fn cell_has_the_same_result_as_aegis_matrix_and_survives_a_restart() {
     let learner = Learner { lab: &lab, cookie };
     let cell = learner.cell(name);
     assert_eq!((&cell["predicted"], &cell["measured"]), (&json!(true), &json!("not-covered")), "{cell}");
-    let page = learner.page("/matrix?cell=none/two-at-once&race=two-at-once");
-    for said in [
+    let page = learner.page("/matrix?cell=none/two-at-once&race=two-at-once").replace("<!>", "");
+    for text in [
         "You predicted <b class=\"num\">1</b> cell",
         "disagrees with",
         "Run again",
         "Open run at #",
         "2× for this slot",
     ] {
-        assert!(page.contains(said), "{said} is not on the page");
+        assert!(page.contains(text), "{text} is not on the page");
     }
+}
+
+#[tokio::test]
+async fn page_and_its_data_contain_the_expected_result_only_after_the_run() {
+    let lab = Served::start();
+    let learner = Learner::new(&lab);
+    let query = "?cell=none/two-at-once&race=two-at-once";
+    let api = format!("/api/matrix/page{query}");
+    let has_result = || [&format!("/matrix{query}"), &api].map(|path| learner.page(path).contains("\"coverage\""));
+    assert_eq!(has_result(), [false, false]);
+    assert_eq!(learner.press(&api, "predict=none/two-at-once/covered").status, 204);
+    assert_eq!(has_result(), [false, false]);
+    assert_eq!(learner.press(&api, "run=none/two-at-once").status, 204);
+    assert_eq!(learner.measured("none/two-at-once").await["predicted"], true);
+    assert_eq!(has_result(), [true, true]);
+    assert!(learner.page(&api).contains(r#""expected":{"coverage":"not-covered""#));
 }
 
 #[tokio::test]
@@ -143,7 +159,7 @@ async fn stream_notifies_of_changes_and_a_race_runs_every_strategy() {
     let address = format!("/matrix?race={run}");
     until("the race ends", CELL, || !learner.page(&address).contains("data-busy=\"true\"")).await;
     let page = learner.page(&address);
-    assert_eq!(page.matches("class=\"race-v").count() - 1, all, "a verdict at each line's end, and the axis");
+    assert_eq!(page.matches("class=\"race-v").count(), all, "each line ends with a verdict");
     assert!(page.contains("none: Overlap") && page.contains("pg-lease: No overlap"), "{page}");
 }
 
@@ -152,7 +168,7 @@ fn invalid_requests_are_refused_with_a_reason() {
     let lab = Served::start();
     let learner = Learner::new(&lab);
     let runs = "/api/matrix/runs";
-    for (path, body, says) in [
+    for (path, body, reason) in [
         (runs, json!({ "cell": "pg-lease" }), "is not a cell"),
         (runs, json!({ "cell": "pg-leese/two-at-once" }), "Choose from none, pg-lease"),
         (runs, json!({ "cell": "pg-lease/earthquake" }), "two-at-once"),
@@ -168,8 +184,10 @@ fn invalid_requests_are_refused_with_a_reason() {
         let refused = learner.post(path, &body);
         let problem: Value = serde_json::from_str(&refused.body).unwrap();
         assert_eq!((refused.status, &problem["whose"]), (422, &json!("yours")), "{body}: {problem}");
-        assert!(problem["detail"].as_str().unwrap().contains(says), "{body}: {problem}");
+        assert!(problem["detail"].as_str().unwrap().contains(reason), "{body}: {problem}");
     }
+    let button = learner.press("/api/matrix/page", "dance=all");
+    assert_eq!((button.status, button.header("content-type")), (422, Some("application/problem+json")));
     let unknown = learner.post(runs, &json!({ "race": "0".repeat(32) }));
     assert_eq!(unknown.status, 404, "{}", unknown.body);
     for (path, status) in [("/matrix?guard=luck", 422), ("/matrix?cell=none/failover", 422), ("/matrix?race=x", 422)] {

@@ -1,76 +1,55 @@
 //! Two runs side by side: set-ups, verdicts, and both timelines on one scale. The page needs no script.
 
+use leptos::prelude::*;
 use locks::setup::Setup;
 use serde_json::Value;
 
-use crate::data::{ComparedRun, RunLine};
-use crate::html::{Html, escaped};
-use crate::matrix::Joint;
-use crate::matrix::picture::settled;
-use crate::matrix::table::joint;
+use super::short_id;
+use crate::data::ComparedRun;
 use crate::stage::era;
 use crate::stage::view::figures::{Figure, whole_figures};
-use crate::stage::view::words;
 
-mod lines;
+pub(crate) mod choose;
+mod table;
+mod timelines;
 
 /// `/runs/compare?run=ID&run=ID`
-pub(crate) fn page(runs: [ComparedRun; 2]) -> String {
-    let runs = runs.map(|run| ComparedRun { stage: settled(run.stage), ..run });
-    let mut html = Html::new();
-    html.class("main", "mx cmp").attr("id", "main").class("header", "mx-h").class("div", "grow");
-    html.element("h1", "", "Two runs side by side").element("p", "ink2", &summary(&runs)).close();
-    html.class("a", "btn").attr("href", &href([&runs[1].id, &runs[0].id])).text("Swap").close();
-    html.class("a", "btn").attr("href", "/runs").text("All runs").close().close();
-    html.class("section", "panel scroll-x").attr("tabindex", "0").attr("aria-label", "Set-ups and verdicts");
-    table(&mut html, &runs);
-    html.close();
-    lines::timelines(&mut html, &runs);
-    html.finish()
-}
-
-/// `/runs/compare?run=ID`: choose the second run.
-pub(crate) fn choose(run: &ComparedRun, others: &[RunLine]) -> String {
-    let mut html = Html::new();
-    html.class("main", "plain").attr("id", "main").element("h1", "", "Compare with which run?");
-    html.open("p").text("The first run is ").open("a").attr("href", &format!("/runs/{}", run.id));
-    html.text(&run.stage.title).close().text(" ").element("code", "muted", short(&run.id)).text(", ");
-    html.element("code", "", &era::listed(&run.stage.history)).text(".").close();
-    let others: Vec<_> = others.iter().filter(|other| other.id != run.id).collect();
-    if others.is_empty() {
-        html.element(
-            "p",
-            "ink2",
-            "No other run is stored. A lab session is stored a minute after its last page was closed.",
-        );
-        html.open("p").class("a", "btn btn-main").attr("href", "/lab").text("Open the lab").close().close();
-    } else {
-        html.class("ul", "panel picks");
-        for other in others {
-            html.open("li").open("a").attr("href", &href([&run.id, &other.id])).text(&other.title).close();
-            html.text(" ").element("code", "muted", short(&other.id));
-            html.element("code", "", &other.strategy)
-                .element("span", "num muted", &words::date(other.began_ms))
-                .close();
-        }
-        html.close();
+pub(crate) fn page(runs: [ComparedRun; 2]) -> AnyView {
+    view! {
+        <main id="main" class="mx cmp">
+            {heading(&runs)}
+            <section class="panel scroll-x" tabindex="0" aria-label="Set-ups and verdicts">{table::table(&runs)}</section>
+            {timelines::timelines(runs)}
+        </main>
     }
-    html.finish()
+    .into_any()
 }
 
-fn href(ids: [&str; 2]) -> String {
-    format!("/runs/compare?run={}&run={}", ids[0], ids[1])
+fn heading(runs: &[ComparedRun; 2]) -> AnyView {
+    view! {
+        <header class="mx-h">
+            <div class="grow"><h1>"Two runs side by side"</h1><p class="ink2">{summary(runs)}</p></div>
+            <a class="btn" href=compare_href(&runs[1].id, &runs[0].id)>"Swap"</a>
+            <a class="btn" href="/runs">"All runs"</a>
+        </header>
+    }
+    .into_any()
 }
 
-fn short(id: &str) -> &str {
-    id.get(..4).unwrap_or(id)
+fn compare_href(first: &str, second: &str) -> String {
+    format!("/runs/compare?run={first}&run={second}")
+}
+
+fn run_link(ComparedRun { id, stage }: &ComparedRun) -> AnyView {
+    view! { <a href=format!("/runs/{id}")>{stage.title.clone()}</a> " " <code class="muted">{short_id(id)}</code> }
+        .into_any()
 }
 
 /// One sentence that counts the differences.
 fn summary(runs: &[ComparedRun; 2]) -> String {
-    let figures = figures(runs).filter(|(a, b)| a.value != b.value).count();
-    let setups = differences(&runs[0].stage.setup, &runs[1].stage.setup).len();
-    let of = |n: usize, one: &str| match n {
+    let figures = figure_pairs(runs).filter(|(a, b)| a.value != b.value).count();
+    let setups = setup_differences(&runs[0].stage.setup, &runs[1].stage.setup).len();
+    let count = |n: usize, one: &str| match n {
         0 => format!("no {one}"),
         1 => format!("one {one}"),
         n => format!("{n} {one}s"),
@@ -79,92 +58,19 @@ fn summary(runs: &[ComparedRun; 2]) -> String {
     let first = if strategies { "strategy or guard, in " } else { "" };
     format!(
         "The runs differ in {first}{} of the set-up and in {} of the verdict.",
-        of(setups, "value"),
-        of(figures, "figure")
+        count(setups, "value"),
+        count(figures, "figure")
     )
 }
 
-fn figures(runs: &[ComparedRun; 2]) -> impl Iterator<Item = (Figure, Figure)> {
+fn figure_pairs(runs: &[ComparedRun; 2]) -> impl Iterator<Item = (Figure, Figure)> {
     let [a, b] = runs.each_ref().map(|run| whole_figures(&run.stage));
     a.into_iter().zip(b)
 }
 
-fn table(html: &mut Html, runs: &[ComparedRun; 2]) {
-    html.class("table", "cmp-t").element("caption", "sr", "Set-up and verdict of both runs");
-    html.open("thead").open("tr").open("td").close();
-    head(html, &runs[0]);
-    html.open("td").close();
-    head(html, &runs[1]);
-    html.close().close().open("tbody");
-    group(html, "Set-up");
-    let eras = runs.each_ref().map(|run| era::listed(&run.stage.history));
-    row(html, "strategies and guards", &eras, true);
-    for (name, values) in differences(&runs[0].stage.setup, &runs[1].stage.setup) {
-        row(html, &name, &values, true);
-    }
-    row(html, "replicas at the end", &runs.each_ref().map(|run| run.stage.replicas.len().to_string()), false);
-    row(
-        html,
-        "duration",
-        &runs.each_ref().map(|run| words::short(run.stage.at_us.saturating_sub(run.stage.origin_us))),
-        false,
-    );
-    row(html, "events", &runs.each_ref().map(|run| words::grouped(run.stage.seq)), false);
-    group(html, "Verdict of the whole run");
-    for (a, b) in figures(runs) {
-        let name = if a.name.len() >= b.name.len() { a.name } else { b.name };
-        let differs = a.value != b.value;
-        html.open("tr").open("th").attr("scope", "row").text(name).close();
-        figure(html, &runs[0], &a);
-        html.class("td", "cmp-j");
-        joint(html, Some(if differs { Joint::Differs } else { Joint::Agrees }));
-        html.close();
-        figure(html, &runs[1], &b);
-        html.close();
-    }
-    html.close().close();
-}
-
-fn head(html: &mut Html, run: &ComparedRun) {
-    html.open("th").attr("scope", "col").open("a").attr("href", &format!("/runs/{}", run.id));
-    html.text(&run.stage.title).close().text(" ").element("code", "muted", short(&run.id));
-    let ended = run.stage.ended.map_or("live", words::ended);
-    html.element("span", "muted", &format!("{} UTC, {ended}", words::date(run.stage.wall_ms))).close();
-}
-
-fn group(html: &mut Html, text: &str) {
-    html.class("tr", "grp").open("th").attr("colspan", "4").attr("scope", "rowgroup").text(text).close().close();
-}
-
-/// A row with one value of each run. `marked`: a difference matters, so it is highlighted.
-fn row(html: &mut Html, name: &str, values: &[String; 2], marked: bool) {
-    let differs = values[0] != values[1];
-    html.open("tr").open("th").attr("scope", "row").text(name).close();
-    html.element("td", if marked && differs { "b" } else { "" }, &values[0]).class("td", "cmp-j");
-    if marked {
-        joint(html, Some(if differs { Joint::Differs } else { Joint::Agrees }));
-    }
-    html.close().element("td", if marked && differs { "b" } else { "" }, &values[1]).close();
-}
-
-fn figure(html: &mut Html, run: &ComparedRun, figure: &Figure) {
-    html.class("td", if figure.harm { "num bad b" } else { "num" });
-    if figure.harm {
-        html.icon("oct", true);
-    }
-    match figure.event {
-        Some(seq) => {
-            html.open("a").attr("href", &format!("/runs/{}?at={seq}", run.id));
-            html.attr("title", &format!("Show event #{seq}, which proves the latest case")).text(&figure.value).close()
-        }
-        None => html.text(&figure.value),
-    };
-    html.close();
-}
-
 /// The values of the set-up that differ, with their names in scenario files. Strategy and guard are left out: the table
 /// lists them in a row of their own, with all changes.
-fn differences(a: &Setup, b: &Setup) -> Vec<(String, [String; 2])> {
+fn setup_differences(a: &Setup, b: &Setup) -> Vec<(String, [String; 2])> {
     let values = |setup: &Setup| match serde_json::to_value(setup) {
         Ok(Value::Object(values)) => values,
         _ => serde_json::Map::new(),
@@ -193,11 +99,6 @@ fn as_text(value: Option<&Value>) -> String {
     }
 }
 
-/// The label of a timeline for screen readers.
-fn timeline_label(run: &ComparedRun) -> String {
-    escaped(&format!("{}, under {}", run.stage.title, era::listed(&run.stage.history)))
-}
-
 #[cfg(test)]
 mod tests {
     use locks::event::{Event, Kind};
@@ -206,7 +107,17 @@ mod tests {
     use serde::Deserialize;
 
     use super::*;
+    use crate::data::RunLine;
     use crate::stage::Stage;
+
+    /// The page's HTML without the markers that Leptos adds for hydration.
+    fn page(runs: [ComparedRun; 2]) -> String {
+        super::page(runs).to_html().replace("<!>", "")
+    }
+
+    fn choose(first: &ComparedRun, stored: &[RunLine]) -> String {
+        choose::page(first, stored).to_html()
+    }
 
     #[derive(Deserialize)]
     struct Recorded {
@@ -266,7 +177,10 @@ mod tests {
         assert_eq!(first_bars.len(), 2);
         assert_eq!(first_bars[0].split("class=\"twice\"").next(), first_bars[1].split("class=\"twice\"").next());
         for id in ["a1", "b2"] {
-            assert!(page.contains(&format!("href=\"/runs/{}\">Open the run", id.repeat(16))), "{page}");
+            assert!(
+                page.contains(&format!("href=\"/runs/{}\" class=\"btn btn-s\">Open the run", id.repeat(16))),
+                "{page}"
+            );
         }
         assert!(
             page.contains("/runs/a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1?at="),

@@ -1,11 +1,17 @@
 //! The start page: a short introduction, a recorded run in which two replicas collide, and links to lesson and lab.
 
+#[cfg(feature = "ssr")]
 use leptos::prelude::*;
 
+#[cfg(feature = "ssr")]
+mod recording;
 mod replay;
 
+pub(crate) use replay::ROOT;
+
 /// `/`
-pub(crate) fn page() -> impl IntoView {
+#[cfg(feature = "ssr")]
+pub(crate) fn page() -> AnyView {
     view! {
         <main id="main" class="start">
             <div class="start-t">
@@ -14,16 +20,17 @@ pub(crate) fn page() -> impl IntoView {
                 <p>"Watch them collide, keep them apart with a lock, then break that lock with real faults."</p>
                 <p>"Nothing is simulated: every row, command and lost lock comes from a real store or process."</p>
                 <p class="start-a">
-                    <a class="btn btn-main btn-l" href="/lesson/1" rel="external">
+                    <a class="btn btn-main btn-l" href="/lesson/1">
                         "Begin the lesson"
                     </a>
-                    <a class="btn btn-l" href="/lab" rel="external">
+                    <a class="btn btn-l" href="/lab">
                         "Open the lab"
                     </a>
                     <span class="muted">"The lesson guides you step by step. The lab opens with three replicas and no lock."</span>
                 </p>
             </div>
-            <figure class="panel replay" id="replay" inner_html=replay::figure() data-ms=replay::duration_ms()></figure>
+            {recording::REPLAY.clone().map(|replay| ROOT.render(replay))}
         </main>
     }
+    .into_any()
 }

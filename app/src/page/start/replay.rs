@@ -1,134 +1,157 @@
-//! A recorded run in miniature: its timeline, and the captions that the stage showed over time. The markup is complete
-//! and needs no script. `start.js` only reveals it at the speed of the run.
-//!
-//! The run is a real one. To record it again, with a built lab:
-//!
-//! ```sh
-//! aegis run server/scenarios/start-collision.toml --record target/recorded
-//! mv target/recorded/*.json app/src/page/start/collision.json
-//! ```
+//! Replays a recorded run at its original speed: reveals the timeline from left to right, and shows each caption at its
+//! time. Without scripts, and with reduced motion, everything is visible at once.
 
-use std::sync::LazyLock;
+use leptos::html;
+use leptos::prelude::*;
+use serde::{Deserialize, Serialize};
+use wasm_bindgen::prelude::*;
+use web_sys::{HtmlElement, IntersectionObserver, IntersectionObserverEntry, IntersectionObserverInit};
 
-use locks::event::Event;
-use serde::Deserialize;
+use crate::client::{less_motion, performance_ms};
+use crate::components::icons::Icon;
+use crate::picture::Timeline;
+use crate::picture::view::{LaneNames, SvgPicture};
+use crate::root::Root;
 
-use crate::html::Html;
-use crate::matrix::Run;
-use crate::matrix::picture::{look, picture, span, window};
-use crate::stage::Stage;
-use crate::stage::view::caption::{Caption, caption};
-use crate::stage::view::words;
+pub(crate) const ROOT: Root<Replay> = Root { id: "replay", view: replay };
 
-/// Width of the picture on wide and on narrow screens, in pixels.
-const WIDE: f64 = 478.0;
-const SMALL: f64 = 300.0;
-/// Captions that were shown for a shorter time are left out, because nobody could read them.
-const READABLE_US: u64 = 50_000;
+/// The replay starts when this part of it is on the screen.
+const VISIBLE_PART: f64 = 0.4;
 
-/// The part of a recorded run's file that is read.
-#[derive(Deserialize)]
-struct Recorded {
-    events: Vec<Event>,
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct Replay {
+    pub title: String,
+    pub date: String,
+    pub duration_ms: f64,
+    pub wide: Timeline,
+    pub narrow: Timeline,
+    pub captions: Vec<TimedCaption>,
 }
 
-struct Replay {
-    run: Run,
-    /// The period that the picture shows.
-    window: (u64, u64),
-    /// Each caption, with the time from which it was shown.
-    captions: Vec<(u64, Caption)>,
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct TimedCaption {
+    /// When the caption appears, from the start of the replay.
+    pub at_ms: f64,
+    /// The same moment as text, on the timeline's axis.
+    pub time: String,
+    pub violation: Option<String>,
+    pub what: String,
+    pub why: String,
 }
 
-/// Computed once. The file is part of the program, and a test checks that it contains a run.
-static REPLAY: LazyLock<Option<Replay>> = LazyLock::new(|| {
-    let recorded: Recorded = serde_json::from_str(include_str!("collision.json")).ok()?;
-    let run = Run::of(&recorded.events);
-    let window = window(&run, &look(&run));
-    Some(Replay { captions: captions(&recorded.events), run, window })
-});
+#[derive(Clone, Copy)]
+struct Player {
+    duration_ms: f64,
+    position_ms: RwSignal<f64>,
+    /// The page's clock at the start. `None` while the replay stands still.
+    started_ms: StoredValue<Option<f64>>,
+}
 
-/// The captions of a run, each with the time from which it was shown.
-fn captions(events: &[Event]) -> Vec<(u64, Caption)> {
-    let mut stage = Stage::default();
-    let mut captions: Vec<(u64, Caption)> = Vec::new();
-    for event in events {
-        stage.push(event);
-        stage.judge();
-        let Some(schedule) = stage.slots.keys().next().cloned() else { continue };
-        if stage.ended.is_some() {
-            break;
+impl Player {
+    fn play_from_start(self) {
+        let is_playing = self.started_ms.get_value().is_some();
+        self.started_ms.set_value(Some(performance_ms()));
+        if !is_playing {
+            self.advance();
         }
-        let now = caption(&stage, &schedule, stage.at_us);
-        if captions.last().is_some_and(|(_, last)| *last == now) {
-            continue;
-        }
-        if captions.last().is_some_and(|(since, _)| stage.at_us - since < READABLE_US) {
-            captions.pop();
-        }
-        captions.push((stage.at_us, now));
-    }
-    captions
-}
-
-/// Duration of the replay, in milliseconds.
-pub(super) fn duration_ms() -> String {
-    let duration_us = REPLAY.as_ref().map_or(0, |replay| replay.window.1 - replay.window.0);
-    (duration_us / 1000).to_string()
-}
-
-/// The content of the `figure` element.
-pub(super) fn figure() -> String {
-    let Some(replay) = REPLAY.as_ref() else { return String::new() };
-    let Replay { run, window, captions } = replay;
-    let mut html = Html::new();
-    html.class("figcaption", "panel-h").element("h2", "", &format!("Strategy {}", run.setup.strategy));
-    html.element("span", "src hide-s", &format!("recorded {}", words::date(run.wall_ms)));
-    html.element("span", "grow", "").class("button", "btn btn-quiet btn-s").attr("id", "again").attr("hidden", "");
-    html.icon("redo", true).text("Play again").close().close();
-    for (class, width) in [("hide-s", WIDE), ("show-s", SMALL)] {
-        let (lanes, svg) = picture(run, width, &run.title);
-        html.class("div", class).class("div", "tl").class("div", "tl-lanes").raw(&lanes).close();
-        html.class("div", "tl-scroll ltr").class("div", "film").class("div", "reel").raw(&svg).close();
-        html.element("span", "film-head", "").close().close().close().close();
-    }
-    html.class("ol", "told");
-    // Times count from the first activity, as on the axis of the picture.
-    let (from, _) = span(run, &look(run));
-    for (at_us, caption) in captions {
-        let ms = at_us.saturating_sub(window.0) / 1000;
-        html.open("li").attr("data-at", &ms.to_string());
-        html.element("span", "num muted", &format!("{} s", words::seconds(at_us.saturating_sub(from))));
-        html.open("div").raw(&caption.html()).close().close();
-    }
-    html.finish()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn captions_of_the_recorded_run_show_the_collision_in_order() {
-        let replay = REPLAY.as_ref().expect("collision.json contains no valid run");
-        assert_eq!(replay.run.verdict.overlaps.len(), 1);
-        assert_eq!(replay.run.verdict.most_effects(), 2);
-        assert!(replay.captions.is_sorted_by_key(|(at_us, _)| at_us));
-        let texts: Vec<&str> = replay.captions.iter().map(|(_, caption)| caption.what.as_str()).collect();
-        let position = |part: &str| {
-            texts.iter().position(|text| text.contains(part)).unwrap_or_else(|| panic!("{part}: {texts:?}"))
-        };
-        assert!(position("A is inside") < position("A and B are both inside"));
-        assert!(position("A and B are both inside") < position("settled twice"));
-        assert!(replay.captions.iter().all(|(at_us, _)| (replay.window.0..replay.window.1).contains(at_us)));
     }
 
-    #[test]
-    fn figure_is_complete_without_a_script() {
-        let figure = figure();
-        for part in ["class=\"twice\"", "overlap ", "<li data-at=", "class=\"viol-chip\""] {
-            assert!(figure.contains(part), "{part} is not in {figure}");
+    fn advance(self) {
+        let Some(started_ms) = self.started_ms.get_value() else { return };
+        let position_ms = (performance_ms() - started_ms).min(self.duration_ms);
+        self.position_ms.set(position_ms);
+        if position_ms < self.duration_ms {
+            request_animation_frame(move || self.advance());
+        } else {
+            self.started_ms.set_value(None);
         }
-        assert!(!figure.contains("style="), "the content security policy forbids inline styles");
+    }
+
+    /// From 0 to 1.
+    fn progress(self) -> f64 {
+        self.position_ms.get() / self.duration_ms
+    }
+}
+
+fn replay(Replay { title, date, duration_ms, wide, narrow, captions }: Replay) -> AnyView {
+    let player = Player { duration_ms, position_ms: RwSignal::new(duration_ms), started_ms: StoredValue::new(None) };
+    let figure = NodeRef::<html::Figure>::new();
+    Effect::new(move |_| {
+        if let Some(figure) = figure.get().filter(|_| !less_motion()) {
+            player.position_ms.set(0.0);
+            once_visible(&figure, move || player.play_from_start());
+        }
+    });
+    // The content security policy forbids style attributes in the server's HTML, so only the browser sets this one.
+    Effect::new(move |_| {
+        if let Some(figure) = figure.get() {
+            _ = HtmlElement::style(&figure).set_property("--progress", &format!("{:.2}%", player.progress() * 100.0));
+        }
+    });
+    let captions = captions.into_iter().map(|caption| view! { <CaptionLine player caption /> });
+    view! {
+        <figure class=move || if player.progress() < 1.0 { "panel playing" } else { "panel" } node_ref=figure>
+            <ReplayHeader player title date />
+            <div class="hide-s"><RevealedTimeline timeline=wide /></div>
+            <div class="show-s"><RevealedTimeline timeline=narrow /></div>
+            <ol class="replay-captions">{captions.collect_view()}</ol>
+        </figure>
+    }
+    .into_any()
+}
+
+#[component]
+fn ReplayHeader(player: Player, title: String, date: String) -> impl IntoView {
+    view! {
+        <figcaption class="panel-h">
+            <h2>{title}</h2>
+            <span class="src hide-s">{format!("recorded {date}")}</span>
+            <span class="grow"></span>
+            <button class="btn btn-quiet btn-s" on:click=move |_| player.play_from_start()>
+                <Icon name="redo" small=true />
+                "Play again"
+            </button>
+        </figcaption>
+    }
+    .into_any()
+}
+
+#[component]
+fn RevealedTimeline(timeline: Timeline) -> impl IntoView {
+    let Timeline { replicas, has_nodes, sink, picture } = timeline;
+    view! {
+        <div class="tl">
+            <LaneNames replicas has_nodes sink />
+            <div class="tl-scroll ltr"><div class="replay-picture"><SvgPicture picture /></div></div>
+        </div>
+    }
+    .into_any()
+}
+
+#[component]
+fn CaptionLine(player: Player, caption: TimedCaption) -> impl IntoView {
+    let TimedCaption { at_ms, time, violation, what, why } = caption;
+    let chip = violation.map(|name| view! { <span class="viol-chip"><Icon name="oct" />{name}</span> }.into_any());
+    view! {
+        <li class=move || if player.position_ms.get() < at_ms { "upcoming" } else { "" }>
+            <span class="num muted">{time}</span>
+            <p>{chip}<b>{what}</b>{format!(" {why}")}</p>
+        </li>
+    }
+    .into_any()
+}
+
+fn once_visible(element: &HtmlElement, then: impl Fn() + 'static) {
+    let callback = move |entries: Vec<IntersectionObserverEntry>, observer: IntersectionObserver| {
+        if entries.iter().any(IntersectionObserverEntry::is_intersecting) {
+            observer.disconnect();
+            then();
+        }
+    };
+    let callback = Closure::<dyn Fn(_, _)>::new(callback).into_js_value();
+    let options = IntersectionObserverInit::new();
+    options.set_threshold(&VISIBLE_PART.into());
+    if let Ok(observer) = IntersectionObserver::new_with_options(callback.unchecked_ref(), &options) {
+        observer.observe(element);
     }
 }

@@ -1,0 +1,50 @@
+//! The keyboard focus on the matrix page.
+
+use leptos::prelude::*;
+use wasm_bindgen::JsCast;
+use web_sys::{FocusOptions, HtmlElement};
+
+use super::{CellName, MatrixPage};
+
+/// Moves the focus from a cell to the next visible cell with a control. `step` is the direction in rows and columns.
+/// Returns whether there is such a cell.
+pub(super) fn move_to_next_cell(page: &MatrixPage, from: (usize, usize), step: (isize, isize)) -> bool {
+    let next = (1..)
+        .map_while(|distance| {
+            let row = page.rows.get(from.0.checked_add_signed(step.0 * distance)?)?;
+            let cell = row.cells.get(from.1.checked_add_signed(step.1 * distance)?)?;
+            Some(CellName::new(&cell.strategy, &row.fault))
+        })
+        .filter_map(|name| element_by_id(&name.id()))
+        .find(|control| control.offset_parent().is_some());
+    next.is_some_and(|control| control.focus().is_ok())
+}
+
+/// The focused element before an update. The update can remove it, for example when "run to reveal" becomes "waits".
+/// The nearest attribute `data-focus-fallback` then gives the id of the element that gets the focus instead.
+pub(super) struct SavedFocus {
+    element: HtmlElement,
+    fallback_id: String,
+}
+
+impl SavedFocus {
+    /// `None` if the focus is outside the page's form.
+    pub fn save() -> Option<SavedFocus> {
+        let element: HtmlElement = document().active_element()?.dyn_into().ok()?;
+        let fallback_id = element.closest("[data-focus-fallback]").ok()??.get_attribute("data-focus-fallback")?;
+        Some(SavedFocus { element, fallback_id })
+    }
+
+    pub fn restore(self) {
+        let target = if self.element.is_connected() { Some(self.element) } else { element_by_id(&self.fallback_id) };
+        if let Some(target) = target {
+            let options = FocusOptions::new();
+            options.set_prevent_scroll(true);
+            _ = target.focus_with_options(&options);
+        }
+    }
+}
+
+fn element_by_id(id: &str) -> Option<HtmlElement> {
+    document().get_element_by_id(id)?.dyn_into().ok()
+}

@@ -1,0 +1,185 @@
+//! One cell of the table, with its keys: arrows move to the next cell, `c` and `n` predict.
+
+use leptos::ev::KeyboardEvent;
+use leptos::prelude::*;
+use locks::matrix::Coverage;
+
+use crate::components::icons::Icon;
+use crate::matrix::cell::{NOT_APPLICABLE, coverage_text};
+use crate::matrix::state::MatrixState;
+use crate::matrix::{Cell, CellName, CellState, Measured, UnderWay, focus};
+use crate::page::agreement::{Agreement, AgreementSign};
+
+#[component]
+pub(super) fn TableCell(state: MatrixState, row: usize, column: usize) -> impl IntoView {
+    let (name, label) = state.page.with_untracked(|page| {
+        let (row, strategy) = (&page.rows[row], &page.strategies[column]);
+        (CellName::new(strategy, &row.fault), format!("{}, {strategy}", row.title))
+    });
+    let cell =
+        state.select(move |page| page.rows.get(row).and_then(|row| row.cells.get(column)).cloned().unwrap_or_default());
+    let class = move || {
+        let cell = cell.read();
+        let selected = if *state.selected_strategy.read() == cell.strategy { " selected" } else { "" };
+        format!("mc {}{selected}", css_class(&cell))
+    };
+    view! {
+        <td class=class data-focus-fallback=name.id() on:keydown=move |event| handle_key(state, (row, column), &event)>
+            {
+                let name = name.clone();
+                move || content(state, &cell.get(), &name, &label)
+            }
+        </td>
+    }
+    .into_any()
+}
+
+fn handle_key(state: MatrixState, position: (usize, usize), event: &KeyboardEvent) {
+    if event.ctrl_key() || event.meta_key() || event.alt_key() {
+        return;
+    }
+    let page = state.page.read_untracked();
+    let move_focus = |step| focus::move_to_next_cell(&page, position, step);
+    let predict = |covered| {
+        let row = page.rows.get(position.0)?;
+        let cell = row.cells.get(position.1)?;
+        let value = prediction_value(&CellName::new(&cell.strategy, &row.fault), covered);
+        matches!(cell.state(), CellState::Unpredicted | CellState::Predicted(_))
+            .then(|| state.submit(vec![("predict".to_owned(), value)]))
+    };
+    let is_handled = match event.key().as_str() {
+        "ArrowLeft" => move_focus((0, -1)),
+        "ArrowRight" => move_focus((0, 1)),
+        "ArrowUp" => move_focus((-1, 0)),
+        "ArrowDown" => move_focus((1, 0)),
+        "c" => predict(true).is_some(),
+        "n" => predict(false).is_some(),
+        _ => false,
+    };
+    if is_handled {
+        event.prevent_default();
+    }
+}
+
+fn css_class(cell: &Cell) -> &'static str {
+    match cell.state() {
+        CellState::NotApplicable => "na",
+        CellState::Unpredicted | CellState::Predicted(_) | CellState::UnderWay(_) => "un",
+        CellState::Measured(result) if result.outdated => "inc",
+        CellState::Measured(result) => match result.coverage {
+            Coverage::Covered => "ok",
+            Coverage::NotCovered => "nc",
+            Coverage::NotApplicable => "na",
+            Coverage::Inconclusive => "inc",
+        },
+    }
+}
+
+/// `label` names the cell for screen readers. In every state, the cell's main control has the cell's id.
+fn content(state: MatrixState, cell: &Cell, name: &CellName, label: &str) -> AnyView {
+    match cell.state() {
+        CellState::NotApplicable => view! { <span title=NOT_APPLICABLE>"n/a"</span> }.into_any(),
+        CellState::Unpredicted => view! {
+            <PredictButtons name=name.clone() label=label.to_owned() id=name.id() />
+            <span class="w">"predict first"</span>
+        }
+        .into_any(),
+        CellState::Predicted(prediction) => change_or_run(name, label, prediction.covered),
+        CellState::UnderWay(under_way) => view! {
+            <span class="mx-b" id=name.id() tabindex="-1">
+                {prediction_sign(cell)}
+                <AgreementSign agreement=Agreement::Open />
+                <span class="go">{if under_way == UnderWay::Runs { "runs …" } else { "waits" }}</span>
+            </span>
+        }
+        .into_any(),
+        CellState::Measured(result) => result_link(state, cell, result, name, label),
+    }
+}
+
+/// The buttons "covered" and "not covered". The first one gets the `id`.
+#[component]
+pub(super) fn PredictButtons(name: CellName, label: String, #[prop(optional)] id: Option<String>) -> impl IntoView {
+    let button = |covered, id: Option<String>| {
+        let (value, text) = (prediction_value(&name, covered), prediction_text(covered));
+        view! {
+            <button class="pg" id=id name="predict" value=value aria-label=format!("{label}: predict {text}") title=text>
+                <Icon name=prediction_icon(covered) />
+            </button>
+        }
+        .into_any()
+    };
+    view! { <span class="say">{button(true, id)}{button(false, None)}</span> }.into_any()
+}
+
+fn change_or_run(name: &CellName, label: &str, covered: bool) -> AnyView {
+    let (current, opposite) = (prediction_text(covered), prediction_text(!covered));
+    let change = format!("{label}: you predicted {current}; predict {opposite} instead");
+    view! {
+        <button class="pg" name="predict" value=prediction_value(name, !covered) aria-label=change.clone() title=change.clone()>
+            <Icon name=prediction_icon(covered) />
+        </button>
+        <button class="mx-b" id=name.id() name="run" value=name.to_string() aria-label=format!("{label}: run to reveal")>
+            <AgreementSign agreement=Agreement::Open />
+            <span class="w">"run to reveal"</span>
+        </button>
+    }
+    .into_any()
+}
+
+/// Shows the result, and opens the cell's details.
+fn result_link(state: MatrixState, cell: &Cell, result: &Measured, name: &CellName, label: &str) -> AnyView {
+    let label = format!("{label}: {}", coverage_text(result.coverage, result.limit()));
+    let (label, icon, note) = if result.outdated {
+        (format!("{label}, measured with an older script"), "help", Some("older script".to_owned()))
+    } else {
+        (label, coverage_icon(result.coverage), result.limit().map(|limit| limit.to_string()))
+    };
+    let agreement = match cell.agreement() {
+        Some(agreement) => view! { <AgreementSign agreement /> }.into_any(),
+        None => view! { <span class="joint none" aria-hidden="true"></span> }.into_any(),
+    };
+    let (this, target) = (Some(name.clone()), Some(name.clone()));
+    let class = move || if state.place.read().cell == this { "mx-b open" } else { "mx-b" };
+    let href = move || format!("{}#cell", state.place.read().with_cell(target.clone()).href());
+    view! {
+        <a class=class id=name.id() href=href aria-label=label>
+            {prediction_sign(cell)}
+            {agreement}
+            <Icon name=icon />
+            <span><span class="w">{result.coverage.name()}</span>{note.map(|note| view! { <small>{note}</small> })}</span>
+        </a>
+    }
+    .into_any()
+}
+
+fn prediction_sign(cell: &Cell) -> AnyView {
+    let Some(prediction) = cell.prediction else {
+        return view! { <span class="pg" aria-hidden="true">"·"</span> }.into_any();
+    };
+    let label = format!("you predicted {}", prediction_text(prediction.covered));
+    view! { <span class="pg" role="img" aria-label=label><Icon name=prediction_icon(prediction.covered) /></span> }
+        .into_any()
+}
+
+/// The value of the form field `predict`.
+fn prediction_value(name: &CellName, covered: bool) -> String {
+    format!("{name}/{}", if covered { "covered" } else { "not-covered" })
+}
+
+pub(super) fn prediction_text(covered: bool) -> &'static str {
+    if covered { "covered" } else { "not covered" }
+}
+
+pub(super) fn prediction_icon(covered: bool) -> &'static str {
+    if covered { "check" } else { "x" }
+}
+
+pub(super) fn coverage_icon(coverage: Coverage) -> &'static str {
+    match coverage {
+        Coverage::Covered => "check",
+        Coverage::NotCovered => "oct",
+        Coverage::NotApplicable => "minus",
+        Coverage::Inconclusive => "help",
+    }
+}

@@ -1,0 +1,86 @@
+//! The components of the matrix page.
+
+use leptos::ev::{self, MouseEvent, SubmitEvent};
+use leptos::prelude::*;
+
+use super::state::MatrixState;
+use super::{MatrixPage, Place};
+use crate::client::{self, http};
+
+mod cell;
+mod header;
+mod menu;
+mod opened;
+mod race;
+mod table;
+
+use header::{MAIN_BUTTON_ID, PageHeader, StrategyLinks};
+use opened::CellDetails;
+use race::RacePanel;
+use table::MatrixTable;
+
+pub(super) fn matrix_page(page: MatrixPage) -> AnyView {
+    let state = MatrixState::new(page);
+    let is_busy = state.select(|page| page.unfinished_runs().next().is_some());
+    client::on_change("/api/matrix/events", is_busy, move || state.refresh());
+    Effect::new(move |_| {
+        let listener = window_event_listener(ev::popstate, move |_| state.refresh());
+        on_cleanup(move || listener.remove());
+    });
+    let submit = move |event: SubmitEvent| {
+        event.prevent_default();
+        state.submit(http::form_fields(&event));
+    };
+    let notice = move || state.notice().map(|notice| format!("{}. {}", notice.title, notice.detail));
+    view! {
+        <main id="main" class="mx" data-busy=move || is_busy.get().to_string() on:click=move |event| follow_link(state, &event)>
+            <form method="post" action=move || state.place.read().href() data-focus-fallback=MAIN_BUTTON_ID on:submit=submit>
+                <PageHeader state />
+                <p class="mx-notice" role="status">{notice}</p>
+                <StrategyLinks state />
+                <TableAndDetails state />
+                <RacePanel state />
+            </form>
+        </main>
+    }
+    .into_any()
+}
+
+#[component]
+fn TableAndDetails(state: MatrixState) -> impl IntoView {
+    let opened = state.select(|page| page.opened.clone());
+    view! {
+        <div class=move || if opened.read().is_some() { "mx-g" } else { "mx-g alone" }>
+            <section class="panel scroll-x" tabindex="0" aria-label="Matrix, scrolls sideways">
+                <MatrixTable state />
+            </section>
+            {move || opened.get().map(|opened| view! { <CellDetails state opened /> })}
+        </div>
+    }
+    .into_any()
+}
+
+/// Follows a link to another address of this page without loading a document. The browser handles all other links, and
+/// clicks that open a new tab or window.
+fn follow_link(state: MatrixState, event: &MouseEvent) {
+    if event.button() != 0 || event.ctrl_key() || event.meta_key() || event.shift_key() || event.alt_key() {
+        return;
+    }
+    let link = event_target::<web_sys::Element>(event).closest("a[href^='/matrix']").ok().flatten();
+    let Some(href) = link.and_then(|link| link.get_attribute("href")) else { return };
+    event.prevent_default();
+    // The fragment is needed only without scripts, where it scrolls the new document.
+    state.navigate(href.split('#').next().unwrap_or_default());
+}
+
+/// One link of a group that chooses the guard, the strategy or the race. `target` returns the link's address, and
+/// whether the link is the current choice.
+fn choice_link(
+    state: MatrixState,
+    text: String,
+    target: impl Fn(&Place) -> (String, bool) + Send + Sync + 'static,
+) -> AnyView {
+    let target = Memo::new(move |_| target(&state.place.read()));
+    view! { <a href=move || target.get().0 aria-current=move || target.read().1.then_some("true")>{text}</a> }
+        .into_any()
+}

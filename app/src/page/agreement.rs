@@ -1,0 +1,39 @@
+//! The small circle between two values that shows whether they agree: `=`, `≠` or `?`.
+
+use leptos::prelude::*;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Agreement {
+    /// One of the values is not known yet.
+    Open,
+    Agrees,
+    Differs,
+}
+
+impl Agreement {
+    pub fn between<T: PartialEq>(a: T, b: T) -> Agreement {
+        if a == b { Agreement::Agrees } else { Agreement::Differs }
+    }
+}
+
+#[component]
+pub(crate) fn AgreementSign(
+    agreement: Agreement,
+    /// Shows a difference in the colour of violations.
+    #[prop(optional)]
+    is_harm: bool,
+) -> impl IntoView {
+    let (class, label, path) = match agreement {
+        Agreement::Open => ("joint open", "not known yet", "M3.4 3.4A1.7 1.7 0 1 1 5.8 5c-.5.3-.8.6-.8 1.2M5 8.2v.05"),
+        Agreement::Agrees => ("joint", "agrees with", "M1.5 3.6h7M1.5 6.4h7"),
+        Agreement::Differs => {
+            (if is_harm { "joint ne harm" } else { "joint ne" }, "disagrees with", "M1.5 3.6h7M1.5 6.4h7M7 .8 3 9.2")
+        }
+    };
+    view! {
+        <span class=class role="img" aria-label=label>
+            <svg viewBox="0 0 10 10"><path d=path /></svg>
+        </span>
+    }
+    .into_any()
+}

@@ -1,0 +1,57 @@
+//! `/runs`: the list of stored runs. Opening, exporting and comparing runs work without scripts; importing and deleting
+//! need them.
+
+use leptos::prelude::*;
+
+use crate::data::RunLine;
+use crate::root::Root;
+
+mod state;
+mod table;
+
+use state::RunList;
+use table::RunTable;
+
+pub(crate) const ROOT: Root<Vec<RunLine>> = Root { id: "runs-page", view: page };
+
+fn page(runs: Vec<RunLine>) -> AnyView {
+    let list = RunList::new(runs);
+    view! {
+        <main id="main" class="plain">
+            <ListHeader list />
+            <p class="ink2">
+                "Past lab sessions of this browser, and imported runs: files written by Export or "
+                <code>"aegis run --record"</code> ". Anyone who knows the address of a finished run can watch it."
+            </p>
+            <p class="runs-status" role="status" tabindex="-1" node_ref=list.status_line>{move || list.status.get()}</p>
+            <Show when=move || !list.runs.read().is_empty() fallback=NoRuns><RunTable list /></Show>
+        </main>
+    }
+    .into_any()
+}
+
+#[component]
+fn ListHeader(list: RunList) -> impl IntoView {
+    let import = move |event| list.import(event_target(&event));
+    view! {
+        <header class="runs-h">
+            <h1>"Runs"</h1>
+            <span class="grow"></span>
+            <Show when=move || { list.runs.read().len() > 1 }>
+                <button class="btn" form="compare">"Compare two"</button>
+            </Show>
+            <input class="sr" type="file" id="import" accept=".json,application/json" on:change=import />
+            <label class="btn" for="import">"Import a run"</label>
+        </header>
+    }
+    .into_any()
+}
+
+#[component]
+fn NoRuns() -> impl IntoView {
+    view! {
+        <p class="ink2">"No run is stored yet. A lab session is stored a minute after its last page was closed."</p>
+        <p><a class="btn btn-main" href="/lab">"Open the lab"</a></p>
+    }
+    .into_any()
+}

@@ -1,0 +1,133 @@
+//! The table of runs. It is inside the form that compares two of them.
+
+use leptos::ev::{Event, SubmitEvent};
+use leptos::prelude::*;
+use wasm_bindgen::JsCast;
+use web_sys::HtmlInputElement;
+
+use super::state::RunList;
+use crate::data::RunLine;
+use crate::page::short_id;
+use crate::stage::view::words;
+
+#[component]
+pub(super) fn RunTable(list: RunList) -> impl IntoView {
+    // A third selected run replaces the one that was selected first.
+    let mut click_order: Vec<String> = Vec::new();
+    let keep_two = move |event: Event| {
+        click_order.push(event_target_value(&event));
+        let mut boxes = checked_boxes();
+        boxes.sort_by_key(|checkbox| click_order.iter().rposition(|id| *id == checkbox.value()));
+        boxes.iter().rev().skip(2).for_each(|checkbox| checkbox.set_checked(false));
+    };
+    let require_two = move |event: SubmitEvent| {
+        if checked_boxes().len() != 2 {
+            event.prevent_default();
+            list.report("To compare, select two runs in the list first.".to_owned());
+        }
+    };
+    // A row is drawn again when its run has got more events or a verdict.
+    let key = |run: &RunLine| (run.id.clone(), run.events, run.judged);
+    view! {
+        <form
+            class="panel scroll-x"
+            id="compare"
+            action="/runs/compare"
+            tabindex="0"
+            aria-label="Stored runs"
+            on:change=keep_two
+            on:submit=require_two
+        >
+            <table class="rows runs">
+                <ColumnHeadings />
+                <tbody><For each=move || list.runs.get() key let:run><RunRow list run /></For></tbody>
+            </table>
+        </form>
+    }
+    .into_any()
+}
+
+/// The selection is read from the document, because boxes can be checked without an event: before hydration, and by the
+/// browser when the reader returns to the page.
+fn checked_boxes() -> Vec<HtmlInputElement> {
+    let Ok(boxes) = document().query_selector_all("#compare :checked") else { return Vec::new() };
+    (0..boxes.length()).filter_map(|index| boxes.get(index)?.dyn_into().ok()).collect()
+}
+
+#[component]
+fn ColumnHeadings() -> impl IntoView {
+    view! {
+        <thead>
+            <tr>
+                <th><span class="sr">"selected"</span></th>
+                <th>"run"</th>
+                <th class="hide-s">"began (UTC)"</th>
+                <th>"strategies and guards"</th>
+                <th class="r hide-s">"events"</th>
+                <th class="r">"overlaps"</th>
+                <th class="r">"effects per slot"</th>
+                <th class="hide-s">"ended"</th>
+                <th><span class="sr">"export or delete"</span></th>
+            </tr>
+        </thead>
+    }
+    .into_any()
+}
+
+#[component]
+fn RunRow(list: RunList, run: RunLine) -> impl IntoView {
+    view! {
+        <tr>
+            {checkbox_and_name(&run)}
+            <td class="num hide-s">{words::date(run.began_ms)}</td>
+            <td class="eras"><code>{run.strategy.clone()}</code></td>
+            <td class="r num hide-s">{words::grouped(run.events)}</td>
+            <FigureCell value=run.counted.map(|counted| counted.overlaps) allowed=0 is_judged=run.judged />
+            <FigureCell value=run.counted.map(|counted| counted.effects_per_slot) allowed=1 is_judged=run.judged />
+            <td class="hide-s">{run.ended.map_or("live", words::ended)}</td>
+            <RunActions list id=run.id title=run.title />
+        </tr>
+    }
+    .into_any()
+}
+
+fn checkbox_and_name(RunLine { id, title, .. }: &RunLine) -> AnyView {
+    view! {
+        <td class="pick-c"><input type="checkbox" name="run" value=id.clone() aria-label=format!("Compare {title}") /></td>
+        <td><a href=format!("/runs/{id}")>{title.clone()}</a> " " <code class="muted">{short_id(id)}</code></td>
+    }
+    .into_any()
+}
+
+/// Marks a value above `allowed` as a violation. Without a value, the cell says why there is none.
+#[component]
+fn FigureCell(value: Option<u32>, allowed: u32, is_judged: bool) -> impl IntoView {
+    if let Some(value) = value {
+        let class = if value > allowed { "r num bad b" } else { "r num" };
+        return view! { <td class=class>{value}</td> }.into_any();
+    }
+    let (text, reason) = if is_judged {
+        ("–", "A run of the homework, in which no critical section is entered.")
+    } else {
+        ("not judged yet", "The judge has changed since this run, so the run is judged again. Reload in a moment.")
+    };
+    view! { <td class="r muted" title=reason>{text}</td> }.into_any()
+}
+
+/// Export and delete. Deleting takes a second click, and leaving the button cancels it.
+#[component]
+fn RunActions(list: RunList, id: String, title: String) -> impl IntoView {
+    let export = format!("/api/runs/{id}/export");
+    let is_confirming = RwSignal::new(false);
+    let delete = move |_| if is_confirming.get() { list.delete(id.clone()) } else { is_confirming.set(true) };
+    view! {
+        <td class="run-acts">
+            <a class="btn btn-quiet btn-s" href=export>"Export"<span class="sr">{format!(" {title}")}</span></a>
+            <button type="button" class="btn btn-quiet btn-s" on:click=delete on:blur=move |_| is_confirming.set(false)>
+                {move || if is_confirming.get() { "Delete for good?" } else { "Delete" }}
+                <span class="sr">{format!(" {title}")}</span>
+            </button>
+        </td>
+    }
+    .into_any()
+}
