@@ -18,6 +18,7 @@ const AXIS_HEIGHT: f64 = 28.0;
 const LOCK_Y: f64 = 48.0;
 const EFFECTS_Y: f64 = 68.0;
 const NODE_HEIGHT: f64 = 2.0;
+const LETTER_WIDTH: f64 = 6.1;
 /// Space before the first event.
 const SPACE_BEFORE: f64 = 16.0;
 /// Lower lanes have no room for a name or for rings.
@@ -195,16 +196,20 @@ impl Painter<'_> {
 
     fn effects(&mut self) {
         let mut previous = None;
-        for effect in self.stage.track.effects.iter().filter(|effect| self.shown.row(&effect.slot.schedule).is_some()) {
+        let mut effects =
+            self.stage.track.effects.iter().filter(|effect| self.shown.row(&effect.slot.schedule).is_some()).peekable();
+        while let Some(effect) = effects.next() {
             // Effects of the same slot are drawn side by side if they would overlap.
             let exact = self.scale.x(effect.at_us);
             let x = previous.filter(|(slot, _)| *slot == &effect.slot).map_or(exact, |(_, free_x)| exact.max(free_x));
             previous = Some((&effect.slot, x + 13.0));
-            self.shapes.push(self.effect(effect, x));
+            let next_x = effects.peek().map_or(self.width, |next| self.scale.x(next.at_us));
+            self.shapes.push(self.effect(effect, x, next_x - x));
         }
     }
 
-    fn effect(&self, effect: &Effect, x: f64) -> Shape {
+    /// The label is right of the diamond if `space_right` is enough for it, and left of the diamond otherwise.
+    fn effect(&self, effect: &Effect, x: f64, space_right: f64) -> Shape {
         let hue = hue(&effect.attempt.replica);
         let (is_accepted, is_stale) = (effect.answer == EffectAnswer::Accepted, self.stage.is_stale(effect.seq));
         let diamond =
@@ -228,7 +233,8 @@ impl Painter<'_> {
         };
         if let Some(text) = text.filter(|_| self.has_text) {
             let class = if is_harm { "t t-s t-bad t-halo" } else { "t t-s t-halo" };
-            let (x, anchor) = if x > 0.85 * self.width { (x - 12.0, "end") } else { (x + 12.0, "start") };
+            let needed = 20.0 + text.chars().count() as f64 * LETTER_WIDTH;
+            let (x, anchor) = if space_right < needed && x > needed { (x - 12.0, "end") } else { (x + 12.0, "start") };
             shapes.push(Shape::text(x, EFFECTS_Y + 4.0, anchor, class, &text));
         }
         let answer = if is_accepted { "accepted" } else { "rejected" };

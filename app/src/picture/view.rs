@@ -36,7 +36,10 @@ fn draw(shape: Shape) -> AnyView {
         Shape::Text { x, y, anchor, class, text } => {
             view! { <text x=x y=y text-anchor=anchor class=class>{text}</text> }.into_any()
         }
-        Shape::Group { title, shapes } => view! { <g><title>{title}</title>{draw_all(shapes)}</g> }.into_any(),
+        Shape::Group { title, shapes } => {
+            // In `view!`, `<title>` would create the HTML element of that name.
+            view! { <g>{leptos::svg::title().child(title)}{draw_all(shapes)}</g> }.into_any()
+        }
         Shape::TimelineMarks(svg) => view! { <g inner_html=svg></g> }.into_any(),
     }
 }

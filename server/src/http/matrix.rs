@@ -5,7 +5,7 @@
 //! |---|---|
 //! | `GET /matrix?guard=&cell=&race=&strategy=` | the page |
 //! | `POST /matrix?…` | a button of the page |
-//! | `GET /api/matrix/page?…`, `POST /api/matrix/page?…` | the same two for the hydrated page: its data, and a button |
+//! | `GET /api/matrix/page?…`, `POST /api/matrix/page?…` | the hydrated page's data; one of its buttons |
 //! | `GET /api/matrix?guard=` | the learner's cells |
 //! | `POST /api/matrix/predictions` | `{ cell, covered, guard? }` |
 //! | `POST /api/matrix/runs` | `{ cell \| row \| column \| all \| race, guard? }` |

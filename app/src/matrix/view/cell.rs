@@ -102,8 +102,9 @@ fn content(state: MatrixState, cell: &Cell, name: &CellName, label: &str) -> Any
 pub(super) fn PredictButtons(name: CellName, label: String, #[prop(optional)] id: Option<String>) -> impl IntoView {
     let button = |covered, id: Option<String>| {
         let (value, text) = (prediction_value(&name, covered), prediction_text(covered));
+        let label = format!("{label}: predict {text}");
         view! {
-            <button class="pg" id=id name="predict" value=value aria-label=format!("{label}: predict {text}") title=text>
+            <button class="pg" id=id name="predict" value=value aria-label=label title=text>
                 <Icon name=prediction_icon(covered) />
             </button>
         }
@@ -115,11 +116,12 @@ pub(super) fn PredictButtons(name: CellName, label: String, #[prop(optional)] id
 fn change_or_run(name: &CellName, label: &str, covered: bool) -> AnyView {
     let (current, opposite) = (prediction_text(covered), prediction_text(!covered));
     let change = format!("{label}: you predicted {current}; predict {opposite} instead");
+    let (value, run) = (prediction_value(name, !covered), format!("{label}: run to reveal"));
     view! {
-        <button class="pg" name="predict" value=prediction_value(name, !covered) aria-label=change.clone() title=change.clone()>
+        <button class="pg" name="predict" value=value aria-label=change.clone() title=change.clone()>
             <Icon name=prediction_icon(covered) />
         </button>
-        <button class="mx-b" id=name.id() name="run" value=name.to_string() aria-label=format!("{label}: run to reveal")>
+        <button class="mx-b" id=name.id() name="run" value=name.to_string() aria-label=run>
             <AgreementSign agreement=Agreement::Open />
             <span class="w">"run to reveal"</span>
         </button>
@@ -139,6 +141,7 @@ fn result_link(state: MatrixState, cell: &Cell, result: &Measured, name: &CellNa
         Some(agreement) => view! { <AgreementSign agreement /> }.into_any(),
         None => view! { <span class="joint none" aria-hidden="true"></span> }.into_any(),
     };
+    let note = note.map(|note| view! { <small>{note}</small> });
     let (this, target) = (Some(name.clone()), Some(name.clone()));
     let class = move || if state.place.read().cell == this { "mx-b open" } else { "mx-b" };
     let href = move || format!("{}#cell", state.place.read().with_cell(target.clone()).href());
@@ -147,7 +150,7 @@ fn result_link(state: MatrixState, cell: &Cell, result: &Measured, name: &CellNa
             {prediction_sign(cell)}
             {agreement}
             <Icon name=icon />
-            <span><span class="w">{result.coverage.name()}</span>{note.map(|note| view! { <small>{note}</small> })}</span>
+            <span><span class="w">{result.coverage.name()}</span>{note}</span>
         </a>
     }
     .into_any()

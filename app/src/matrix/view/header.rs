@@ -34,8 +34,8 @@ fn score_text(Score { predicted, revealed, right }: Score) -> AnyView {
     }
     let cells = if predicted == 1 { " cell, " } else { " cells, " };
     let total = if revealed == predicted { "them".to_owned() } else { format!("{revealed} revealed") };
-    view! { "You predicted " <b class="num">{predicted}</b> {cells} <b class="num">{right}</b> {format!(" of {total} right.")} }
-        .into_any()
+    let end = format!(" of {total} right.");
+    view! { "You predicted " <b class="num">{predicted}</b> {cells} <b class="num">{right}</b> {end} }.into_any()
 }
 
 #[component]
@@ -74,10 +74,11 @@ fn MainButton(state: MatrixState) -> impl IntoView {
     let (running, waiting) = (count(UnderWay::Runs), count(UnderWay::Waits));
     let remaining = state.select(|page| page.cells().filter(|cell| cell.needs_run()).count());
     let is_busy = Memo::new(move |_| running.get() + waiting.get() > 0);
+    let progress = move || format!("{} running, {} waiting", running.get(), waiting.get());
     let content = move || {
         if is_busy.get() {
             return view! {
-                <span class="muted num mx-p">{move || format!("{} running, {} waiting", running.get(), waiting.get())}</span>
+                <span class="muted num mx-p">{progress}</span>
                 <button class="btn" id=MAIN_BUTTON_ID name="cancel" value="all">"Cancel"</button>
             }
             .into_any();

@@ -31,10 +31,12 @@ pub(super) fn matrix_page(page: MatrixPage) -> AnyView {
         event.prevent_default();
         state.submit(http::form_fields(&event));
     };
+    let click = move |event| follow_link(state, &event);
+    let action = move || state.place.read().href();
     let notice = move || state.notice().map(|notice| format!("{}. {}", notice.title, notice.detail));
     view! {
-        <main id="main" class="mx" data-busy=move || is_busy.get().to_string() on:click=move |event| follow_link(state, &event)>
-            <form method="post" action=move || state.place.read().href() data-focus-fallback=MAIN_BUTTON_ID on:submit=submit>
+        <main id="main" class="mx" data-busy=move || is_busy.get().to_string() on:click=click>
+            <form method="post" action=action data-focus-fallback=MAIN_BUTTON_ID on:submit=submit>
                 <PageHeader state />
                 <p class="mx-notice" role="status">{notice}</p>
                 <StrategyLinks state />

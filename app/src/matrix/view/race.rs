@@ -85,8 +85,10 @@ fn RaceButton(state: MatrixState, script: Memo<String>) -> impl IntoView {
             count if count == all => ("play", format!("Run all {all}")),
             count => ("play", format!("Run {count} more")),
         };
-        view! { <button class="btn btn-s" id=RACE_BUTTON_ID name="race" value=script.get()><Icon name=icon />{text}</button> }
-            .into_any()
+        view! {
+            <button class="btn btn-s" id=RACE_BUTTON_ID name="race" value=script.get()><Icon name=icon />{text}</button>
+        }
+        .into_any()
     };
     content.into_any()
 }

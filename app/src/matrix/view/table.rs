@@ -84,7 +84,9 @@ fn FaultRow(state: MatrixState, index: usize, row: Row) -> impl IntoView {
     view! {
         <tr>
             <th scope="row">
-                <span class="mx-c"><span>{row.title}</span><RevealButton name="run-row" value=row.fault remaining scope /></span>
+                <span class="mx-c">
+                    <span>{row.title}</span><RevealButton name="run-row" value=row.fault remaining scope />
+                </span>
             </th>
             {cells}
         </tr>

@@ -13,7 +13,9 @@ pub(crate) fn page(first: &ComparedRun, stored: &[RunLine]) -> AnyView {
     let choices: Vec<_> = stored.iter().filter(|run| run.id != first.id).map(|run| choice(first, run)).collect();
     let list = if choices.is_empty() {
         view! {
-            <p class="ink2">"No other run is stored. A lab session is stored a minute after its last page was closed."</p>
+            <p class="ink2">
+                "No other run is stored. A lab session is stored a minute after its last page was closed."
+            </p>
             <p><a class="btn btn-main" href="/lab">"Open the lab"</a></p>
         }
         .into_any()

@@ -18,7 +18,9 @@ pub(crate) fn page(runs: [ComparedRun; 2]) -> AnyView {
     view! {
         <main id="main" class="mx cmp">
             {heading(&runs)}
-            <section class="panel scroll-x" tabindex="0" aria-label="Set-ups and verdicts">{table::table(&runs)}</section>
+            <section class="panel scroll-x" tabindex="0" aria-label="Set-ups and verdicts">
+                {table::table(&runs)}
+            </section>
             {timelines::timelines(runs)}
         </main>
     }
@@ -93,7 +95,7 @@ fn as_text(value: Option<&Value>) -> String {
                 Value::Array(all) if all.is_empty() => name.clone(),
                 value => format!("{name}: {}", as_text(Some(value))),
             };
-            parts.iter().map(part).collect::<Vec<_>>().join(", ")
+            parts.iter().filter(|(_, value)| !value.is_null()).map(part).collect::<Vec<_>>().join(", ")
         }
         Some(other) => other.to_string(),
     }
@@ -144,6 +146,12 @@ mod tests {
         let long = || ComparedRun { id: "a1".repeat(16), stage: Stage::of(&recorded.events) };
         let size = page([long(), run("b2", |_| ())]).len();
         assert!(size < 1_000_000, "{size} bytes");
+    }
+
+    #[test]
+    fn unset_values_of_a_replica_are_left_out() {
+        let replicas = serde_json::json!({ "B": { "host": null, "work_ms": 200 } });
+        assert_eq!(as_text(Some(&replicas)), "B: work_ms: 200");
     }
 
     #[test]

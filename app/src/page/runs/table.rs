@@ -93,7 +93,9 @@ fn RunRow(list: RunList, run: RunLine) -> impl IntoView {
 
 fn checkbox_and_name(RunLine { id, title, .. }: &RunLine) -> AnyView {
     view! {
-        <td class="pick-c"><input type="checkbox" name="run" value=id.clone() aria-label=format!("Compare {title}") /></td>
+        <td class="pick-c">
+            <input type="checkbox" name="run" value=id.clone() aria-label=format!("Compare {title}") />
+        </td>
         <td><a href=format!("/runs/{id}")>{title.clone()}</a> " " <code class="muted">{short_id(id)}</code></td>
     }
     .into_any()
