@@ -123,7 +123,7 @@ fn limit_is_shown_wherever_the_cell_is_shown() {
     let html = render(with_opened(Cell { measured: Some(limited), ..cell("pg-row-lock") }));
     assert!(html.contains("1 of 1 covered, 1 with a limit"));
     assert!(
-        row(&html)[OPENED].contains("<span class=\"w\">covered</span><small>up to 3 leases</small>"),
+        row(&html)[OPENED].contains("<span class=\"w\">covered</span><small> up to 3 leases</small>"),
         "{}",
         row(&html)[OPENED]
     );

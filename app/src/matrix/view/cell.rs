@@ -131,17 +131,19 @@ fn change_or_run(name: &CellName, label: &str, covered: bool) -> AnyView {
 
 /// Shows the result, and opens the cell's details.
 fn result_link(state: MatrixState, cell: &Cell, result: &Measured, name: &CellName, label: &str) -> AnyView {
-    let label = format!("{label}: {}", coverage_text(result.coverage, result.limit()));
+    let coverage = result.coverage;
     let (label, icon, note) = if result.outdated {
-        (format!("{label}, measured with an older script"), "help", Some("older script".to_owned()))
+        (format!("{label}: {coverage}, older script"), "help", Some("older script".to_owned()))
     } else {
-        (label, coverage_icon(result.coverage), result.limit().map(|limit| limit.to_string()))
+        let label = format!("{label}: {}", coverage_text(coverage, result.limit()));
+        (label, coverage_icon(coverage), result.limit().map(|limit| limit.to_string()))
     };
     let agreement = match cell.agreement() {
         Some(agreement) => view! { <AgreementSign agreement /> }.into_any(),
         None => view! { <span class="joint none" aria-hidden="true"></span> }.into_any(),
     };
-    let note = note.map(|note| view! { <small>{note}</small> });
+    // The space separates the note from the result for voice control, which matches this text against the label.
+    let note = note.map(|note| view! { <small>{format!(" {note}")}</small> });
     let (this, target) = (Some(name.clone()), Some(name.clone()));
     let class = move || if state.place.read().cell == this { "mx-b open" } else { "mx-b" };
     let href = move || format!("{}#cell", state.place.read().with_cell(target.clone()).href());
