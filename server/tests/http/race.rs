@@ -68,7 +68,8 @@ impl<'a> Session<'a> {
             let begun = self.learner.post("/api/matrix/runs", &json!({ "race": self.run }));
             assert_eq!(begun.status, 202, "{}", begun.body);
             until("the race ends", RACE, || !self.learner.page(&address).contains("data-busy=\"true\"")).await;
-            let page = self.learner.page(&address);
+            // Remove the markers that Leptos adds for hydration.
+            let page = self.learner.page(&address).replace("<!>", "");
             race = page.split("id=\"race\"").nth(1).unwrap().split("</section>").next().unwrap().to_owned();
             if !race.contains("<b>Inconclusive</b>") {
                 break;
