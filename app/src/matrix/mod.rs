@@ -30,20 +30,6 @@ mod view;
 pub use cell::{CellState, Score};
 pub use place::{CellName, Place};
 
-// `Joint` and `table::joint` are used only by `lesson::parts`, which writes markup.
-#[cfg(feature = "ssr")]
-pub(crate) use crate::page::agreement::Agreement as Joint;
-#[cfg(feature = "ssr")]
-pub(crate) mod table {
-    use leptos::prelude::*;
-
-    use crate::page::agreement::{Agreement, AgreementSign};
-
-    pub(crate) fn joint(html: &mut crate::html::Html, agreement: Option<Agreement>) {
-        html.raw(&agreement.map(|agreement| view! { <AgreementSign agreement /> }).to_html());
-    }
-}
-
 pub(crate) const ROOT: Root<MatrixPage> = Root { id: "matrix-page", view: view::matrix_page };
 
 /// Everything that the page shows. The browser receives all of it, so it must not contain a result that the learner

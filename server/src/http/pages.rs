@@ -1,8 +1,7 @@
 //! Handlers of the main pages. They load the data and choose the status. `app` renders the HTML.
 
-use app::data::{ComparedRun, MovesPage, PageProblem, RunPage};
+use app::data::{ComparedRun, Heading, MovesPage, PageProblem, RunPage};
 use app::stage::Stage;
-use app::stage::view::caption;
 use app::{Page, document};
 use axum::extract::{Path, Query, State};
 use axum::http::{StatusCode, header};
@@ -50,7 +49,7 @@ async fn lab(State(app): State<App>, learner: Learner) -> Response {
         Ok(live) => {
             let mut page = opened(live.id().to_owned(), &live.log(), true);
             if let Some(left) = app.sessions.take_suspended(&learner.0) {
-                page.heading = caption::after_html(&left);
+                page.heading = Heading::NewLab { previous_run: left };
             }
             show(Page::Run(Box::new(page)))
         }

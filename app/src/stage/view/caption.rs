@@ -5,7 +5,6 @@ use locks::machine::{LockState, Outcome};
 use locks::strategy;
 
 use super::{epoch_words, listed, words};
-use crate::html::Html;
 use crate::stage::Stage;
 use crate::stage::lock::HoldEnd;
 use crate::stage::replica::{AttemptView, Process};
@@ -240,17 +239,6 @@ fn denied(stage: &Stage, inside: &[&(&str, &AttemptView, Process)], now_us: u64)
     })
 }
 
-impl Caption {
-    pub fn html(&self) -> String {
-        let mut html = Html::new();
-        if let Some(word) = self.chip {
-            html.class("span", "viol-chip").icon("oct", false).text(word).close();
-        }
-        html.open("p").element("b", "", &self.what).text(" ").text(&self.why);
-        html.finish()
-    }
-}
-
 /// The line below the caption, which explains the strategy.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StrategyNote {
@@ -273,9 +261,4 @@ pub fn strategy_note(stage: &Stage) -> Option<StrategyNote> {
         is_broken: mutant.is_some_and(|mutant| mutant.broken),
         outlasts_lease: info.has_lease && !setup.renew && setup.work_ms >= setup.lease_ms,
     })
-}
-
-/// The heading of a new lab that follows the lab with this run.
-pub fn after_html(run: &str) -> crate::data::Heading {
-    crate::data::Heading::NewLab { previous_run: run.to_owned() }
 }

@@ -29,6 +29,8 @@ pub async fn command_line(one: &Learner) {
     let recorded = std::fs::read_dir(&out).unwrap().next().unwrap().unwrap().path();
     one.give_file("input[type=file]", file.to_str().unwrap()).await;
     one.reads(".dock [role=alert]", "own.toml was not imported").await;
+    let console = one.console().await;
+    assert!(console.iter().all(|line| line.contains("status of 422")), "{console:?}");
     one.give_file("input[type=file]", recorded.to_str().unwrap()).await;
 }
 

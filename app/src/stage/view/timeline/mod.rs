@@ -4,7 +4,6 @@
 
 use std::collections::BTreeMap;
 
-use crate::html::{Html, Size};
 use locks::judge::Job;
 
 use crate::stage::Stage;
@@ -107,20 +106,6 @@ impl Lanes {
     fn of(&self, replica: &str) -> Option<f64> {
         self.replicas.iter().find(|(name, _)| name == replica).map(|(_, y)| *y)
     }
-}
-
-/// The names of the lanes as markup.
-pub fn lane_names(lanes: &Lanes, sink: &str) -> String {
-    let mut html = Html::new();
-    html.element("div", "ln-axis", "").element("div", "ln-you", "you");
-    for (name, _) in &lanes.replicas {
-        html.class("div", "ln-rep").badge(Some(name), Size::Normal).element("span", "wide-only", "believes").close();
-    }
-    for (class, name, verb) in [("ln-store", "store", "says"), ("ln-sink", sink, "took")] {
-        html.class("div", class).element("span", "nm", name).element("span", "wide-only", verb).close();
-    }
-    html.element("div", "ln-judge", "judge");
-    html.finish()
 }
 
 /// The periods in which something happened to the shown schedules. The time between them can be shortened.
