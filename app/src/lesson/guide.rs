@@ -29,6 +29,7 @@ pub(super) fn main(guide: Guide) -> AnyView {
     let tables: Vec<(&Text, &Learned)> =
         guide.tables.iter().filter_map(|(number, learned)| Some((Lesson::step(*number)?, learned))).collect();
     let questions: String = tables.iter().map(|(text, _)| text.guide.as_str()).collect();
+    let popovers = super::glossary::popovers(locks::lesson::STEPS.last().map_or("", |step| step.text));
     view! {
         <main id="main">
             {step_bar(&guide.steps, None)}
@@ -45,6 +46,7 @@ pub(super) fn main(guide: Guide) -> AnyView {
                     {results(&tables)}
                 </div>
                 {terms()}
+                {popovers}
             </div>
         </main>
     }
@@ -55,7 +57,7 @@ fn next_steps(tables: &[(&Text, &Learned)]) -> AnyView {
     let open = tables.iter().find_map(|(text, learned)| {
         let scene = text.page.scenes.iter().find(|scene| !learned.is_complete(scene))?;
         let href = format!("/lesson/{}?scene={}", text.page.step, scene.id);
-        Some(view! { <a class="btn" href=href>{format!("Go back to an open question in step {}", text.page.step)}</a> })
+        Some(view! { <a class="btn" href=href>{format!("Go to an open question in step {}", text.page.step)}</a> })
     });
     view! {
         <nav class="acts no-print" aria-label="After the lesson">

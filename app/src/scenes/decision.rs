@@ -31,7 +31,7 @@ static FIELDS: [Field; 5] = [
     Field { name: "job", question: "Which job is it?", example: "pay suppliers, every night", label: "Job" },
     Field {
         name: "cost",
-        question: "What would a double cost, and what would a miss?",
+        question: "What does it cost if the job runs twice? And if it does not run?",
         example: "a double costs money, a miss costs a day",
         label: "Cost of a double and of a miss",
     },

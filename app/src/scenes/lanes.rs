@@ -12,7 +12,9 @@ const MIN_COLUMNS: usize = 20;
 /// The CSS class of a column in which the replica was stopped.
 const HALT: &str = " halt";
 /// A pause between two frames gets a label above the lanes if it is at least this long, in microseconds.
-const LONG_PAUSE_US: u64 = 400_000;
+const LONG_PAUSE_US: u64 = 800_000;
+/// The number of columns of a frame that is followed by a long pause.
+const LONG_PAUSE_COLUMNS: usize = 5;
 /// How many labels of pauses fit side by side.
 const MAX_PAUSE_LABELS: usize = 6;
 /// A lease with more time left than this plays no part in a scene, so its time is not shown.
@@ -45,6 +47,15 @@ pub struct Mark {
 /// The number of columns for this many frames.
 pub fn columns(frames: usize) -> usize {
     frames.max(MIN_COLUMNS).next_multiple_of(COLUMN_STEP)
+}
+
+/// Repeats each frame that is followed by a long pause, so that seconds look longer than milliseconds.
+pub fn stretched(shown: &[Frame]) -> Vec<Frame> {
+    let repeated = shown.iter().enumerate().flat_map(|(at, frame)| {
+        let is_long = shown.get(at + 1).is_some_and(|next| next.at_us >= frame.at_us + LONG_PAUSE_US);
+        std::iter::repeat_n(frame, if is_long { LONG_PAUSE_COLUMNS } else { 1 })
+    });
+    repeated.cloned().collect()
 }
 
 pub fn lanes(shown: &[Frame], detail: Detail) -> Vec<Lane> {
@@ -88,7 +99,8 @@ fn replica_lane(shown: &[Frame], replica: &Replica) -> Lane {
 fn store_lane(shown: &[Frame], store: &Store) -> Lane {
     let mark = |frame: &Frame| {
         let holders = frame.store.as_ref().map_or(&[][..], |store| &store.holders);
-        let class = holders.first().map_or("free".to_owned(), |first| format!("held {}", hue(first)));
+        let empty = if frame.store.as_ref().is_some_and(|store| store.is_expired) { "expired" } else { "free" };
+        let class = holders.first().map_or(empty.to_owned(), |first| format!("held {}", hue(first)));
         Mark { class, label: holders.join("+") }
     };
     Lane {
@@ -170,7 +182,7 @@ pub fn pauses(shown: &[Frame]) -> Vec<String> {
         near.filter(|other| *other != column).all(|other| passed[other] < passed[column])
     };
     let label = |column: usize| match passed[column] >= LONG_PAUSE_US && is_longest_nearby(column) {
-        true => format!("{} later", words::short(passed[column])),
+        true => format!("← {} →", words::short(passed[column])),
         false => String::new(),
     };
     (0..passed.len()).map(label).collect()

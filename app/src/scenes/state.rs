@@ -153,7 +153,7 @@ impl SceneState {
             } else if fields.iter().any(|(name, _)| name == "watch") {
                 self.rewind();
             }
-            self.error.set(error.map(|Notice { title, detail }| format!("{title}. {detail}")));
+            self.error.set(error.map(|Notice { title, detail }| if detail.is_empty() { title } else { detail }));
             self.is_busy.set(false);
             self.refresh_if_stale();
         });

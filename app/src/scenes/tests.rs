@@ -115,5 +115,6 @@ fn bars_and_payments_are_in_their_columns() {
 fn labels_of_pauses_do_not_overlap() {
     let frame = |at_ms: u64| locks::lesson::film::Frame { at_us: at_ms * 1000, ..Default::default() };
     let labels = lanes::pauses(&[0, 10, 900, 4000, 4010, 4020, 4030, 4040, 5000].map(frame));
-    assert_eq!(labels, ["", "", "", "3.10 s later", "", "", "", "", "960 ms later"]);
+    assert_eq!(labels, ["", "", "", "← 3.10 s →", "", "", "", "", "← 960 ms →"]);
+    assert_eq!(lanes::stretched(&[0, 10, 3000].map(frame)), [0, 10, 10, 10, 10, 10, 3000].map(frame));
 }

@@ -172,6 +172,9 @@ impl Evaluation {
 /// The hint for a run by hand in which the task can no longer be done without taking a move back.
 pub const TOO_LATE: &str = "too-late";
 
+/// The hint for a run by hand in which the learner has made the right moves, and only has to finish the run.
+pub const NOT_CLOSED: &str = "not-closed";
+
 /// The mark of tasks that have only one.
 const DONE: &str = "done";
 const DONE_ONLY: &[&str] = &[DONE];

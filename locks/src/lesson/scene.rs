@@ -72,6 +72,7 @@ pub fn payments(film: &Film, _: &Record) -> RunResult {
     let words = match last.bank.most_per_slot() {
         0 => "not paid".to_owned(),
         _ if missed > 0 => "one slot missed".to_owned(),
+        1 if film.slots.len() > 1 => "each slot paid once".to_owned(),
         1 => "paid once".to_owned(),
         2 => "paid twice".to_owned(),
         times => format!("paid {times} times"),

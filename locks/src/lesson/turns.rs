@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use crate::action::{Action, Advance};
-use crate::event::{Event, Kind, Param, Reply};
+use crate::event::{EffectAnswer, Event, Kind, Param, Reply};
 use crate::ids::Gate;
 
 /// The time limit of one step. It is long enough for a busy machine.
@@ -15,7 +15,7 @@ const STEP_LIMIT_MS: u64 = 10_000;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Turn {
     pub replica: String,
-    /// The store's latest answer to this replica, as a sentence. Empty before the first answer.
+    /// The latest answer to this replica, as a sentence. Empty before the first answer.
     pub heard: String,
     /// The next step, in words.
     pub next: String,
@@ -56,6 +56,9 @@ pub fn turns<'a>(events: impl IntoIterator<Item = &'a Event>) -> Vec<Turn> {
                 if let Some((turn, heard)) = turns.get_mut(&*attempt.replica).zip(answer(name, reply)) {
                     turn.heard = heard.to_owned();
                 }
+            }
+            Kind::EffectAnswered { attempt, answer: EffectAnswer::Accepted, .. } => {
+                turns.entry(&attempt.replica).and_modify(|turn| turn.heard = "The bank took the payment.".to_owned());
             }
             _ => {}
         }

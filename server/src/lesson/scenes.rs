@@ -2,6 +2,7 @@
 //! the learner has answered the key question, and the page has shown the end of the run.
 
 use app::scenes::data::{Learned, OpenRun, RunStatus, StoredResult};
+use locks::ids::Gate;
 use locks::lesson::Step;
 use serde::{Deserialize, Serialize};
 
@@ -76,13 +77,20 @@ impl Tutor {
         self.select_run(learner, step, SelectedRun { id, stage: stage.to_owned(), must_stop: false }).await
     }
 
-    /// Lets the picture go on after the right answer to the key question.
-    pub async fn go_on(&self, learner: &str, step: &Step, run: &str) -> Result<(), TutorError> {
+    /// Lets the picture go on after the right answer to the key question. In a run by hand, this also makes the step
+    /// that the question was about: the next replica takes the lock.
+    pub async fn go_on(&self, learner: &str, step: &'static Step, run: &str) -> Result<(), TutorError> {
         let run = self.selected_run(learner, step, run).await?;
         if self.has_open_question(learner, step, &run.stage).await? {
             return Err(TutorError::OpenQuestion);
         }
-        self.select_run(learner, step, SelectedRun { must_stop: false, ..run }).await
+        self.select_run(learner, step, SelectedRun { must_stop: false, ..run }).await?;
+        if let Some(OpenRun { status: RunStatus::Waiting { turns, .. }, .. }) = self.learned(learner, step).await?.run
+            && let Some(turn) = turns.iter().find(|turn| turn.until == Some(Gate::Effect))
+        {
+            self.step_replica(learner, step, &turn.replica).await?;
+        }
+        Ok(())
     }
 
     /// Whether the stage is the first of its scene, and the scene's key question lacks the right answer.

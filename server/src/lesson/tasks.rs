@@ -4,7 +4,7 @@
 use app::lesson::Text;
 use app::scenes::data::{Activity, Hints, Learned};
 use chrono::Utc;
-use locks::lesson::{Check, Evaluation, Step, TOO_LATE};
+use locks::lesson::{Check, Evaluation, NOT_CLOSED, Step, TOO_LATE};
 
 use super::tutor::{Tutor, TutorError, bad, text};
 use crate::control::lesson::ProofRow;
@@ -75,7 +75,7 @@ impl Tutor {
 
 /// The hints for what a task still lacks. `None` if the task lacks nothing.
 pub(super) fn hints(text: &Text, task: &str, evaluation: &Evaluation) -> Option<Hints> {
-    let key = evaluation.hint?;
+    let key = evaluation.hint.filter(|key| *key != NOT_CLOSED)?;
     let texts = text.task(task).and_then(|task| task.hints(key)).cloned().unwrap_or_default();
     Some(Hints { texts, is_too_late: key == TOO_LATE })
 }

@@ -13,7 +13,7 @@ async fn learner_continues_after_interruptions_and_is_isolated() {
     for chrome in [&one, &other] {
         chrome.to_step(&lab, 3).await;
     }
-    one.predict("get").await;
+    one.predict("yes").await;
     one.submit("open", "look-alone").await;
     one.step("AAAA").await;
     one.submit("scene", "both").await;
@@ -46,7 +46,7 @@ async fn learner_continues_after_interruptions_and_is_isolated() {
     one.reads(".dock [role=alert]", "not answer").await;
     lab.start_again();
     one.reads(".dock:not(:has([role=alert]))", "closed before its end").await;
-    one.reads(".found-row", "Guess: From GET on").await;
+    one.reads(".found-row", "Wrong guess: Yes").await;
     one.reads(".cell[value=look-alone]", "paid once").await;
     one.submit("open", "look-then-take").await;
     one.step("ABA").await;

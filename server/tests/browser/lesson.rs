@@ -49,7 +49,7 @@ async fn scene_with_moves_and_a_question_works_without_scripts() {
     one.client.goto(&format!("{}/lesson/3", lab.url)).await.unwrap();
     let (a, b) = (".turns [value=A]", ".turns [value=B]");
     let until_question = [".found-t[value=both]", ".btn-quiet[name=open]", a, b, a, ".dock [value=overwrite]"];
-    for button in until_question.into_iter().chain(["[name=go_on]", b, a, b, a, b, "[name=seen]"]) {
+    for button in until_question.into_iter().chain(["[name=go_on]", a, b, a, b, "[name=seen]"]) {
         one.navigate_by(button).await;
     }
     let cell = one.script("return document.querySelector('.cell[name=watch]').textContent").await;

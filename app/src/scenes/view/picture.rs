@@ -9,21 +9,23 @@ use crate::scenes::state::{Moment, SceneState};
 use crate::stage::view::{hue, words};
 
 /// The legend: the first step that uses a mark, the mark's lane, its CSS classes, and its meaning.
-const LEGEND: [(u8, &str, &str, &str); 6] = [
+const LEGEND: [(u8, &str, &str, &str); 8] = [
     (2, "A", "asks a from", "A ring and dots: A asks for the lock."),
     (1, "A", "works a from to", "A bar: A works, because it believes that it may."),
-    (5, "A", "works a from to halt", "Lines below a bar: A is stopped, and notices nothing."),
+    (5, "A", "works a from to halt", "Lines below a bar: A is paused, and notices nothing."),
     (2, "store", "held a from to", "A block: the store says that A has the lock."),
+    (5, "store", "expired from", "A cross: the lease has run out."),
     (1, "bank", "paid a", "A diamond: the bank took a payment from A."),
     (1, "bank", "refused a", "A crossed-out diamond: the bank refused a payment."),
+    (4, "links", "cut", "Dots: a link holds messages back."),
 ];
 
 pub(super) fn picture(state: SceneState) -> AnyView {
     let run = Memo::new(move |_| state.run_id());
     let link = move || {
-        let href = format!("/runs/{}", run.get()?);
-        let title = "Opens the same run in the full lab, in a new tab";
-        Some(view! { <a class="btn btn-quiet btn-s" href=href target="_blank" title=title>"Show everything"</a> })
+        let href = format!("/runs/{}?at={}", run.get()?, state.frame(|frame| frame.seq).unwrap_or(1));
+        let title = "Opens this moment in the full lab, in a new tab";
+        Some(view! { <a class="btn btn-quiet btn-s" href=href target="_blank" title=title>"Show everything ↗"</a> })
     };
     let title = move || match run.get() {
         Some(_) => state.scene(|scene| scene.title.clone()),
@@ -58,9 +60,10 @@ fn lanes_view(state: SceneState) -> AnyView {
     let learned = state.learned.read();
     let frames = learned.run.as_ref().map_or(&[][..], |run| &run.frames);
     let shown = frames.get(..=state.at.get()).unwrap_or(frames);
-    let columns = lanes::columns(shown.len());
     let (detail, look, is_by_hand) = state.scene(|scene| (scene.detail, scene.look.clone(), scene.is_by_hand));
     // In a run by hand, a pause between two frames is only the learner's thinking time.
+    let shown = &if is_by_hand { shown.to_vec() } else { lanes::stretched(shown) };
+    let columns = lanes::columns(shown.len());
     let pauses = if is_by_hand { Vec::new() } else { lanes::pauses(shown) };
     let pauses = pauses.into_iter().map(|label| Mark { label, ..Mark::default() }).collect();
     let moment = state.moment();
@@ -121,7 +124,7 @@ fn lane_name(id: &str) -> AnyView {
     let (class, name, verb) = match id {
         "store" => ("name".to_owned(), "Store", "says"),
         "links" => ("name".to_owned(), "Network", ""),
-        "bank" => ("name".to_owned(), "Bank", "took"),
+        "bank" => ("name".to_owned(), "Bank", ""),
         replica => (format!("rep rep-l {}", hue(replica)), replica, "replica"),
     };
     view! { <p class="who"><span class=class>{name.to_owned()}</span> <span class="hide-s">{verb}</span></p> }

@@ -50,7 +50,14 @@ fn headline(label: &str, result: RunResult) -> AnyView {
 fn conclusion(scene: &SceneData, learned: &Learned) -> AnyView {
     let predicted = scene.prediction.as_ref().filter(|question| learned.answers.contains_key(&question.id));
     let comparison = predicted.map(|question| {
-        let verdict = if learned.is_right(question) { "You guessed right." } else { "You guessed differently." };
+        let chosen = learned.chosen(question);
+        let verdict = if learned.is_right(question) {
+            "You guessed right."
+        } else if chosen.iter().any(|choice| choice.right) {
+            "Your guess was partly right."
+        } else {
+            "You guessed differently."
+        };
         let html = format!("<small>{}</small><b>{verdict}</b> {}", question.html, question.after);
         view! { <p class="reply" inner_html=html></p> }
     });

@@ -59,7 +59,8 @@ fn focusable_submit(
 fn help(hints: Option<Hints>, can_step: bool) -> AnyView {
     match hints {
         _ if !can_step => ().into_any(),
-        None => view! { <p class="reply">"You did it. Now step both to their end, and watch the bank."</p> }.into_any(),
+        None => view! { <p class="reply">"You did it. Now step on until both have finished, and watch the bank."</p> }
+            .into_any(),
         Some(hints) if hints.is_too_late => open_hints(&hints),
         Some(Hints { texts: [nudge, pointer, moves], .. }) => {
             (hint("A nudge", &nudge), hint("A pointer", &pointer), hint("The moves", &moves)).into_any()

@@ -56,8 +56,11 @@ fn answers(scene: &SceneData, learned: &Learned) -> String {
         let chosen: Vec<&str> = learned.chosen(question?).iter().map(|choice| choice.html.as_str()).collect();
         (!chosen.is_empty()).then(|| format!("{label}: {}", chosen.join(", ")))
     };
-    let guess = given("Guess", scene.prediction.as_ref());
-    guess.into_iter().chain(given("Answer", scene.key.as_ref())).collect::<Vec<_>>().join(" · ")
+    let is_right =
+        scene.prediction.as_ref().filter(|_| learned.is_complete(scene)).map(|guess| learned.is_right(guess));
+    let label = is_right.map_or("Guess", |is_right| if is_right { "Right guess" } else { "Wrong guess" });
+    let answer = given("At the stop", scene.key.as_ref().filter(|key| learned.is_right(key)));
+    given(label, scene.prediction.as_ref()).into_iter().chain(answer).collect::<Vec<_>>().join(" · ")
 }
 
 /// Pressing a cell with a result shows its run again. Pressing another cell selects the row.

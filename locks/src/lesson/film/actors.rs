@@ -64,13 +64,13 @@ impl Actors {
             ProcessState::Stopped => {
                 replica.is_stopped = true;
                 replica.says = if replica.is_about_to_pay {
-                    "is stopped after its last check"
+                    "is paused after its last check"
                 } else if is_granted && !replica.is_inside {
-                    "is stopped, right after it got the lock"
+                    "is paused, right after it got the lock"
                 } else if replica.is_asking {
-                    "is stopped while it asks for the lock"
+                    "is paused while it asks for the lock"
                 } else {
-                    "is stopped"
+                    "is paused"
                 }
                 .to_owned();
             }

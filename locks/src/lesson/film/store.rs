@@ -16,6 +16,8 @@ pub struct Store {
     pub holders: Vec<String>,
     /// The Redis nodes of a lock that needs a majority. Empty for other locks.
     pub nodes: Vec<Node>,
+    /// Whether the last lease ran out, and nobody has taken the lock since.
+    pub is_expired: bool,
     pub says: String,
 }
 
@@ -129,7 +131,7 @@ impl StoreState {
             ([], None) => "nobody holds the lock".to_owned(),
             (several, _) => format!("{} have claimed one slot each", several.join(" and ")),
         };
-        Store { holders, nodes: Vec::new(), says }
+        Store { holders, nodes: Vec::new(), is_expired: self.readings(LockState::Expired).next().is_some(), says }
     }
 
     fn quorum_lane(&self, quorum: usize) -> Store {
@@ -148,6 +150,7 @@ impl StoreState {
         Store {
             holders: counts.iter().filter(|(_, count)| **count >= quorum).map(|(name, _)| (*name).clone()).collect(),
             nodes: self.nodes.values().cloned().collect(),
+            is_expired: false,
             says: if facts.is_empty() { "all nodes are free".to_owned() } else { facts.join(", ") },
         }
     }

@@ -5,7 +5,7 @@ mod scenes;
 #[cfg(test)]
 mod tests;
 
-use super::{Check, DONE_ONLY, Evaluation, Record, Step, TOO_LATE, Task};
+use super::{Check, DONE_ONLY, Evaluation, NOT_CLOSED, Record, Step, TOO_LATE, Task};
 use crate::event::{Param, Reply};
 use crate::lesson::record::AttemptRecord;
 use crate::machine::{Outcome, TaskState};
@@ -47,7 +47,7 @@ const TASKS: &[Task] = &[
     Task {
         id: "c",
         marks: DONE_ONLY,
-        hints: &["other-lock", "one-alone", "not-both", TOO_LATE, "not-closed"],
+        hints: &["other-lock", "one-alone", "not-both", TOO_LATE, NOT_CLOSED],
         check: Check::Log(only_one_enters),
     },
 ];
@@ -142,7 +142,7 @@ fn only_one_enters(record: &Record) -> Evaluation {
         if granted.count() != 1 || !answers.any(|answer| is_nil(&answer.map(|(reply, _)| reply))) {
             continue;
         }
-        hint = "not-closed";
+        hint = NOT_CLOSED;
         if record.is_closed(slot) && record.verdict().overlaps.is_empty() {
             let end = attempts.iter().filter_map(|attempt| attempt.finished).map(|(_, at)| at.seq).max();
             return Evaluation::proves(super::DONE, end.unwrap_or_default());

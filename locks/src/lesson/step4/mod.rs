@@ -2,14 +2,14 @@
 
 use super::film::{self, Film, Frame};
 use super::record::{AttemptRecord, Command};
-use super::scene::{Detail, Stop};
+use super::scene::{self, Detail, Stop};
 use super::{Check, DONE_ONLY, Evaluation, Record, RunResult, Scene, Step, Task};
 use crate::event::EffectAnswer;
 use crate::guard::Guard;
 
 pub(super) const STEP: Step = Step {
     number: 4,
-    summary: "Follow one slot through every row and key. Then an answer is lost.",
+    summary: "A message gets lost. What does the sender know?",
     text: include_str!("text.md"),
     stages: &[
         ("clean-slot", include_str!("clean-slot.toml")),
@@ -38,27 +38,17 @@ fn heard_nothing_and_holds(frame: &Frame) -> bool {
 }
 
 /// What A heard, and what was true.
-fn answers(film: &Film, _: &Record) -> RunResult {
+fn answers(film: &Film, record: &Record) -> RunResult {
     let said = |says: &str| film.frames.iter().find(|frame| frame.replica("A").is_some_and(|a| a.says == says));
     let held = |frame: &Frame| frame.store.as_ref().is_some_and(|store| !store.holders.is_empty());
-    let (words, note) = if let Some(frame) = said(film::NO_ANSWER) {
-        let then = film.frames.iter().any(|later| later.seq > frame.seq && held(later));
-        let note = if held(frame) {
-            "A had the lock"
-        } else if then {
-            "A got the lock later"
-        } else {
-            "nobody had it"
-        };
-        ("no answer", note)
-    } else if said(film::NO_ANSWER_FROM_BANK).is_some() {
-        let paid = film.frames.last().is_some_and(|last| last.bank.paid_by("A").next().is_some());
-        ("no answer", if paid { "A had paid" } else { "A had not paid" })
-    } else {
-        ("every answer came", "")
+    let note = match (said(film::NO_ANSWER), said(film::NO_ANSWER_FROM_BANK)) {
+        (Some(frame), _) if held(frame) => "A heard nothing, but had the lock",
+        (Some(_), _) if film.frames.iter().any(held) => "A heard nothing, and got the lock later",
+        (None, Some(frame)) if frame.bank.paid_by("A").next().is_some() => "A heard nothing, but had paid",
+        (None, None) => "every answer came",
+        _ => "A heard nothing",
     };
-    let is_paid = film.frames.last().is_some_and(|last| last.bank.most_per_slot() > 0);
-    RunResult { words: words.to_owned(), note: note.to_owned(), is_harm: !is_paid }
+    RunResult { note: note.to_owned(), ..scene::payments(film, record) }
 }
 
 const TASKS: &[Task] = &[

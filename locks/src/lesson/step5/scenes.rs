@@ -3,6 +3,7 @@
 use crate::lesson::Record;
 use crate::lesson::film::{Film, Frame};
 use crate::lesson::scene::{self, Detail, RunResult, Scene, Stop};
+use crate::machine::Outcome;
 
 pub(super) const SCENES: &[Scene] = &[
     Scene { result: outcomes, detail: Detail::LeaseTime, ..Scene::new("ends", &["a"]) },
@@ -32,15 +33,20 @@ fn late_release_is_next(frame: &Frame) -> bool {
 
 /// How the attempt of each replica ended.
 fn outcomes(film: &Film, record: &Record) -> RunResult {
-    let ends = record.attempts.values().filter_map(|one| Some(format!("{} {}", one.replica, one.finished?.0.name())));
-    let payments = scene::payments(film, record);
-    RunResult { words: ends.collect::<Vec<_>>().join(", "), note: payments.words, is_harm: payments.is_harm }
+    let ends = record.attempts.values().filter_map(|attempt| {
+        let end = match attempt.finished?.0 {
+            Outcome::Executed => "paid",
+            Outcome::Lost => "ran out of time",
+            other => other.name(),
+        };
+        Some(format!("{} {end}", attempt.replica))
+    });
+    RunResult { note: ends.collect::<Vec<_>>().join(", "), ..scene::payments(film, record) }
 }
 
 /// Whether C entered its critical section.
 fn third_replica(film: &Film, record: &Record) -> RunResult {
     let got_in = film.frames.iter().any(|frame| frame.replica("C").is_some_and(|c| c.is_inside));
     let words = if got_in { "C got in" } else { "C stayed out" };
-    let payments = scene::payments(film, record);
-    RunResult { words: words.to_owned(), note: payments.words, is_harm: payments.is_harm }
+    RunResult { note: words.to_owned(), ..scene::payments(film, record) }
 }

@@ -61,7 +61,8 @@ async fn by_hand(learner: &Learner, scene: &SceneData, name: &impl Fn(&str) -> S
             learner.reads(".turns [value=A]", "take the lock").await;
             learner.step("BA").await;
             key_question(learner, scene.key.as_ref().unwrap(), &name("stop")).await;
-            learner.step("BABAB").await;
+            learner.reads(".dock .reply", "You did it").await;
+            learner.step("ABAB").await;
         }
         "atomic" => {
             // One replica after the other does not test the lock, so this run does not count.
