@@ -298,6 +298,16 @@ fn epoch_is_not_shown_after_a_change_of_strategy() {
 }
 
 #[test]
+fn store_that_was_never_read_does_not_agree_with_a_holder() {
+    let mut log = Log::new(Setup { strategy: "pg-lease".into(), ..Setup::live() });
+    let a = log.due(1000.0, "A", SETTLE);
+    log.acquire(1003.0, &a, Some(1));
+    log.events.retain(|event| !matches!(event.kind, Kind::StoreSays { .. }));
+    let (stage, now) = at_end(&log);
+    assert_eq!(card(&stage, "A", SETTLE, now).first, Joint::Open);
+}
+
+#[test]
 fn reading_of_another_strategys_store_is_ignored() {
     let mut log = changed_to("redis-set-nx");
     let a = log.due(3000.0, "A", SETTLE);

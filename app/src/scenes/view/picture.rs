@@ -22,8 +22,13 @@ const LEGEND: [(u8, &str, &str, &str); 8] = [
 
 pub(super) fn picture(state: SceneState) -> AnyView {
     let run = Memo::new(move |_| state.run_id());
+    // Frames are not in the order of the log, so the last shown frame may not have the highest event number.
+    let last_event = move || {
+        let learned = state.learned.read();
+        learned.run.as_ref()?.frames.iter().take(state.at.get() + 1).map(|frame| frame.seq).max()
+    };
     let link = move || {
-        let href = format!("/runs/{}?at={}", run.get()?, state.frame(|frame| frame.seq).unwrap_or(1));
+        let href = format!("/runs/{}?at={}", run.get()?, last_event()?);
         let title = "Opens this moment in the full lab, in a new tab";
         Some(view! { <a class="btn btn-quiet btn-s" href=href target="_blank" title=title>"Show everything ↗"</a> })
     };

@@ -187,7 +187,7 @@ fn store_says(stage: &Stage, lock: Option<&Lock>, attempt: Option<&AttemptView>,
     if !stage.asks_a_store() {
         return witness(None, "not asked", format!("{} asks no store", stage.setup.strategy));
     }
-    let Some(lock) = lock else { return witness(None, "free", "never held") };
+    let Some(lock) = lock else { return witness(None, "free", "no holder seen yet") };
     let expired_here = lock.before.as_ref().filter(|before| {
         before.end == HoldEnd::Expired && before.owner.is_some() && before.owner.as_ref() == attempt.map(|a| &a.id)
     });
@@ -238,7 +238,7 @@ fn first_joint(
             _ => Joint::Equal,
         };
     }
-    let Some(lock) = lock else { return Joint::Equal };
+    let Some(lock) = lock else { return if believes { Joint::Open } else { Joint::Equal } };
     let held_here = lock.owner.as_ref().is_some_and(|owner| owner.replica == name) && lock.state == LockState::Held;
     if believes {
         let attempt_holds = attempt.is_some_and(|attempt| lock.is_held_by(&attempt.id));
