@@ -85,7 +85,7 @@ fn wrong_invalid_and_right_answers_are_graded_and_stored() {
     let first = learner.page("/homework/keep?attempt=1");
     assert!(first.contains("zero = &quot;Holding&quot;") && first.contains("class=\"viol-chip\""), "{first}");
     assert!(learner.page("/homework").contains("passed, 3 attempts"));
-    let certificate = learner.page("/lesson/certificate");
+    let certificate = learner.page("/lesson/certificate").replace("<!>", "");
     assert!(
         certificate.contains(&format!("1 of {} exercises", EXERCISES.len()))
             && certificate.contains("Keep it, or let go"),
