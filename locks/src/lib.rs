@@ -14,7 +14,7 @@
 //! | [`action`] | the actions of a learner or a scenario on a run |
 //! | [`scenario`] | scenarios: set-up, steps and expectations. Their TOML format needs the feature `scenario` |
 //! | [`event`] | the event log: everything that happened in a run |
-//! | [`packed`] | a compact encoding of the event log, for the way from server to page |
+//! | [`packed`] | a compact encoding of the event log, which the server sends to the browser |
 //! | [`log_model`] | what a log tells about attempts, processes and faults. Judge, lesson and stage share it |
 //! | [`judge`] | the verdict on a run, computed from its event log |
 //! | [`role`] | which replica holds a lock and which ones wait for it, computed from the event log |

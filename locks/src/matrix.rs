@@ -39,8 +39,8 @@ impl fmt::Display for Coverage {
     }
 }
 
-/// A time limit that applies when a lock covers a failure. The unit is one lease, because the lease length is
-/// configurable.
+/// A time limit on a lock's protection against a failure. It is given in multiples of the lease, because the lease
+/// length is configurable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Limit {
@@ -67,9 +67,9 @@ pub struct Figures {
     pub overlaps: usize,
     /// The highest number of accepted effects for a single slot.
     pub effects_per_slot: u32,
-    /// Effects that were accepted after a newer grant had been answered.
+    /// The number of effects that the sink accepted after a replica had received a newer grant.
     pub stale_effects: usize,
-    /// From the fault on the holder to the next grant to another replica. `None`: there was no such grant.
+    /// The longest time from a fault on the holder until another replica got the lock. `None` if nobody took over.
     pub takeover_ms: Option<u64>,
     /// Slots without an accepted effect.
     pub missed_slots: usize,

@@ -1,4 +1,4 @@
-//! Patterns of events, as `wait` and `[[expect.event]]` name them.
+//! Event patterns, used by `wait` steps and `[[expect.event]]` in scenario files.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -14,7 +14,7 @@ use crate::event::Event;
 pub struct EventPattern {
     /// The kind of event, as the log writes it.
     pub kind: String,
-    /// The replica that the event comes from or is about; `None`: any.
+    /// Matches only events from or about this replica. `None` matches any event.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replica: Option<String>,
     /// Fields that must have these values.

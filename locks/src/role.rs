@@ -1,5 +1,5 @@
-//! The role of each replica for a lock, computed from the event log. To repeat a recorded fault in another run, the lab
-//! disturbs the replica that has the same role there, which may have another name.
+//! Computes each replica's role (holder, waiter or idle) from the event log. When the lab replays a recorded fault in
+//! another run, it picks the target by role, because a different replica may hold the lock there.
 
 use std::collections::BTreeMap;
 
@@ -16,7 +16,7 @@ use crate::strategy;
 )]
 #[serde(rename_all = "snake_case")]
 pub enum Role {
-    /// The replica has the lock, or is in the critical section without one, and has not finished.
+    /// The replica's current attempt got the lock, or entered the critical section under a strategy without a lock.
     Holder,
     /// The replica has asked for the lock and does not have it yet.
     Waiter,
@@ -52,8 +52,8 @@ pub struct Part {
 }
 
 impl Part {
-    /// When the attempt's lease expires, under the replica's set-up. For a lock that does not expire, this is the time
-    /// at which a lease would have expired.
+    /// Returns when the attempt's lease expires. For a lock without a lease, returns the grant time plus
+    /// `setup.lease_ms`.
     pub fn lease_over_us(&self, setup: &Setup) -> Option<u64> {
         let has_lease = strategy::info(&setup.strategy.strategy).is_some_and(|info| info.has_lease);
         let usual_us = self.held_us?.saturating_add(setup.lease_ms.saturating_mul(1000));
@@ -120,15 +120,15 @@ impl Roles {
         self.parts.iter().filter(move |(attempt, _)| attempt.replica == replica)
     }
 
-    /// The attempt with which a replica holds or awaits a schedule's lock, or any lock. If there are several, the one
-    /// that got its lock last.
+    /// Finds the replica's attempt that holds or awaits the lock of `schedule`, or any lock if `schedule` is `None`.
+    /// Prefers the attempt with the most recent grant.
     pub fn part(&self, replica: &str, schedule: Option<&str>) -> Option<(&AttemptId, &Part)> {
         let mine = self.parts(replica).filter(|(_, part)| !part.is_gone);
         mine.filter(|(_, part)| schedule.is_none_or(|schedule| part.schedule == schedule))
             .max_by_key(|(_, part)| part.held_us)
     }
 
-    /// The role of a replica for a schedule's lock, or for any lock.
+    /// Returns the replica's role for the lock of `schedule`, or for any lock if `schedule` is `None`.
     pub fn role(&self, replica: &str, schedule: Option<&str>) -> Role {
         match self.part(replica, schedule) {
             Some((_, part)) if part.held_us.is_some() => Role::Holder,

@@ -17,7 +17,7 @@ use crate::ids::{Gate, SinkName};
 #[serde(from = "String", into = "String")]
 pub struct StrategyName {
     pub strategy: String,
-    /// The variant, most often one that is broken on purpose.
+    /// The name of the strategy's variant. Most variants are deliberately broken.
     pub mutant: Option<String>,
 }
 
@@ -59,7 +59,7 @@ impl From<StrategyName> for String {
 pub enum Handler {
     #[default]
     Cooperative,
-    /// The handler ignores the request, and sends its effect without checking that it still holds the lock.
+    /// The handler ignores the request to stop, and sends its effect without checking that it still holds the lock.
     Stubborn,
     /// The handler blocks the thread of the lock's state machine, so that nothing can ask it to stop.
     Blocking,
@@ -78,7 +78,7 @@ pub enum Clock {
     Replica,
 }
 
-/// A defect outside the strategies that the setting `mutant` can switch on.
+/// A deliberate defect in a component other than the lock strategy. The `mutant` setting enables it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BrokenPart {
     /// The name, as `part/defect`.
@@ -87,7 +87,7 @@ pub struct BrokenPart {
     pub text: &'static str,
 }
 
-/// The defect with which timers count from the start of the replica's process.
+/// A deliberate defect: each replica times its slots from its own start, so replicas disagree about when a slot is due.
 pub const PROCESS_START: &str = "binder/process-start";
 
 pub const BROKEN_PARTS: &[BrokenPart] = &[BrokenPart {
@@ -120,7 +120,7 @@ impl Gated {
     }
 }
 
-/// The settings of one replica. `None`: the run's own setting applies.
+/// Overrides for one replica. A field that is `None` inherits the run's setting.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(default)]
 pub struct ReplicaSetup {
@@ -164,7 +164,7 @@ pub struct Setup {
     pub handler: Handler,
     /// Whether to renew the lease while the handler works.
     pub renew: bool,
-    /// How long to wait for a busy lock. 0: skip the slot.
+    /// How long to wait for a busy lock. With 0, the replica skips the slot immediately.
     pub acquire_timeout_ms: u64,
     /// The guards at the sink.
     pub guard: Vec<Guard>,
@@ -172,7 +172,7 @@ pub struct Setup {
     pub clock: Clock,
     /// Whether replicas start slots by their own timers.
     pub cron: bool,
-    /// In live sessions: the period of the catalog's schedules.
+    /// The interval between the slots of each schedule in a live session, in seconds.
     pub every_s: u64,
     pub gated: Gated,
     /// The seed for all random numbers of the run.
@@ -187,9 +187,9 @@ pub struct Setup {
     pub end_limit_ms: u64,
     /// Defects from [`BROKEN_PARTS`] that are switched on.
     pub mutant: Vec<String>,
-    /// Settings of single replicas, by name.
+    /// Overrides for individual replicas, keyed by replica name.
     pub replica: BTreeMap<String, ReplicaSetup>,
-    /// Settings of single Redis nodes, by `redis-1` to `redis-5`.
+    /// Settings for individual Redis nodes, keyed by node name (`redis-1` to `redis-5`).
     pub node: BTreeMap<String, NodeSetup>,
 }
 
@@ -240,7 +240,7 @@ impl Setup {
         }
     }
 
-    /// The settings for one replica, with its own values applied.
+    /// Returns the run's settings with the named replica's overrides applied.
     pub fn of_replica(&self, name: &str) -> Setup {
         let mut setup = self.clone();
         let Some(own) = self.replica.get(name) else { return setup };
@@ -265,7 +265,7 @@ impl Setup {
         self.guard.iter().any(|guard| guard.needs_epoch())
     }
 
-    /// The host name of a replica: its own setting, or the replica's name.
+    /// Returns the replica's configured host name, which defaults to the replica's name.
     pub fn host_of(&self, name: &str) -> String {
         self.replica.get(name).and_then(|own| own.host.clone()).unwrap_or_else(|| name.to_owned())
     }

@@ -1,8 +1,9 @@
-//! Stale effects: accepted after a newer grant of the job had been answered.
+//! Finds stale effects. An effect is stale if the sink accepted it after a replica had received a newer grant for the
+//! same job.
 //!
-//! A grant of the same lock is newer if its epoch is higher, or without epochs if it came later. Two locks of different
-//! strategies can guard the same job without knowing of each other. While both are held, neither replaces the other
-//! (that is an overlap). So a grant of another lock counts as newer only if the sender's grant had ended before.
+//! Of two grants of one lock, the newer has the higher epoch. Without epochs, the later grant is newer. Two independent
+//! locks of different strategies can also protect one job. If both are held at once, that is an overlap, and neither
+//! replaces the other. So a grant of another lock is newer only if the sender's grant had already ended.
 
 use super::facts::AttemptFacts;
 use super::{Finding, GrantOf, View, names};
@@ -14,7 +15,7 @@ pub(super) fn find(view: &View) -> Vec<Finding> {
     view.counted(found)
 }
 
-/// The first grant that is newer than the sender's grant, and was answered before the effect was accepted.
+/// Finds the first grant that superseded the grant of the effect's sender before the sink accepted the effect.
 fn first_newer<'v>(view: &'v View, effect: &'v SettledEffect) -> Option<&'v GrantOf<'v>> {
     let in_time = |newer: &&GrantOf| newer.grant.at.may_be_before(&effect.at);
     let by_epoch = effect.epoch.and_then(|_| {
@@ -31,8 +32,8 @@ fn first_newer<'v>(view: &'v View, effect: &'v SettledEffect) -> Option<&'v Gran
     })
 }
 
-/// Whether a later grant replaces the sender's grant. False if both have epochs of the same lock, because
-/// [`first_newer`] has already compared these.
+/// Whether `later` supersedes the grant of the effect's sender. Returns `false` if both grants have epochs of the same
+/// lock, because [`first_newer`] has already compared those epochs.
 fn replaces(later: &GrantOf, sender: &AttemptFacts, grant: &Grant, effect: &SettledEffect) -> bool {
     let at_one_store = grant.nodes.iter().any(|node| later.grant.nodes.contains(node));
     let is_same_lock =

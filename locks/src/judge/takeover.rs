@@ -1,11 +1,11 @@
-//! Takeovers: the time from a fault on a holder to the next grant of its job to another replica. If the
-//! holder released the lock before that grant, there was no takeover.
+//! Measures takeovers. A takeover lasts from a fault on a lock holder until another replica gets a lock for the same
+//! job. If the holder released its lock first, there was no takeover.
 
 use super::View;
 use super::facts::{AttemptFacts, disabled_replica};
 use crate::ids::AttemptId;
 
-/// A time for each fault on a holder, in milliseconds. `None`: nobody took the lock over.
+/// Returns the takeover time in milliseconds for each fault on a lock holder, or `None` where nobody took over.
 pub(super) fn measure(view: &View) -> Vec<Option<u64>> {
     let faults = view.facts.faults.iter().filter(|fault| fault.began.at_us >= view.began_us);
     let mut faults: Vec<_> = faults.filter_map(|fault| Some((disabled_replica(&fault.what)?, fault.began))).collect();
@@ -26,7 +26,7 @@ pub(super) fn measure(view: &View) -> Vec<Option<u64>> {
     measured.collect()
 }
 
-/// Whether an attempt held its lock at that time. False if its replica had been started again by then.
+/// Whether the attempt held its lock at `at_us`. Returns `false` if the replica had been restarted by then.
 fn held(view: &View, at_us: u64, id: &AttemptId, attempt: &AttemptFacts) -> bool {
     let before = |at: u64| at <= at_us;
     let next_process = view.facts.processes.get(&id.replica, id.incarnation + 1);

@@ -5,13 +5,13 @@ use serde::{Deserialize, Serialize};
 
 use super::record::{AttemptRecord, Record};
 
-/// Commands that replicas send for the lab itself.
+/// Bookkeeping commands of the lab. They do not count towards a strategy's cost.
 const NOT_FOR_THE_LOCK: [&str; 1] = ["audit"];
 
-/// What a strategy costs. A value is `None` if the run does not show it.
+/// The measured cost of a strategy. A field is `None` if the run provided no measurement for it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Cost {
-    /// The time of the quickest grant, from its first command to the answer that completes it.
+    /// The latency of the fastest lock acquisition, from the first request to the reply that grants the lock.
     pub grant_us: Option<u64>,
     /// Commands that replicas sent to stores, per slot.
     pub commands: Option<u64>,
@@ -31,7 +31,7 @@ impl Cost {
         }
     }
 
-    /// Combines the costs of two runs: the quicker grant, and this run's other values if it has them.
+    /// Merges the costs of two runs. Keeps the lower `grant_us`, and prefers `self` for the other fields.
     pub fn or(self, other: Cost) -> Cost {
         Cost {
             grant_us: [self.grant_us, other.grant_us].into_iter().flatten().min(),
@@ -41,8 +41,8 @@ impl Cost {
     }
 }
 
-/// The time from the acquire command to its grant. A quorum asks several nodes at once, so the first command of that
-/// attempt at a quorum counts.
+/// Measures the time from the acquire command to the grant. A quorum lock sends the command to several nodes, so the
+/// measurement starts at the first request of the successful round.
 fn grant_us(attempt: &AttemptRecord) -> Option<u64> {
     let granted = attempt.granted.as_ref()?.at;
     let before = attempt.commands.values().filter_map(|one| Some((one.sent?.at_us, one)));

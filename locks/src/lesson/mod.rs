@@ -4,18 +4,19 @@
 //! scenarios that the learner wrote, or quiz answers. The checks are pure functions. They never trust a replica's
 //! belief where the store or the sink can be asked, and only certain findings count.
 //!
-//! A task consists of one or more *marks*. It is done when each mark was proved once, possibly by different runs.
+//! A task consists of one or more subgoals, called *marks*. The task is done when every mark has been proved, possibly
+//! by different runs.
 //!
 //! | module | what it holds |
 //! |---|---|
 //! | [`record`] | a run's event log, grouped by attempts, slots and faults |
-//! | [`film`] | a run's event log as a list of pictures |
-//! | [`scene`] | the rows of a step's table: where the picture stops, and what a run has shown |
+//! | [`film`] | a run's event log as animation frames |
+//! | [`scene`] | the rows of a step's results table: where animations pause, and how runs are summarized |
 //! | [`turns`] | the next step of each replica, in a run that the learner steps by hand |
 //! | [`cost`] | what a strategy costs: grant time, commands, takeover time |
 //! | `step1` … | one step: `text.md`, its tasks, and the scenario files that it opens |
 //!
-//! To add a step, add its folder and its lines in this file.
+//! To add a step, create its folder, declare its module here, and list it in [`STEPS`].
 
 pub mod cost;
 pub mod film;
@@ -47,32 +48,31 @@ pub const STEPS: &[Step] =
 /// The terms that the steps link to, as Markdown.
 pub const GLOSSARY: &str = include_str!("glossary.md");
 
-/// One step of the lesson.
 #[derive(Debug)]
 pub struct Step {
     /// Steps are numbered from 1, without gaps. The page's address (`/lesson/{number}`) and stored progress contain the
     /// number.
     pub number: u8,
-    /// The text in the list of steps: one line.
+    /// A one-line summary, shown in the list of steps.
     pub summary: &'static str,
-    /// Markdown with embeds for predictions, tasks and stages, as `app::lesson` reads it.
+    /// The step's Markdown, with embedded predictions, tasks and stages. `app::lesson` parses it.
     pub text: &'static str,
-    /// Scenario files by name. The text opens a stage by this name, and may open those of other steps, too.
+    /// The step's scenario files, as (name, TOML). The text of any step can refer to a scenario by its name.
     pub stages: &'static [(&'static str, &'static str)],
     pub tasks: &'static [Task],
-    /// The rows of the step's table that consist of runs. Tasks that need no event log add a row each.
+    /// The scenes that the learner runs. Each is a row in the step's results table. The table also has a row for each
+    /// task that needs no event log.
     pub scenes: &'static [Scene],
 }
 
-/// One task of a step.
 #[derive(Debug)]
 pub struct Task {
     /// A letter, unique within the step.
     pub id: &'static str,
-    /// The parts of the task. Each must be proved once. Their names are stored with the learner's progress.
+    /// The names of the task's subgoals. Each must be proved once. The names are stored with the learner's progress.
     pub marks: &'static [&'static str],
-    /// The reasons for which [`Task::check`] may find the task not done. Where the learner has to act, the step's text
-    /// has hints for them.
+    /// The hint ids that [`Task::check`] may return for an unfinished task. The step's Markdown has a text for each
+    /// hint that requires action from the learner.
     pub hints: &'static [&'static str],
     pub check: Check,
 }
@@ -100,29 +100,28 @@ pub struct ScenarioRun {
     pub strategy: String,
     /// The exit status of `aegis run`: 0 all expectations held, 1 one failed, 2 invalid scenario, 3 inconclusive.
     pub exit: u8,
-    /// The number of replicas.
     pub replicas: usize,
     /// Whether a fault hit the holder, or began while the store reported a holder.
     #[serde(rename = "hit")]
     pub is_holder_hit: bool,
-    /// Whether the scenario has a seeded series of moves and faults.
+    /// Whether the scenario has a `chaos` step, which generates random actions and faults from a seed.
     #[serde(rename = "chaos")]
     pub has_chaos: bool,
-    /// The verdict's numbers as text, to compare two runs.
+    /// The verdict's counts, formatted as text. Used to check whether two runs had the same result.
     pub figures: String,
     /// Whether the run was made on the command line and imported as a file.
     #[serde(rename = "imported")]
     pub is_imported: bool,
-    /// The run's id.
     pub run: String,
     /// The number of the run's last event.
     pub event: u64,
 }
 
-/// A cell of the failure matrix, or a line of a race (one script under several strategies), as far as it is filled.
+/// The prediction and result for one script under one strategy. It comes from the failure matrix or from a race, which
+/// runs one script under several strategies.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Cell {
-    /// The fault, or the run whose script is raced.
+    /// Identifies the script: a fault of the failure matrix, or the recorded run that a race replays.
     pub script: String,
     pub strategy: String,
     /// The guard, or `none`.
@@ -141,13 +140,13 @@ pub struct Evaluation {
     pub hint: Option<&'static str>,
 }
 
-/// A mark with the event that proves it.
+/// Evidence that the learner has reached one subgoal (mark) of a task.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Proof {
     pub mark: &'static str,
-    /// The event that completes the proof, or 0 if the proof is in no event log.
+    /// The sequence number of the event that completes the proof, or 0 if the task is not checked against a log.
     pub event: u64,
-    /// The run's id, where the check looked at several runs.
+    /// The id of the run that contains the event. Set only by checks that examine several runs.
     pub run: Option<String>,
 }
 
@@ -158,33 +157,32 @@ impl Proof {
 }
 
 impl Evaluation {
-    /// Nothing is proved yet.
+    /// Returns an evaluation with a hint and no proofs.
     fn hint(hint: &'static str) -> Evaluation {
         Evaluation { proved: Vec::new(), hint: Some(hint) }
     }
 
-    /// This event proves the mark.
+    /// Returns an evaluation in which `event` proves `mark`.
     fn proves(mark: &'static str, event: u64) -> Evaluation {
         Evaluation { proved: vec![Proof::new(mark, event)], hint: None }
     }
 }
 
-/// The hint for a run by hand in which the task can no longer be done without taking a move back.
+/// The hint shown during manual stepping when the learner must undo a move to complete the task.
 pub const TOO_LATE: &str = "too-late";
 
-/// The hint for a run by hand in which the learner has made the right moves, and only has to finish the run.
+/// The hint shown during manual stepping when the learner has made the right moves and only has to finish the run.
 pub const NOT_CLOSED: &str = "not-closed";
 
-/// The mark of tasks that have only one.
+/// The subgoal name for tasks that have a single subgoal.
 const DONE: &str = "done";
 const DONE_ONLY: &[&str] = &[DONE];
 
-/// The step with this number.
 pub fn step(number: u8) -> Option<&'static Step> {
     STEPS.iter().find(|step| step.number == number)
 }
 
-/// The scenario file of a stage, whichever step it belongs to.
+/// Looks up a scenario file by name, across all lesson steps.
 pub fn stage(name: &str) -> Option<&'static str> {
     STEPS.iter().flat_map(|step| step.stages).find(|(stage, _)| *stage == name).map(|(_, file)| *file)
 }

@@ -1,5 +1,5 @@
-//! Scenes: situations that a learner predicts, watches and explains. A scene is a row of its step's table, and each of
-//! its runs is a cell. The texts and the runs of a scene stand in the step's `text.md`, in the embed `:::scene`.
+//! A scene is a situation that the learner predicts, watches and explains. Each scene is a row in its lesson step's
+//! results table, with one cell per run. A `:::scene` block in the step's `text.md` defines the texts and runs.
 
 use serde::{Deserialize, Serialize};
 
@@ -11,25 +11,26 @@ use crate::ids::Slot;
 pub struct Scene {
     /// Unique within the step. Stored with the learner's progress.
     pub id: &'static str,
-    /// Where the picture of the scene's first run stops until the learner has answered a question.
+    /// Where the animation of the scene's first run pauses until the learner has answered a question.
     pub stop: Option<Stop>,
-    /// What the table shows about a run.
+    /// Summarizes a run for the step's results table.
     pub result: fn(&Film, &Record) -> RunResult,
-    /// The tasks that the scene is about. A run counts only if it proves a part of one of them. Empty: every run counts.
+    /// The ids of the scene's tasks. A run counts only if it proves a subgoal of one of these tasks. If the list is
+    /// empty, every run counts.
     pub tasks: &'static [&'static str],
-    /// Whether the learner steps the replicas after the stage's script has ended.
+    /// Whether the learner advances the replicas manually after the scripted steps have ended.
     pub is_by_hand: bool,
     pub detail: Detail,
 }
 
 impl Scene {
-    /// A scripted scene without a stop, whose cells count payments.
+    /// Creates a scripted scene that plays without pausing and reports how often each slot was paid.
     pub const fn new(id: &'static str, tasks: &'static [&'static str]) -> Scene {
         Scene { id, stop: None, result: payments, tasks, is_by_hand: false, detail: Detail::None }
     }
 }
 
-/// What the picture of a scene shows in addition to the lanes.
+/// Extra information that a scene's animation displays.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Detail {
     #[default]
@@ -40,16 +41,17 @@ pub enum Detail {
     LeaseTime,
 }
 
-/// The last moment before the consequence: the picture shows all that the answer needs, and not yet the answer.
+/// The frame at which an animation pauses for a question. The frame shows enough to work out the answer, but does not
+/// reveal it.
 #[derive(Clone, Copy, Debug)]
 pub struct Stop {
-    /// Whether a frame shows this moment.
+    /// Returns `true` for the frame at which the animation pauses.
     pub at: fn(&Frame) -> bool,
-    /// The lane to look at: a replica's name, `store`, `links` or `bank`.
+    /// The lane that the learner should look at: a replica's name, `store`, `links` or `bank`.
     pub look: &'static str,
 }
 
-/// What a run has shown, in a few words.
+/// A short summary of a run's result, such as "paid twice".
 ///
 /// It is stored as JSON with the learner's progress, hence the fixed field names.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -63,7 +65,7 @@ pub struct RunResult {
     pub is_harm: bool,
 }
 
-/// How often a slot was paid, and who worked on it.
+/// Summarizes a run by how often its slots were paid.
 pub fn payments(film: &Film, _: &Record) -> RunResult {
     let Some(last) = film.frames.last() else { return RunResult::default() };
     let paid = |slot: &Slot| last.bank.payments.iter().any(|payment| payment.is_accepted && payment.slot == *slot);
@@ -103,7 +105,7 @@ pub fn entries(film: &Film, record: &Record) -> RunResult {
     RunResult { words, note: String::new(), is_harm: has_overlap }
 }
 
-/// Like [`entries`], with the payments as the note.
+/// Like [`entries`], but adds a note that says how often the slots were paid.
 pub fn entries_and_payments(film: &Film, record: &Record) -> RunResult {
     let (entries, payments) = (entries(film, record), payments(film, record));
     RunResult { words: entries.words, note: payments.words, is_harm: entries.is_harm || payments.is_harm }

@@ -180,14 +180,14 @@ impl Log {
         check(&Record::of(&self.events))
     }
 
-    /// The hint for a task of which this log proves nothing.
+    /// Asserts that the log proves no part of `task`, and returns the hint.
     pub(super) fn hint(&self, task: &str) -> &'static str {
         let Evaluation { proved, hint } = self.check(task);
         assert_eq!(proved, []);
         hint.expect("a task that is not proved has a hint")
     }
 
-    /// The marks of a task that this log proves, each by an event of the log.
+    /// Returns the subgoals of `task` that the log proves. Asserts that each proof refers to an event in the log.
     pub(super) fn proved(&self, task: &str) -> Vec<&'static str> {
         let proved = self.check(task).proved;
         assert!(proved.iter().all(|proof| (1..=self.events.len() as u64).contains(&proof.event)), "{proved:?}");

@@ -1,4 +1,4 @@
-//! Rules that every step follows.
+//! Tests that apply to every lesson step.
 
 use super::{Check, Record, STEPS};
 

@@ -1,4 +1,4 @@
-//! Runs that the learner steps by hand. One step lets a replica send one command to the store or the bank.
+//! Manual stepping in the lesson. Each step lets one replica send one command to the store or the bank.
 
 use std::collections::BTreeMap;
 
@@ -11,13 +11,13 @@ use crate::ids::Gate;
 /// The time limit of one step. It is long enough for a busy machine.
 const STEP_LIMIT_MS: u64 = 10_000;
 
-/// What one replica has heard last, and what it does at its next step.
+/// A replica's status during manual stepping: its latest reply and its next command.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Turn {
     pub replica: String,
     /// The latest answer to this replica, as a sentence. Empty before the first answer.
     pub heard: String,
-    /// The next step, in words.
+    /// A description of the replica's next step, such as "take the lock".
     pub next: String,
     /// The command of the next step. Empty if it is too long to show.
     pub command: String,
@@ -33,7 +33,7 @@ impl Turn {
     }
 }
 
-/// The turns of all replicas that were given a slot.
+/// Returns the latest reply and the next command of each replica that received a slot.
 pub fn turns<'a>(events: impl IntoIterator<Item = &'a Event>) -> Vec<Turn> {
     let mut turns: BTreeMap<&str, Turn> = BTreeMap::new();
     for event in events {
@@ -66,8 +66,8 @@ pub fn turns<'a>(events: impl IntoIterator<Item = &'a Event>) -> Vec<Turn> {
     turns.into_values().collect()
 }
 
-/// The events that still count after the learner has taken moves back. Taking a move back resets the run and repeats the
-/// earlier moves, so these are the run's first event and all events since the latest reset.
+/// Returns the run's first event and all events since the latest reset. Undoing a move resets the run and replays the
+/// earlier moves, so older events no longer count.
 pub fn since_reset<'a>(events: impl IntoIterator<Item = &'a Event>) -> Vec<&'a Event> {
     let mut current = Vec::new();
     for event in events {
@@ -91,7 +91,7 @@ fn answer(command: &str, reply: &Param) -> Option<&'static str> {
     })
 }
 
-/// A Redis command with its parameters in place. Keys and tokens are shortened.
+/// Formats a Redis command for display by filling in its placeholders. Keys and tokens are shortened.
 fn command(text: &str, params: &[Param]) -> String {
     let word = |word: &str| {
         let number = word.strip_prefix('$').and_then(|number| number.parse::<usize>().ok());

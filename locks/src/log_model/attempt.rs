@@ -14,11 +14,12 @@ pub struct Grant {
     pub epoch: Option<u64>,
     /// The stores that granted the lock.
     pub nodes: Vec<Endpoint>,
-    /// Until when the replica trusts the grant, extensions included, in microseconds. `None`: no expiry.
+    /// When the replica stops trusting the grant, in microseconds. Renewals move this deadline. `None` if the grant
+    /// never expires.
     pub trusted_until_us: Option<u64>,
 }
 
-/// An attempt's way from its slot to its outcome.
+/// The progress of one attempt, from the moment its slot is due to its outcome.
 #[derive(Clone, Debug, Default, PartialEq, BorshSerialize, BorshDeserialize)]
 pub struct Attempt {
     pub slot: Option<Slot>,
@@ -37,7 +38,8 @@ impl Attempt {
         self.granted.as_ref()?.epoch
     }
 
-    /// The attempt that this event changes: pass the event to its [`Attempt::apply`].
+    /// Returns the id of the attempt that the event affects. The caller should then call [`Attempt::apply`] on that
+    /// attempt.
     pub fn changed_by(kind: &Kind) -> Option<&AttemptId> {
         match kind {
             Kind::SlotDue { attempt, .. }
@@ -50,8 +52,8 @@ impl Attempt {
         }
     }
 
-    /// Take one of the attempt's events. Read the slot and the lock from every event that names them: a long session is
-    /// split into several logs, and a log may begin in the middle of an attempt.
+    /// Updates the attempt from one of its events. A long session is split into several logs, so a log may begin in the
+    /// middle of an attempt. The slot and the lock are therefore also read from events after `SlotDue`.
     pub fn apply(&mut self, kind: &Kind, at: Moment) {
         match kind {
             Kind::SlotDue { slot, lock, .. } => {

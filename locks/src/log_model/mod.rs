@@ -1,4 +1,4 @@
-//! What an event log tells about attempts, replica processes and faults, updated one event at a time.
+//! Tracks attempts, replica processes and faults by reading a log one event at a time.
 //!
 //! The judge and the lesson's record both build on these types and add what only they need. Events may arrive late
 //! (those of a stopped replica come seconds later), so nothing here depends on the order in which events of different
@@ -23,7 +23,7 @@ pub use report::{LockReading, SettledEffect};
 
 use crate::event::{Event, Param};
 
-/// An event's number and its time, which is an interval if the source does not know the exact time.
+/// An event's sequence number and timestamp. The timestamp is an interval if the exact time is unknown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Moment {
     pub seq: u64,
@@ -49,8 +49,8 @@ impl Moment {
     }
 }
 
-/// The parameter's text if it is the random token of an acquisition (160 bits in hexadecimal). A broken lock variant
-/// sends its host's name instead, which does not identify an acquisition.
+/// Returns the parameter's text if it is a random lock token (40 hex digits). One broken variant uses the host name as
+/// its token. That token is ignored, because it does not identify an acquisition.
 pub fn token_in(param: &Param) -> Option<&str> {
     match param {
         Param::Text(text) if text.len() == 40 && text.bytes().all(|byte| byte.is_ascii_hexdigit()) => Some(text),

@@ -8,7 +8,7 @@ use super::Moment;
 use crate::event::{Event, Kind, ProcessName, ProcessState, Source};
 use crate::ids::AttemptId;
 
-/// One process of a replica. A replica that is started again has a new process, with the next incarnation.
+/// One process of a replica. Each restart creates a new process with the next incarnation number.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Process {
     pub started: Option<Moment>,

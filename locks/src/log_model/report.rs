@@ -14,16 +14,16 @@ pub struct LockReading {
     pub lock: LockName,
     pub state: LockState,
     pub token: Option<Token>,
-    /// The attempt that the token belongs to, if the log tells it.
+    /// The attempt that owns the token, if known.
     pub owner: Option<AttemptId>,
     pub epoch: Option<u64>,
-    /// Time to live at the reading, in milliseconds. `None`: the lock does not expire.
+    /// The lock's remaining time to live when it was read, in milliseconds. `None` if the lock never expires.
     pub ttl_ms: Option<i64>,
     pub at: Moment,
 }
 
 impl LockReading {
-    /// The reading that an event reports, if it reports one.
+    /// Converts a `StoreSays` event. Returns `None` for other events.
     pub fn of(event: &Event) -> Option<LockReading> {
         let (Source::Store(store), Kind::StoreSays { lock, state, token, owner, epoch, ttl_ms }) =
             (&event.source, &event.kind)
@@ -58,7 +58,7 @@ pub struct SettledEffect {
 }
 
 impl SettledEffect {
-    /// The effect that an event reports, if it reports one.
+    /// Converts an `EffectSettled` event. Returns `None` for other events.
     pub fn of(event: &Event) -> Option<SettledEffect> {
         let (Source::Sink(sink), Kind::EffectSettled { attempt, lock, slot, epoch, answer, .. }) =
             (&event.source, &event.kind)

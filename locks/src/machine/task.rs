@@ -29,7 +29,7 @@ pub enum TaskState {
     Acquiring,
     /// The replica is in the critical section.
     Running,
-    /// The critical section is left, and the lock is being released.
+    /// The replica has left the critical section and is releasing the lock.
     Releasing,
     /// Final: the effect was accepted, even if the release failed.
     Executed,
@@ -73,7 +73,7 @@ impl Outcome {
         }
     }
 
-    /// The final state of the task. `None` for an open attempt.
+    /// Returns the task's final state, or `None` if the attempt never finished.
     pub fn state(self) -> Option<TaskState> {
         match self {
             Outcome::Executed => Some(TaskState::Executed),

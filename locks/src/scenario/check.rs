@@ -15,7 +15,7 @@ use crate::machine::Outcome;
 /// The result of one expectation.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Checked {
-    /// The subject, such as `overlaps`.
+    /// What was checked, such as `overlaps`.
     pub what: String,
     pub expected: String,
     pub observed: String,
@@ -24,7 +24,8 @@ pub struct Checked {
     /// True if the log does not show whether the expectation holds.
     #[serde(default)]
     pub undecided: bool,
-    /// The `seq` of the first event that broke the expectation. `None` if it holds, or if something is missing.
+    /// The `seq` of the first event that violated the expectation. `None` if the expectation holds or no single event
+    /// is to blame.
     pub first_event: Option<u64>,
 }
 
@@ -150,8 +151,8 @@ fn check_outcomes(
     }
 }
 
-/// The last event of the replica's attempt at index `at`, in slot order: `finished`, or `slot_due` if the attempt never
-/// finished.
+/// Sorts the replica's attempts by slot and picks the one at index `at`. Returns the `seq` of its `finished` event, or
+/// of `slot_due` if the attempt never finished.
 fn last_event_of_attempt(replica: &str, at: usize, events: &[Event]) -> Option<u64> {
     let mut attempts: BTreeMap<(i64, &Slot, &AttemptId), u64> = BTreeMap::new();
     for event in events {
@@ -438,7 +439,8 @@ mod tests {
             let (schedule, from, on, to) = (text("s"), text("acquiring"), text("busy"), text("waiting"));
             event(seq, ms, "A", Kind::Strategy { attempt: None, schedule, from, on, to, timer_ms })
         };
-        // All events happen at the same time. Two have similar values of the field, and one has none.
+        // All four events have the same timestamp. Two have `timer_ms` values less than 10 ms apart, and one has no
+        // value.
         let events = [moved(1, 0, Some(50)), moved(2, 0, None), moved(3, 0, Some(70)), moved(4, 0, Some(59))];
         let check = |most| {
             let event = EventPattern { kind: "strategy".to_owned(), replica: None, fields: BTreeMap::new() };

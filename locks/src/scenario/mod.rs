@@ -1,7 +1,7 @@
 //! Scenarios: a set-up, a script of actions, and expectations. The file format is described in `docs/scenarios.md`.
 //!
-//! Scenarios can always be written. Reading them needs a TOML library and is behind the feature `scenario`, which the
-//! page's program does not have.
+//! Serializing a scenario needs no feature. Parsing needs a TOML library, so it is behind the feature `scenario`, which
+//! the browser build omits.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -29,7 +29,7 @@ pub use problem::Problem;
 /// The schedules in the catalog of every run.
 pub const CATALOG: [&str; 3] = ["settle-invoices", "dispatch-orders", "send-digests"];
 
-/// The manual of the format, which `aegis format` prints.
+/// The manual of the scenario file format. `aegis format` prints it.
 pub const FORMAT: &str = include_str!("../../../docs/scenarios.md");
 
 /// The maximum size of a scenario file. It is enough for a thousand long steps.
@@ -51,16 +51,17 @@ pub struct Scenario {
     pub setup: Setup,
     pub steps: Vec<Step>,
     pub expect: Expect,
-    /// Set if the scenario tests a homework answer. It then runs in a sandbox, never on the lab's stores.
+    /// Set if the scenario tests a learner's homework submission. Such a scenario runs in a sandbox, never on the lab's
+    /// stores.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub homework: Option<Homework>,
 }
 
-/// One schedule of an exercise, with the learner's answer.
+/// A learner's submitted code, and the exercise and test schedule to run it against.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Homework {
     pub exercise: String,
-    /// The name of the exercise's schedule, such as `3`, `5-2` or `seed-17`.
+    /// The name of the test schedule (an interleaving of steps), such as `3`, `5-2` or `seed-17`.
     pub schedule: String,
     pub answer: String,
 }
@@ -74,7 +75,7 @@ impl Scenario {
             || self.steps.iter().any(|step| matches!(step.action, Action::Assert(_)))
     }
 
-    /// The strategies that the run uses, in order: that of the set-up, and those of `set` steps.
+    /// Returns the initial strategy, followed by each strategy that a `set` step switches to.
     pub fn strategies(&self) -> Vec<&StrategyName> {
         let set = self.steps.iter().filter_map(|step| match &step.action {
             Action::Set(change) => change.strategy.as_ref(),
@@ -128,7 +129,7 @@ impl Bound {
     }
 }
 
-/// How many events that match a pattern the log must have.
+/// An expectation about the number of events that match a pattern.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct ExpectEvent {
     #[serde(flatten)]
@@ -142,9 +143,9 @@ pub struct ExpectEvent {
 /// Limits the number of matching events in any time window of a given length.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AtOnce {
-    /// The length of the interval.
+    /// The length of the time window, in milliseconds.
     pub ms: u64,
-    /// The field that has each event's time, in milliseconds; `None`: the time at which the event happened.
+    /// The event field to use as the time, in milliseconds. `None` uses the event's timestamp.
     pub by: Option<String>,
     pub count: Bound,
 }

@@ -1,5 +1,5 @@
-//! Errors in scenarios: the position, what is wrong, and what is allowed there. A similar name is suggested, but never
-//! used in place of the wrong one.
+//! Errors in scenarios. Each has a position, a message and the allowed values. For a misspelt name, the parser suggests
+//! a correction but never applies it.
 
 use std::fmt;
 use std::ops::Range;
@@ -10,9 +10,9 @@ use serde::Serialize;
 pub struct Problem {
     /// The position in the text, in bytes.
     pub span: Range<usize>,
-    /// The line, from 1; 0 if the text has no lines, such as the JSON of an action.
+    /// The 1-based line number, or 0 if the input has no positions, such as an action in JSON.
     pub line: usize,
-    /// The column in characters, from 1; 0 if the text has no lines.
+    /// The 1-based column in characters, or 0 if the input has no positions.
     pub column: usize,
     pub what: String,
     /// What is allowed instead; may be empty.

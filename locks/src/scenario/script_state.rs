@@ -1,6 +1,5 @@
-//! The state of a script after each action: which replicas and stores run, what is cut and held, what was fired. The
-//! state shows which actions are impossible, such as resuming a replica that is not paused. Whether a replica
-//! really waits at a gate is known only during a run.
+//! Simulates a script to find impossible actions, such as resuming a replica that is not paused. It tracks process
+//! states, link faults and fired schedules. Only a real run can tell whether a replica waits at a gate.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,7 +11,7 @@ use crate::setup::{Gated, Setup, SetupChange};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Impossible {
-    /// The word in the step at which the error is shown; `None`: the action's name.
+    /// The word in the step that the error points at. `None` points at the action's name.
     pub(super) about: Option<String>,
     pub(super) what: String,
     /// What is allowed instead; may be empty.
@@ -21,7 +20,6 @@ pub(super) struct Impossible {
     is_always: bool,
 }
 
-/// The state of a process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Status {
     Running,
@@ -64,8 +62,8 @@ pub(super) struct ScriptState {
     stores: BTreeMap<Endpoint, Status>,
     cut: BTreeSet<(String, Endpoint)>,
     held: BTreeSet<(String, Endpoint, Direction)>,
-    /// Whether an earlier step cannot be read or names an unknown replica. The state may then differ from what the
-    /// author meant.
+    /// Whether an earlier step failed to parse or named an unknown replica. The simulated state may then differ from
+    /// what the scenario's author intended.
     pub(super) is_uncertain: bool,
     problems: Vec<Impossible>,
 }
@@ -86,8 +84,8 @@ impl ScriptState {
         }
     }
 
-    /// Applies an action and returns what is impossible about it. The state changes as if the action had been possible,
-    /// so that later steps are checked too. Omits problems that may only be consequences of an earlier one.
+    /// Applies an action and returns the reasons, if any, why it is impossible. The simulation continues either way, so
+    /// that later steps are checked too. Omits errors that an earlier error may have caused.
     pub(super) fn apply(&mut self, action: &Action) -> Vec<Impossible> {
         let was_uncertain = self.is_uncertain;
         match action {
@@ -141,7 +139,8 @@ impl ScriptState {
             }
             Action::Role(role) => self.role(role),
             Action::Reset => self.reset(),
-            // These actions do not change the state: `chaos` ends all of its faults.
+            // These actions leave the simulated state unchanged. That includes `chaos`, which heals every fault it
+            // injects.
             Action::Elapse { .. } | Action::Chaos { .. } | Action::Sql(_) | Action::Redis { .. } => {}
         }
         let problems = std::mem::take(&mut self.problems);
@@ -153,7 +152,7 @@ impl ScriptState {
         self.replicas.contains_key(name) || self.removed.contains(name)
     }
 
-    /// Adds a problem if there has never been a replica with this name.
+    /// Reports an error if there has never been a replica called `name`.
     fn check_known(&mut self, name: &str) {
         if !self.removed.contains(name) {
             self.status(name);
@@ -165,7 +164,7 @@ impl ScriptState {
         self.problems.push(Impossible { about, what, allowed, is_always: false });
     }
 
-    /// The state of a replica. Adds a problem if there is no such replica.
+    /// Returns a replica's process state. Reports an error if the replica does not exist.
     fn status(&mut self, name: &str) -> Option<Status> {
         let status = self.replicas.get(name).copied();
         if status.is_none() {
@@ -217,7 +216,7 @@ impl ScriptState {
                     .map(|(name, _)| name.clone())
                     .collect();
                 if up.is_empty() {
-                    self.add_problem(&fire.schedule, "no replica is running that could get the slot".to_owned(), "");
+                    self.add_problem(&fire.schedule, "cannot fire a slot, as no replica is running".to_owned(), "");
                 }
                 up
             }
@@ -280,7 +279,7 @@ impl ScriptState {
         match self.status(&role.replica) {
             Some(Status::Paused) => {
                 let what = format!("`{}` is paused and cannot change its role", role.replica);
-                self.add_problem(&role.replica, what, "`resume` it first, or another name");
+                self.add_problem(&role.replica, what, "`resume` it first, or name another replica");
             }
             Some(Status::Killed) => {
                 self.add_problem(&role.replica, format!("`{}` is killed", role.replica), "`start` it first");
@@ -370,7 +369,8 @@ impl ScriptState {
         }
     }
 
-    /// Whether the link exists. A replication link always exists, and any other link while its replica does.
+    /// Whether the link exists. Redis replication links always exist. Other links exist as long as their replica
+    /// exists.
     fn link_exists(&self, (name, endpoint): &(String, Endpoint)) -> bool {
         self.replicas.contains_key(name) || matches!(endpoint, Endpoint::RedisReplica(_))
     }
@@ -410,7 +410,7 @@ impl ScriptState {
             self.add_problem(
                 &node.to_string(),
                 format!("{node} is paused"),
-                "`node = { resume = ... }` it first, or kill it",
+                "resume or kill the node in an earlier `node` step",
             );
         }
         self.stores.insert(node, Status::Running);
@@ -431,7 +431,7 @@ impl ScriptState {
         let next = match change {
             Some(change) => status.after(change),
             None if status == Status::Running => Ok(Status::Running),
-            None => Err("does not run"),
+            None => Err("is not running"),
         };
         match next {
             Ok(status) => {

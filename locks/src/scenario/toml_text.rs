@@ -40,7 +40,8 @@ impl TomlTable {
     }
 }
 
-/// Writes an action's value like its JSON form, except that a list of one name becomes just that name.
+/// Formats an action's arguments as TOML, with the same structure as in JSON. A one-element list is written as its
+/// element.
 pub(crate) fn serialised(action: &Action) -> String {
     let action = serde_json::to_value(action).unwrap_or_default();
     let value = action.as_object().and_then(|fields| fields.values().next());
@@ -71,7 +72,7 @@ pub(crate) fn list<S: AsRef<str>>(strings: &[S]) -> String {
     format!("[{}]", strings.iter().map(|text| quoted(text.as_ref())).collect::<Vec<_>>().join(", "))
 }
 
-/// A JSON value in TOML. TOML has no null, and readers never produce one.
+/// Formats a JSON value as TOML. TOML has no null, but parsed scenarios never contain one.
 pub(crate) fn json(value: &Value) -> String {
     match value {
         Value::Null => quoted("null"),
@@ -87,13 +88,13 @@ pub(crate) fn json(value: &Value) -> String {
     }
 }
 
-/// A key, in quotes if it needs them.
+/// Formats a TOML key, quoting it if necessary.
 pub(crate) fn key(name: &str) -> String {
     let is_bare = !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '-' || c == '_');
     if is_bare { name.to_owned() } else { quoted(name) }
 }
 
-/// Text of several lines as a multi-line literal where TOML allows it, so that people can read it.
+/// Formats multi-line text as a `'''` literal for readability. Falls back to an escaped string if necessary.
 pub(crate) fn block(text: &str) -> String {
     let fits = text.contains('\n') && !text.contains("'''") && !text.ends_with('\'');
     match fits && !text.chars().any(|c| c.is_control() && c != '\n' && c != '\t') {
@@ -102,7 +103,7 @@ pub(crate) fn block(text: &str) -> String {
     }
 }
 
-/// Text as a basic string of TOML.
+/// Formats text as a double-quoted TOML string.
 pub(crate) fn quoted(text: &str) -> String {
     let mut quoted = String::from("\"");
     for c in text.chars() {

@@ -8,7 +8,7 @@ use crate::guard::Guard;
 use crate::setup::{Clock, Gated, Handler, ReplicaSetup, Setup, SetupChange};
 
 impl Scenario {
-    /// The scenario as a file.
+    /// Serializes the scenario as a TOML file.
     pub fn to_toml(&self) -> String {
         let mut file = format!("name = {}\ntitle = {}\n", quoted(&self.name), quoted(&self.title));
         if self.timed {
@@ -55,7 +55,7 @@ fn section(file: &mut String, head: &str, table: TomlTable) {
     file.push_str(&format!("\n{head}\n{}", table.lines()));
 }
 
-/// The strategy, the replicas, and everything that differs from the defaults.
+/// Builds the `[setup]` table. Settings with default values are omitted, except `strategy` and `replicas`.
 fn setup(setup: &Setup) -> TomlTable {
     let default = Setup::default();
     let mut table = TomlTable::default();
@@ -104,7 +104,7 @@ fn replica(own: &ReplicaSetup) -> TomlTable {
     table
 }
 
-/// The values of `set`.
+/// Builds the TOML table of a `set` step.
 pub(crate) fn setup_change(change: &SetupChange) -> TomlTable {
     let mut table = TomlTable::default();
     table.add_some("strategy", change.strategy.as_ref().map(|name| quoted(&name.to_string())));

@@ -24,17 +24,17 @@ pub struct SessionSpec {
     pub prepare: Vec<&'static str>,
     /// Postgres settings for the whole session: name and value.
     pub settings: Vec<(&'static str, String)>,
-    /// Whether to refuse a store that may evict keys. The replica then does not start.
+    /// Whether the replica refuses to start if the store is configured to evict keys.
     pub needs_all_keys: bool,
 }
 
-/// The state machine of a strategy. Each replica has one value per schedule, which outlives attempts and handles one
-/// attempt at a time.
+/// The state machine of a strategy. Each replica keeps one instance per schedule. The instance handles that schedule's
+/// attempts one at a time.
 pub trait Strategy: Clone + Eq + Hash + Debug + Send + 'static {
     /// The commands that the strategy sends to stores.
     type Op: Op;
     fn info() -> &'static Info;
-    /// `setup` already contains the replica's own settings. `host` is the replica's host name.
+    /// Creates the state machine. `setup` already includes the replica's overrides, and `host` is its host name.
     fn new(setup: &Setup, mutant: Option<&'static str>, host: &str) -> Self;
     fn sessions(&self) -> Vec<SessionSpec>;
     /// Handle an input. This never panics and ignores inputs of unknown attempts or commands.
@@ -95,11 +95,12 @@ pub enum Input {
     /// The result of a command. Late replies are reported too, and the strategy decides whether to use them.
     Reply {
         command: CommandId,
-        /// When the command was sent: after its gate, before the first byte.
+        /// When the command was sent. The time is taken after the command passes its gate and before any byte is
+        /// written.
         sent: At,
         reply: Reply,
     },
-    /// The time of [`Strategy::next_timer`] has come.
+    /// The timer requested by [`Strategy::next_timer`] has fired.
     Tick,
     /// The attempt passed gate `enter` and is in its critical section. The handler is working.
     Entered { attempt: AttemptId },
@@ -116,9 +117,9 @@ pub enum Input {
     EffectAnswered { attempt: AttemptId, answer: EffectAnswer },
     /// The attempt passed gate `leave` and has left its critical section.
     Left { attempt: AttemptId },
-    /// The attempt is cancelled and must give back what it holds. If one of its outputs still waits at a gate, the
-    /// driver withdraws it and then sends the usual answer: `Reply::NotSent` for `Send`, `EnterRefused` for `Enter`,
-    /// `EffectRefused` for `Effect`. A `Leave` passes its gate.
+    /// The attempt is cancelled and must release any lock it holds. The driver withdraws any output that still waits at
+    /// a gate. It answers a withdrawn `Send` with `Reply::NotSent`, `Enter` with `EnterRefused`, and `Effect` with
+    /// `EffectRefused`. A waiting `Leave` is performed instead of withdrawn.
     Cancel { attempt: AttemptId },
     /// A session lost its connection. The driver reconnects, and answers the command in flight with `Reply::Unknown`.
     SessionLost { session: Session },
@@ -154,7 +155,7 @@ pub enum Output<O> {
         to: Endpoint,
         session: Session,
         op: O,
-        /// The time limit for the answer, counted from the moment at which the command passes its gate.
+        /// The reply timeout. It starts when the command passes its gate.
         timeout_ms: u64,
         /// Whether the command is a retry. Retries do not wait at their gate, unless the set-up lists that gate.
         retry: bool,
@@ -164,7 +165,7 @@ pub enum Output<O> {
     /// Enter the critical section. Answered by `Entered` or `EnterRefused`.
     Enter {
         attempt: AttemptId,
-        /// The token of the lock. `None`: the strategy `none` has no lock.
+        /// The lock's token, or `None` if the strategy uses no lock.
         token: Option<Token>,
         epoch: Option<u64>,
         /// Until when the replica trusts the grant. `None`: the grant does not expire.
@@ -182,8 +183,8 @@ pub enum Output<O> {
         epoch: Option<u64>,
         /// The effect is refused after this time. `None`: the grant does not expire, or the handler ignores deadlines.
         not_after: Option<At>,
-        /// For the sink `ledger`: write the effect in the transaction that is open on this session. If that connection
-        /// was lost since its latest command, the effect is not sent.
+        /// The session whose open transaction should contain the effect. Used only with the `ledger` sink. The effect
+        /// is not sent if the session has lost its connection since its last command.
         within: Option<Session>,
     },
     /// Leave the critical section. Answered by `Left`. The driver withdraws commands of the attempt that still wait at
@@ -195,14 +196,14 @@ pub enum Output<O> {
         /// Whether to pass the gate at once, because the deadline passed, the attempt was cancelled or the session was
         /// lost.
         forced: bool,
-        /// The reason, in a few words.
+        /// A short reason for leaving the critical section.
         why: &'static str,
     },
     /// The attempt is over.
     Finish {
         attempt: AttemptId,
         outcome: Outcome,
-        /// The reason, in a few words.
+        /// A short reason for the outcome.
         why: &'static str,
     },
 }

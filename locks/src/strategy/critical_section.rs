@@ -21,7 +21,7 @@ pub(super) const GRANT_LOST: AttemptEnd = (Outcome::Lost, "lock lost");
 /// The lock was bound to a connection that was lost.
 pub(super) const SESSION_LOST: AttemptEnd = (Outcome::Lost, "connection lost, which ended the lock");
 
-/// How an attempt ends, given the answer to its effect.
+/// Maps the sink's reply to the attempt's outcome.
 pub(super) fn end_after_answer(answer: &EffectAnswer) -> AttemptEnd {
     match answer {
         EffectAnswer::Accepted => (Outcome::Executed, "effect accepted"),
@@ -69,7 +69,7 @@ pub(super) struct CriticalSection {
     stubborn: bool,
     /// Whether the effect must wait until the strategy has written the slot's idempotency key.
     needs_key: bool,
-    /// The session in whose open transaction the effect is written.
+    /// If set, the effect is written inside this session's open transaction.
     within: Option<Session>,
     has_sent_effect: bool,
     /// When the handler must stop. `None`: the grant does not expire, or the handler is stubborn.
@@ -123,13 +123,13 @@ impl CriticalSection {
         }
     }
 
-    /// The attempt's outcome after the critical section. `None`: it has not left yet. `Some(None)`: it has left, but
-    /// the sink has not answered.
+    /// Returns the attempt's outcome once the attempt has left the critical section, and `None` before that. Returns
+    /// `Some(None)` if the attempt has left but the sink's reply is still pending.
     pub fn exit(&self) -> Option<Option<AttemptEnd>> {
         (self.state == SectionState::Outside).then_some(self.end)
     }
 
-    /// Whether renewing the grant still makes sense.
+    /// Whether the attempt still needs the lock, so that the lease should be renewed.
     pub fn needs_grant(&self) -> bool {
         self.stop_reason.is_none()
             && matches!(self.state, SectionState::Working | SectionState::Effecting | SectionState::Sent)
@@ -235,8 +235,8 @@ impl CriticalSection {
         }
     }
 
-    /// End the section early. A working handler is asked to stop. If the effect was sent, the section is left at once.
-    /// An attempt that waits at a gate ends when it has passed that gate.
+    /// Ends the critical section early. A running handler is asked to stop. If the effect was already sent, the attempt
+    /// leaves immediately. An attempt that waits at a gate ends after passing the gate.
     fn stop_for<O>(&mut self, end: AttemptEnd, out: &mut Vec<Output<O>>) {
         self.stop_reason.get_or_insert(end);
         match self.state {

@@ -1,12 +1,12 @@
 //! Epochs for strategies whose store cannot count grants. A sequence in Postgres supplies a number before each try
 //! ("mint"). After the grant, the replica writes it to the lock's row of the table `lock_epochs` ("publish").
 //!
-//! Minted numbers alone do not show which grant is newer: the newer grant is the one whose epoch was published later. A
-//! replica that finds a higher epoch when it publishes was overtaken.
+//! The order of minting does not show which grant is newer. Only the order of publishing does. A replica that finds a
+//! higher epoch already published has been overtaken by another replica.
 //!
-//! A strategy that publishes inside the lock's own transaction cannot publish after that transaction has ended. A lease
-//! has no such transaction, so its publish may arrive long after the grant was released. That is why a lease only
-//! replaces the epoch that it read when it minted.
+//! A `publish` inside the lock's own transaction cannot outlive the lock. A lease has no such transaction, so its
+//! `publish` may arrive long after the release. Lease strategies therefore publish by compare-and-set against the epoch
+//! that they read when minting.
 
 /// Takes the next epoch from the sequence.
 pub(super) const MINT: &str = "select nextval('lock_epochs_minted')";
@@ -76,7 +76,7 @@ mod statements {
     }
 
     impl EpochStatement {
-        /// The texts of all statements, to prepare them.
+        /// Returns the SQL of all epoch statements, so that a session can prepare them.
         pub fn texts() -> Vec<&'static str> {
             vec![MINT, PUBLISH, MINT_SEEING, PUBLISH_OVER]
         }

@@ -20,13 +20,13 @@ pub struct Info {
     pub lock_at: LockAt,
     /// The stores that the strategy always needs, whichever guard is used.
     pub uses: &'static [Endpoint],
-    /// The state machine's transitions: from, on, to.
+    /// The state machine's transitions, as (source state, event, target state).
     pub transitions: &'static [(&'static str, &'static str, &'static str)],
-    /// The store commands.
     pub commands: Commands,
-    /// The folder's `expected.toml`: for each fault of the failure matrix whether the strategy covers it, and why.
+    /// The contents of the strategy's `expected.toml`. It says which faults of the failure matrix the strategy covers,
+    /// and why.
     pub expected: &'static str,
-    /// The folder's `about.md`.
+    /// The contents of the strategy's `about.md`, which explains how the strategy works and when to choose it.
     pub about: &'static str,
 }
 
@@ -36,13 +36,13 @@ pub type Commands = &'static [(&'static str, &'static str)];
 /// A variant of a strategy: the same state machine with one small difference.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Mutant {
-    /// The part of the name after the slash.
+    /// The variant's name, such as `no-owner-check` in `pg-lease/no-owner-check`.
     pub name: &'static str,
     /// Explains to learners how the variant differs from its strategy, in one sentence.
     pub text: &'static str,
     /// Whether the variant is broken on purpose. If so, a scenario must show the damage.
     pub broken: bool,
-    /// The commands whose text differs from the strategy's.
+    /// The store commands that this variant overrides.
     pub commands: Commands,
 }
 
@@ -80,8 +80,8 @@ pub enum LockAt {
     SlotRow,
     /// A row of the table `row_locks`, named after the lock and locked by an open transaction.
     RowLock,
-    /// A Redis key, made of [`Param::KEY`](crate::event::Param::KEY) and the lock's name, on the nodes 1 to `nodes`.
-    /// A replica holds the lock if its token is stored on at least `quorum` of them.
+    /// A Redis key on nodes 1 to `nodes`. The key is [`Param::KEY`](crate::event::Param::KEY) followed by the lock's
+    /// name. A replica holds the lock if at least `quorum` nodes store its token.
     Keys { nodes: u8, quorum: u8 },
 }
 
@@ -111,7 +111,8 @@ impl Info {
         }
     }
 
-    /// The event that moves the state machine from one state to another. There is one row per pair of states.
+    /// Returns the event that causes the transition from `from` to `to`. Each pair of states has at most one
+    /// transition.
     pub fn on(&self, from: &str, to: &str) -> Option<&'static str> {
         self.transitions.iter().find(|row| row.0 == from && row.2 == to).map(|row| row.1)
     }

@@ -45,7 +45,7 @@ pub use contract::{
 pub use info::{Commands, Epochs, Info, LockAt, LockScope, Mutant};
 pub use redlock::restart_delay_ms;
 
-/// Generates the code that needs all strategies, from one list of `module::StateMachine`.
+/// Generates `ALL` and `dispatch` from a list of `module::StateMachine` entries.
 macro_rules! registry {
     ($($module:ident::$machine:ident,)*) => {
         /// All strategies, in the order in which pages list them.
@@ -80,7 +80,7 @@ registry! {
     redlock::Redlock,
 }
 
-/// The description of a strategy, by its name without a variant.
+/// Looks up a strategy by name. The name must not include a variant.
 pub fn info(name: &str) -> Option<&'static Info> {
     ALL.iter().copied().find(|info| info.name == name)
 }
@@ -104,7 +104,7 @@ fn variants(allowed: &[&str]) -> String {
     }
 }
 
-/// The strategy and, if the name has one, the variant.
+/// Looks up the strategy and the optional variant that `name` refers to.
 pub fn find(name: &StrategyName) -> Result<(&'static Info, Option<&'static Mutant>), Unknown> {
     let info = info(&name.strategy).ok_or_else(|| Unknown::Strategy { name: name.strategy.clone() })?;
     match &name.mutant {

@@ -1,5 +1,5 @@
-//! Locks that are Redis keys: the commands that `redis-set-nx` and `redlock` share, and their effect on a model of the
-//! nodes. Every script uses a single key, so that it also works on a cluster, except in one broken variant.
+//! The Redis commands that `redis-set-nx` and `redlock` share, and a model that simulates them. Each Lua script touches
+//! a single key, so that it also works on Redis Cluster. One deliberately broken variant violates this rule.
 
 /// Takes the lock if the key is missing. The node deletes the key when the lease has expired.
 pub(super) const SET: &str = "SET $1 $2 NX PX $3";
@@ -16,7 +16,7 @@ if redis.call('GET', KEYS[1]) == ARGV[1] then
 end
 return 0";
 
-// Only variants send the commands below.
+// The commands below are used only by variants of the Redis strategies.
 
 /// Like [`DELETE_OWN`], and wakes waiting replicas through a second key.
 pub(super) const DELETE_OWN_AND_SIGNAL: &str = "\
@@ -36,15 +36,15 @@ if redis.call('GET', KEYS[1]) == ARGV[1] then
   return redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[2])
 end
 return redis.call('SET', KEYS[1], ARGV[1], 'NX', 'PX', ARGV[2])";
-/// First of two steps: check whether the key exists.
+/// Checks whether the lock is free. This is the first half of a non-atomic acquisition, before [`SET_OVER`].
 pub(super) const LOOK: &str = "GET $1";
-/// Second of two steps: take the lock without checking again.
+/// Takes the lock after [`LOOK`], overwriting any key that was set in between.
 pub(super) const SET_OVER: &str = "SET $1 $2 PX $3";
-/// First of two steps: take the lock without an expiry.
+/// Takes the lock without an expiry. A separate [`EXPIRE`] command follows.
 pub(super) const SET_FOR_EVER: &str = "SETNX $1 $2";
-/// Second of two steps: set the expiry.
+/// Sets the expiry of a lock that was taken with [`SET_FOR_EVER`].
 pub(super) const EXPIRE: &str = "PEXPIRE $1 $2";
-/// Waits until one replica of the node has everything that this session wrote.
+/// Blocks until one Redis replica has acknowledged all writes of this session.
 pub(super) const WAIT: &str = "WAIT 1 $1";
 
 #[cfg(feature = "strategies")]
@@ -121,7 +121,7 @@ mod commands {
     pub struct KeyLockModel {
         /// All keys that were set and not deleted, expired ones included.
         pub keys: BTreeMap<(Endpoint, LockName), StoredKey>,
-        /// The answer to `WAIT`: how many replicas of the node have all writes.
+        /// The simulated reply to `WAIT`: the number of Redis replicas that acknowledged all writes.
         pub acknowledge: i64,
         pub epochs: EpochTables,
     }
@@ -134,7 +134,7 @@ mod commands {
     }
 
     impl KeyLockModel {
-        /// The key, unless it has expired.
+        /// Returns the lock's key on `node`, or `None` if the key is missing or has expired.
         pub fn key(&self, node: Endpoint, lock: &str, now: At) -> Option<&StoredKey> {
             self.keys.get(&(node, lock.to_owned())).filter(|key| key.expires_at.is_none_or(|at| at > now))
         }

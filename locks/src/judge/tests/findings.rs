@@ -78,7 +78,7 @@ fn refused_release_and_release_of_the_own_grant_are_not_foreign() {
     assert_eq!(log.verdict().foreign_releases, []);
 }
 
-/// A got node 1, and B the four others. Then A releases node 1.
+/// A locks Redis node 1, and B locks the other four. Then A releases node 1.
 #[test]
 fn release_at_a_node_outside_the_holders_quorum_is_not_foreign() {
     for (nodes, foreign) in [(2..=5, 0), (1..=5, 1)] {
@@ -93,7 +93,7 @@ fn release_at_a_node_outside_the_holders_quorum_is_not_foreign() {
     }
 }
 
-/// Node 3 forgot B's key while B held the lock on nodes 1 to 3. So A can take the key there, and releases its own.
+/// B holds the lock on nodes 1 to 3, but node 3 loses B's key. A then sets its own key there and releases that key.
 #[test]
 fn release_of_a_key_taken_after_the_node_forgot_it_is_not_foreign() {
     let node = Endpoint::Redis(3);
@@ -113,7 +113,7 @@ fn release_of_a_key_taken_after_the_node_forgot_it_is_not_foreign() {
 
 #[test]
 fn release_is_judged_by_the_time_when_the_link_passed_it_on() {
-    // A's release is sent before B's grant, held on the link, and passed on after it.
+    // A sends its release before B gets the lock, but the link delivers the release only afterwards.
     let mut log = Log::default();
     log.granted(10, "A.1.1", Some(1), Some(100)).granted(200, "B.1.1", Some(2), Some(400));
     log.command("release", "A.1.1", [150, 302], Some(300), 1);
@@ -123,7 +123,7 @@ fn release_is_judged_by_the_time_when_the_link_passed_it_on() {
     log.granted(10, "A.1.1", Some(1), Some(100)).granted(200, "B.1.1", Some(2), Some(400));
     log.command("release", "A.1.1", [90, 302], Some(95), 1);
     assert_eq!(log.verdict().foreign_releases, []);
-    // No link saw the release, so it was executed at some time between request and reply.
+    // The log has no delivery time for the release, so the store may have run it at any time before the reply.
     let mut log = Log::default();
     log.granted(10, "A.1.1", Some(1), Some(100)).granted(200, "B.1.1", Some(2), Some(400));
     log.command("release", "A.1.1", [150, 302], None, 1);
@@ -183,7 +183,7 @@ fn fault_without_a_takeover_has_no_time() {
     let mut log = Log::default();
     log.granted(10, "A.1.1", Some(1), Some(100)).entered(11, "A.1.1").fault(50, pause("A"));
     assert_eq!(log.verdict().takeover_ms, [None]);
-    // A continues and releases the lock. B's grant after that is no takeover.
+    // A resumes and releases the lock, so B's later grant is not a takeover.
     log.left(60, "A.1.1").command("release", "A.1.1", [61, 63], Some(62), 1).granted(5000, "B.1.1", Some(2), None);
     assert_eq!(log.verdict().takeover_ms, [None]);
 }
@@ -199,7 +199,7 @@ fn commit_releases_the_row_lock() {
     assert_eq!(log.verdict().foreign_releases, []);
 }
 
-/// A try without a quorum releases the keys that it got. This release does not end the grant of the next try.
+/// A replica that misses the quorum releases its keys and retries. That release must not end the grant from the retry.
 #[test]
 fn release_of_an_earlier_try_does_not_end_the_grant() {
     let mut log = Log::default();

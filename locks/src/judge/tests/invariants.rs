@@ -1,5 +1,5 @@
-//! Property tests: replicas take and release a key of one node that compares tokens, while the node sometimes loses its
-//! data.
+//! Property tests of the judge. Replicas lock and unlock one key on a Redis node that sometimes loses its data. Every
+//! release checks the owner's token.
 
 use std::collections::BTreeMap;
 
@@ -16,8 +16,9 @@ struct Try {
     entered: bool,
 }
 
-/// One key on one node. Each number in `steps` is one step: 0 to 2 is the next step of a replica, 3 empties the node,
-/// and 4 to 6 is the next step of a replica that does not get the lock although it takes the key.
+/// Simulates three replicas that compete for one Redis key. Each number in `steps` encodes a step. Numbers 0 to 2
+/// advance a replica, and 3 wipes the node. Numbers 4 to 6 also advance a replica, but its acquisition fails even if it
+/// sets the key.
 #[derive(Default)]
 struct Play {
     log: Log,
@@ -86,7 +87,7 @@ impl Play {
     }
 }
 
-/// The same events in the order in which they arrive if sources are delayed. Each source keeps its own order.
+/// Reorders the log as if each event source were delayed. Events from the same source stay in order.
 fn arriving(log: &Log, delays: &[u64]) -> Vec<Event> {
     let mut sources: Vec<&Source> = Vec::new();
     let mut events: Vec<(u64, Event)> = Vec::new();

@@ -62,7 +62,7 @@ fn effect_is_stale_after_its_grant_ended_and_another_lock_was_granted() {
 #[test]
 fn grant_of_another_lock_does_not_replace_a_held_one() {
     assert_eq!(two_locks(900).verdict().stale_effects, []);
-    // The same name at another store is another lock.
+    // Locks in different stores are different locks, even if they have the same name.
     let mut log = Log::default();
     log.granted(10, "A.1.1", None, Some(900)).granted(20, "B.1.1", None, Some(900)).at(Endpoint::Redis(1));
     log.accepted(30, "A.1.1", 1, None);
@@ -71,7 +71,7 @@ fn grant_of_another_lock_does_not_replace_a_held_one() {
 
 #[test]
 fn grant_without_an_epoch_replaces_one_with_an_epoch() {
-    // The guard was removed while A was inside, so B's grant has no epoch.
+    // The guard was removed while A held the lock, so B's grant has no epoch.
     let mut log = Log::default();
     log.granted(10, "A.1.1", Some(7), Some(900)).granted(20, "B.1.1", None, Some(900));
     log.accepted(30, "A.1.1", 1, Some(7));
@@ -89,7 +89,7 @@ fn takeover_counts_grants_of_every_lock_of_the_job() {
 
 #[test]
 fn release_at_one_store_is_not_foreign_at_another() {
-    // A's release of its row does not check the owner. B's lock of the same name is a key of a Redis node.
+    // A releases its Postgres lock without an owner check. This cannot affect a lock of the same name in Redis.
     for (store, foreign) in [(Endpoint::Redis(1), 0), (Endpoint::Postgres, 1)] {
         let mut log = Log::default();
         log.granted(10, "A.1.1", Some(1), Some(900)).granted(20, "B.1.1", None, Some(900)).at(store);
@@ -100,7 +100,7 @@ fn release_at_one_store_is_not_foreign_at_another() {
 
 #[test]
 fn row_lock_cannot_be_released_by_another_session() {
-    // Both locks are in Postgres and have the same name. B's belongs to its transaction.
+    // Both locks are in Postgres and have the same name, but only B's transaction can release B's row lock.
     let mut log = Log::default();
     log.granted(10, "A.1.1", Some(1), Some(900));
     log.command("begin", "B.1.1", [18, 19], Some(18), 0).granted(20, "B.1.1", None, None);

@@ -42,7 +42,7 @@ impl Log {
         self
     }
 
-    /// Make the latest event an interval that ends at that time.
+    /// Turns the latest event's timestamp into an interval that ends at `ms`.
     fn until(&mut self, ms: u64) -> &mut Self {
         self.events.last_mut().unwrap().until_us = Some(ms * 1000);
         self
@@ -120,7 +120,8 @@ impl Log {
         self.add(ms, Source::Runner, Kind::FaultBegan { fault: 1, what })
     }
 
-    /// A command with its reply: sent and answered at `ms`, and at `passed` passed on by the link, if one saw it.
+    /// Logs a command sent at `ms[0]` and its reply at `ms[1]`. `passed` is when the link forwarded the command, if
+    /// known.
     fn command(&mut self, name: &str, attempt: &str, ms: [u64; 2], passed: Option<u64>, affected: u64) -> &mut Self {
         self.command_to(Endpoint::Postgres, name, attempt, ms, passed, affected)
     }

@@ -3,12 +3,12 @@
 use super::*;
 use crate::guard::Guard;
 
-/// Let time pass, by an event that does not matter.
+/// Advances the log's time to `ms` by appending an irrelevant event.
 fn later(log: &mut Log, ms: u64) {
     log.add(ms, Source::Runner, Kind::CatalogChanged { catalog: Vec::new() });
 }
 
-/// The missed slots and the open ones.
+/// Returns the missed slots, and the slots that may still get an effect.
 fn slots(log: &Log) -> (Vec<Slot>, Vec<Slot>) {
     let verdict = log.verdict();
     (verdict.missed_slots, verdict.open_slots)

@@ -1,4 +1,4 @@
-//! Tests of foreign releases where the reply to `acquire` or the key itself was lost.
+//! Tests whether a release is attributed to the right lock owner after an `acquire` reply or a Redis key was lost.
 
 use super::*;
 
@@ -24,7 +24,7 @@ impl Log {
     }
 }
 
-/// A holds the lock and the node forgets it. B takes the key, gets no reply, and releases it.
+/// The Redis node loses A's key. B sets the key, times out waiting for the reply, and releases the key.
 fn release_after_lost_reply() -> Log {
     let mut log = Log::default();
     log.due(1, "A.1.1", 1).due(1, "B.1.1", 1);
@@ -54,7 +54,7 @@ fn release_without_a_token_after_a_lost_reply_is_uncertain() {
 
 #[test]
 fn release_of_a_failed_try_is_not_foreign() {
-    // A is inside, but its key is lost. B takes the key, does not get the lock, and releases the key.
+    // A's key is lost while A holds the lock. B sets the key, abandons the acquisition, and releases the key.
     let mut log = Log::default();
     log.due(1, "A.1.1", 1).due(1, "B.1.1", 1);
     log.command_to(NODE, "acquire", "A.1.1", [10, 12], Some(11), 1).granted(12, "A.1.1", Some(1), Some(900)).at(NODE);

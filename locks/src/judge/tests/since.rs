@@ -1,10 +1,10 @@
-//! Tests of verdicts since the last change of the strategy or the guard.
+//! Tests of verdicts that cover only the time since the strategy or the guard last changed.
 
 use std::collections::BTreeMap;
 
 use super::*;
 
-/// A begins at 10. B begins at 200, within A's section. A's effect at 300 is stale.
+/// A starts at 10 ms. B starts at 200 ms, while A is in its critical section. A's effect at 300 ms is stale.
 fn overlap_and_stale_effect() -> Log {
     let mut log = Log::default();
     log.due(10, "A.1.1", 1).granted(11, "A.1.1", Some(7), Some(150)).entered(12, "A.1.1");

@@ -24,7 +24,7 @@ fn crowd(events: usize) -> Log {
     log
 }
 
-/// The shortest of five measurements of the processor time, which other processes do not affect.
+/// Runs `work` five times and returns the lowest CPU time. Unlike wall time, CPU time excludes other processes.
 fn processor_time<T>(work: impl Fn() -> T) -> Duration {
     let now = || Duration::from(clock_gettime(ClockId::CLOCK_THREAD_CPUTIME_ID).unwrap());
     let measure = |_| {

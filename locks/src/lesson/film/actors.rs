@@ -10,7 +10,7 @@ use crate::event::{EffectAnswer, Event, Fault, Kind, Param, ProcessName, Process
 use crate::ids::Slot;
 use crate::machine::Outcome;
 
-/// What a replica says after the store has refused the lock.
+/// The status text of a replica after the store has refused it the lock.
 const TAKEN: &str = "was told that the lock is taken";
 
 #[derive(Clone, Debug, Default)]
@@ -56,7 +56,8 @@ impl Actors {
         self.replicas.entry(name.to_owned()).or_insert_with(|| idle(name))
     }
 
-    /// The end of a process is shown only if a fault killed it: all processes end with their run.
+    /// Updates a replica's lane when its process changes state. Exits are ignored here, because all processes exit when
+    /// the run ends. Only a kill fault shows a replica as dead.
     fn change_process(&mut self, name: &str, state: ProcessState) {
         let is_granted = self.granted.contains_key(name);
         let replica = self.replica(name);
@@ -109,7 +110,7 @@ impl Actors {
                     replica.was_told_free = false;
                     "takes the lock"
                 }
-                // Later tries of an attempt that waits change nothing.
+                // Retries for a busy lock do not change the status text.
                 "acquire" if !replica.is_inside && replica.says != TAKEN => {
                     replica.is_asking = true;
                     "asks for the lock"
@@ -162,7 +163,7 @@ impl Actors {
         replica.says = says.to_owned();
     }
 
-    /// The picture after this event. `at_us`: the time since the run's first slot was fired.
+    /// Builds the frame that shows the state after `event`. `at_us` is the time since the run's first slot was fired.
     pub(super) fn frame(&self, event: &Event, at_us: u64) -> Frame {
         Frame {
             seq: event.seq,
@@ -210,7 +211,7 @@ fn is_busy(reply: &Reply) -> bool {
     matches!(reply, Reply::Busy | Reply::Redis(Param::Null) | Reply::Rows { affected: 0, .. })
 }
 
-/// How an attempt ended, as the end of a sentence.
+/// Describes an attempt's outcome in words that follow the replica's name, such as "skips the slot".
 fn end(outcome: Outcome, why: &str) -> String {
     match outcome {
         Outcome::Executed => "is done".to_owned(),

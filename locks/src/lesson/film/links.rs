@@ -1,4 +1,4 @@
-//! The lane of the network: which links are cut, slow, or hold messages back.
+//! The network lane of a lesson animation. It shows which links are cut, are slow, or hold messages back.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,7 +11,7 @@ pub const LINKS_WORK: &str = "all links work";
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct LinkState {
-    /// The active faults by number: the beginning of a sentence, and the endpoint that completes it.
+    /// The active link faults by fault number. Each has a description ("A cannot reach") and the affected endpoint.
     faults: BTreeMap<u32, (String, Endpoint)>,
     was_disturbed: bool,
 }
@@ -28,7 +28,8 @@ impl LinkState {
         }
     }
 
-    /// `None`: no link was disturbed so far. `has_nodes`: name Redis nodes by their numbers.
+    /// Describes the active link faults. Returns `None` if the run has had none so far. With `has_nodes`, the text
+    /// names Redis nodes by number.
     pub(super) fn lane(&self, has_nodes: bool) -> Option<String> {
         let mut grouped: BTreeMap<&str, BTreeSet<Endpoint>> = BTreeMap::new();
         for (what, endpoint) in self.faults.values() {
@@ -39,7 +40,7 @@ impl LinkState {
     }
 }
 
-/// `None`: the fault does not affect a link.
+/// Returns a link fault's description and endpoint, or `None` for other faults.
 fn describe(fault: &Fault) -> Option<(String, Endpoint)> {
     Some(match fault {
         Fault::Hold { replica, endpoint, direction: Direction::Request } => {

@@ -1,8 +1,8 @@
-//! The picture of a lesson scene: a run's log as a list of frames. Each frame shows one visible change, so that a
-//! reader can follow a run that took a third of a second.
+//! Turns a run's log into the frames of a lesson animation. Each frame shows one visible change, so that the learner
+//! can follow a run that took a third of a second.
 //!
-//! A frame has one lane for each witness: a replica shows what it believes, the store what it holds, the bank what it
-//! accepted. `actors` applies the events.
+//! A frame is divided into lanes. They show what each replica believes, what the store holds, and what the bank
+//! accepted. The `actors` module updates the lanes from events.
 
 mod actors;
 mod links;
@@ -20,25 +20,25 @@ pub use store::{Node, Store};
 use crate::event::{Event, Kind};
 use crate::ids::Slot;
 
-/// What a replica says after a command to the store timed out.
+/// The status text of a replica after a store command timed out.
 pub const NO_ANSWER: &str = "got no answer";
-/// What a replica says after its payment timed out.
+/// The status text of a replica after its payment timed out.
 pub const NO_ANSWER_FROM_BANK: &str = "got no answer from the bank";
 
 /// Changes of several links or nodes within this time are shown as one change.
 const SAME_ACTION_US: u64 = 50_000;
 
-/// The lanes at one moment of a run.
+/// A snapshot of the replicas, the store, the network and the bank at one moment of a run.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Frame {
-    /// The number of the event that changed the picture.
+    /// The sequence number of the event that produced this frame.
     pub seq: u64,
     /// Time since the first slot was fired, in microseconds.
     pub at_us: u64,
     pub replicas: Vec<Replica>,
-    /// `None`: the strategy has no lock.
+    /// The state of the lock's store, or `None` if the strategy has no lock.
     pub store: Option<Store>,
-    /// What the links hold back or cut off. `None`: no link was disturbed so far.
+    /// A description of the active link faults, or `None` if the run has had none so far.
     pub links: Option<String>,
     pub bank: Bank,
     /// The epoch of each replica's grant, by the replica's name.
@@ -49,13 +49,13 @@ pub struct Frame {
     pub caption: String,
 }
 
-/// A replica's lane.
+/// What an animation frame shows about one replica.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Replica {
     pub name: String,
     /// The replica is in its critical section: it believes that it may work.
     pub is_inside: bool,
-    /// The replica has asked for the lock, and was neither let in nor turned away.
+    /// The replica has requested the lock, and has neither entered its critical section nor given up.
     pub is_asking: bool,
     /// The replica was told that the lock is free, and has not taken it yet.
     pub was_told_free: bool,
@@ -65,11 +65,11 @@ pub struct Replica {
     pub has_finished: bool,
     pub is_stopped: bool,
     pub is_dead: bool,
-    /// What the replica does now, as the end of a sentence that begins with its name.
+    /// The status text that follows the replica's name, such as "asks for the lock".
     pub says: String,
 }
 
-/// The bank's lane.
+/// What an animation frame shows about the bank.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Bank {
     /// Accepted and refused payments, in order of arrival.
@@ -120,7 +120,7 @@ impl Frame {
     }
 }
 
-/// The frames of a run so far.
+/// The animation of a run, up to the latest event.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Film {
     pub frames: Vec<Frame>,
@@ -132,7 +132,7 @@ pub struct Film {
 }
 
 impl Film {
-    /// Compute the film of a log.
+    /// Builds the animation frames from an event log.
     pub fn of<'a>(events: impl IntoIterator<Item = &'a Event>) -> Film {
         let mut film = Film::default();
         let mut actors = actors::Actors::default();
@@ -143,7 +143,7 @@ impl Film {
             if matches!(event.kind, Kind::SlotFired { .. } | Kind::SlotDue { .. }) {
                 first_us.get_or_insert(event.at_us);
             }
-            // Before the first slot, replicas and stores only start.
+            // Start-up events before the first slot get no frame.
             let Some(first_us) = first_us else { continue };
             let frame = actors.frame(event, at_us.saturating_sub(first_us));
             match film.frames.last() {
@@ -182,7 +182,8 @@ impl Film {
     }
 }
 
-/// Whether two frames differ only in links, or in the keys on nodes. One action changes several of these at once.
+/// Whether a link or a Redis key changed between two frames while the replicas did not. One action can cause several
+/// such changes, which are merged into one frame.
 fn is_part_of_action(before: &Frame, after: &Frame) -> bool {
     let has_changed_key = before
         .nodes()
@@ -192,7 +193,7 @@ fn is_part_of_action(before: &Frame, after: &Frame) -> bool {
     before.replicas == after.replicas && (before.links != after.links || has_changed_key)
 }
 
-/// The lane that differs between two frames, as a sentence. `None`: nothing visible has changed.
+/// Describes the change between two frames in a sentence. Returns `None` if nothing visible changed.
 fn change(before: &Frame, after: &Frame) -> Option<String> {
     if after.bank != before.bank {
         return Some(format!("The bank: {}.", after.bank.says));

@@ -1,17 +1,17 @@
-//! The order in which the picture shows events.
+//! Orders events for a lesson animation.
 //!
-//! The observer reads a store a moment after it has changed. By the time of that reading, a replica would seem to work
-//! before the store gave it the lock. So a reading is shown before the store's answer that reported the same change.
+//! The observer sees a change in a store with a short lag. In timestamp order, a replica would seem to work before the
+//! store granted the lock. So each observation is moved before the reply that reported the same change to the replica.
 
 use std::collections::BTreeMap;
 
 use crate::event::{Event, Kind, Source};
 use crate::machine::LockState;
 
-/// A reading that comes later than this after an answer is not taken for the same change.
+/// The maximum lag between a store's reply and the observer's reading for both to count as the same change.
 const MAX_LAG_US: u64 = 500_000;
 
-/// The events with the time at which each is shown, in that order.
+/// Pairs each event with its display time, and sorts the events by that time.
 pub(super) fn in_order<'a>(events: impl IntoIterator<Item = &'a Event>) -> Vec<(u64, &'a Event)> {
     let time = |event: &Event| event.until_us.filter(|_| is_reading(event)).unwrap_or(event.at_us);
     let mut timed: Vec<(u64, &Event)> = events.into_iter().map(|event| (time(event), event)).collect();
@@ -36,7 +36,8 @@ fn is_reading(event: &Event) -> bool {
     matches!(event.kind, Kind::StoreSays { .. } | Kind::Key { .. })
 }
 
-/// The grant or the answered release that a reading confirms. `recent` has the events before the reading, newest first.
+/// Finds the grant or release reply that reported the same change as the observer's `reading`. `recent` yields the
+/// events before the reading, newest first.
 fn answer_behind<'a>(reading: &Event, mut recent: impl Iterator<Item = &'a Event>) -> Option<&'a Event> {
     match (&reading.kind, &reading.source) {
         (Kind::StoreSays { state: LockState::Held, owner: Some(owner), .. }, _) => {

@@ -1,4 +1,4 @@
-//! The lane of the store that keeps the lock, from what the observer read there.
+//! The store lane of a lesson animation. It shows the lock's state as the observer read it.
 
 use std::collections::BTreeMap;
 
@@ -24,7 +24,7 @@ pub struct Store {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Node {
     Free,
-    /// The node has the key of this replica.
+    /// The node stores the lock key of the named replica.
     Held(String),
     Down,
     /// The node has restarted without its data, and no key was written to it since.
@@ -33,7 +33,7 @@ pub enum Node {
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct StoreState {
-    /// `None`: the strategy has no lock.
+    /// Where the lock is stored, or `None` if the strategy has no lock.
     lock_at: Option<LockAt>,
     pub(super) has_lease: bool,
     /// The latest reading of each lock.
@@ -116,7 +116,8 @@ impl StoreState {
         self.locks.values().filter(move |reading| reading.state == state)
     }
 
-    /// `is_claim`: each slot has a lock of its own, which also records that the slot is done.
+    /// Builds the lane for a lock kept in a single store. `is_claim` means that each slot has its own lock, which also
+    /// records whether the slot is done.
     fn single_lane(&self, is_claim: bool) -> Store {
         let owners = |state| self.readings(state).filter_map(|reading| Some(reading.owner.as_ref()?.replica.clone()));
         let holders: Vec<String> = owners(LockState::Held).collect();

@@ -1,4 +1,4 @@
-//! Tests of the picture, on small logs.
+//! Tests that build animation frames from small logs.
 
 use super::*;
 use crate::lesson::scene::{self, RunResult};

@@ -1,7 +1,7 @@
 //! The log of one run, grouped so that each check of a lesson task needs only a few lines.
 //!
-//! This module decides nothing. What a replica believes, what a store reports and what the sink accepted stay separate,
-//! as in the log. `queries` has the questions that the tasks ask.
+//! This module only collects facts. It keeps the reports of replicas, stores and the sink separate, as the log does.
+//! Task checks read the facts through the methods in `queries`.
 
 mod queries;
 
@@ -20,10 +20,10 @@ use crate::setup::Setup;
 /// The schedule that the lesson is about.
 pub const SCHEDULE: &str = "settle-invoices";
 
-/// Events can arrive this much later than they happened.
+/// The longest expected delay between an event and its arrival in the log.
 const MAX_DELAY_US: u64 = 500_000;
 
-/// A command of an attempt to a store.
+/// A command that an attempt sent to a store.
 #[derive(Clone, Debug, Default)]
 pub struct Command {
     pub name: String,
@@ -44,7 +44,7 @@ impl Command {
     }
 }
 
-/// Adds the facts that only the lesson needs to the shared [`Attempt`], whose fields can be read directly.
+/// Extends [`Attempt`] with facts that only the lesson needs. Dereferences to the inner `Attempt`.
 #[derive(Clone, Debug)]
 pub struct AttemptRecord {
     attempt: Attempt,
@@ -84,7 +84,7 @@ impl AttemptRecord {
 /// The log of one run, grouped by attempts, slots and faults.
 #[derive(Clone, Debug, Default)]
 pub struct Record {
-    /// The part of the lesson that the run belongs to, from its first event: `lesson/3/look-then-take`.
+    /// The part of the lesson that the run belongs to, such as `lesson/3/look-then-take`. Read from the first event.
     pub tag: String,
     /// The current set-up.
     pub setup: Setup,
@@ -98,33 +98,31 @@ pub struct Record {
     pub failed_step: Option<(u32, String)>,
     /// The number of the latest event.
     pub seq: u64,
-    /// Whether the run has ended.
     pub ended: bool,
-    /// When an attempt last entered while another one was in its critical section. Later events show whether this was
-    /// an overlap.
+    /// The last time that an attempt entered its critical section while another seemed to be inside. Later events
+    /// confirm or rule out the overlap.
     possible_overlap: Option<Moment>,
-    /// For each overlap: the event that completes it, and the event at which the judge was first certain of it.
+    /// Maps the `seq` of each overlap's last event to the `seq` at which the judge became certain of the overlap.
     certain_since: BTreeMap<u64, u64>,
-    /// The latest time, in microseconds.
+    /// The highest event timestamp so far, in microseconds.
     now_us: u64,
     processes: Processes,
     judge: Judge,
 }
 
 impl Record {
-    /// The record of a whole log.
     pub fn of<'a>(events: impl IntoIterator<Item = &'a Event>) -> Record {
         let mut record = Record::default();
         events.into_iter().for_each(|event| record.push(event));
         record
     }
 
-    /// The name of the lesson's stage: the last part of the tag.
+    /// Returns the scenario name from the run's tag, such as `look-then-take` for `lesson/3/look-then-take`.
     pub fn stage(&self) -> &str {
         self.tag.splitn(3, '/').nth(2).unwrap_or_default()
     }
 
-    /// Take the next event.
+    /// Updates the record with the next event of the log.
     pub fn push(&mut self, event: &Event) {
         self.judge.push(event);
         self.processes.apply(event);
@@ -149,8 +147,8 @@ impl Record {
         self.look_for_overlap(&event.kind, at);
     }
 
-    /// Note since which event an overlap is certain. Ask the judge only while an overlap is possible, because each
-    /// verdict costs time.
+    /// Records the event at which each overlap becomes certain. Verdicts are expensive, so the judge is asked only
+    /// while an overlap is suspected.
     fn look_for_overlap(&mut self, kind: &Kind, at: Moment) {
         if let Kind::Entered { attempt, .. } = kind {
             let is_inside = |one: &AttemptRecord| one.entered.is_some() && one.left.is_none();
@@ -221,7 +219,7 @@ impl Record {
     }
 }
 
-/// The number of the event that completes a finding.
+/// Returns the sequence number of the finding's last event.
 fn completed_by(finding: &Finding) -> u64 {
     finding.events.last().copied().unwrap_or_default()
 }

@@ -1,4 +1,4 @@
-//! The questions that the lesson's tasks ask about a run.
+//! Queries on a run's log, used to check lesson tasks.
 
 use std::collections::BTreeMap;
 
@@ -17,7 +17,7 @@ impl Record {
         self.judge.verdict()
     }
 
-    /// Replicas that are ready and have not been killed. They may be stopped.
+    /// Returns the replicas that are ready and have not been killed, including paused ones.
     pub fn alive(&self) -> Vec<&str> {
         let alive = self.processes.iter().filter(|(_, _, process)| process.ready.is_some() && process.gone.is_none());
         alive.map(|(replica, _, _)| replica).collect()
@@ -27,7 +27,7 @@ impl Record {
         self.processes.iter().any(|(_, _, process)| process.gone.is_none() && process.is_stopped)
     }
 
-    /// How many replicas were ready for a slot that became due at that time.
+    /// Counts the replicas that were ready when a slot became due at `due`.
     pub fn present(&self, due: Moment) -> usize {
         self.processes.iter().filter(|(_, _, process)| was_ready(process, due)).count()
     }
@@ -59,8 +59,8 @@ impl Record {
         self.slots().last().map(|(slot, _)| self.of_slot(slot)).unwrap_or_default()
     }
 
-    /// The set-up that these attempts began with, or `None` if they differ in strategy or guard. Without
-    /// attempts, the current set-up.
+    /// Returns the set-up with which `attempts` began, or `None` if they differ in strategy or guard. Returns the
+    /// current set-up if `attempts` is empty.
     pub fn setup_of<'a>(&'a self, attempts: impl IntoIterator<Item = &'a AttemptRecord>) -> Option<&'a Setup> {
         let mut setups = attempts.into_iter().map(|attempt| &attempt.setup);
         let Some(first) = setups.next() else { return Some(&self.setup) };
@@ -79,8 +79,8 @@ impl Record {
         effects.filter(move |effect| effect.answer == EffectAnswer::Rejected(guard))
     }
 
-    /// Whether a slot is over. Each replica that was ready for it must have finished its attempt or be gone, and late
-    /// reports of the sink must have had time to arrive.
+    /// Whether a slot's result is final. Every replica that was ready for the slot must have finished or died. Delayed
+    /// events from the sink must also have had time to arrive.
     pub fn is_closed(&self, slot: &Slot) -> bool {
         let attempts = self.of_slot(slot);
         let Some(first) = attempts.first() else { return false };
@@ -93,7 +93,8 @@ impl Record {
         let has_tried = |replica: &str, incarnation: u32| {
             attempts.iter().any(|attempt| attempt.replica == replica && attempt.incarnation == incarnation)
         };
-        // With `cron` every replica that was ready starts an attempt. With `fire` only the chosen ones do, at once.
+        // With `cron`, wait for an attempt from every ready replica. A `fire` step needs no such wait, because it
+        // starts its attempts immediately.
         let is_any_missing = self.setup.cron
             && self.processes.iter().any(|(replica, incarnation, process)| {
                 was_ready(process, first.due) && process.gone.is_none() && !has_tried(replica, incarnation)
@@ -118,7 +119,7 @@ impl Record {
         self.faults.iter().any(|span| self.holder_at(span.began).is_some())
     }
 
-    /// The replica that the store reported as the holder at that time.
+    /// Returns the replica that held the lock at `at`, according to the store.
     pub fn holder_at(&self, at: Moment) -> Option<&str> {
         let before = self.lock_readings.iter().filter(|reading| reading.at.at_us <= at.at_us);
         let last = before.max_by_key(|reading| (reading.at.at_us, reading.at.seq))?;
@@ -128,15 +129,15 @@ impl Record {
         last.owner.as_ref().map(|owner| owner.replica.as_str())
     }
 
-    /// When the store first reported that state of a lock, at or after a time in microseconds.
+    /// Finds the first time at or after `since_us` at which the store reported a lock in `state`.
     pub fn said(&self, state: LockState, since_us: u64) -> Option<Moment> {
         let readings = self.lock_readings.iter().filter(|reading| reading.state == state);
         readings.map(|reading| reading.at).filter(|at| at.at_us >= since_us).min_by_key(|at| at.at_us)
     }
 }
 
-/// Whether a process was ready for a slot that became due at that time. A process that became ready shortly before may
-/// have missed the slot.
+/// Whether the process was ready for a slot that became due at `due`. A process that became ready just before does not
+/// count, because it may have missed the slot.
 fn was_ready(process: &Process, due: Moment) -> bool {
     let ready = process.ready.is_some_and(|ready| ready.at_us.saturating_add(MAX_DELAY_US) < due.at_us);
     ready && process.gone.is_none_or(|gone| gone.at_us > due.at_us)

@@ -28,7 +28,7 @@ const SCENES: &[Scene] = &[
     Scene::new("checked", &["c"]),
 ];
 
-/// Both replicas work on the slot.
+/// Whether both replicas are in their critical sections and neither has paid yet.
 fn nobody_has_paid(frame: &Frame) -> bool {
     frame.inside() == 2 && frame.bank.payments.is_empty()
 }
@@ -54,7 +54,7 @@ const TASKS: &[Task] = &[
     },
 ];
 
-/// One replica settles two consecutive slots, each once.
+/// Checks that a single replica paid two consecutive slots exactly once each.
 fn single_replica_settles_once(record: &Record) -> Evaluation {
     let is_settled_once = |(slot, due): &(&Slot, Moment)| {
         record.present(*due) == 1 && record.is_closed(slot) && record.accepted(slot).count() == 1
@@ -67,7 +67,7 @@ fn single_replica_settles_once(record: &Record) -> Evaluation {
     }
 }
 
-/// Two replicas settle the same slot without a lock.
+/// Checks that two replicas without a lock both paid the same slot.
 fn two_replicas_settle_one_slot(record: &Record) -> Evaluation {
     for (slot, _) in record.slots() {
         let has_no_lock = record.of_slot(slot).iter().all(|attempt| attempt.is_under("none"));
@@ -83,7 +83,7 @@ fn two_replicas_settle_one_slot(record: &Record) -> Evaluation {
     }))
 }
 
-/// Several replicas work on a slot, and the guard accepts one effect.
+/// Checks that several replicas worked on one slot, and that the guard accepted only one effect.
 fn guard_rejects_duplicates(record: &Record) -> Evaluation {
     let is_guarded = |(slot, _): &(&Slot, Moment)| {
         let attempts = record.of_slot(slot);
@@ -105,12 +105,12 @@ fn guard_rejects_duplicates(record: &Record) -> Evaluation {
     }
 }
 
-/// The set-up of the newest slot. Changes that were made since take effect with the next slot.
+/// Returns the set-up under which the newest slot ran. Later changes apply only from the next slot.
 fn setup_of_newest_slot(record: &Record) -> &Setup {
     record.setup_of(record.newest()).unwrap_or(&record.setup)
 }
 
-/// The first setting that keeps two replicas from working on one slot.
+/// Returns a hint if something prevents two replicas from working on the same slot.
 fn wrong_setting(record: &Record) -> Option<&'static str> {
     if record.alive().len() < 2 {
         Some("alone")
@@ -123,7 +123,7 @@ fn wrong_setting(record: &Record) -> Option<&'static str> {
     }
 }
 
-/// The event of the sink's last answer for a slot.
+/// Returns the sequence number of the last event in which the sink accepted or rejected an effect for `slot`.
 fn last_settled_event(record: &Record, slot: &Slot) -> u64 {
     record
         .settled

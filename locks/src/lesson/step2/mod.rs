@@ -1,5 +1,5 @@
-//! Step 2: what a lock protects around the tick, around the handler, or around the effect. The learner plays three
-//! fixed orders of moves (`m1` to `m3`) under each of these boundaries.
+//! Step 2 compares three things to protect: the scheduler's tick, the handler and the effect. The learner runs three
+//! fixed interleavings (`m1` to `m3`) for each of them.
 
 #[cfg(test)]
 mod tests;
@@ -57,7 +57,7 @@ const TASKS: &[Task] = &[
     },
 ];
 
-/// The boundary that a set-up stands for.
+/// Returns which part of the job the set-up protects: `tick`, `handler` or `effect`.
 fn boundary(setup: &Setup) -> Option<&'static str> {
     let unique = setup.guard == [Guard::UniqueSlot];
     match (setup.strategy.to_string().as_str(), setup.guard.is_empty(), unique) {
@@ -68,8 +68,8 @@ fn boundary(setup: &Setup) -> Option<&'static str> {
     }
 }
 
-/// The moves that were played (`m1`, `m2` or `m3`) and their set-up, once all attempts are finished.
-/// `Err`: the hint.
+/// Returns the run's interleaving (`m1`, `m2` or `m3`) and set-up. Fails with a hint id unless all attempts have
+/// finished under the same set-up.
 fn finished_moves(record: &Record) -> Result<(&str, &Setup), &'static str> {
     if record.attempts.len() < 2 {
         return Err("not-fired");
@@ -77,12 +77,12 @@ fn finished_moves(record: &Record) -> Result<(&str, &Setup), &'static str> {
     if record.attempts.values().any(|attempt| attempt.finished.is_none()) {
         return Err("under-way");
     }
-    // If the set-up was changed in between, the result belongs to no cell.
+    // The run does not count if the strategy or guard changed between attempts.
     let setup = record.setup_of(record.attempts.values()).ok_or("mixed")?;
     Ok((record.stage().split('@').next().unwrap_or_default(), setup))
 }
 
-/// Proves the cell of this boundary and these moves.
+/// Credits a finished run to its cell of the results table, such as `tick-m1`.
 fn boundary_cell(record: &Record) -> Evaluation {
     let (moves, setup) = match finished_moves(record) {
         Ok(finished) => finished,
@@ -117,7 +117,7 @@ fn locks_schedule(Setup { strategy, .. }: &Setup) -> bool {
     strategy.mutant.is_none() && info.is_some_and(|info| info.scope == LockScope::Schedule)
 }
 
-/// The lock kept the replicas apart, and still a slot was settled twice, one after the other.
+/// Checks that two replicas paid the same slot one after the other, although the lock prevented any overlap.
 fn settled_twice_under_lock(record: &Record) -> Evaluation {
     if record.attempts.is_empty() {
         return Evaluation::hint("not-fired");
@@ -150,7 +150,7 @@ fn settled_twice_under_lock(record: &Record) -> Evaluation {
     Evaluation::hint("once")
 }
 
-/// A set-up under which nothing runs concurrently and no slot is settled twice.
+/// Checks that the learner's set-up prevented both concurrent attempts and duplicate payments.
 fn nothing_together_or_twice(record: &Record) -> Evaluation {
     let (moves, setup) = match finished_moves(record) {
         Ok(finished) => finished,
@@ -163,7 +163,8 @@ fn nothing_together_or_twice(record: &Record) -> Evaluation {
     if record.slots().iter().any(|(slot, _)| record.accepted(slot).count() > 1) {
         return Evaluation::hint("twice");
     }
-    // A lock per slot passes m1 and m2 and fails at m3. Only a set-up that passes all three counts.
+    // A lock per slot passes the interleavings `m1` and `m2` but fails `m3`. Only a set-up that passes all three
+    // counts.
     match ["m1", "m2", "m3"].into_iter().find(|mark| *mark == moves) {
         Some(mark) if has_lock_and_guard => {
             Evaluation { proved: vec![Proof::new(mark, last_finished_event(record))], hint: Some("next") }

@@ -52,7 +52,7 @@ const TASKS: &[Task] = &[
     },
 ];
 
-/// One attempt passes through all states, and its release freed the lock.
+/// Checks that an attempt went through every state from `Due` to `Executed` and released its lock.
 fn complete_attempt(record: &Record) -> Evaluation {
     use TaskState::{Acquiring, Due, Executed, Releasing, Running};
     for attempt in record.attempts.values() {
@@ -74,7 +74,7 @@ fn complete_attempt(record: &Record) -> Evaluation {
     })
 }
 
-/// Both replicas are inside at the same time under the broken variant, without any fault.
+/// Checks that the `look-then-take` variant let both replicas into their critical sections at once, without any fault.
 fn both_enter(record: &Record) -> Evaluation {
     let attempts = record.newest();
     if !all_used(record, &attempts, MUTANT) {
@@ -83,7 +83,7 @@ fn both_enter(record: &Record) -> Evaluation {
     if !record.faults.is_empty() {
         return Evaluation::hint("fault");
     }
-    // The learner may have changed the strategy during the run: overlaps with attempts under another one do not count.
+    // The learner may have switched strategies during the run. Ignore overlaps that involve another strategy.
     let has_attempt_under_other_lock = |from_us: u64, until_us: u64| {
         record.attempts.values().filter(|one| !one.is_under(MUTANT)).any(|one| {
             let left = one.left.map_or(u64::MAX, |at| at.at_us);
@@ -115,7 +115,7 @@ fn both_enter(record: &Record) -> Evaluation {
     })
 }
 
-/// Whether all these attempts used this strategy. Without attempts, the current set-up decides.
+/// Whether all `attempts` used `strategy`. If there are no attempts, checks the current set-up instead.
 fn all_used(record: &Record, attempts: &[&AttemptRecord], strategy: &str) -> bool {
     record.setup_of(attempts.iter().copied()).is_some_and(|setup| setup.strategy.to_string() == strategy)
 }
@@ -124,7 +124,7 @@ fn is_nil(reply: &Option<&Reply>) -> bool {
     matches!(reply, Some(Reply::Redis(Param::Null)))
 }
 
-/// Under the atomic command one replica is granted the lock, and the other is refused.
+/// Checks that the atomic `SET NX` granted the lock to one replica and refused the other.
 fn only_one_enters(record: &Record) -> Evaluation {
     if !all_used(record, &record.newest(), STRATEGY) {
         return Evaluation::hint("other-lock");

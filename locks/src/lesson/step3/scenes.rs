@@ -1,4 +1,4 @@
-//! The scenes of step 3: where their pictures stop, and what their cells show.
+//! The scenes of lesson step 3. Defines where each animation pauses and how each run is summarized.
 
 use crate::lesson::film::Frame;
 use crate::lesson::scene::{self, Scene, Stop};

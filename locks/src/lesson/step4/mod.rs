@@ -1,4 +1,4 @@
-//! Step 4: which rows and keys one slot writes, and what a missing answer does and does not tell.
+//! Step 4 shows the rows and keys that a replica writes for one slot, and what a replica can conclude from a timeout.
 
 use super::film::{self, Film, Frame};
 use super::record::{AttemptRecord, Command};
@@ -32,12 +32,12 @@ const SCENES: &[Scene] = &[
     Scene { result: answers, ..Scene::new("payment", &["d"]) },
 ];
 
-/// A has given up waiting, and the store says that A holds the lock.
+/// Whether A's request has timed out although the store granted A the lock.
 fn heard_nothing_and_holds(frame: &Frame) -> bool {
     frame.is_holder("A") && frame.replica("A").is_some_and(|a| a.says == film::NO_ANSWER)
 }
 
-/// What A heard, and what was true.
+/// Summarizes whether one of A's requests timed out, and whether that request succeeded anyway.
 fn answers(film: &Film, record: &Record) -> RunResult {
     let said = |says: &str| film.frames.iter().find(|frame| frame.replica("A").is_some_and(|a| a.says == says));
     let held = |frame: &Frame| frame.store.as_ref().is_some_and(|store| !store.holders.is_empty());
@@ -78,7 +78,8 @@ const TASKS: &[Task] = &[
     },
 ];
 
-/// Mint, acquire, publish, effect and release happen in this order, and the effect carries the published epoch.
+/// Checks that an attempt sent `mint`, `acquire`, `publish`, the effect and `release` in that order. The effect must
+/// carry the published epoch.
 fn complete_slot(record: &Record) -> Evaluation {
     if record.attempts.is_empty() {
         return Evaluation::hint("not-fired");
@@ -105,7 +106,7 @@ fn complete_slot(record: &Record) -> Evaluation {
     Evaluation::hint(hint)
 }
 
-/// A's newest attempt and its acquire command that was not answered. `Err`: the hint.
+/// Returns A's newest attempt and the `acquire` command that timed out. Fails with a hint id if either is missing.
 fn unanswered_acquire(record: &Record) -> Result<(&AttemptRecord, &Command), &'static str> {
     let own = record.attempts.values().rev().find(|attempt| attempt.replica == "A").ok_or("not-fired")?;
     let command = own.commands("acquire").find(|command| command.is_unknown()).ok_or("answered")?;
@@ -150,7 +151,7 @@ fn late_request(record: &Record) -> Evaluation {
     }
 }
 
-/// An effect was accepted, but its sender got no answer. The slot's second effect was rejected.
+/// Checks that the sink accepted an effect whose sender timed out, and rejected a second effect for the same slot.
 fn lost_effect_answer(record: &Record) -> Evaluation {
     if record.attempts.is_empty() {
         return Evaluation::hint("not-fired");

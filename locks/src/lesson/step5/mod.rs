@@ -42,7 +42,7 @@ const TASKS: &[Task] = &[
     },
 ];
 
-/// Collects every state of the lock that the store reports, and three outcomes of an attempt.
+/// Credits each lock state (free, held, expired) and each outcome (executed, skipped, lost) that occurs in the run.
 fn every_state(record: &Record) -> Evaluation {
     let mut proved = Vec::new();
     for (mark, state) in [("free", LockState::Free), ("held", LockState::Held), ("expired", LockState::Expired)] {
@@ -60,7 +60,8 @@ fn every_state(record: &Record) -> Evaluation {
     Evaluation { proved, hint }
 }
 
-/// A is paused until its lease expired and B got the lock, once before A entered and once after A's last check.
+/// Checks that A stayed paused until its lease expired and B got the lock. The task needs two runs: one pauses A before
+/// the critical section, the other after A's last lease check.
 fn pause_past_lease(record: &Record) -> Evaluation {
     if record.faults.is_empty() {
         return Evaluation::hint("not-paused");
@@ -75,7 +76,7 @@ fn pause_past_lease(record: &Record) -> Evaluation {
     Evaluation::hint(hint)
 }
 
-/// `Err`: the hint.
+/// Returns the subgoal that this pause of A proves, or the id of a hint about what is missing.
 fn proof_of_pause(record: &Record, pause: &Span) -> Result<Proof, &'static str> {
     let until = pause.ended.map_or(u64::MAX, |ended| ended.at_us);
     let within = |at_us: u64| at_us > pause.began.at_us && at_us < until;
@@ -83,7 +84,7 @@ fn proof_of_pause(record: &Record, pause: &Span) -> Result<Proof, &'static str> 
     let newer = |attempt: &&AttemptRecord| {
         attempt.replica != "A" && attempt.granted.as_ref().is_some_and(|grant| within(grant.at.at_us))
     };
-    // The state "expired" may be too short to be observed. The grant to another replica proves it as well.
+    // The observer may miss the brief `Expired` state. A grant to another replica also proves that the lease expired.
     let hint = if expired.is_some() { "not-granted" } else { "not-expired" };
     let other = record.attempts.values().find(newer).ok_or(hint)?;
     let paused = |attempt: &&AttemptRecord| attempt.replica == "A" && attempt.slot == other.slot;
@@ -103,7 +104,8 @@ fn proof_of_pause(record: &Record, pause: &Span) -> Result<Proof, &'static str> 
     Err("nothing-new")
 }
 
-/// A releases late, once with a release that frees B's lock and once with one that checks the owner.
+/// Checks a run in which A releases the lock after B has taken it over. The task needs two runs: one with an owner
+/// check, and one in which A frees B's lock.
 fn late_release(record: &Record) -> Evaluation {
     let attempts = record.newest();
     let setup = record.setup_of(attempts.iter().copied());

@@ -1,4 +1,4 @@
-//! The scenes of step 5: where their pictures stop, and what their cells show.
+//! The scenes of lesson step 5. Defines where each animation pauses and how each run is summarized.
 
 use crate::lesson::Record;
 use crate::lesson::film::{Film, Frame};
@@ -21,7 +21,7 @@ pub(super) const SCENES: &[Scene] = &[
     },
 ];
 
-/// B has paid and finished, and A is still stopped.
+/// Whether B has finished while A is still paused.
 fn wake_up_is_next(frame: &Frame) -> bool {
     frame.replica("A").is_some_and(|a| a.is_stopped) && frame.replica("B").is_some_and(|b| b.has_finished)
 }

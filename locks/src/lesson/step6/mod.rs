@@ -9,9 +9,9 @@ use super::{Cell, Check, Evaluation, Proof, Record, Step, Task};
 use crate::event::{Fault, ProcessName};
 use crate::ids::Endpoint;
 
-/// A race counts when at least this many strategies have a result.
+/// The number of strategies under which a fault must be measured before the comparison counts.
 const MIN_RESULTS: usize = 5;
-/// A row lock with a time limit is taken over at most this long after its holder was cut off.
+/// The time within which B must take over a row lock with an idle timeout after the holder is cut off.
 const MAX_TAKEOVER_US: u64 = 4_000_000;
 
 pub(super) const STEP: Step = Step {
@@ -50,7 +50,7 @@ const TASKS: &[Task] = &[
     },
 ];
 
-/// Three faults were measured, each under most strategies.
+/// Checks that the learner measured three faults, each under at least [`MIN_RESULTS`] strategies.
 fn races(cells: &[Cell]) -> Evaluation {
     let mut scripts: Vec<&str> = cells.iter().map(|cell| cell.script.as_str()).collect();
     scripts.sort_unstable();
@@ -66,7 +66,7 @@ fn races(cells: &[Cell]) -> Evaluation {
     Evaluation { proved: marks.map(|mark| Proof::new(mark, 0)).collect(), hint }
 }
 
-/// Redis nodes that lost their data or whose clock jumped while A was inside.
+/// Returns the Redis nodes that lost their data or had a clock jump while A was in its critical section.
 fn lost_nodes<'a>(record: &'a Record, a: &'a AttemptRecord) -> impl Iterator<Item = Endpoint> + 'a {
     let inside = move |span: &&Span| {
         let (entered, left) = (a.entered.map(|at| at.at_us), a.left.map_or(u64::MAX, |at| at.at_us));
@@ -83,7 +83,8 @@ fn attempt_of<'a>(record: &'a Record, replica: &str) -> Option<&'a AttemptRecord
     record.newest().into_iter().find(|attempt| attempt.replica == replica)
 }
 
-/// One node of A's quorum loses its data. With a quorum of three nodes B gets in, with four it does not.
+/// Checks a run in which a Redis node loses A's key. B must get the lock if A had locked three nodes, but not if A had
+/// locked four.
 fn forgetful_node(record: &Record) -> Evaluation {
     let (Some(a), Some(b)) = (attempt_of(record, "A"), attempt_of(record, "B")) else {
         return Evaluation::hint("not-fired");
@@ -109,7 +110,8 @@ fn forgetful_node(record: &Record) -> Evaluation {
     }
 }
 
-/// A is paused until its lease expired, once while it acquires and once while it holds the lock.
+/// Checks that A stayed paused until its lease expired. The task needs two runs: one pauses A during the acquisition,
+/// the other while A holds the lock.
 fn pause_past_lease(record: &Record) -> Evaluation {
     let Some(a) = attempt_of(record, "A").filter(|a| a.is_under("redlock")) else {
         return Evaluation::hint("not-fired");
@@ -118,7 +120,8 @@ fn pause_past_lease(record: &Record) -> Evaluation {
         |span: &&Span| matches!(&span.what, Fault::Pause { process: ProcessName::Replica(name) } if name == "A");
     let Some(pause) = record.faults.iter().find(paused) else { return Evaluation::hint("not-paused") };
     let Some(ended) = pause.ended else { return Evaluation::hint("under-way") };
-    // The lease runs from the moment at which A asked for it. The pause begins later and may be shorter than the lease.
+    // Measure from A's request, because the lease starts there. The pause starts later, so it may be shorter than the
+    // lease.
     let requests = a.commands("acquire").filter_map(|command| command.sent).map(|at| at.at_us);
     let asked = requests.filter(|asked| *asked < pause.began.at_us).max();
     if ended.at_us < asked.unwrap_or(pause.began.at_us) + a.setup.lease_ms * 1000 {
@@ -140,7 +143,8 @@ fn pause_past_lease(record: &Record) -> Evaluation {
     }
 }
 
-/// A is cut off while it holds a row lock and B waits, once without a time limit on the lock and once with one.
+/// Checks that A was cut off from Postgres while B waited for A's row lock. The task needs one run with an idle timeout
+/// and one without.
 fn cut_row_lock(record: &Record) -> Evaluation {
     let (Some(a), b) = (attempt_of(record, "A"), attempt_of(record, "B")) else { return Evaluation::hint("not-fired") };
     let setup = record.setup_of([Some(a), b].into_iter().flatten());

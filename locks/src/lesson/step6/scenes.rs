@@ -1,4 +1,4 @@
-//! The scenes of step 6: where their pictures stop, and what their cells show.
+//! The scenes of lesson step 6. Defines where each animation pauses and how each run is summarized.
 
 use crate::lesson::Record;
 use crate::lesson::film::{Film, Frame, Node};
@@ -23,7 +23,7 @@ fn node_is_back(frame: &Frame) -> bool {
     frame.nodes().contains(&Node::Restarted)
 }
 
-/// A holds the lock behind a cut link, and B has asked for it.
+/// Whether A holds the lock while cut off from the store, and B is waiting for the lock.
 fn second_replica_waits(frame: &Frame) -> bool {
     frame.links.is_some() && frame.is_holder("A") && frame.replica("B").is_some_and(|b| b.is_asking)
 }

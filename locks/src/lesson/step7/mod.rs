@@ -8,9 +8,9 @@ mod tests;
 use super::{Check, DONE_ONLY, Evaluation, Proof, Record, ScenarioRun, Step, Task};
 use crate::event::Fault;
 
-/// The number of killed holders that must be taken over.
+/// How many times the run must kill a lock holder and have another replica take over.
 const MIN_TAKEOVERS: usize = 5;
-/// The longest takeover that counts.
+/// The longest takeover time that passes the task.
 const MAX_TAKEOVER_MS: u64 = 4000;
 
 pub(super) const STEP: Step = Step {
@@ -50,7 +50,8 @@ impl ScenarioRun {
     }
 }
 
-/// One script holds under one strategy and fails under another, and in both runs a fault hit the holder.
+/// Checks that the same script passed under one strategy and failed under another. In both runs, a fault must have hit
+/// the lock holder.
 fn holds_and_fails(runs: &[ScenarioRun]) -> Evaluation {
     let own: Vec<&ScenarioRun> = runs.iter().filter(|run| !run.is_imported).collect();
     let counts = |one: &&&ScenarioRun| one.is_holder_hit && one.replicas >= 2 && one.exit <= 1;
@@ -71,7 +72,7 @@ fn holds_and_fails(runs: &[ScenarioRun]) -> Evaluation {
     })
 }
 
-/// A run of the same script was imported from the command line and has the same figures.
+/// Checks that an imported command-line run has the same results as a browser run of the same script and strategy.
 fn same_on_command_line(runs: &[ScenarioRun]) -> Evaluation {
     let mut hint = "nothing-imported";
     for file in runs.iter().filter(|run| run.is_imported) {
@@ -85,7 +86,7 @@ fn same_on_command_line(runs: &[ScenarioRun]) -> Evaluation {
     Evaluation::hint(hint)
 }
 
-/// A seeded scenario was run twice, with the same figures.
+/// Checks that two runs of the same seeded scenario gave the same results.
 fn same_seed_twice(runs: &[ScenarioRun]) -> Evaluation {
     let chaos: Vec<&ScenarioRun> = runs.iter().filter(|one| one.has_chaos && one.exit <= 1).collect();
     let mut hint = if chaos.is_empty() { "no-chaos" } else { "once" };
@@ -102,7 +103,8 @@ fn same_seed_twice(runs: &[ScenarioRun]) -> Evaluation {
     Evaluation::hint(hint)
 }
 
-/// Holders are killed while links are slow. Each lock is taken over in time, and every slot is settled once.
+/// Checks a run that kills lock holders while links are slow. Every takeover must be fast enough, and every slot must
+/// be paid exactly once.
 fn takeovers(record: &Record) -> Evaluation {
     if record.attempts.is_empty() {
         return Evaluation::hint("not-fired");
@@ -112,7 +114,7 @@ fn takeovers(record: &Record) -> Evaluation {
     }
     let kills = record.faults.iter().filter(|span| matches!(&span.what, Fault::Kill { .. })).count();
     let verdict = record.verdict();
-    // Delays do not hit a holder, so only kills have a takeover time.
+    // The judge measures no takeover for a link delay, so all of these times belong to kills.
     let taken: Vec<u64> = verdict.takeover_ms.iter().flatten().copied().collect();
     if kills < MIN_TAKEOVERS {
         return Evaluation::hint("too-few");

@@ -1,4 +1,4 @@
-//! The scenes of step 7: where their pictures stop, and what their cells show.
+//! The scenes of lesson step 7. Defines where each animation pauses and how each run is summarized.
 
 use crate::lesson::Record;
 use crate::lesson::film::{Film, Frame};
@@ -9,7 +9,7 @@ pub(super) const SCENES: &[Scene] = &[
     Scene { result: takeovers, detail: Detail::LeaseTime, ..Scene::new("kills", &["d"]) },
 ];
 
-/// B has finished its slot, and A is still stopped.
+/// Whether B has finished while A is still paused.
 fn verdict_is_next(frame: &Frame) -> bool {
     frame.replica("A").is_some_and(|a| a.is_stopped) && frame.replica("B").is_some_and(|b| b.has_finished)
 }

@@ -48,7 +48,7 @@ const TASKS: &[Task] = &[
     Task { id: "d", marks: DONE_ONLY, hints: &["unanswered", "too-few"], check: Check::Quiz(quiz) },
 ];
 
-/// Enough cells were predicted before they were measured. Wrong predictions count as well.
+/// Checks that the learner predicted enough matrix cells before measuring them. Wrong predictions count too.
 fn predicted(cells: &[Cell]) -> Evaluation {
     let predicted = cells.iter().filter(|cell| cell.predicted_first && cell.covered.is_some()).count();
     match predicted {
@@ -59,7 +59,7 @@ fn predicted(cells: &[Cell]) -> Evaluation {
     }
 }
 
-/// The stale effect reaches the sink first, once under each guard.
+/// Checks that A's stale effect reached the sink before B's effect. The task needs one such run for each guard.
 fn stale_effect_first(record: &Record) -> Evaluation {
     let attempts = record.newest();
     let of = |replica: &str| attempts.iter().find(|attempt| attempt.replica == replica);

@@ -1,4 +1,4 @@
-//! The scenes of step 8: where their pictures stop, and what their cells show.
+//! The scenes of lesson step 8. Defines where each animation pauses and how each run is summarized.
 
 use crate::lesson::Record;
 use crate::lesson::film::{Film, Frame};

@@ -1,4 +1,4 @@
-//! Reads a step: a table with one action. The reader of each action is in its file in `locks/src/action`.
+//! Parses a scenario step, which is a table with one action. Each action has its own parser in `locks/src/action`.
 
 use super::node::{Node, Value};
 use super::places::place_of;

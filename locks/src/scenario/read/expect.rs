@@ -1,4 +1,4 @@
-//! Reads `[expect]`, `[[expect.event]]`, and the event patterns of other steps.
+//! Parses `[expect]`, `[[expect.event]]`, and the event patterns in `wait` steps.
 
 use super::kinds::{KINDS, fields_of};
 use super::node::{Node, Table, Value};
@@ -40,7 +40,7 @@ pub(super) fn expect(node: &Node, problems: &mut Problems) -> Expect {
     expect
 }
 
-/// A number, or `{ min, max }`.
+/// Parses a bound, written as an exact number or as `{ min, max }`.
 fn bound(node: &Node, name: &str, problems: &mut Problems) -> Option<Bound> {
     const MAX: u64 = 1_000_000_000;
     let Value::Table(_) = node.value else {
@@ -62,7 +62,7 @@ fn bound(node: &Node, name: &str, problems: &mut Problems) -> Option<Bound> {
     check_order(bound, node, name, problems)
 }
 
-/// Adds a problem if the lower limit is above the upper one.
+/// Reports an error if `min` is greater than `max`.
 fn check_order(bound: Bound, node: &Node, name: &str, problems: &mut Problems) -> Option<Bound> {
     if let Some(max) = bound.max.filter(|max| *max < bound.min) {
         problems.add(&node.span, format!("`{name}`: `min` {} is above `max` {max}", bound.min), "");
@@ -154,7 +154,7 @@ pub(crate) fn pattern(table: &mut Table<'_>, problems: &mut Problems) -> Option<
             Some(value) => {
                 fields.insert((*field).to_owned(), value);
             }
-            None => problems.add(&entry.node.span, format!("a field cannot be {}", entry.node.kind()), ""),
+            None => problems.add(&entry.node.span, format!("an event field cannot be {}", entry.node.kind()), ""),
         }
     }
     Some(EventPattern { kind, replica: of.map_or(Some(None), |name| name.map(Some))?, fields })

@@ -1,4 +1,4 @@
-//! Lists and suggestions of names for messages.
+//! Formats lists of allowed names and "did you mean" suggestions for error messages.
 
 /// Joins names for a message: each in backticks, with commas between them.
 pub(crate) fn list<'a>(names: impl IntoIterator<Item = &'a str>) -> String {

@@ -1,5 +1,5 @@
-//! Reads `[homework]`: the exercise, the schedule and the learner's answer. A file has either steps of homework or
-//! steps of the lab, never both.
+//! Parses `[homework]`, which names an exercise and a test schedule and contains the learner's submitted code. Homework
+//! scenarios allow different actions than lab scenarios.
 
 use super::node::{Node, Table};
 use super::problems::Problems;
@@ -26,7 +26,7 @@ pub(super) fn homework(node: &Node, problems: &mut Problems) -> Option<Homework>
     Some(Homework { exercise: name?, schedule: schedule?, answer: answer? })
 }
 
-/// Adds a problem if the step does not belong in this kind of file.
+/// Reports an error for a lab-only action in a homework scenario, or a homework-only action in a lab scenario.
 pub(super) fn check_step(action: &Action, is_homework: bool, node: &Node, problems: &mut Problems) {
     let key = || node.find(action.name()).unwrap_or_else(|| node.span.clone());
     let is_allowed = matches!(

@@ -61,7 +61,7 @@ mod tests {
         assert_eq!(kinds, KINDS.iter().map(|(kind, _)| *kind).collect::<Vec<_>>(), "{error}");
     }
 
-    /// Reads the fields from the source of [`Kind`], because serde does not name optional ones.
+    /// Extracts the field names from the source code of [`Kind`], because serde's errors do not list optional fields.
     #[test]
     fn the_table_has_the_fields_of_every_kind() {
         let kinds = include_str!("../../event/kind.rs").split("pub enum Kind {").nth(1).unwrap();

@@ -1,9 +1,9 @@
-//! Reads scenario files, and single actions from JSON in the same short form. The result is a complete scenario without
-//! impossible steps, or all problems that were found. An unknown key is a problem.
+//! Parses scenario files, and single actions in JSON. Returns either a valid scenario or all errors found. Unknown keys
+//! and impossible steps are errors.
 //!
-//! `typed` corrects text that only looks like TOML, `syntax` and `places` explain common mistakes. `node` is the common
-//! tree for TOML and JSON, `values` reads single values, and the other modules read one part of a scenario each. At the
-//! end [`ScriptState`] checks that every step is possible.
+//! `typed` fixes typing slips such as curly quotes. `syntax` and `places` explain common mistakes. `node` is the syntax
+//! tree for both TOML and JSON, and `values` parses single values. The other modules each parse one part of a scenario.
+//! Finally, [`ScriptState`] checks that every step is possible.
 
 mod action;
 pub(crate) mod expect;
@@ -74,7 +74,7 @@ impl Action {
         match (action, problems.first()) {
             (Some(action), None) => Ok(action),
             (_, Some(problem)) => Err(problem),
-            // Should never happen: a reader that returns `None` also adds a problem.
+            // This should never happen, because every parser that returns `None` also reports an error.
             (None, None) => {
                 Err(Problem { span: 0..0, line: 0, column: 0, what: "no action".into(), allowed: String::new() })
             }
@@ -141,7 +141,7 @@ fn scenario(root: &Node, problems: &mut Problems) -> Option<Scenario> {
     Some(Scenario { name: name?, title: title?, timed, setup, steps, expect, homework })
 }
 
-/// A scenario's name is also used as a file name.
+/// Parses a scenario's name. Few characters are allowed, because the name is also used as a file name.
 fn name(node: &Node, problems: &mut Problems) -> Option<String> {
     let name = values::text(node, "name", problems)?;
     let is_valid = !name.is_empty()
@@ -187,7 +187,7 @@ fn check_script(setup: &Setup, nodes: &[Node], steps: &[(Step, &Node)], problems
     script
 }
 
-/// Adds a problem if no replica ever has this name.
+/// Reports an error if the scenario never has a replica called `name`.
 fn check_replica(script: &ScriptState, name: &str, node: &Node, problems: &mut Problems) {
     if !script.knows(name) {
         let names: Vec<&str> = script.names().collect();

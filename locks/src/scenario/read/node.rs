@@ -1,5 +1,5 @@
-//! A small tree for TOML and JSON, so that files and the HTTP API share the readers. Every value keeps its position.
-//! The tree knows nothing about scenarios.
+//! A syntax tree for both TOML and JSON, so that scenario files and the HTTP API share their parsers. Every value keeps
+//! its source position. The tree knows nothing about scenarios.
 
 use std::ops::Range;
 
@@ -24,13 +24,13 @@ pub(crate) enum Value {
     Int(i128),
     Float(f64),
     Text(String),
-    /// A date or a time. Scenarios have none.
+    /// A TOML date or time. No scenario key accepts this type.
     Time,
     List(Vec<Node>),
     Table(Vec<Entry>),
 }
 
-/// A key of a table with its position, and its value.
+/// A key-value pair of a table. `span` is the position of the key.
 #[derive(Debug)]
 pub(crate) struct Entry {
     pub(crate) key: String,
@@ -79,7 +79,7 @@ impl Node {
         Node { span: 0..0, value }
     }
 
-    /// The value as JSON. `None` for null, dates, and numbers that JSON cannot have.
+    /// Converts the value to JSON. Returns `None` for null, dates, and numbers that JSON cannot represent.
     pub(crate) fn to_json(&self) -> Option<Json> {
         Some(match &self.value {
             Value::Null | Value::Time => return None,
@@ -94,7 +94,7 @@ impl Node {
         })
     }
 
-    /// The kind of value, for messages.
+    /// Describes the value's type for error messages, such as "a list".
     pub(crate) fn kind(&self) -> &'static str {
         match &self.value {
             Value::Null => "null",
@@ -108,7 +108,7 @@ impl Node {
         }
     }
 
-    /// The range from the value's first byte to its last, also for a table that spans several lines.
+    /// Returns the byte range that covers the value and all values nested in it.
     pub(crate) fn extent(&self) -> Range<usize> {
         let parts: Vec<Range<usize>> = match &self.value {
             Value::List(items) => items.iter().map(Node::extent).collect(),
@@ -120,7 +120,7 @@ impl Node {
         parts.iter().fold(self.span.clone(), |all, part| all.start.min(part.start)..all.end.max(part.end))
     }
 
-    /// The position of a text or a key within this value. The case of a key does not matter.
+    /// Finds the position of a nested string or key that equals `text`. Keys are compared case-insensitively.
     pub(crate) fn find(&self, text: &str) -> Option<Range<usize>> {
         match &self.value {
             Value::Text(own) if own == text => Some(self.span.clone()),
@@ -162,8 +162,8 @@ fn of_value(value: &DeValue<'_>) -> Value {
     }
 }
 
-/// A table that is being read. It remembers the keys that its reader asked for. All other keys are errors. The case of
-/// keys does not matter.
+/// A table that is being parsed. It tracks which keys were looked up, so that the rest can be reported as unknown. Keys
+/// are case-insensitive.
 pub(crate) struct Table<'n> {
     pub(crate) span: Range<usize>,
     name: String,
@@ -172,7 +172,7 @@ pub(crate) struct Table<'n> {
 }
 
 impl<'n> Table<'n> {
-    /// `name` is the table's name in messages.
+    /// Starts parsing `node` as a table, or reports a type error. Error messages call the table `name`.
     pub(crate) fn of(node: &'n Node, name: impl Into<String>, problems: &mut Problems) -> Option<Table<'n>> {
         let name = name.into();
         match &node.value {
@@ -186,7 +186,7 @@ impl<'n> Table<'n> {
         }
     }
 
-    /// The entry of an optional key.
+    /// Looks up an optional key and marks the key as known.
     pub(crate) fn entry(&mut self, key: &'static str) -> Option<&'n Entry> {
         if !self.known.contains(&key) {
             self.known.push(key);
@@ -194,7 +194,7 @@ impl<'n> Table<'n> {
         self.find(key)
     }
 
-    /// Prefers the exact key over one that differs in its case.
+    /// Looks up a key case-insensitively, preferring an exact match.
     fn find(&self, key: &str) -> Option<&'n Entry> {
         let with_capitals = || self.entries.iter().find(|entry| entry.key.eq_ignore_ascii_case(key));
         self.entries.iter().find(|entry| entry.key == key).or_else(with_capitals)
@@ -205,7 +205,7 @@ impl<'n> Table<'n> {
         self.entry(key).map(|entry| &entry.node)
     }
 
-    /// The value of a required key. Adds a problem if it is missing.
+    /// Looks up a required key. Reports an error if the key is missing.
     pub(crate) fn need(&mut self, key: &'static str, problems: &mut Problems) -> Option<&'n Node> {
         let found = self.get(key);
         if found.is_none() {
@@ -219,20 +219,20 @@ impl<'n> Table<'n> {
         self.find(key).is_some()
     }
 
-    /// The entries that no reader asked for.
+    /// Returns the entries that were never looked up.
     pub(crate) fn rest(&self) -> impl Iterator<Item = &'n Entry> {
         let read =
             |entry: &Entry| self.known.iter().any(|key| self.find(key).is_some_and(|found| std::ptr::eq(found, entry)));
         self.entries.iter().filter(move |entry| !read(entry))
     }
 
-    /// Adds a problem for every unknown key. Call this after all keys were read.
+    /// Reports an error for every unknown key. Call this after looking up all known keys.
     pub(crate) fn done(self, problems: &mut Problems) {
         self.done_with(problems, |_, _| None);
     }
 
-    /// Like `done`. `explain` gets the table's name and an unknown key, and may return a better message: what is wrong,
-    /// and what is allowed.
+    /// Like `done`, but with custom errors. `explain` receives the table's name and an unknown key. It may return an
+    /// error message and a description of what is allowed.
     pub(crate) fn done_with(self, problems: &mut Problems, explain: impl Fn(&str, &str) -> Option<(String, String)>) {
         for entry in self.rest() {
             let unknown = || {

@@ -1,4 +1,4 @@
-//! Knows the table to which each key of a scenario file belongs, so that the error for a misplaced key can name it.
+//! Maps each scenario key to its table, so that the error for a misplaced key can say where the key belongs.
 
 use super::node::Table;
 use super::problems::Problems;

@@ -1,4 +1,4 @@
-//! Collects the problems of a text, and finds their lines and columns.
+//! Collects parse errors and computes their line and column numbers.
 
 use std::ops::Range;
 
@@ -17,11 +17,12 @@ impl Problems {
         self.0.is_empty()
     }
 
-    /// The problems in the order of the text, with lines and columns.
+    /// Returns the errors sorted by position, with line and column numbers filled in.
     pub(crate) fn in_text(mut self, text: &str) -> Vec<Problem> {
         self.0.sort_by_key(|problem| problem.span.start);
         for problem in &mut self.0 {
-            // A corrected quote is shorter than the typed one, so a position may fall inside that character.
+            // Spans refer to the text after curly quotes were replaced. In the original text, a span may start in the
+            // middle of a multi-byte quote.
             let before = &text[..text.floor_char_boundary(problem.span.start)];
             let line_start = before.rfind('\n').map_or(0, |at| at + 1);
             problem.line = before.matches('\n').count() + 1;

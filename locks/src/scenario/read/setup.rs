@@ -14,7 +14,7 @@ const SINKS: &[(&str, SinkName)] = &[("bank", SinkName::Bank), ("ledger", SinkNa
 const CLOCKS: &[(&str, Clock)] = &[("store", Clock::Store), ("replica", Clock::Replica)];
 const ISOLATIONS: &[(&str, &str)] =
     &[("read committed", "read committed"), ("repeatable read", "repeatable read"), ("serializable", "serializable")];
-/// Gates that are open unless `gated` names them.
+/// Gates at which replicas stop only if the `gated` setting lists them.
 const FURTHER_GATES: [&str; 7] = ["renew", "release", "mint", "look", "ensure", "begin", "rollback"];
 /// Names for the setting `mutant` that are reserved, but not implemented.
 const PLANNED_PARTS: [&str; 1] = ["session/pooled"];
@@ -76,7 +76,7 @@ pub(super) fn setup(node: &Node, problems: &mut Problems) -> Setup {
     setup
 }
 
-/// The values of `set`.
+/// Parses the settings that a `set` step changes.
 pub(crate) fn set(node: &Node, problems: &mut Problems) -> Option<SetupChange> {
     const FIXED: [&str; 7] = ["replicas", "gated", "seed", "end_limit_ms", "mutant", "replica", "node"];
     let mut table = Table::of(node, "`set`", problems)?;
@@ -114,7 +114,7 @@ fn change(table: &mut Table<'_>, problems: &mut Problems) -> SetupChange {
     }
 }
 
-/// `cron` is a boolean. The message for a cron expression explains how to set the same interval.
+/// Parses the boolean `cron`. If the user wrote a cron expression instead, the error explains how to set that interval.
 fn cron(node: &Node, problems: &mut Problems) -> Option<bool> {
     let Value::Text(text) = &node.value else { return flag(node, "cron", problems) };
     if !(text.starts_with('@') || text.contains('*') || text.split_whitespace().count() >= 5) {
@@ -130,7 +130,7 @@ fn cron(node: &Node, problems: &mut Problems) -> Option<bool> {
     None
 }
 
-/// The interval of a simple cron expression in seconds, if a scenario can have it.
+/// Converts a simple cron expression to an interval in seconds. Returns `None` if `every_s` cannot express it.
 fn interval_s(expression: &str) -> Option<u64> {
     let fields: Vec<&str> = expression.split_whitespace().collect();
     let every = |field: &str| field.strip_prefix("*/").unwrap_or(if field == "*" { "1" } else { "" }).parse().ok();
@@ -147,7 +147,7 @@ fn interval_s(expression: &str) -> Option<u64> {
     (1..=MAX_EVERY_S).contains(&seconds).then_some(seconds)
 }
 
-/// `gated` is a boolean, or a list of further gates to close.
+/// Parses `gated`, which is a boolean or a list of extra gates at which replicas stop.
 fn gated(node: &Node, problems: &mut Problems) -> Option<Gated> {
     match &node.value {
         Value::Bool(true) => Some(Gated::Yes(Vec::new())),
@@ -160,7 +160,7 @@ fn gated(node: &Node, problems: &mut Problems) -> Option<Gated> {
         .map(Gated::Yes),
         _ => {
             let what =
-                format!("`gated` must be `true`, `false` or a list of gates to close as well, not {}", node.kind());
+                format!("`gated` must be `true`, `false` or a list of extra gates to stop at, not {}", node.kind());
             problems.add(&node.span, what, format!("`true`, `false`, a list of {}", list(FURTHER_GATES)));
             None
         }
@@ -248,7 +248,7 @@ fn of_node(node: &Node, name: &str, problems: &mut Problems) -> NodeSetup {
     own
 }
 
-/// Checks values that depend on one another.
+/// Reports settings that conflict with each other.
 pub(super) fn check_together(setup: &Setup, node: &Node, problems: &mut Problems) {
     let at = |name: &str| node.find(name).unwrap_or_else(|| node.span.clone());
     if setup.margin_ms >= setup.lease_ms {

@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-/// The correction for the position at which the TOML parser failed, if it is a known mistake.
+/// Suggests a fix for the TOML syntax error at byte `at`, if the mistake is a known one.
 pub(super) fn correction(text: &str, at: usize) -> Option<String> {
     let (before, after) = text.split_at(text.floor_char_boundary(at));
     if after.starts_with(':') {
@@ -15,8 +15,8 @@ pub(super) fn correction(text: &str, at: usize) -> Option<String> {
     (is_value && word.starts_with(|c: char| c.is_ascii_alphabetic())).then(|| format!("text in quotes: `\"{word}\"`"))
 }
 
-/// Finds the headers `[step]` and `[expect.event]`, which need two brackets because they begin items of lists. For a
-/// second such header the TOML parser only reports a duplicate key.
+/// Finds `[step]` and `[expect.event]` headers, which need double brackets. If such a header is repeated, the TOML
+/// parser only reports an unhelpful "duplicate key".
 pub(super) fn single_brackets(text: &str) -> impl Iterator<Item = (Range<usize>, String)> {
     let mut at = 0;
     text.split_inclusive('\n').filter_map(move |line| {

@@ -1,4 +1,4 @@
-//! Tests of the reader: what it accepts, and the message for every mistake.
+//! Tests of the scenario parser and its error messages.
 
 use insta::assert_snapshot;
 
@@ -7,7 +7,7 @@ use super::kinds::KINDS;
 use crate::action::{Action, READERS};
 use crate::scenario::{FORMAT, Problem, Scenario};
 
-/// The problems of a whole file.
+/// Parses a scenario file and renders its errors.
 fn file(text: &str) -> String {
     match Scenario::parse(text) {
         Ok(_) => "no problem".to_owned(),
@@ -15,13 +15,13 @@ fn file(text: &str) -> String {
     }
 }
 
-/// The problems of a file with this set-up, whose first line is line 4, and these steps.
+/// Builds a scenario from `setup` and `steps`, and renders its parse errors. `setup` starts at line 4.
 fn script(setup: &str, steps: &[&str]) -> String {
     let steps: String = steps.iter().map(|step| format!("[[step]]\n{step}\n")).collect();
     file(&format!("name = \"bad\"\ntitle = \"Bad\"\n[setup]\n{setup}\n{steps}"))
 }
 
-/// The problems of these steps after a first `fire`.
+/// Renders the parse errors of a scenario that consists of a `fire` step followed by `steps`.
 fn steps(steps: &[&str]) -> String {
     let all: Vec<&str> = ["fire = { schedule = \"settle-invoices\" }"].iter().chain(steps).copied().collect();
     script("", &all)
@@ -44,7 +44,7 @@ fn table(header: &str) -> Vec<&'static str> {
     rows
 }
 
-/// The words in backticks.
+/// Extracts the parts of `text` that are enclosed in backticks.
 fn code(text: &str) -> Vec<&str> {
     text.split('`').skip(1).step_by(2).collect()
 }
@@ -70,7 +70,7 @@ fn the_manual_lists_every_action() {
     let mut listed: Vec<&str> = rows.iter().flat_map(|row| code(row.split('|').nth(1).unwrap())).collect();
     let mut actions: Vec<&str> = READERS.iter().map(|(name, _)| *name).collect();
     listed.sort_unstable();
-    // An action may have several rows.
+    // The manual's table may have several rows for one action.
     listed.dedup();
     actions.sort_unstable();
     assert_eq!(listed, actions);
@@ -184,7 +184,7 @@ fn wrong_keys_and_values_name_what_is_allowed() {
     "#);
 }
 
-/// Compares with the real list of strategies, because strategies are added often.
+/// The expected message is built from `strategy::ALL`, so that adding a strategy does not break this test.
 #[test]
 fn unknown_strategies_list_the_known_ones() {
     let problems = script("strategy = \"nine\"", &[FIRE]);
@@ -354,7 +354,7 @@ fn impossible_steps_are_refused() {
     "#);
 }
 
-/// After a step that the lab does not understand, later steps cannot be checked against the state that it leaves.
+/// An invalid step leaves the simulated state unknown. That must not cause follow-up errors in later steps.
 #[test]
 fn one_mistake_is_one_problem() {
     assert_snapshot!(steps(&["pause = \"a\"", "resume = \"A\"", "kill = \"b\""]), @r#"
@@ -447,7 +447,7 @@ fn actions_on_stores_check_their_stores() {
     }
 }
 
-/// A file of homework with these steps.
+/// Builds a homework scenario file. `head` is the body of its `[homework]` table.
 fn homework(head: &str, steps: &[&str]) -> String {
     let steps: Vec<String> = steps.iter().map(|step| format!("\n[[step]]\n{step}\n")).collect();
     format!("name = \"mine\"\ntitle = \"Mine\"\n\n[homework]\n{head}\n[setup]\ngated = false\n{}", steps.concat())

@@ -1,6 +1,5 @@
-//! Corrects text as people type and paste it, before TOML is parsed: curly quotes, special spaces, `True` for `true`,
-//! `[Setup]` for `[setup]`. Only text with one possible meaning is corrected. The length stays the same, so that every
-//! problem is reported at its position in the file.
+//! Fixes typing and pasting slips before TOML is parsed: curly quotes, Unicode spaces, `True` and `[Setup]`. Only
+//! unambiguous slips are fixed. The byte length stays the same, so that error positions match the original file.
 
 /// Quotes that editors and web pages use instead of `"`.
 const DOUBLE: [char; 8] = ['“', '”', '„', '‟', '«', '»', '″', '＂'];
@@ -31,7 +30,7 @@ pub(super) fn tidy(text: &str) -> String {
     tidy.out
 }
 
-/// Spaces that TOML does not know, and invisible characters.
+/// Whether `c` is invisible, or is Unicode whitespace that TOML rejects.
 fn is_hidden(c: char) -> bool {
     let without_width = matches!(c, '\u{feff}' | '\u{200b}'..='\u{200f}' | '\u{2060}' | '\u{ad}');
     without_width || (!c.is_ascii() && c.is_whitespace())
@@ -63,7 +62,7 @@ impl Tidy<'_> {
         self.rest = &self.rest[c.len_utf8()..];
     }
 
-    /// A bare word: a key, a number or a boolean.
+    /// Copies an unquoted key, number or boolean. Booleans and table headers are converted to lower case.
     fn word(&mut self) {
         let is_part = |c: char| c.is_ascii_alphanumeric() || c == '_' || c == '-';
         let length = self.rest.find(|c| !is_part(c)).unwrap_or(self.rest.len());
@@ -77,7 +76,8 @@ impl Tidy<'_> {
         }
     }
 
-    /// A string that begins with a plain quote. If only a curly quote closes it, that quote is corrected.
+    /// Copies a string that opens with a straight quote. If the closing quote is curly, replaces it with a straight
+    /// one.
     fn string(&mut self, quote: char) {
         let three: String = std::iter::repeat_n(quote, 3).collect();
         if self.rest.starts_with(&three) {
@@ -99,14 +99,16 @@ impl Tidy<'_> {
         }
     }
 
-    /// A string that begins with a curly quote. It ends with the next curly or plain quote of the same kind.
+    /// Copies a string that opens with a curly quote, and straightens its quotes. The closing quote may be curly or
+    /// straight.
     fn curly(&mut self, quote: char, kind: &[char]) {
         let opening = self.rest.chars().next().map_or(0, char::len_utf8);
         let inside = line(&self.rest[opening..]);
         let Some(at) = inside.find(kind).or_else(|| inside.find(quote)) else {
             return self.copy(opening);
         };
-        // A plain quote has fewer bytes than a curly one. The spaces that fill the gap go outside of the string.
+        // A straight quote has fewer bytes than a curly one. Pad with spaces outside the string to preserve byte
+        // offsets.
         self.out.extend(std::iter::repeat_n(' ', opening - 1));
         self.out.push(quote);
         self.rest = &self.rest[opening..];
@@ -144,7 +146,7 @@ fn end_of(text: &str, quote: &str, has_escapes: bool) -> Option<usize> {
 mod tests {
     use super::*;
 
-    /// The corrected text with single spaces.
+    /// Runs `tidy`, asserts that the length is unchanged, and collapses repeated spaces.
     fn tidied(text: &str) -> String {
         let tidied = tidy(text);
         assert_eq!(tidied.len(), text.len(), "{text}");

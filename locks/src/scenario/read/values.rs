@@ -1,5 +1,5 @@
-//! Readers of single values: numbers with limits, words from a list, replicas, endpoints. Each one adds a problem and
-//! returns `None` if its value is wrong.
+//! Parsers for single values, such as numbers, keywords, replicas and endpoints. Each reports an error and returns
+//! `None` if the value is invalid.
 
 use std::ops::RangeInclusive;
 use std::str::FromStr;
@@ -13,7 +13,7 @@ use crate::scenario::read::problems::Problems;
 use crate::setup::StrategyName;
 use crate::strategy;
 
-/// The longest time in a scenario: a day.
+/// The maximum for any duration in a scenario: one day.
 pub(crate) const DAY_MS: u64 = 86_400_000;
 /// The allowed shifts of a clock.
 pub(crate) const SHIFTS_MS: RangeInclusive<i64> = -(DAY_MS as i64)..=DAY_MS as i64;
@@ -37,7 +37,7 @@ pub(crate) fn flag(node: &Node, name: &str, problems: &mut Problems) -> Option<b
     None
 }
 
-/// Adds `without quotes` to the allowed values if the value is a number or a boolean in quotes.
+/// Appends ", without quotes" to the error hint `allowed` if the user put a number or a boolean in quotes.
 pub(crate) fn unquoted(node: &Node, allowed: &str) -> String {
     let is_value = |text: &str| text.parse::<i128>().is_ok() || text.parse::<bool>().is_ok();
     match &node.value {
@@ -65,7 +65,7 @@ where
     }
 }
 
-/// One of several words. Case does not matter.
+/// Parses one of the keywords in `words`, ignoring case.
 pub(crate) fn word<T: Copy>(node: &Node, name: &str, words: &[(&str, T)], problems: &mut Problems) -> Option<T> {
     let names = || words.iter().map(|(word, _)| *word);
     let Value::Text(text) = &node.value else {
@@ -162,7 +162,6 @@ pub(crate) fn replica(node: &Node, name: &str, problems: &mut Problems) -> Optio
     is_valid.then(|| text.clone())
 }
 
-/// A replica or a list of replicas.
 pub(crate) fn replicas(node: &Node, name: &str, problems: &mut Problems) -> Option<Vec<String>> {
     one_or_list(node, name, problems, |node, problems| Some(vec![replica(node, name, problems)?]))
 }
@@ -177,7 +176,7 @@ fn endpoints(node: &Node, name: &str, problems: &mut Problems) -> Option<Vec<End
     })
 }
 
-/// The links that a table names with `replica` and `endpoint`. Replication links take no `replica`.
+/// Parses the keys `replica` and `endpoint` into a set of links. Redis replication links take no `replica`.
 pub(crate) fn links(table: &mut Table<'_>, problems: &mut Problems) -> Option<Links> {
     let endpoint = table.need("endpoint", problems).and_then(|node| endpoints(node, "endpoint", problems));
     let of_pair = |endpoint: &Endpoint| matches!(endpoint, Endpoint::RedisReplica(_));
@@ -192,7 +191,7 @@ pub(crate) fn links(table: &mut Table<'_>, problems: &mut Problems) -> Option<Li
     Some(Links { replica: replica?, endpoint: endpoint? })
 }
 
-/// `none`, a guard, or a list of guards.
+/// Parses the `guard` setting: `none`, one guard, or a list of guards.
 pub(crate) fn guards(node: &Node, problems: &mut Problems) -> Option<Vec<Guard>> {
     const NAMES: [&str; 4] = ["none", "max-seen", "current-epoch", "unique-slot"];
     if let Value::Text(text) = &node.value
@@ -221,7 +220,7 @@ pub(crate) fn guards(node: &Node, problems: &mut Problems) -> Option<Vec<Guard>>
     one_or_list(node, "guard", problems, |node, problems| Some(vec![parsed(node, "guard", &NAMES, problems)?]))
 }
 
-/// An existing strategy, with or without a mutant.
+/// Parses `strategy` or `strategy/mutant`, and checks that the name exists.
 pub(crate) fn strategy_name(node: &Node, problems: &mut Problems) -> Option<StrategyName> {
     let text = text(node, "strategy", problems)?;
     let name = StrategyName::from(text.to_ascii_lowercase().as_str());
@@ -246,7 +245,7 @@ pub(crate) fn strategy_name(node: &Node, problems: &mut Problems) -> Option<Stra
 }
 
 impl Table<'_> {
-    /// An optional time in milliseconds.
+    /// Parses an optional duration in milliseconds, between `least` and one day.
     pub(crate) fn ms(&mut self, key: &'static str, least: u64, problems: &mut Problems) -> Option<u64> {
         self.get(key).and_then(|node| number(node, key, least..=DAY_MS, problems))
     }

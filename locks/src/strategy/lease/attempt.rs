@@ -8,17 +8,17 @@ use crate::strategy::critical_section::{AttemptEnd, CriticalSection};
 /// The state of an attempt's latest renewal or release.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) enum PendingCall {
-    /// Nothing was sent, and nothing will be.
+    /// No call is in flight or scheduled.
     Idle,
     /// The next call is due at this time.
     Scheduled(At),
     InFlight(QuorumCall<ChangeReply>),
 }
 
-/// A lock that was granted, before the attempt enters its critical section.
+/// A grant that the attempt has received but not yet used to enter its critical section.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct ReceivedGrant {
-    /// When the replica sent the request. The lease is counted from here.
+    /// When the replica sent `acquire`. The replica measures its lease from this time.
     pub sent: At,
     pub epoch: Option<u64>,
     /// The stores that granted the lock.
@@ -29,7 +29,7 @@ pub(super) struct ReceivedGrant {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) enum AfterRelease {
     End(AttemptEnd),
-    /// Wait for the effect's answer, which decides how the attempt ends.
+    /// Wait for the sink's reply to the effect. The reply determines the attempt's outcome.
     AwaitAnswer,
     /// Try to acquire the lock again, or end the attempt if there is no time left.
     RetryOrEnd(AttemptEnd),
@@ -48,7 +48,7 @@ pub(super) enum Phase {
     Acquiring(QuorumCall<AcquireReply>),
     /// The lock was granted, but a second command must confirm it.
     Confirming(CommandId, ReceivedGrant),
-    /// Granted. The epoch is being published.
+    /// The lock was granted, and its epoch is being written to `lock_epochs`.
     Publishing(CommandId, ReceivedGrant),
     /// The lock was busy. The next try is due at this time.
     Waiting(At),
@@ -59,12 +59,12 @@ pub(super) enum Phase {
     Releasing {
         after: AfterRelease,
         call: PendingCall,
-        /// Whether `call` is a renewal that is still in flight. The release is sent after its answer.
+        /// Whether `call` is a renewal that is still in flight. The release waits for the renewal's reply.
         is_renewal: bool,
         /// The stores that have not confirmed the release.
         remaining: Vec<usize>,
     },
-    /// The lock is released, but the effect has no answer yet.
+    /// The lock is released, but the sink has not replied to the effect yet.
     Settling,
 }
 
@@ -72,9 +72,9 @@ pub(super) enum Phase {
 pub(super) struct LeaseAttempt {
     pub request: LockRequest,
     pub jitter: u16,
-    /// How often the current kind of call was repeated.
+    /// The number of retries of the current operation (acquire, renew or release).
     pub tries: u16,
-    /// How often a newer epoch was published before this attempt's own.
+    /// How many times this attempt failed to publish its epoch because another replica had published first.
     pub overtaken: u16,
     /// The epoch taken from the sequence for the current try.
     pub minted: Option<u64>,

@@ -19,17 +19,17 @@ pub struct LockRequest {
 /// The meaning of a reply to `acquire`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum AcquireReply {
-    /// Granted, with its epoch if the store counts epochs.
+    /// The lock was granted. Contains the epoch if the store generates epochs.
     Granted(Option<u64>),
     /// The lock was definitely not granted. Contains the reason.
     NotGranted(&'static str),
     /// The command never reached the store.
     NotSent,
-    /// Without an answer, the lock may or may not be granted.
+    /// No reply arrived, so the lock may or may not have been granted.
     Unknown,
 }
 
-/// Defects of broken variants that do not depend on the store.
+/// Switches for deliberate bugs in the shared lease state machine. Broken variants turn them on.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Defects {
     /// Treats an unanswered `acquire` as a grant.
@@ -52,20 +52,20 @@ pub struct Defects {
 pub trait LeaseStrategy: Clone + Eq + Hash + Debug + Send + 'static {
     type Op: Op;
     const INFO: &'static Info;
-    /// The stores, each with its session. Every command goes to all of them at once.
+    /// The stores that keep the lock, each with its session. Commands are sent to all stores in parallel.
     const STORES: &'static [(Endpoint, Session)];
     /// See [`Strategy::new`](crate::strategy::Strategy::new).
     fn new(setup: &Setup, mutant: Option<&'static str>, host: &str) -> Self;
     fn settings(&self, setup: &Setup) -> LeaseSettings {
         LeaseSettings::of(setup)
     }
-    /// All texts that must be prepared or loaded before they can be sent.
+    /// Returns the SQL statements to prepare and the Lua scripts to load when a session opens.
     fn texts(&self) -> Vec<&'static str>;
-    /// Refuse stores that may evict keys.
+    /// Whether the replica refuses to start if a store is configured to evict keys.
     fn needs_all_keys(&self) -> bool {
         false
     }
-    /// The token for the acquisition. Variants may replace the fresh token.
+    /// Chooses the lock token. The default is the random token `fresh`, but a broken variant may use another.
     fn token(&self, fresh: Token) -> Token {
         fresh
     }
@@ -81,7 +81,7 @@ pub trait LeaseStrategy: Clone + Eq + Hash + Debug + Send + 'static {
     fn read_confirm_reply(&self, reply: &Reply) -> AcquireReply {
         self.read_acquire_reply(reply)
     }
-    /// The command for a statement about epochs. `None` if the strategy does not mint epochs.
+    /// Wraps an epoch statement in the strategy's command type. Returns `None` if the strategy does not mint epochs.
     fn epoch_command(&self, _statement: EpochStatement) -> Option<Self::Op> {
         None
     }
@@ -99,7 +99,7 @@ pub(super) enum ChangeReply {
     NotOwner,
     /// The store did not execute the command.
     NotExecuted,
-    /// Without an answer, the change may or may not be applied.
+    /// No reply arrived, so the store may or may not have applied the change.
     Unknown,
 }
 
@@ -120,7 +120,7 @@ pub struct LeaseSettings {
     pub margin_ms: u64,
     /// The timeout of commands to the stores that hold the lock.
     pub timeout_ms: u64,
-    /// The timeout of statements about epochs.
+    /// The timeout of the Postgres statements that mint and publish epochs.
     pub epoch_timeout_ms: u64,
     /// How long to retry while the lock is busy.
     pub acquire_timeout_ms: u64,
@@ -150,8 +150,9 @@ impl LeaseSettings {
         }
     }
 
-    /// How long to wait before the next try. `backoff` doubles the pause with each try, up to five times. Pauses are a
-    /// fraction of the lease, so that retries fit into a short lease. With jitter, replicas retry at different times.
+    /// Returns the delay before the next retry. The base delay is a fraction of the lease, so that retries fit into a
+    /// short lease. `backoff` doubles the delay on each of the first five retries. `jitter` keeps replicas from
+    /// retrying in step.
     pub(in crate::strategy) fn pause_ms(&self, tries: u16, jitter: Option<u16>, backoff: bool) -> u64 {
         let base = (self.lease_ms / 4).clamp(1, 50);
         let pause = if backoff { base << tries.min(5) } else { base };

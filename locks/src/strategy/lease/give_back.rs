@@ -10,7 +10,7 @@ use crate::ids::At;
 use crate::strategy::Input;
 use crate::strategy::critical_section::{AttemptEnd, end_after_answer};
 
-/// The maximum number of tries to release the lock on the remaining stores, after enough stores have released it.
+/// The retry limit for a release once the stores that have not confirmed it are too few to form a quorum.
 const MOST_TRIES: u16 = 3;
 
 impl<L: LeaseStrategy> LeaseMachine<L> {
@@ -100,7 +100,7 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
                 None
             }
             (None, AfterRelease::RetryOrEnd(end)) => {
-                // The next try needs a new token, so that a late release of this try cannot free the next lock.
+                // Retry with a new token, so that a delayed release with the old token cannot free the new lock.
                 attempt.request.token = self.lease.token(attempt.request.token.next());
                 self.retry_later(attempt, now, end)
             }

@@ -52,7 +52,7 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
         }
     }
 
-    /// If a renewal succeeded on any store, or may have, the lease ends later, so releases must be repeated for longer.
+    /// Extends the deadline for release retries if any store may have renewed the lease.
     pub(super) fn extend_lease_end(&self, attempt: &mut LeaseAttempt, sent: At, may_be_renewed: bool) {
         if may_be_renewed {
             attempt.lease_end = attempt.lease_end.max(sent.plus(self.settings.lease_ms));
@@ -79,7 +79,7 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
     }
 }
 
-/// Record a store's answer. After a timeout the connection is closed, because the answer could still arrive on it.
+/// Records a store's reply. After a timeout, closes the connection so that a late reply cannot arrive on it.
 pub(super) fn record_answer<L: LeaseStrategy>(
     call: &mut QuorumCall<ChangeReply>,
     (command, store): (CommandId, usize),

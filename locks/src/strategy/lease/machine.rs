@@ -13,9 +13,10 @@ use crate::strategy::critical_section::{AttemptEnd, CriticalSection, Grant, end_
 use crate::strategy::epochs::{EpochStatement, minted_epoch, published_epoch};
 use crate::strategy::{Epochs, Info, Input, Output, Reply, Session, SessionSpec, Strategy};
 
-/// The Postgres session for statements about epochs.
+/// The Postgres session that mints and publishes epochs.
 const EPOCHS: Session = Session("epochs");
-/// How often an attempt tries again because a newer epoch was published first.
+/// How many times an attempt may retry, regardless of the acquire timeout, after another replica published an epoch
+/// first.
 const MOST_OVERTAKEN: u16 = 3;
 const OVERTAKEN: AttemptEnd = (Outcome::Skipped, "overtaken by a newer epoch");
 
@@ -24,7 +25,7 @@ const OVERTAKEN: AttemptEnd = (Outcome::Skipped, "overtaken by a newer epoch");
 pub struct LeaseMachine<L> {
     pub(super) lease: L,
     pub(super) settings: LeaseSettings,
-    /// The number of commands sent so far, which is also the latest command's number.
+    /// A counter that generates command ids. It holds the id of the latest command.
     commands: u32,
     attempt: Option<LeaseAttempt>,
 }
@@ -183,7 +184,7 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
         }
     }
 
-    /// Mint an epoch if one is needed, otherwise acquire the lock.
+    /// Starts an acquisition. Mints an epoch first if a guard needs one.
     fn begin_try(&mut self, attempt: &mut LeaseAttempt, is_retry: bool, out: &mut Outputs<L::Op>) {
         let mint = EpochStatement::MintSeeing { lock: attempt.request.lock.clone() };
         match self.lease.epoch_command(mint).filter(|_| self.settings.epochs) {
@@ -214,7 +215,7 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
         attempt.phase = Phase::Acquiring(QuorumCall::new(calls));
     }
 
-    /// Every store has answered `acquire` or timed out.
+    /// Decides whether the lock was acquired, once every store has replied or timed out.
     fn on_all_answered(
         &mut self,
         attempt: &mut LeaseAttempt,
@@ -249,7 +250,7 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
             }
             return self.retry_later(attempt, now, end);
         }
-        // The acquisition failed, but some stores may have granted the lock. It must be released there.
+        // The acquisition failed, but some stores may have granted the lock, so a release is still needed.
         attempt.lease_end = sent.plus(self.settings.lease_ms);
         if self.lease.defects().keeps_lock_after_failed_try {
             return self.retry_later(attempt, now, end);
@@ -259,10 +260,11 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
         None
     }
 
-    /// Schedule another try after a pause. Returns `end` if there is no time left for one.
+    /// Schedules a retry of the acquisition. Returns `end` instead if the attempt is cancelled or out of time.
     pub(super) fn retry_later(&mut self, attempt: &mut LeaseAttempt, now: At, end: AttemptEnd) -> Option<AttemptEnd> {
         let again = now.plus(self.pause_ms(attempt, false));
-        // A try that lost to a newer epoch is repeated even after the acquire timeout, up to `MOST_OVERTAKEN` times.
+        // If another replica published its epoch first, retry even past the acquire timeout, up to `MOST_OVERTAKEN`
+        // times.
         let replaces_overtaken_try = end == OVERTAKEN && attempt.overtaken <= MOST_OVERTAKEN;
         if attempt.is_cancelled || (again > attempt.give_up_at && !replaces_overtaken_try) {
             return Some(end);
@@ -345,7 +347,7 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
         self.give_back(attempt, after, PendingCall::Idle, out);
     }
 
-    /// Release a grant that has expired or whose attempt was cancelled. Returns whether the grant is released.
+    /// Starts releasing the lock if the grant has expired or the attempt was cancelled. Returns `true` in that case.
     fn gave_back_useless_grant(
         &mut self,
         attempt: &mut LeaseAttempt,

@@ -2,22 +2,23 @@
 
 use crate::ids::{At, CommandId};
 
-/// Stores are numbered by their place in [`LeaseStrategy::STORES`](super::LeaseStrategy::STORES).
+/// Collects the replies to a command that was sent to several stores. Each store is identified by its index in
+/// [`LeaseStrategy::STORES`](super::LeaseStrategy::STORES).
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct QuorumCall<T> {
     unanswered: Vec<(CommandId, usize)>,
     answers: Vec<(usize, T)>,
-    /// When the first of the answered commands was sent.
+    /// The earliest send time among the commands that have a reply.
     sent: Option<At>,
 }
 
 impl<T: Copy + PartialEq> QuorumCall<T> {
-    /// `commands`: each command with the store that it was sent to.
+    /// Starts tracking `commands`, given as pairs of command id and store index.
     pub fn new(commands: Vec<(CommandId, usize)>) -> Self {
         QuorumCall { unanswered: commands, answers: Vec::new(), sent: None }
     }
 
-    /// The store that has not answered this command yet. `None` if the command is not part of this call.
+    /// Returns the index of the store that `command` was sent to, or `None` if the command is not pending in this call.
     pub fn store_of(&self, command: CommandId) -> Option<usize> {
         self.unanswered.iter().find(|open| open.0 == command).map(|open| open.1)
     }
@@ -35,7 +36,7 @@ impl<T: Copy + PartialEq> QuorumCall<T> {
         self.sent.filter(|_| self.unanswered.is_empty())
     }
 
-    /// The stores whose answer matches, in the strategy's order.
+    /// Returns the sorted indices of the stores whose reply satisfies `matches`.
     pub fn stores(&self, matches: impl Fn(T) -> bool) -> Vec<usize> {
         let matching = self.answers.iter().filter(|(_, answer)| matches(*answer));
         let mut stores: Vec<usize> = matching.map(|(store, _)| *store).collect();

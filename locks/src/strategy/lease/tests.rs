@@ -254,7 +254,7 @@ fn effect_answer_decides_the_outcome_whenever_it_arrives() {
         (Accepted, "executed: effect accepted"),
     ];
     for (answer, end) in failed {
-        // The answer arrives in time, or between `Leave` and `Left`, or during the release.
+        // The sink's reply arrives before `Leave`, between `Leave` and `Left`, or during the release.
         for place in 0..3 {
             let mut driver = new_driver();
             driver.enter_at_once().work_ended(WorkEnd::Done);
@@ -402,7 +402,7 @@ fn cancel_releases_the_lock_in_every_state() {
     driver.due();
     driver.reply(rows(0));
     assert_eq!(short(&driver.cancel()), ["skipped: cancelled"]);
-    // Cancel at gate `enter`: the driver withdraws the output, or the attempt has just passed the gate.
+    // Cancel at gate `enter`. Either the driver withdraws `Enter`, or the attempt has just passed the gate.
     let mut driver = new_driver();
     driver.due();
     driver.reply(granted(1));

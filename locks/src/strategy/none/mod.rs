@@ -1,4 +1,5 @@
-//! `none`: no coordination. Every replica that gets a slot runs it. The other strategies are compared with it.
+//! The strategy `none` uses no lock, so every replica runs every slot that it receives. It is the baseline for the
+//! other strategies.
 
 use super::{Epochs, Info, LockAt, LockScope};
 

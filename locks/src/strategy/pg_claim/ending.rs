@@ -1,5 +1,5 @@
-//! The end of a claim, after its critical section: complete the slot if its effect was sent, release it otherwise.
-//! The replica repeats the command until the store answers or the claim is dead, even after a cancel.
+//! Closes a claim after the critical section. The replica completes the slot if an effect may have been accepted, and
+//! releases the slot otherwise. Even after a cancel, it retries until the store replies or the claim expires.
 
 use super::machine::{ClaimAttempt, Outputs, PendingCommand, PgClaim, Phase, SESSION};
 use super::statements::{ClaimAction, FinalState, ObservedClaim, SlotState};
@@ -10,7 +10,7 @@ use crate::strategy::{EffectAnswer, Input, Output, Reply};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 enum ClosingAction {
-    /// Wait for the effect's answer, which decides between completion and release.
+    /// Wait for the sink's reply, which determines whether to complete or release the slot.
     AwaitAnswer,
     Complete(FinalState),
     Release,
@@ -22,10 +22,10 @@ pub(super) struct ClaimEnding {
     /// The attempt's outcome. `None` if it depends on the sink's answer to the effect.
     end: Option<AttemptEnd>,
     command: PendingCommand,
-    /// Whether `command` was sent during the critical section and is still in flight. The claim is closed after its
-    /// answer.
+    /// Whether `command` was sent during the critical section and is still in flight. Closing the claim must wait for
+    /// that command's reply.
     waits_for_section: bool,
-    /// Whether the answer to the completion was lost. The row then shows whether the completion succeeded.
+    /// Whether the reply to `complete` was lost. The replica must then read the slot's row to learn the result.
     needs_lookup: bool,
 }
 
@@ -60,7 +60,8 @@ fn closing_action(answer: Option<&EffectAnswer>) -> ClosingAction {
 }
 
 impl PgClaim {
-    /// The attempt has left its critical section. `command` is the section's last command.
+    /// Starts completing or releasing the slot after the critical section. `command` is the section's last store
+    /// command, which may still be in flight.
     pub(super) fn end_claim(
         &mut self,
         attempt: &mut ClaimAttempt,
@@ -161,7 +162,8 @@ impl PgClaim {
         if is_done { end } else { None }
     }
 
-    /// Handle the answer to a closing command or to its lookup. Returns whether the claim is closed.
+    /// Handles the reply to `complete` or `release`, or to the read that follows a lost reply. Returns whether the
+    /// claim is closed.
     fn on_closing_answer(
         &mut self,
         attempt: &mut ClaimAttempt,

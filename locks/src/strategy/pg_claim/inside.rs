@@ -1,5 +1,6 @@
-//! The critical section of a claim: work under a heartbeat, write the slot's key, and only then send the effect. The
-//! session carries one command at a time, so the key waits for the answer to a heartbeat.
+//! The critical section of `pg-claim`. The replica sends heartbeats while it works, writes the slot's idempotency key,
+//! and only then sends the effect. The session runs one command at a time, so the write waits for any pending
+//! heartbeat.
 
 use super::machine::{ClaimAttempt, Outputs, PendingCommand, PgClaim, Phase, SESSION};
 use super::statements::{ClaimAction, ObservedClaim, SlotState};
@@ -11,7 +12,7 @@ use crate::strategy::{Input, Output, Reply};
 pub(super) enum CallPurpose {
     Heartbeat,
     Key,
-    /// The answer to the command `key` was lost: read the row to find out whether it was written.
+    /// Reads the slot's row after a lost reply, to learn whether the idempotency key was written.
     KeyLookup,
 }
 

@@ -1,5 +1,5 @@
-//! The state machine of `pg-claim`, up to the critical section: look, then claim or rescue. `inside` and `ending`
-//! handle the rest.
+//! The state machine of `pg-claim`, up to the critical section. It reads the slot's row, then claims the slot or takes
+//! over an expired claim. The modules `inside` and `ending` handle the later phases.
 //!
 //! The session never has two commands in flight. If an answer is lost, the state machine reads the slot's row instead
 //! of guessing.
@@ -20,14 +20,14 @@ use crate::strategy::{EffectAnswer, Info, Input, Output, Param, Reply, Session, 
 pub(super) const SESSION: Session = Session("lock");
 /// The maximum number of immediate retries if reading the slot's row returns nothing.
 const MOST_EMPTY_LOOKS: u16 = 3;
-/// The slot's effect may have arrived, so the slot never runs again.
+/// The outcome when an earlier holder's effect may have reached the sink. Such a slot is never run again.
 const IN_DOUBT: AttemptEnd = (Outcome::Skipped, "in doubt: the slot never runs again");
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct PgClaim {
     pub(super) settings: LeaseSettings,
     mutant: Option<&'static str>,
-    /// The number of commands sent so far, which is also the latest command's number.
+    /// A counter that generates command ids. It holds the id of the latest command.
     commands: u32,
     attempt: Option<ClaimAttempt>,
 }
@@ -62,7 +62,6 @@ pub(super) enum Phase {
         /// When the next heartbeat is due. `None`: no heartbeats are sent.
         next_heartbeat: Option<At>,
         command: PendingCommand,
-        /// What `command` is for.
         purpose: CallPurpose,
     },
     Ending(ClaimEnding),
@@ -74,9 +73,9 @@ pub(super) struct ClaimAttempt {
     lock: LockName,
     token: Token,
     jitter: u16,
-    /// How often the current kind of command was repeated.
+    /// The number of retries of the current command.
     pub tries: u16,
-    /// The attempt sends no `look` after this time.
+    /// When the attempt stops polling the row of a busy slot.
     give_up_at: At,
     /// When the lease expires. Commands are not retried after this time.
     pub lease_end: At,
@@ -393,7 +392,7 @@ impl PgClaim {
         sent.plus(self.settings.lease_ms).minus(self.settings.margin_ms)
     }
 
-    /// When to repeat a command. The pause grows with each try.
+    /// Counts a retry and returns when to send it, with exponential backoff.
     pub(super) fn next_try_at(&self, attempt: &mut ClaimAttempt, now: At) -> At {
         let again = now.plus(self.settings.pause_ms(attempt.tries, Some(attempt.jitter), true));
         attempt.tries = attempt.tries.wrapping_add(1);

@@ -1,13 +1,13 @@
 //! `pg-claim`: an optimistic claim per slot. A replica reads the slot's row and claims it with a compare-and-set on the
 //! row's version. Replicas never wait for each other.
 //!
-//! A heartbeat keeps a claim alive. A dead claim is rescued by a replica that finds it dead twice, one heartbeat
-//! interval apart: after an outage of the store all heartbeats are old, and the replicas that still work must get the
-//! chance to send theirs first.
+//! Heartbeats keep a claim alive. Another replica takes over ("rescues") a claim only after seeing its heartbeat
+//! overdue twice, one heartbeat interval apart. The reason is that all heartbeats are overdue after a store outage, and
+//! live holders need time to send a new one.
 //!
-//! Before the effect is sent, the slot's key is written (state `sending`). If the replica dies after that, the slot
-//! ends as `doubtful` and never runs again, because its effect may have arrived. Each claim and each rescue raises the
-//! version, which is also the epoch. All later statements of a claim compare it.
+//! Before sending the effect, the replica writes the slot's idempotency key (state `sending`). If the replica then
+//! dies, the effect may have arrived, so the slot ends as `doubtful` and never runs again. Each claim and rescue
+//! increments the row's version, which is also the epoch. The holder's later updates all check that version.
 
 use super::{Commands, Epochs, Info, LockAt, LockScope, Mutant};
 use crate::ids::Endpoint;

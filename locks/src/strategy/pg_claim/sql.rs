@@ -13,11 +13,11 @@ select state, version, picked_by,
   from (select * from added union all select * from slot_claims) as claim
  where slot = $1::text";
 
-/// Claims the slot, and publishes the claim's version where guards read it.
+/// Claims the slot, and writes the claim's version to `lock_epochs` for the guards to check.
 ///
-/// If the statement waits for a transaction that leaves the row unchanged, Postgres uses the time from before the wait
-/// as heartbeat, here and in [`RENEW`]. Such a claim looks older than it is. This is safe, because the holder counts
-/// its lease from the start of the call, which is even earlier.
+/// This statement and [`RENEW`] may block on a transaction that leaves the row unchanged. Postgres then stores the time
+/// from before the wait as the heartbeat, so the claim expires early. This is safe, because the holder measures its
+/// lease from the start of the call, which is even earlier.
 macro_rules! claim {
     (token: $token:literal, owner: $owner:literal, lease: $lease:literal, only: $only:literal) => {
         concat!(

@@ -16,10 +16,10 @@ pub struct ClaimStatement {
 /// The replica that claims or rescues a slot.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Claimer {
-    /// Identifies the claim if the answer to it is lost.
+    /// Lets the replica recognize its own claim in the row if the reply is lost.
     pub token: Token,
     pub owner: AttemptId,
-    /// The claim is dead if its heartbeat is older than this.
+    /// The claim expires when its last heartbeat is this many milliseconds old.
     pub lease_ms: u64,
 }
 
@@ -112,7 +112,7 @@ pub struct ClaimTables {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct ClaimRow {
     pub state: SlotState,
-    /// Raised by each claim and each rescue.
+    /// Incremented whenever a replica claims the slot or takes over a claim.
     pub version: u64,
     /// The token of the current claim.
     pub picked_by: Option<Token>,
@@ -124,7 +124,7 @@ pub struct ClaimRow {
 }
 
 impl ClaimRow {
-    /// Whether the latest heartbeat is too old. `None`: there is none.
+    /// Whether the claim's heartbeat is overdue. Returns `None` if the row has no heartbeat.
     pub fn is_dead(&self, now: At) -> Option<bool> {
         self.heartbeat_at.map(|at| at.plus(self.lease_ms) <= now)
     }
@@ -157,7 +157,7 @@ pub(super) struct ObservedClaim {
 }
 
 impl ObservedClaim {
-    /// `None`: the reply contains no row.
+    /// Parses the reply to `look`. Returns `None` if the reply contains no valid row.
     pub fn of(reply: &Reply) -> Option<ObservedClaim> {
         let Reply::Rows { row, .. } = reply else { return None };
         let [Param::Text(state), version, picked_by, dead] = &row[..] else { return None };
@@ -181,7 +181,7 @@ pub(super) fn number(param: &Param) -> Option<u64> {
     }
 }
 
-/// Versions count claims, so they never reach the limit of a bigint.
+/// Converts to a `bigint` parameter. A version grows by one per claim, so it never reaches the limit.
 fn int(n: u64) -> Param {
     Param::Int(i64::try_from(n).unwrap_or(i64::MAX))
 }

@@ -88,7 +88,7 @@ fn dead_claim_is_rescued_only_after_a_second_look() {
     assert_eq!(short(&driver.at(2000).tick()), ["send look"]);
     assert_eq!(short(&driver.reply(slot_row("claimed", 1, Some("x"), true))), ["send rescue"]);
     assert_eq!(short(&driver.reply(rescued(2, "claimed"))), ["enter until 4950"]);
-    // The claim is alive again, or another replica has rescued it.
+    // By the second read, the holder has sent a heartbeat, or another replica has taken over the claim.
     for second in [slot_row("claimed", 1, Some("x"), false), slot_row("claimed", 2, Some("y"), false)] {
         let mut driver = new_driver(None);
         driver.due();
@@ -280,7 +280,7 @@ fn cancel_releases_the_claim() {
     assert_eq!(short(&driver.reply(granted(1))), ["send release"]);
 }
 
-/// Run commands that the driver has sent on the model. Returns how many rows each one changed.
+/// Applies the named commands, as the driver last sent them, to the store model. Returns each command's row count.
 fn affected_rows(store: &mut ClaimTables, driver: &FakeDriver<PgClaim>, names: &[&str]) -> Vec<u64> {
     let of = |name: &&str| driver.sent.iter().rev().find(|(_, _, op)| op.wire().name == *name).expect("it was sent");
     let affected = |reply| match reply {

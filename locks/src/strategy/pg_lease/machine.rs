@@ -12,8 +12,8 @@ pub type PgLease = LeaseMachine<PgLeaseCommands>;
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct PgLeaseCommands {
-    /// `Some` if the replica's clock decides: how many milliseconds it is ahead of the store's clock. Only the model
-    /// checker knows that number; elsewhere it is 0.
+    /// Set if leases are measured on the replica's clock. The value is how many milliseconds that clock is ahead of the
+    /// store's. Only the model checker uses a value other than 0.
     replica_clock: Option<i64>,
     zone_less: bool,
     skips_owner_check: bool,

@@ -1,5 +1,5 @@
-//! `pg-lease`: a lease in a Postgres row. One statement takes the lock, if its `where` clause allows it, and raises the
-//! lock's epoch. The database's clock measures the lease.
+//! `pg-lease`: a lease in a Postgres row. A single statement takes a free or expired lock and increments its epoch. The
+//! database's clock measures the lease.
 
 use super::{Commands, Epochs, Info, LockAt, LockScope, Mutant};
 use crate::ids::Endpoint;

@@ -99,7 +99,7 @@ pub(super) const RENEW_ZONE_LESS: &str =
 pub(super) const RELEASE_ZONE_LESS: &str =
     release!(now: "(clock_timestamp()::timestamp at time zone 'UTC')", mine: "   and token = $2::text\n");
 
-// The statements of the variants `host-token` and `no-owner-check` if the replica's clock measures the lease.
+// Statements for the variants `host-token` and `no-owner-check`, used when the replica's clock measures the lease.
 #[cfg(feature = "strategies")]
 pub(super) const OR_SAME_TOKEN_REPLICA: &str =
     acquire!(now: "$5::timestamptz", or: "\n      or held.token = excluded.token");

@@ -10,7 +10,7 @@ pub struct LeaseStatement {
     pub action: LeaseAction,
     pub text: &'static str,
     pub lock: LockName,
-    /// `None`: the statement does not check the owner.
+    /// The holder's token, or `None` if the statement does not check the owner.
     pub token: Option<Token>,
     /// `Some`: the statement uses the replica's wall clock, which is this many milliseconds ahead of the store's.
     pub replica_clock: Option<i64>,
@@ -43,7 +43,7 @@ pub struct LeaseTables {
 /// A row of `locks`, with the columns that the statements read.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct LeaseRow {
-    /// `None`: the lock was released.
+    /// The holder's token, or `None` if the lock was released.
     pub token: Option<Token>,
     pub owner: AttemptId,
     /// When the lease expires, in milliseconds on the store's clock.

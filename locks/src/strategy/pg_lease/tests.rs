@@ -4,7 +4,7 @@ use crate::setup::Clock;
 use crate::strategy::pg_lease::{LeaseStatement, LeaseTables, PgLease};
 use crate::strategy::testing::*;
 
-/// Feed replies at the given times. Returns the last statement that was sent.
+/// Drives an attempt by delivering `replies` at the given times. Returns the last statement that the strategy sent.
 fn statement(setup: &Setup, mutant: Option<&'static str>, token: &str, replies: &[(u64, Reply)]) -> LeaseStatement {
     let mut driver = FakeDriver::<PgLease>::new(setup, mutant);
     driver.due_with(Token(token.to_owned()), 0);
@@ -28,7 +28,7 @@ fn release(mutant: Option<&'static str>, token: &str) -> LeaseStatement {
     statement(&setup(), mutant, token, &[(3950, granted(1))])
 }
 
-/// Run statements on the model, each at a time of the store. Returns how many rows each one changed.
+/// Applies each statement to the store model at the given time. Returns how many rows each statement changed.
 fn affected_rows(store: &mut LeaseTables, commands: &[(u64, LeaseStatement)]) -> Vec<u64> {
     let affected = |reply| match reply {
         Reply::Rows { affected, .. } => affected,
@@ -111,7 +111,7 @@ fn leads_on_ignores_its_deadline_and_failed_renewals() {
     assert_eq!(short(&driver.work_ended(WorkEnd::Done)), ["effect until ever"]);
 }
 
-/// Parameters are numbered from 1 without gaps, there is one for each value, and each has a type.
+/// Each SQL text must have one placeholder per parameter, numbered from `$1` without gaps and cast to a type.
 #[test]
 fn every_sql_text_matches_its_parameters() {
     let mutants = PgLease::info().mutants.iter().map(|mutant| Some(mutant.name)).chain([None]);

@@ -1,5 +1,5 @@
-//! How `pg-row-lock` gets its lock: mint an epoch if a guard checks epochs, create the row in a transaction of its own,
-//! then `BEGIN` and `FOR UPDATE`, and publish the epoch.
+//! Lock acquisition for `pg-row-lock`. The replica mints an epoch if a guard needs one, and creates the lock's row in a
+//! separate transaction. It then runs `BEGIN` and `SELECT ... FOR UPDATE`, and publishes the epoch.
 //!
 //! If a statement fails, the transaction is rolled back. If a statement has no answer, its connection is closed.
 
@@ -25,9 +25,9 @@ pub(super) enum Acquisition {
     Publishing(CommandId),
     RollingBack {
         command: CommandId,
-        /// How the attempt ends afterwards. `None`: it tries again.
+        /// The attempt's outcome after the rollback, or `None` to retry the acquisition.
         end: Option<AttemptEnd>,
-        /// Why the attempt ends if there is no time for another try.
+        /// The reason to report if no time is left for a retry.
         why: &'static str,
     },
 }
@@ -63,7 +63,7 @@ impl Acquisition {
 const CANCELLED: AttemptEnd = (Outcome::Skipped, "cancelled");
 const NOT_HELD: AttemptEnd = (Outcome::Skipped, SESSION_LOST.1);
 
-/// The attempt's outcome if a statement before the locking one has failed. `None`: the statement succeeded.
+/// Maps the reply of a failed statement to the attempt's outcome. Returns `None` if the statement succeeded.
 fn failure(reply: &Reply) -> Option<AttemptEnd> {
     match reply {
         Reply::Rows { .. } => None,
@@ -75,7 +75,7 @@ fn failure(reply: &Reply) -> Option<AttemptEnd> {
 }
 
 impl PgRowLock {
-    /// Start acquiring the lock, skipping the preparations that are already done.
+    /// Starts acquiring the lock. First mints an epoch and creates the lock's row, if those steps are still needed.
     pub(super) fn begin_acquisition(&mut self, attempt: &mut RowLockAttempt, has_epoch: bool, out: &mut Outputs) {
         let next = if self.needs_epochs && !has_epoch {
             Acquisition::Minting(self.send(attempt, RowLockAction::Epoch(EpochStatement::Mint), out))
@@ -145,7 +145,8 @@ impl PgRowLock {
                 _ => cancelled.or(failure(reply)).or(Some((Outcome::Skipped, "no epoch"))),
             },
             Acquisition::Ensuring(_) => {
-                // Under a stricter isolation level, "busy" (40001) means that another replica has just created the row.
+                // Above READ COMMITTED, a serialization failure (40001) here means that another replica has just
+                // created the row.
                 let failure = failure(reply).filter(|_| *reply != Reply::Busy);
                 self.row_exists = failure.is_none();
                 let end = cancelled.or(failure);
@@ -163,7 +164,7 @@ impl PgRowLock {
                     None
                 }
             },
-            // The cancel has already closed the connection.
+            // No rollback is needed, because cancelling the attempt closed the connection.
             Acquisition::Acquiring(_) if attempt.is_cancelled => Some(CANCELLED),
             Acquisition::Acquiring(_) if attempt.has_lost_session && *reply != Reply::Unknown => Some(NOT_HELD),
             Acquisition::Acquiring(_) => self.on_lock_answered(attempt, now, sent, reply, out),
@@ -234,8 +235,8 @@ impl PgRowLock {
         None
     }
 
-    /// Roll the transaction back. Then end the attempt with `end`, or try again if `end` is `None`. `why` is the reason
-    /// for the end if there is no time for another try.
+    /// Rolls back the transaction. The attempt then finishes with `end`, or retries if `end` is `None`. `why` is the
+    /// reason to report if no time is left for a retry.
     pub(super) fn roll_back(
         &mut self,
         attempt: &mut RowLockAttempt,

@@ -26,10 +26,10 @@ pub struct PgRowLock {
     pub(super) settings: LeaseSettings,
     pub(super) mutant: Option<&'static str>,
     pub(super) needs_epochs: bool,
-    /// `Some`: the effect is written in the lock's transaction.
+    /// The lock's session if the effect is written inside the lock's transaction, and `None` otherwise.
     effect_session: Option<Session>,
     host: String,
-    /// The number of commands sent so far, which is also the latest command's number.
+    /// A counter that generates command ids. It holds the id of the latest command.
     commands: u32,
     pub(super) row_exists: bool,
     /// Whether an error has ended the loop that handles slots. This happens only in the variant `unhandled-error`.
@@ -48,9 +48,9 @@ pub(super) enum Phase {
         /// Whether the transaction contains the effect. The commit then decides whether the effect counts.
         commits_effect: bool,
     },
-    /// Waiting for the effect's answer, which decides how the attempt ends.
+    /// Waiting for the sink's reply to the effect. The reply determines the attempt's outcome.
     Settling {
-        /// Whether the transaction is still open. The answer then also decides how the transaction ends.
+        /// Whether the transaction is still open. If so, the sink's reply decides between commit and rollback.
         is_transaction_open: bool,
     },
 }
@@ -68,7 +68,7 @@ pub(super) struct RowLockAttempt {
     /// When the session's latest statement was sent. Postgres starts its idle timeout no earlier than this.
     pub last_statement: At,
     pub is_cancelled: bool,
-    /// Whether the session was lost after the transaction began, and the transaction with it.
+    /// Whether the connection was lost after `BEGIN`, which aborts the transaction.
     pub has_lost_session: bool,
     pub answer: Option<EffectAnswer>,
     pub phase: Phase,
@@ -183,18 +183,18 @@ impl PgRowLock {
         self.mutant == Some(mutant)
     }
 
-    /// Whether the replica waits in Postgres for a busy row.
+    /// Whether `FOR UPDATE` should block on a locked row instead of failing immediately.
     pub(super) fn waits(&self) -> bool {
         self.settings.acquire_timeout_ms > 0
     }
 
-    /// How long a transaction may be idle. `None`: without a limit.
+    /// Returns the transaction's idle timeout, or `None` if there is no timeout.
     pub(super) fn bound_ms(&self) -> Option<u64> {
         (!self.is(NO_BOUND)).then(|| self.settings.lease_ms.saturating_mul(BOUND).min(i32::MAX as u64))
     }
 
-    /// Until when the replica trusts the lock. The replica counts from the start of the latest statement, and Postgres
-    /// from the statement's end, which is later.
+    /// Returns when the replica stops trusting the lock. The replica measures the idle timeout from the start of its
+    /// last statement. This is safe, because Postgres measures from the statement's end.
     fn deadline(&self, attempt: &RowLockAttempt) -> Option<At> {
         self.bound_ms().map(|bound_ms| attempt.last_statement.plus(bound_ms).minus(self.settings.margin_ms))
     }
@@ -298,8 +298,8 @@ impl PgRowLock {
         None
     }
 
-    /// End the transaction after the critical section, unless the session is lost or the effect's answer is still
-    /// missing.
+    /// Commits or rolls back after the critical section. Sends nothing if the connection is lost, or if an effect
+    /// inside the transaction still awaits its reply.
     fn end_transaction(
         &mut self,
         attempt: &mut RowLockAttempt,

@@ -1,9 +1,9 @@
 //! `pg-row-lock`: a row locked with `FOR UPDATE` in a transaction that stays open during the work. The row
 //! itself never changes. The lock ends with its transaction: by a commit, a closed connection or a restart of Postgres.
 //!
-//! There is no lease, but there is a limit. If the holder is cut off, Postgres does not notice, so it ends a
-//! transaction that is idle for [`BOUND`] leases. The replica does not trust its lock for longer than that either. A
-//! holder that is paused for longer loses the lock, just as it would lose a lease.
+//! The lock has an idle timeout instead of a lease. Postgres cannot tell that a holder is cut off, so it aborts a
+//! transaction that is idle for [`BOUND`] times `lease_ms`. The replica stops trusting its lock by then. A holder that
+//! is paused for longer loses the lock, just as it would lose a lease.
 
 use super::{Commands, Epochs, Info, LockAt, LockScope, Mutant};
 use crate::ids::Endpoint;

@@ -10,7 +10,7 @@ pub(super) const BEGIN: &str = "begin isolation level read committed";
 pub(super) const BEGIN_REPEATABLE: &str = "begin isolation level repeatable read";
 
 pub(super) const ACQUIRE: &str = "select name from row_locks where name = $1::text for update nowait";
-/// Waits in Postgres, up to the session's `lock_timeout`.
+/// Locks the row. If another transaction holds the lock, blocks for up to the session's `lock_timeout`.
 #[cfg(feature = "strategies")]
 pub(super) const ACQUIRE_WAITING: &str = "select name from row_locks where name = $1::text for update";
 

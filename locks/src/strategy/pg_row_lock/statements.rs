@@ -11,7 +11,7 @@ use crate::strategy::{Language, Op, Param, Reply, Wire};
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct RowLockStatement {
     pub lock: LockName,
-    /// The host whose session sends the statement. Only the model needs it; Postgres knows its connections.
+    /// The host that sends the statement. Only the store model uses this field, to tell sessions apart.
     pub host: String,
     pub action: RowLockAction,
 }
@@ -70,7 +70,7 @@ impl OpenTransaction {
     }
 }
 
-/// Postgres's answer to a statement in a failed transaction, unless the statement ends the transaction.
+/// The error that Postgres returns for any statement but `commit` or `rollback` in an aborted transaction.
 fn aborted() -> Reply {
     let message = "current transaction is aborted, commands ignored until end of transaction block".to_owned();
     Reply::Refused { code: "25P02".to_owned(), message }

@@ -16,7 +16,7 @@ fn with_ledger(setup: &mut Setup) {
 
 const LOST: Input = Input::SessionLost { session: Session("lock") };
 
-/// Create the row, begin, lock and enter.
+/// Drives an attempt through a successful acquisition and into its critical section.
 fn enter(driver: &mut FakeDriver<PgRowLock>) {
     driver.due();
     driver.reply(rows(1));

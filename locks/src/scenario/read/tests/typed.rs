@@ -1,12 +1,12 @@
-//! Tests with files as people type them. Each is either read as it is meant, or the error names the line and the
-//! correction.
+//! Tests of scenario files with typical typing mistakes. Each file must either parse as intended, or give an error with
+//! the line and a suggested fix.
 
 use insta::assert_snapshot;
 
 use super::{FIRE, file, script};
 use crate::scenario::Scenario;
 
-/// A correct file. The tests compare others with it.
+/// A valid scenario file, which the tests compare with mistyped versions.
 const PLAIN: &str = r#"name = "typed"
 title = "Two replicas, one job"
 
