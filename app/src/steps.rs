@@ -7,14 +7,14 @@ pub use crate::components::steps::html;
 use crate::stage::Stage;
 use crate::stage::replica::Process;
 
-/// The moves that the learner made in a run. The learner can take them back or repeat them.
+/// The learner's moves in step-by-step mode, for undo and replay.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MoveHistory {
-    /// Number of moves since the run began or was reset, without those that were taken back.
+    /// The number of moves since the run began or was reset. Undone moves do not count.
     pub moves: usize,
-    /// The address of the page that repeats the moves.
+    /// The URL that replays the moves.
     pub address: String,
-    /// The move that was taken back last. Empty if another move was made after that.
+    /// The most recently undone move. A new move clears it.
     pub taken_back: String,
 }
 

@@ -1,4 +1,4 @@
-//! The panel with the decisions of all guards, compared with what sinks really did.
+//! Tests that the guard panel agrees with the sink's logged decisions.
 
 use crate::sample;
 use crate::stage::page;
@@ -49,7 +49,7 @@ fn settled_effect_is_checked_with_the_state_of_its_time() {
     assert_eq!(ladder.rungs[2].decision, Decision::Rejects, "the sink rejected it, too");
 }
 
-/// After a change of the guard the effect is still shown, because the panel compares all guards anyway.
+/// A strategy change hides earlier effects. A guard change does not, because the panel compares all guards anyway.
 #[test]
 fn effect_of_an_earlier_strategy_is_not_shown() {
     let mut log = rejected_effect();

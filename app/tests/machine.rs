@@ -1,4 +1,4 @@
-//! The picture of a strategy's state machine: the replicas' positions and the path of the selected one.
+//! Tests of the strategy's state diagram: each replica's current state, and the selected replica's path.
 
 use crate::sample;
 

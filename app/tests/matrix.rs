@@ -189,7 +189,7 @@ fn all_lines_of_a_race_share_one_scale() {
     }
 }
 
-/// The HTML of the wide and of the narrow picture in a race with only this run.
+/// Render the matrix's race view for a single run. Returns the HTML for wide and for narrow screens.
 fn race_pictures(run: Arc<FinishedRun>) -> (String, String) {
     let line = (Cell { measured: measured(Coverage::NotCovered), ..cell("none") }, Some(run));
     let race = Race::new(FAULT.to_owned(), String::new(), String::new(), &[line]);

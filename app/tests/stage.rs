@@ -1,4 +1,4 @@
-//! Tests of the stage, and of what pages show of it, on sample logs.
+//! Tests of the `Stage` state computed from sample logs, and of the views rendered from that state.
 
 use crate::sample;
 
@@ -137,7 +137,7 @@ fn store_contradicts_a_replica_that_enters_after_it_lost_the_lock() {
     let mut log = Log::new(Setup { strategy: "pg-lease".into(), ..Setup::live() });
     let (a, b) = (log.due(1000.0, "A", SETTLE), log.due(1000.5, "B", SETTLE));
     log.acquire(1002.0, &a, Some(1));
-    // Remove A's entering, because A waits at the gate.
+    // Drop the events in which A enters its critical section, because A must still wait at the gate.
     log.events.retain(|event| !matches!(&event.kind, Kind::Entered { .. } | Kind::Task { to: TaskState::Running, .. }));
     for (event, seq) in log.events.iter_mut().zip(1..) {
         event.seq = seq;
@@ -226,7 +226,7 @@ fn lock_card_tells_overwritten_from_released() {
         let lock = lock_card(&stage, SETTLE, now);
         (lock.before, lock.path)
     };
-    // Only the arrow of the grant is marked.
+    // The lock's state diagram highlights only the grant transition.
     assert_eq!(before(&log), ("A, epoch 1, overwritten".to_owned(), vec![Transition::Grant]));
     log.store_says(1020.0, &b, LockState::Free, None);
     assert_eq!(before(&log).0, "B, epoch 2, taken away");
@@ -261,7 +261,7 @@ fn work_longer_than_the_lease_shows_a_warning() {
     assert!(!warns("none", 4000, false), "none has no lease");
 }
 
-/// `pg-lease` with a released lock of epoch 4, then a change to another strategy.
+/// A log in which `pg-lease` grants and releases epoch 4, and the run then switches to `strategy`.
 fn changed_to(strategy: &str) -> Log {
     let mut log = Log::new(Setup { strategy: "pg-lease".into(), ..Setup::live() });
     log.lease_slot(1000.0, SETTLE, &["A", "B", "C"], 4);
@@ -375,7 +375,7 @@ fn effect_that_is_stale_after_a_guard_change_is_counted_and_marked() {
         "an overlap that began before the change still counts, with all effects of its slot"
     );
     assert!(stage.is_stale(effect));
-    // After a change of strategy these findings do not count, but the effect is still stale.
+    // A strategy change resets the counters, but the effect stays marked as stale.
     log.set(19_000.0, SetupChange { strategy: Some("redis-set-nx".into()), ..SetupChange::default() });
     let (stage, _) = at_end(&log);
     assert_eq!(figures_of(&stage)[..3], ["0", "0", "0"]);
@@ -450,7 +450,7 @@ fn missed_slot_counts_as_harm_and_figures_have_explanations() {
     assert!(html.contains("all schedules"), "{html}");
 }
 
-/// Ask five nodes in one try. `answers` tells which of them grant the lock. The others answer "busy".
+/// Log one round of acquire commands to five Redis nodes. A node grants the lock if its entry in `answers` is `true`.
 fn try_of_five(log: &mut Log, at_ms: f64, go: &sample::Go, answers: [bool; 5]) {
     let ask = |n: u8| locks::event::StoreCommand {
         command: locks::ids::CommandId(u32::from(n) + at_ms as u32),
@@ -572,7 +572,7 @@ fn slot_is_shown_as_unsettled_once_the_judge_finds_it_missed() {
         caption(&stage, SETTLE, stage.at_us).why
     };
     assert!(why(&events).contains("is not settled yet"), "another replica may start it: {}", why(&events));
-    // Half a second later no other replica has started it.
+    // Half a second later, no other replica has started the slot.
     let kind = Kind::CatalogChanged { catalog: Vec::new() };
     let at_us = last.at_us + 600_000;
     events.push(locks::event::Event { seq: last.seq + 1, at_us, source: Source::Runner, kind, until_us: None });

@@ -33,7 +33,7 @@ fn three_replicas_inside_are_one_clash() {
     assert_eq!(clashes[3].until_us, None, "the last overlap has not ended");
 }
 
-/// A long run in a small picture: many clashes close together. Each has its stripes, and no label covers another.
+/// A long run on a narrow timeline crowds many overlaps together. All must be drawn, and their labels must not collide.
 #[test]
 fn labels_of_many_clashes_do_not_overlap() {
     let mut log = Log::new(Setup { strategy: "none".into(), ..Setup::live() });

@@ -1,5 +1,5 @@
-//! Guards: the checks of a sink before it accepts an effect. This module only decides. The sink supplies what it has
-//! seen, and stores the effects that it accepts.
+//! Guards are the checks that a sink runs before it accepts an effect. They are pure functions: the sink passes in its
+//! state, and stores accepted effects itself.
 
 use borsh::{BorshDeserialize, BorshSerialize};
 use std::fmt;
@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::ids::{BadName, as_text};
 
-/// A check of a sink. A sink may have several guards, because each guard catches other mistakes.
+/// A check that a sink runs on each effect. Guards can be combined, because each catches different mistakes.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize, BorshSerialize, BorshDeserialize,
 )]

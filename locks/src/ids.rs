@@ -7,12 +7,12 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
-/// A text that is not a valid name of its type.
+/// The error returned when an identifier fails to parse.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{text:?} is not {wanted}")]
 pub struct BadName {
     pub text: String,
-    /// What was expected, in words.
+    /// Describes the expected format, for the error message.
     pub wanted: &'static str,
 }
 
@@ -121,8 +121,8 @@ impl fmt::Display for Token {
     }
 }
 
-/// The number of a command, from 1. Each schedule in a process has its own state machine, which counts its own
-/// commands, so the number is unique only together with the schedule.
+/// A command's sequence number, from 1. A replica counts commands per schedule, so the number is unique only within one
+/// schedule of one process.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize, BorshSerialize, BorshDeserialize,
 )]
@@ -271,8 +271,8 @@ impl Gate {
         "acquire", "renew", "release", "mint", "publish", "complete", "rescue", "look", "key", "ensure", "begin",
         "rollback", "expire", "confirm",
     ];
-    /// Auxiliary commands, which wait at their gate only if the set-up lists it. As a result, an attempt first stops
-    /// right before it asks for the lock, whatever the strategy.
+    /// Auxiliary commands whose gates are open unless the set-up lists them. Under every strategy, an attempt therefore
+    /// first stops right before it requests the lock.
     pub const USUALLY_OPEN: [&'static str; 6] = ["renew", "mint", "look", "ensure", "begin", "rollback"];
 
     /// Whether this gate, named in a script, matches the gate that a replica reached. `send` matches any command.

@@ -1,4 +1,4 @@
-//! Commands and effects as they were sent, each with its answer. The inspector's Wire tab shows them.
+//! Records store commands and effects with their replies, for the inspector's Wire tab.
 
 use borsh::{BorshDeserialize, BorshSerialize};
 use std::collections::VecDeque;
@@ -10,10 +10,10 @@ use locks::machine::TaskState;
 
 /// How many rows are kept.
 const MAX_ROWS: usize = 80;
-/// How many events after a message are searched for its answer.
+/// The search for a request's reply stops after this many events.
 const SEARCH_EVENTS: usize = 4000;
 
-/// The answer to a command or effect.
+/// The reply of a store or sink.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub enum Answer {
     Store(Reply),
@@ -23,7 +23,7 @@ pub enum Answer {
 /// One command or effect.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct WireRow {
-    /// The number of the event that reported the sending.
+    /// The `seq` of the event that logged the request.
     pub seq: u64,
     /// When the command or effect was sent, in microseconds.
     pub at_us: u64,
@@ -39,15 +39,15 @@ pub struct WireRow {
     /// The statement or request as it was sent.
     pub text: String,
     pub params: Vec<Param>,
-    /// The answer, and how long it took in microseconds. `None`: no answer yet.
+    /// The reply and its latency in microseconds. `None` while the reply is pending.
     pub answer: Option<(Answer, u64)>,
-    /// How long the link delayed the message and its answer, in microseconds.
+    /// The total delay that the link added to request and reply, in microseconds.
     pub kept_us: u64,
     /// When the link passed the message on, in microseconds.
     pub passed_us: Option<u64>,
     /// The state of the strategy's machine when the message was sent.
     pub machine: String,
-    /// The states of the task before and after, if it changed.
+    /// The task's state transition after this request, if any, as `(from, to)`.
     pub task: Option<(TaskState, TaskState)>,
 }
 
@@ -78,7 +78,7 @@ impl Wire {
         }
     }
 
-    /// Apply an event of a replica. `machine` is the state of the strategy's machine if the event sends something.
+    /// Apply a replica's event. If the event sends a request, `machine` names the strategy's state at that time.
     pub(super) fn push_of_replica(&mut self, event: &Event, name: &str, incarnation: u32, machine: Option<String>) {
         let machine = machine.unwrap_or_default();
         let row = |about: &str, attempt: Option<&AttemptId>| WireRow {
@@ -155,7 +155,7 @@ impl Wire {
         }
     }
 
-    /// The message that the first of these events sends, with its answer from the later events.
+    /// Build the row for the request that `events[0]` sends. The remaining events are searched for its reply.
     pub fn message(events: &[Event]) -> Option<WireRow> {
         let mut wire = Wire::default();
         for event in events.iter().take(SEARCH_EVENTS) {

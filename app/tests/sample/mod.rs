@@ -134,7 +134,7 @@ impl Log {
         self.task(at_ms, go, from, TaskState::Running);
     }
 
-    /// Ask for the lock. The reply comes 1.6 ms later. `granted` is the epoch, or `None` if another attempt holds it.
+    /// Log an acquire command and its reply 1.6 ms later. `granted` is the new epoch, or `None` if the lock is busy.
     pub fn acquire(&mut self, at_ms: f64, go: &Go, granted: Option<u64>) {
         self.commands += 1;
         let command = CommandId(self.commands);
@@ -303,7 +303,7 @@ impl Log {
     }
 }
 
-/// Three replicas under `none`. After several slots, all three are inside for the latest one.
+/// Three replicas run several slots without a lock. The log ends with all three in their critical sections.
 pub fn collision() -> Log {
     let mut log = Log::new(Setup::live());
     let names = ["A", "B", "C"];

@@ -12,10 +12,10 @@ use crate::scenario::toml_text::{TomlTable, one_or_more, quoted};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 pub struct Advance {
     pub replica: Vec<String>,
-    /// Pass all gates before this gate, and wait at it; `None`: pass one gate.
+    /// The gate at which the replicas stop. `None` passes exactly one gate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub until: Option<Gate>,
-    /// If the step takes longer, the run is inconclusive.
+    /// The step's timeout. Exceeding it makes the run inconclusive.
     pub limit_ms: u64,
 }
 

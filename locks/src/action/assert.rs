@@ -15,17 +15,17 @@ use crate::scenario::toml_text::{TomlTable, json, quoted};
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Assert {
-    /// The state of the lock of the latest `fire`.
+    /// The expected state of the most recently fired slot's lock.
     Lock(LockState),
-    /// The replica that holds the lock of the latest `fire`.
+    /// The expected holder of the most recently fired slot's lock.
     Holder(String),
-    /// The first value that a SQL statement returns.
+    /// The first value that `sql` returns must equal `is`.
     Sql {
         sql: String,
         #[borsh(serialize_with = "crate::packed::value::write", deserialize_with = "crate::packed::value::read")]
         is: Value,
     },
-    /// The answer to a Redis command.
+    /// The reply to a Redis command must equal `is`.
     Redis {
         redis: String,
         node: Endpoint,

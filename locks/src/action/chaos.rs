@@ -1,4 +1,5 @@
-//! `chaos = { seed, faults, limit_ms }`: a random series of gate moves and faults. The same seed gives the same series.
+//! `chaos = { seed, faults, limit_ms }`: advance replicas and inject faults at random. The same seed gives the same
+//! sequence.
 
 #[cfg(feature = "scenario")]
 use super::reading::*;

@@ -1,4 +1,4 @@
-//! `cut = { replica, endpoint }`: stop reading both sides of links. Bytes wait until `heal`.
+//! `cut = { replica, endpoint }`: block links in both directions. Sent bytes stay buffered until `heal`.
 
 #[cfg(feature = "scenario")]
 use super::reading::*;

@@ -2,7 +2,7 @@
 
 use borsh::{BorshDeserialize, BorshSerialize};
 
-/// The description of one action. Every action builds its own, in its own file.
+/// How an action appears in menus, reports and the timeline. Each action's module builds its own description.
 #[derive(Clone, Debug)]
 pub struct Description<'a> {
     /// The name in scenario files and in the log.
@@ -50,7 +50,7 @@ pub enum MarkKind {
 pub enum Timeouts<'a> {
     None,
     Of(&'a [String]),
-    /// The action disturbs a store, and with it every replica.
+    /// The action disturbs a store, so any replica's commands may time out.
     Everywhere,
 }
 

@@ -19,7 +19,7 @@ pub struct Links {
 }
 
 impl Links {
-    /// Every link with its owner: a replica, or the Redis node of a replication link.
+    /// List each link as `(source, endpoint)`. The source is a replica, or a Redis node for a replication link.
     pub fn each(&self) -> Vec<(String, Endpoint)> {
         let replication = self.endpoint.iter().filter_map(|endpoint| match endpoint {
             Endpoint::RedisReplica(node) => Some((Endpoint::Redis(*node).to_string(), *endpoint)),
@@ -44,7 +44,7 @@ impl Links {
         format!("{}–{}", self.replica.join(", "), endpoints.join(", "))
     }
 
-    /// A table for a scenario file with the links. The caller adds the action's other keys.
+    /// Serialise the links as a TOML table. The caller adds the action's other keys.
     pub(super) fn write(&self) -> TomlTable {
         let mut table = TomlTable::default();
         table.add_some("replica", (!self.replica.is_empty()).then(|| one_or_more(&self.replica)));
@@ -82,7 +82,8 @@ impl Direction {
 #[cfg(feature = "scenario")]
 pub(super) const DIRECTIONS: &[(&str, Direction)] = &[("request", Direction::Request), ("reply", Direction::Reply)];
 
-/// Reads the links, and then `rest`, the action's other keys. Both are always read, so that all problems are found.
+/// Parses the links, then calls `rest` to parse the action's other keys. `rest` runs even if the links are invalid, so
+/// that all errors are reported at once.
 #[cfg(feature = "scenario")]
 pub(super) fn read(
     node: &Node,

@@ -189,7 +189,7 @@ impl Action {
         }
     }
 
-    /// The names of the replicas that the action is about, without the new names that `add` and `role` introduce.
+    /// The existing replicas that the action refers to. Names that `add` and `role` introduce are excluded.
     fn replicas_mut(&mut self) -> &mut [String] {
         match self {
             Action::Pause(names)
@@ -244,7 +244,7 @@ impl Action {
         !matches!(self, Action::Session(_))
     }
 
-    /// The action as the line of a step: `pause = "A"`.
+    /// Format the action as a line of a scenario file: `pause = "A"`.
     pub fn to_toml_inline(&self) -> String {
         let value = match self {
             Action::Fire(fire) => fire::write(fire),
@@ -262,14 +262,14 @@ impl Action {
             Action::Chaos { seed, faults, limit_ms } => chaos::write(*seed, *faults, *limit_ms),
             Action::Session(session) => session::write(session),
             Action::Role(role) => role::write(role),
-            // The other actions look the same in JSON, except that TOML has no brackets around a single replica.
+            // Derive the remaining actions from their JSON form. A single replica is written without list brackets.
             _ => toml_text::serialised(self),
         };
         format!("{} = {value}", self.name())
     }
 }
 
-/// The reader of each action. Error messages list the actions in this order. A test finds an action without a reader.
+/// The parser of each action. Error messages list the actions in this order. A test checks that none is missing.
 #[cfg(feature = "scenario")]
 pub(crate) const READERS: &[(&str, reading::Reader)] = &[
     ("fire", fire::read),
@@ -303,7 +303,7 @@ pub(crate) const READERS: &[(&str, reading::Reader)] = &[
     ("role", role::read),
 ];
 
-/// Imports for the readers of the actions.
+/// Imports shared by the action parsers.
 #[cfg(feature = "scenario")]
 mod reading {
     pub(super) use super::{Action, links};

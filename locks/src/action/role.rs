@@ -12,14 +12,14 @@ use crate::scenario::toml_text::{TomlTable, quoted};
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 pub struct RoleStep {
-    /// The name that the following steps use.
+    /// The alias by which later steps refer to the matching replica.
     pub replica: String,
     /// The role that the replica must have.
     pub is: Role,
-    /// The role concerns the lock of this schedule; `None`: of any schedule.
+    /// Only consider this schedule's lock. `None` matches any schedule.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub schedule: Option<String>,
-    /// If the step takes longer, the run is inconclusive.
+    /// The step's timeout. Exceeding it makes the run inconclusive.
     pub limit_ms: u64,
 }
 

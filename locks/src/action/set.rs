@@ -6,7 +6,7 @@ use super::reading::*;
 use crate::scenario::write::setup_change;
 use crate::setup::SetupChange;
 
-/// The description has no text for the timeline, because the page has its own text for a changed set-up.
+/// Adds no timeline mark, because the page labels set-up changes itself.
 pub(super) fn describe() -> Description<'static> {
     Description::new("set")
 }

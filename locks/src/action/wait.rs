@@ -1,4 +1,5 @@
-//! `wait = { ms }`, or one of `{ lock }`, `{ blocked }`, `{ lease }` and `{ event }` with `limit_ms`.
+//! `wait = { ms }`: sleep for a fixed time. With `lock`, `blocked`, `lease` or `event` instead of `ms`, the step waits
+//! up to `limit_ms` for that condition.
 
 use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
@@ -13,9 +14,9 @@ use crate::scenario::write::event_pattern;
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Wait {
-    /// Wait for a time.
+    /// Sleep for this many milliseconds.
     Ms(u64),
-    /// Wait until the store reports the lock of the latest `fire` in one of these states.
+    /// Wait until the most recently fired slot's lock is in one of `states`, according to the store.
     Lock { states: Vec<LockState>, limit_ms: u64 },
     /// Wait until Postgres reports that another session's lock blocks the replica.
     Blocked { replica: String, limit_ms: u64 },

@@ -7,7 +7,7 @@ pub struct Schedule {
     pub name: String,
     /// Cron expression with seconds.
     pub cron: String,
-    /// IANA name.
+    /// The time zone's IANA name, such as `Asia/Tokyo`.
     pub time_zone: String,
     /// What the schedule's work does, in a few words.
     pub handler: String,

@@ -46,7 +46,7 @@ pub enum Fault {
     Restart {
         process: ProcessName,
     },
-    /// A Redis node's clock jumped. The fault has no duration, but the keys keep their changed expiry times.
+    /// A Redis node's clock jumped. The jump is instantaneous, but the keys' expiry times stay shifted.
     NodeClock {
         node: Endpoint,
         shift_ms: i64,

@@ -39,7 +39,7 @@ pub enum Kind {
         /// The complete set-up after the change.
         setup: Box<Setup>,
     },
-    /// The schedules fire at another interval from now on.
+    /// The schedules' firing interval was changed.
     CatalogChanged {
         /// The complete catalog after the change.
         catalog: Vec<Schedule>,
@@ -56,7 +56,7 @@ pub enum Kind {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         problem: Option<Problem>,
     },
-    /// `fire` gave a slot to replicas.
+    /// The `fire` action triggered a slot on the replicas in `to`.
     SlotFired {
         slot: Slot,
         /// The lock for which the attempts compete.
@@ -85,10 +85,10 @@ pub enum Kind {
         to: Endpoint,
         /// SQL, or a Redis command.
         text: String,
-        /// The store's answer, in words.
+        /// The store's reply, formatted for display.
         answer: String,
     },
-    /// An error that the user must know about, for example in the lab, in the scenario file or in a command.
+    /// An error to show to the user. Its cause may be the lab, the scenario file or a command.
     Trouble {
         problem: Problem,
     },
@@ -100,7 +100,7 @@ pub enum Kind {
     // Events reported by replicas. They show a replica's own view, which may be outdated.
     /// The replica has opened its sessions, prepared its statements and set its timers.
     Ready,
-    /// The replica's clocks have these offsets from now on.
+    /// The offsets of the replica's clocks were changed.
     ClockSet {
         /// Offset of the replica's wall clock from the machine's clock.
         shift_ms: i64,
@@ -129,7 +129,7 @@ pub enum Kind {
         slot: Slot,
         /// The lock for which the attempt competes.
         lock: LockName,
-        /// Whether the replica's own timer fired the slot, and not the action `fire`.
+        /// `true` if the replica's own timer fired the slot, `false` if the `fire` action did.
         by_timer: bool,
     },
     /// The attempt's task changed its state.
@@ -143,7 +143,7 @@ pub enum Kind {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         attempt: Option<AttemptId>,
         schedule: String,
-        /// A state of the strategy's transition table.
+        /// The previous state, as named in the strategy's transition table.
         from: String,
         /// The input that caused the change.
         on: String,
@@ -156,7 +156,7 @@ pub enum Kind {
     GateReached {
         attempt: AttemptId,
         gate: Gate,
-        /// The text that the attempt will send after the gate; empty: it sends nothing.
+        /// The request that the attempt will send after the gate. Empty if there is none.
         #[serde(default, skip_serializing_if = "String::is_empty")]
         text: String,
         /// Parameters of `text`.
@@ -196,7 +196,7 @@ pub enum Kind {
         /// `None` if the strategy has no epochs.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         epoch: Option<u64>,
-        /// Until when the replica trusts the grant, on the monotonic clock; `None`: the grant does not expire.
+        /// The replica's deadline for this grant, on the monotonic clock. `None` if the grant does not expire.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         trusted_until_us: Option<u64>,
         /// The stores that granted the lock.
@@ -205,7 +205,7 @@ pub enum Kind {
     /// The grant was extended.
     Extended {
         attempt: AttemptId,
-        /// Until when the replica trusts the grant now, on the monotonic clock.
+        /// The replica's new deadline for the grant, on the monotonic clock.
         trusted_until_us: u64,
     },
     /// The replica believes that it holds the lock, and entered the critical section.
@@ -231,7 +231,7 @@ pub enum Kind {
         /// The epoch that the effect carries.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         epoch: Option<u64>,
-        /// The session in whose open transaction the effect is written; `None`: in the sink's own session.
+        /// The session whose open transaction writes the effect. `None` if the sink uses its own session.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         within: Option<String>,
         /// The exact text of the request.
@@ -264,7 +264,7 @@ pub enum Kind {
         /// `None` until the connection has sent its session's name.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         session: Option<String>,
-        /// The command that the message belongs to, if the session has sent one that is not answered yet.
+        /// The session's pending command, if any. The forwarded message is its request or reply.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         command: Option<CommandId>,
         /// The command's name.
@@ -288,7 +288,7 @@ pub enum Kind {
         /// The attempt that the token belongs to, according to the log.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         owner: Option<AttemptId>,
-        /// The published epoch.
+        /// The lock's current epoch, as published for the guards.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         epoch: Option<u64>,
         /// Time until the lock expires, by the store's clock; `None`: the lock does not expire.

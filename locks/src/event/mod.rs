@@ -30,9 +30,9 @@ pub use source::Source;
 pub struct Event {
     /// The event's number, in order of arrival: from 1, without gaps.
     pub seq: u64,
-    /// The time of the event on the machine's monotonic clock, or the beginning of the interval if only that is known.
+    /// When the event happened, on the machine's monotonic clock. If `until_us` is set, this is only a lower bound.
     pub at_us: u64,
-    /// The end of the interval, if only an interval is known.
+    /// The latest time at which the event can have happened. `None` if `at_us` is exact.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub until_us: Option<u64>,
     pub source: Source,

@@ -7,13 +7,13 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Whose {
-    /// The user who wrote the scenario or clicked.
+    /// The user, through a scenario file or an action in the lab.
     Yours,
     /// The lab itself.
     Lab,
     /// An injected fault.
     Fault,
-    /// An answer to an exercise that breaks the exercise's contract.
+    /// A homework submission that breaks the exercise's contract.
     Answer,
 }
 

@@ -1,4 +1,4 @@
-//! The homework: exercises that are graded by running the learner's answer. One exercise is one folder, with its text,
+//! The homework: exercises that are graded by running the learner's code. One exercise is one folder, with its text,
 //! starter, model answer and schedules. Code that needs a store or a run is in the server's module `homework`.
 //!
 //! | module | what it holds |
@@ -6,7 +6,7 @@
 //! | [`result`] | the possible results of grading |
 //! | [`mod@release`], [`lease`], [`claim`], [`fence`] | exercises that run on a store in a sandbox |
 //! | [`keep`], [`redlock`], [`break_it`], [`choose`] | exercises that need no sandbox |
-//! | [`schedule`] | what happens in which order while a store runs an answer |
+//! | [`schedule`] | the test steps that a submission is run through |
 //! | [`sql`] | what the exercises in SQL have in common |
 //! | [`reason`] | names the mistake behind a broken rule |
 //!
@@ -39,20 +39,20 @@ pub const EXERCISES: [&Exercise; 8] = [
     &choose::EXERCISE,
 ];
 
-/// The language in which an answer is written.
+/// The language in which the learner writes a submission.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Language {
     /// Redis scripts.
     Lua,
     /// One Postgres statement.
     Sql,
-    /// A table of values.
+    /// A state machine's transition table, as TOML.
     Toml,
     /// Definitions of the form `name = expression`, one per line.
     Expression,
-    /// Steps of a schedule, as TOML.
+    /// Moves that advance replicas or inject faults, as TOML.
     Moves,
-    /// A strategy, a guard and parameters for each story, as TOML.
+    /// A strategy, a guard and parameters for each use case, as TOML.
     Choice,
 }
 
@@ -67,12 +67,12 @@ impl Language {
         }
     }
 
-    /// Whether answers run in a store, and thus in a sandbox.
+    /// Whether the learner's code is executed by Redis or Postgres. Such code needs a sandbox.
     pub fn is_run_by_a_store(self) -> bool {
         matches!(self, Language::Lua | Language::Sql)
     }
 
-    /// The maximum length of an answer, in bytes.
+    /// The maximum size of a submission, in bytes.
     pub fn max_bytes(self) -> usize {
         match self {
             Language::Lua => 4 * 1024,
@@ -85,21 +85,20 @@ impl Language {
 pub struct Exercise {
     /// The exercises are numbered from 1, without gaps.
     pub number: u8,
-    /// The name in addresses, on the command line and in the database. A slug never changes.
+    /// Identifies the exercise in URLs, on the command line and in the database. A slug never changes.
     pub slug: &'static str,
     pub title: &'static str,
     pub language: Language,
     /// The initial text in the editor. It must not pass the grading.
     pub starter: &'static str,
-    /// An answer that passes. It is shown to learners who have passed.
+    /// The reference solution. Learners see it after they have passed.
     pub model: &'static str,
-    /// Markdown with the task, the rules and a discussion, as `app::homework` reads it.
+    /// The task, the rules and a discussion, in Markdown. `app::homework` parses this text.
     pub text: &'static str,
     /// Three hints, each more specific than the one before.
     pub hints: [&'static str; 3],
 }
 
-/// The exercise with this slug.
 pub fn exercise(slug: &str) -> Option<&'static Exercise> {
     EXERCISES.into_iter().find(|exercise| exercise.slug == slug)
 }

@@ -1,13 +1,13 @@
 //! Names the mistake behind a broken rule, so that the learner reads a cause and not only a symptom.
 
-/// A rule of the exercise that an answer broke.
+/// An exercise rule that the learner's submission broke.
 #[derive(Clone, Copy, Debug)]
 pub struct BrokenRule<'a> {
-    /// The name of the schedule in which it happened.
+    /// The name of the test schedule that exposed the violation.
     pub schedule: &'a str,
-    /// The exercise's own name of the rule.
+    /// The rule's key, such as `freed`. Each exercise defines its own keys.
     pub rule: &'static str,
-    /// What the learner wrote.
+    /// The learner's submitted code.
     pub answer: &'a str,
 }
 

@@ -1,6 +1,6 @@
-//! The result of grading: passed, failed, an error in the learner's code, or an error of the lab.
+//! The result of grading: passed, failed, an error in the learner's code, or an internal error.
 //!
-//! A result never says "correct". It says in how many schedules no rule was broken.
+//! A pass does not claim that the submission is correct. It only reports how many test schedules found no violation.
 
 use serde::{Deserialize, Serialize};
 
@@ -14,25 +14,25 @@ pub enum Graded {
     Passed {
         /// The number of schedules that were checked.
         schedules: u32,
-        /// How good a right answer is, such as its number of moves. Lower is better. `None`: the exercise has no score.
+        /// The submission's score, such as its number of moves. Lower is better. `None` if the exercise is unscored.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         score: Option<u32>,
-        /// Details for the learner, such as how much was explored.
+        /// Details for the learner, such as the number of explored states.
         #[serde(rename = "said", default, skip_serializing_if = "Option::is_none")]
         details: Option<String>,
     },
     /// A rule was broken.
     Failed(Box<Failure>),
-    /// The answer is invalid or does not run.
+    /// The submission is invalid or fails to run.
     YourError(Mistake),
     /// The lab failed. The submission does not count.
     LabFailed { why: String },
 }
 
-/// The first schedule in which a rule was broken.
+/// Describes the first test schedule that the submission failed.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Failure {
-    /// A stable name: `3`, `5-2`, `seed-17`.
+    /// The failed schedule's stable name, such as `3`, `5-2` or `seed-17`.
     pub schedule: String,
     /// What happens in the schedule, in one line.
     pub title: String,
@@ -44,17 +44,17 @@ pub struct Failure {
     pub observed: String,
     /// The schedule as a scenario file, or its steps in words.
     pub steps: String,
-    /// The event log of the schedule. Empty if the exercise has none, or if it is stored as [`Failure::run`].
+    /// The failed schedule's event log. Empty if the exercise logs no events, or if the log moved to [`Failure::run`].
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub evidence: Vec<Event>,
-    /// The event that broke the rule, or 0.
+    /// The `seq` of the event that broke the rule, or 0 if there is no such event.
     pub at: u64,
     /// The id of the run that contains the event log.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub run: Option<String>,
 }
 
-/// An error in the learner's answer.
+/// A syntax or runtime error in the learner's submission.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Mistake {
     /// The error message of the store or the parser.
@@ -65,10 +65,10 @@ pub struct Mistake {
     /// The column of the error, from 1.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub column: Option<u32>,
-    /// The schedule that was being played.
+    /// The test schedule that was running when the error occurred.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub schedule: Option<String>,
-    /// What was still running at a timeout.
+    /// Describes the operation that was still running when grading timed out.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub still_running: Option<String>,
     /// The SQLSTATE, or the first word of an error message of Redis.
@@ -77,7 +77,7 @@ pub struct Mistake {
 }
 
 impl Mistake {
-    /// Adds a hint if the line of the error (or the whole answer, if the line is unknown) contains a curly quote.
+    /// Adds a hint if the failing line contains a curly quote. If that line is unknown, searches the whole submission.
     /// Editors often insert curly quotes, but SQL and Lua accept only straight ones.
     pub fn explain_curly_quotes(mut self, answer: &str) -> Mistake {
         let lines = (1..).zip(answer.lines()).filter(|(number, _)| self.line.is_none_or(|line| line == *number));
@@ -89,7 +89,7 @@ impl Mistake {
         self
     }
 
-    /// Converts a problem in a TOML file.
+    /// Converts a TOML validation error, keeping its line and column.
     pub(super) fn of(problem: crate::scenario::Problem) -> Mistake {
         let message = match problem.allowed.as_str() {
             "" => problem.what,
@@ -105,7 +105,7 @@ impl Graded {
         Graded::Passed { schedules, score: None, details: None }
     }
 
-    /// An error in the answer, without a position.
+    /// Reports an error in the submission that has no line or column.
     pub fn mistake(message: impl Into<String>) -> Graded {
         Graded::YourError(Mistake { message: message.into(), ..Mistake::default() })
     }

@@ -1,7 +1,7 @@
-//! Schedules of the exercises that run on a store: what happens in which order, as data. The server plays them.
+//! Test schedules for the SQL and Lua exercises. A schedule is a list of steps that the server runs against a store.
 //!
-//! Forced schedules come first, then series of random steps. A series is generated from a seed, so that the same answer
-//! always gets the same result.
+//! Hand-written schedules run first, then random ones. The seeds are fixed, so a submission always gets the same
+//! result.
 
 use std::collections::BTreeMap;
 
@@ -30,7 +30,7 @@ impl Schedule {
 
 /// What all schedules of an exercise have in common.
 pub struct Environment {
-    /// The strategy that the exercise is a part of.
+    /// The locking strategy from which the exercise is taken.
     pub strategy: &'static str,
     pub replicas: &'static [Replica],
     pub endpoint: Endpoint,
@@ -78,16 +78,16 @@ pub enum Step {
     Rollback(Session),
     /// Changes a setting of a session.
     Set(Session, &'static str, String),
-    /// Runs the learner's statement or script, and waits for the answer.
+    /// Runs the learner's statement or script, and waits for the reply.
     Submit(Replica, Vec<Arg>),
-    /// Sends the learner's statement or script without waiting for the answer. If a gate is given, the statement waits
+    /// Sends the learner's statement or script without waiting for the reply. If a gate is named, the statement blocks
     /// there until [`Step::Pass`].
     Send(Replica, Vec<Arg>, Option<&'static str>),
-    /// Sends a statement of the grader in [`grader`]'s session, without waiting for the answer.
+    /// Sends the grader's own SQL in the replica's [`grader`] session, without waiting for the reply.
     SendOwn(Replica, String),
-    /// Waits until the session's statement is blocked by a lock, or answered.
+    /// Waits until the session's pending statement completes or blocks on a lock.
     Settle(Session),
-    /// Waits for the answer to what the session sent.
+    /// Waits for the reply to the session's pending statement.
     Answer(Session),
     /// Lets a replica pass the gate at which it waits.
     Pass(Replica),
@@ -223,7 +223,7 @@ impl Random {
         min + (self.next() % (max - min + 1).unsigned_abs()) as i64
     }
 
-    /// `true` with this probability.
+    /// Returns `true` with a chance of `probability` percent.
     pub fn percent(&mut self, probability: i64) -> bool {
         self.between(1, 100) <= probability
     }

@@ -1,38 +1,37 @@
-//! Common parts of the exercises whose answer is one SQL statement.
+//! Code shared by the exercises in which the learner submits one SQL statement.
 
 use super::Exercise;
 use super::reason::{BrokenRule, Reason};
 use super::schedule::{Environment, Schedule, Step};
 
-/// An exercise whose answer is one SQL statement. The server keeps a model of the exercise's tables, and
-/// compares each statement's result and changes with the model.
+/// An exercise in which the learner submits one SQL statement. The server checks the statement's results and row
+/// changes against a model of the tables.
 pub struct SqlExercise {
     pub exercise: &'static Exercise,
     pub environment: Environment,
     pub tables: Tables,
-    /// All schedules, forced ones first.
+    /// Builds all test schedules: hand-written ones first, then random ones.
     pub schedules: fn() -> Vec<Schedule>,
     pub reason: fn(&BrokenRule) -> Reason,
 }
 
 /// The tables of an exercise, and the grader's statements for them.
 pub struct Tables {
-    /// Creates the tables, with the learner's rights.
+    /// SQL that creates the tables and grants privileges to the learner's role.
     pub schema: &'static str,
     /// Empties all tables, before each schedule.
     pub clear: &'static str,
-    /// Selects the rows that the model starts from: one `jsonb` per row.
+    /// SQL that selects the initial rows for the grader's model, as one `jsonb` value per row.
     pub read: &'static str,
     /// The statement that moves every expiry time earlier by `$1` milliseconds.
     pub elapse: &'static str,
-    /// What the learner's database role may do with the tables, as a phrase that the exercise's text
-    /// must contain.
+    /// Describes the privileges of the learner's database role. The exercise's text must contain this phrase.
     pub rights: &'static str,
-    /// The column that identifies a row, by table. The table that [`Tables::read`] selects from comes first.
+    /// Pairs of table name and key column. The table that [`Tables::read`] selects from comes first.
     pub keys: &'static [(&'static str, &'static str)],
 }
 
-/// A gate inside a statement: after it reads a row, and before it locks or writes one.
+/// The gate that pauses the learner's statement after it reads a row, and before it locks or writes one.
 pub const LOOK: &str = "look";
 
 /// Installs the gate [`LOOK`] on a table, as a row-level security policy that can block a statement at each row that it

@@ -1,8 +1,8 @@
-//! The number of accepted effects of each slot. Duplicates are judged separately from overlaps, because a
-//! lock does not prevent duplicates.
+//! Counts the accepted effects of each slot. Duplicates are judged separately from overlaps, because a lock does not
+//! prevent them.
 //!
-//! If any effect of a slot counts, all of them do: a second effect is a duplicate even if the first one was sent by an
-//! attempt that does not count.
+//! If one effect of a slot is in the judged period, all effects of that slot are counted. A second effect is a
+//! duplicate even if the first one predates the period.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,10 +1,10 @@
-//! What the judge keeps from the log, updated with each event. Nothing is judged here.
+//! The facts that the judge extracts from the log, updated with each event.
 //!
-//! Events may arrive late (those of a stopped replica come seconds later), so facts are kept by their subject and do
-//! not depend on the order of arrival.
+//! Events can arrive seconds late, for example from a paused replica. Facts are therefore keyed by attempt, process or
+//! slot, and do not depend on arrival order.
 //!
-//! Pages contain these facts for thousands of attempts, so the facts are small. Only commands that take a lock, or
-//! change or end a grant, are kept. Of a reply, only its meaning is kept: whether the command took effect.
+//! Pages hold the facts of thousands of attempts, so the facts must be small. Only commands that acquire, change or end
+//! a grant are kept. A reply is reduced to whether its command took effect.
 
 use std::collections::BTreeMap;
 use std::ops::Deref;
@@ -61,7 +61,8 @@ impl Command {
         ENDS_GRANT.contains(&self.name.as_str())
     }
 
-    /// When the store executed the command: when the link passed it on, or else some time between request and reply.
+    /// Estimates when the store executed the command. Uses the time at which the link forwarded it, or else the
+    /// interval between request and reply.
     pub fn executed(&self) -> Option<Moment> {
         self.passed.or_else(|| {
             let (sent, answered) = (self.sent?, self.answered?);
@@ -70,13 +71,13 @@ impl Command {
     }
 }
 
-/// Adds the facts that only the judge needs to the shared [`Attempt`], whose fields can be read directly.
+/// An [`Attempt`] plus the facts that only the judge needs. Dereferences to the `Attempt`.
 #[derive(Clone, Debug, Default, PartialEq, BorshSerialize, BorshDeserialize)]
 pub(super) struct AttemptFacts {
     attempt: Attempt,
     /// Time of the attempt's earliest event, in microseconds.
     pub began_us: u64,
-    /// Whether the latest request for the lock timed out and no later command `look` confirmed the grant.
+    /// Whether the latest acquire command timed out, and no later `look` command confirmed the grant.
     pub is_grant_unconfirmed: bool,
     /// Whether the attempt locks within a transaction. No other session can end such a lock.
     pub is_in_transaction: bool,
@@ -98,14 +99,13 @@ impl Deref for AttemptFacts {
 }
 
 impl AttemptFacts {
-    /// When the store last executed a command that ended this attempt's grant. Commands of earlier tries, before the
-    /// grant, do not count.
+    /// When the store last executed a release of this attempt's grant. Releases from before the grant are ignored.
     pub fn released(&self) -> Option<Moment> {
         let since_us = self.granted.as_ref()?.at.at_us;
         self.releases(since_us).map(|(_, at)| at).max_by_key(|at| at.at_us)
     }
 
-    /// When one store first executed a command, at or after a time, that ended this attempt's grant there.
+    /// When `store` first executed a successful release by this attempt, at or after `since_us`.
     pub fn released_at(&self, store: Endpoint, since_us: u64) -> Option<Moment> {
         let there = self.releases(since_us).filter(|(command, _)| command.to == Some(store));
         there.map(|(_, at)| at).min_by_key(|at| at.at_us)
@@ -117,13 +117,13 @@ impl AttemptFacts {
         executed.filter(move |(_, at)| at.at_us >= since_us)
     }
 
-    /// Whether the attempt's grant had expired by that time, according to the replica.
+    /// Whether the replica's own deadline for the grant had passed before `at_us`.
     pub fn has_expired(&self, at_us: u64) -> bool {
         let trusted_until_us = self.granted.as_ref().and_then(|grant| grant.trusted_until_us);
         trusted_until_us.is_some_and(|until_us| until_us < at_us)
     }
 
-    /// Whether the attempt's grant had expired or been released by that time.
+    /// Whether the attempt's grant had expired or been released before `at_us`.
     pub fn has_ended(&self, at_us: u64) -> bool {
         self.has_expired(at_us) || self.released().is_some_and(|released| released.at_us < at_us)
     }
@@ -144,22 +144,22 @@ pub(super) struct Facts {
     pub now_us: u64,
     /// When the run ended.
     pub ended: Option<Moment>,
-    /// When the run began in microseconds, and the machine's wall clock at that time in milliseconds.
+    /// The start of the run as `(monotonic microseconds, wall-clock milliseconds)`.
     began: Option<(u64, i64)>,
-    /// Boxed for the same reason as [`AttemptFacts::commands`].
+    /// Boxed, so that the map's unused capacity takes little memory.
     pub attempts: BTreeMap<AttemptId, Box<AttemptFacts>>,
     pub processes: Processes,
     pub accepted: Vec<SettledEffect>,
     pub faults: Faults,
-    /// Slots that `fire` gave to replicas.
+    /// The slots that the `fire` action triggered.
     pub fired: BTreeMap<Slot, FiredSlot>,
     /// When the user reset the run.
     pub resets_us: Vec<u64>,
 }
 
 impl Facts {
-    /// Whether a message that was sent can still arrive. A cut or slow link or a stopped process delays messages until
-    /// the fault is over. Otherwise they arrive within the given time.
+    /// Whether a message delayed by a fault may still arrive. Faulty links and paused processes delay messages.
+    /// Delivery is assumed within `within_us` after the fault ends.
     pub fn can_still_arrive(&self, within_us: u64) -> bool {
         let may_deliver =
             |span: &FaultSpan| span.ended.is_none_or(|ended| ended.at_us.saturating_add(within_us) > self.now_us);
@@ -257,7 +257,7 @@ impl Facts {
         attempt
     }
 
-    /// The facts about a command, or `None` if the judge needs none about commands of that name.
+    /// Gets or creates a command's record. `None` if the command cannot acquire, change or end a grant.
     fn command_mut(&mut self, id: &AttemptId, command: CommandId, name: &str, at: Moment) -> Option<&mut Command> {
         if ![&TAKES_LOCK[..], &CHANGES_GRANT, &ENDS_GRANT].iter().any(|names| names.contains(&name)) {
             return None;

@@ -1,9 +1,8 @@
-//! Foreign releases: a release, renewal or expiry that took effect in the store while another attempt held the lock
-//! there. What counts is when the command reached the store (by the link's time, not the sender's).
+//! Finds foreign releases: a release, renewal or expiry that took effect while another attempt held the lock. Commands
+//! are timed by when the link forwarded them, not by when they were sent.
 //!
-//! Each store is judged separately: a command at one store cannot change a lock at another, and the attempt that took
-//! the lock last at a store can only change its own. A command that carries the token of its own acquisition is never
-//! foreign, because the store would have refused it.
+//! Each store is judged separately, because a command affects only one store. A command from that store's latest holder
+//! is never foreign. Neither is a command with a token, because the store rejects a token that does not match.
 
 use std::collections::BTreeMap;
 
@@ -59,7 +58,7 @@ fn acquisitions<'a>(view: &View<'a>) -> Acquisitions<'a> {
                 asked.push(store);
             }
         }
-        // If the log has the grant but not the command that took the lock, the grant's time counts.
+        // If the acquire command is missing from the log, use the time of the grant.
         if let Some(grant) = grant {
             for store in grant.nodes.iter().copied().filter(|store| !asked.contains(store)) {
                 let acquisition = Acquisition { id, attempt, at: grant.at, certain: true };
@@ -73,10 +72,10 @@ fn acquisitions<'a>(view: &View<'a>) -> Acquisitions<'a> {
     acquisitions
 }
 
-/// Check one command against the acquisitions of its lock at its store.
+/// Report `command` as foreign if another attempt held the lock when the store executed it.
 fn judge(id: &AttemptId, lock: &str, command: &Command, acquisitions: &[Acquisition]) -> Option<Finding> {
     let executed = command.executed()?;
-    // The latest acquisition before the command ended all earlier ones.
+    // The holder is the attempt that acquired the lock last before the command ran.
     let before = acquisitions.partition_point(|acquisition| acquisition.at.may_be_before(&executed));
     let last = acquisitions[..before].last()?;
     let held = acquisitions[..before].iter().rev().find(|acquisition| acquisition.certain)?;
@@ -88,7 +87,7 @@ fn judge(id: &AttemptId, lock: &str, command: &Command, acquisitions: &[Acquisit
     if held.id == id || has_ended(executed.at_us) {
         return None;
     }
-    // An attempt that took keys at this store but was not granted the lock loses nothing.
+    // Ignore keys that never became part of a grant. Deleting them takes no lock away.
     let grant = held.attempt.granted.as_ref().filter(|grant| grant.nodes.contains(&store))?;
     let certain = last.certain && held.at.is_before(&executed) && !has_ended(executed.until_us);
     let (foreign, holder) = names(id, held.id);

@@ -1,5 +1,5 @@
-//! The job that a lock guards. Replicas with different strategies may guard the same job with locks of different names,
-//! so whether two locks collide is decided by their jobs and not by their names.
+//! The job that a lock protects. Strategies may use different lock names for the same job, so conflicts are detected by
+//! job and not by lock name.
 
 /// A schedule, or one slot of it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -62,11 +62,11 @@ impl Judge {
         self.verdict_of(View::new(&self.facts, 0, 0), OpenSections::UntilLastReport)
     }
 
-    /// The verdict that the stage shows: on attempts that began at or after `began_us`, and on findings that were
-    /// completed at or after `done_us`. These are the times when the strategy and the guard were last changed.
+    /// The verdict since the last set-up change, as pages show it. It covers attempts begun since `began_us` (the last
+    /// strategy change) and findings completed since `done_us` (the last guard change).
     ///
-    /// Like everything else on the stage, this verdict takes a replica to be inside until the log says that it has
-    /// left. So an overlap counts from the event at which the second replica enters.
+    /// A replica is assumed to be in its critical section until the log says that it left. An overlap therefore counts
+    /// as soon as the second replica enters.
     pub fn verdict_since(&self, began_us: u64, done_us: u64) -> Verdict {
         self.verdict_of(View::new(&self.facts, began_us, done_us), OpenSections::UntilNow)
     }
@@ -102,17 +102,16 @@ impl Judge {
     }
 }
 
-/// The facts, and the times from which on attempts and findings count.
+/// The facts of a run, restricted to the period that is being judged.
 struct View<'a> {
     facts: &'a Facts,
-    /// Attempts that began earlier do not count.
+    /// Attempts that began before this time are not judged.
     began_us: u64,
-    /// Findings that were completed earlier do not count.
+    /// Findings that were completed before this time are dropped.
     done_us: u64,
-    /// All grants that a store confirmed, by schedule, in order of time. Includes those of attempts that do not count.
+    /// All confirmed grants by schedule, in time order. Includes grants from before the judged period.
     grants: BTreeMap<&'a str, Vec<GrantOf<'a>>>,
-    /// The same grants by lock, because each lock counts its own epochs. Each one comes with the highest epoch up to
-    /// then.
+    /// All confirmed grants by lock, because epochs are per lock. Each grant is paired with the highest epoch so far.
     epochs: BTreeMap<&'a str, Vec<(Option<u64>, GrantOf<'a>)>>,
 }
 
@@ -149,7 +148,7 @@ impl<'a> View<'a> {
         View { facts, began_us, done_us, grants, epochs }
     }
 
-    /// The attempts that count.
+    /// The attempts that began in the judged period.
     fn attempts(&self) -> impl Iterator<Item = (&'a AttemptId, &'a AttemptFacts)> {
         let began_us = self.began_us;
         let all = self.facts.attempts.iter().map(|(id, attempt)| (id, &**attempt));
@@ -160,14 +159,14 @@ impl<'a> View<'a> {
         self.facts.attempts.get(id).is_none_or(|attempt| attempt.began_us >= self.began_us)
     }
 
-    /// Keep the findings that count, in the order of their completion.
+    /// Drop findings that were completed before the judged period, and sort the rest by completion time.
     fn counted(&self, mut found: Vec<Finding>) -> Vec<Finding> {
         found.retain(|finding| finding.until_us >= self.done_us);
         found.sort_by_key(|finding| (finding.until_us, finding.completed_by()));
         found
     }
 
-    /// The grants of a lock's job at or after a time, in order of time. Includes grants of other locks for that job.
+    /// All grants since `since_us` of `lock` and of other locks for the same job, in time order.
     fn grants(&self, lock: &'a str, since_us: u64) -> impl Iterator<Item = &GrantOf<'a>> {
         let job = Job::of_lock(lock);
         let of_schedule = self.grants.get(job.schedule).map_or(&[][..], |of_schedule| &of_schedule[..]);
@@ -176,7 +175,7 @@ impl<'a> View<'a> {
     }
 }
 
-/// Short names for two attempts: their replicas, or the full attempt ids if it is one replica.
+/// Name two attempts by their replicas. Uses the full attempt ids if both belong to the same replica.
 fn names(a: &AttemptId, b: &AttemptId) -> (String, String) {
     if a.replica == b.replica { (a.to_string(), b.to_string()) } else { (a.replica.clone(), b.replica.clone()) }
 }
@@ -184,13 +183,13 @@ fn names(a: &AttemptId, b: &AttemptId) -> (String, String) {
 /// What the judge found.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 pub struct Verdict {
-    /// Whether the run still continues, so that more may be found.
+    /// Whether the run is still in progress, so the verdict may change.
     pub provisional: bool,
-    /// Pairs of critical sections of the same job, by different attempts, that intersect. See [`Job`].
+    /// Cases in which two attempts at the same [`Job`] were in their critical sections at once.
     pub overlaps: Vec<Finding>,
     /// The number of accepted effects of each slot. Slots without any have no entry.
     pub effects_per_slot: BTreeMap<Slot, u32>,
-    /// Effects accepted although a newer grant had been answered.
+    /// Effects that the sink accepted after the store had confirmed a newer grant.
     pub stale_effects: Vec<Finding>,
     /// Releases, renewals or expiries that took effect on another attempt's grant.
     pub foreign_releases: Vec<Finding>,
@@ -212,18 +211,18 @@ impl Verdict {
     }
 }
 
-/// One thing that the judge found, with the events that prove it.
+/// A safety violation, with the events that prove it.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 pub struct Finding {
     /// Numbers of the events that prove the finding, in order of time. The last one completes the proof.
     pub events: Vec<u64>,
     /// False if the exact order of the events is unknown: then the finding may be wrong.
     pub certain: bool,
-    /// The beginning of what was found, in microseconds.
+    /// When the violation began, in microseconds.
     pub from_us: u64,
-    /// The end of what was found, in microseconds.
+    /// When the violation ended, in microseconds.
     pub until_us: u64,
-    /// A sentence for the user.
+    /// Describes the violation to the user in one sentence.
     pub text: String,
 }
 

@@ -6,7 +6,7 @@ use super::View;
 use crate::ids::{AttemptId, Slot};
 use crate::machine::Outcome;
 
-/// While a run goes on, a replica may start a slot this much later than the others.
+/// The grace period before a slot counts as missed in a live run. A replica may start this much later than the others.
 const LATE_US: u64 = 500_000;
 
 /// Each replica's outcomes, ordered by slot and then by attempt.
@@ -33,7 +33,7 @@ struct SlotAttempts {
     /// When the last finished attempt ended.
     ended_us: u64,
     total: u32,
-    /// Attempts that may still bring an effect.
+    /// The number of attempts that may still produce an effect.
     open: u32,
     /// Whether an effect was sent that may or may not have arrived.
     has_unsettled_effect: bool,
@@ -45,8 +45,8 @@ impl SlotAttempts {
     }
 }
 
-/// Slots that were fired but have no accepted effect: the missed ones, which cannot get one any more, and the open
-/// ones, which can. Slots that a reset interrupted are in neither list.
+/// Returns the fired slots without an accepted effect, as `(missed, pending)`. Only pending slots can still get an
+/// effect. Slots that a reset interrupted are in neither list.
 pub(super) fn slots_without_effect(view: &View) -> (Vec<Slot>, Vec<Slot>) {
     let facts = view.facts;
     let mut slots: BTreeMap<&Slot, SlotAttempts> = BTreeMap::new();
@@ -73,8 +73,8 @@ pub(super) fn slots_without_effect(view: &View) -> (Vec<Slot>, Vec<Slot>) {
     let wall_ms = facts.wall_ms().unwrap_or(i64::MAX);
     let is_missed = |slot: &Slot, attempts: &SlotAttempts| {
         let is_over = attempts.total > 0 && attempts.open == 0;
-        // If `fire` gave the slot to certain replicas and all of them have finished, no other replica starts it, so
-        // there is nothing to wait for. A wait could even last forever, because time passes only with events here.
+        // Skip the grace period once all replicas that `fire` targeted have finished: no other replica will start the
+        // slot. The period might also never end, because the judge's clock advances only with events.
         let fired = facts.fired.get(slot);
         let are_all_done =
             fired.is_some_and(|fired| attempts.total >= fired.replicas) && !attempts.has_unsettled_effect;
@@ -90,7 +90,7 @@ pub(super) fn slots_without_effect(view: &View) -> (Vec<Slot>, Vec<Slot>) {
         if accepted.contains(slot) || facts.resets_us.iter().any(interrupted) {
             continue;
         }
-        // Open slots are listed even if they began too early to count.
+        // List pending slots even if they began before the judged period.
         if facts.ended.is_none() && !is_missed(slot, &attempts) {
             open.push(slot.clone());
         } else if began_us >= Some(view.began_us) && done_us >= view.done_us {

@@ -1,8 +1,7 @@
-//! Overlaps: pairs of critical sections of the same job, by different attempts, that intersect. The names of their
-//! locks do not matter.
+//! Finds overlaps: two attempts at the same job that are in their critical sections at once. Lock names do not matter.
 //!
-//! A section includes its start but not its end. A paused replica is still inside. A section ends when the attempt
-//! leaves it, when its process is gone, or when the run ends.
+//! A critical section is a half-open interval. It ends when the attempt leaves, its process exits, or the run ends.
+//! Pausing a replica does not end it.
 
 use std::collections::BTreeMap;
 
@@ -11,8 +10,8 @@ use super::{Finding, Job, View, names};
 use crate::ids::AttemptId;
 use crate::log_model::Moment;
 
-/// Limit on the number of overlaps, higher than the longest run of the lab needs. The number of pairs grows with the
-/// square of the log's length, and logs can be imported.
+/// Caps the number of reported overlaps, which can grow quadratically in an imported log. The lab's own runs stay below
+/// the cap.
 pub(super) const MAX_OVERLAPS: usize = 30_000;
 
 /// A critical section. It certainly lasted from `start.until_us` to `end.0`, and perhaps until `end.1`.
@@ -23,10 +22,10 @@ struct Section<'a> {
     end: (u64, u64),
 }
 
-/// How long a section counts as certain while the log does not have its end.
+/// How long a critical section is assumed to last if its end is not logged yet.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum OpenSections {
-    /// Until the latest event of its replica, unless the replica is stopped or waits at a gate.
+    /// Until the replica's latest event. If the replica is paused or waits at a gate, until the end of the log.
     UntilLastReport,
     /// Up to and including the latest time in the log.
     UntilNow,
@@ -43,8 +42,8 @@ pub(super) fn find(view: &View, open: OpenSections) -> Vec<Finding> {
     let mut found = Vec::new();
     for (_, mut sections) in by_schedule {
         sections.sort_by_key(|section| (section.start.at_us, section.start.seq));
-        // Open sections by the job's slot. A slot's lock only collides with locks of the same slot and of the whole
-        // schedule, so only these are compared.
+        // Group unfinished critical sections by slot. A slot's lock conflicts only with the same slot or the whole
+        // schedule, so the other groups need no comparison.
         let mut inside: BTreeMap<Option<i64>, Vec<&Section>> = BTreeMap::new();
         for section in &sections {
             if found.len() >= MAX_OVERLAPS {
@@ -84,15 +83,15 @@ fn end(view: &View, id: &AttemptId, attempt: &AttemptFacts, start: Moment, open:
         let end_us = facts.now_us.saturating_add(1);
         return (end_us, end_us);
     }
-    // The run goes on. A replica that is stopped or waits at a gate is still inside. Any other replica was inside when
-    // it wrote its latest event, but its `left` event may be on the way.
+    // A replica that is paused or waits at a gate is certainly still in its critical section. For other replicas this
+    // is certain only up to their latest event, because a `left` event may be in flight.
     let is_held_up = attempt.gates > 0 || process.is_some_and(|process| process.is_stopped);
     let last_event_us = process.map_or(start.at_us, |process| process.last_event_us);
     let certain = if is_held_up { facts.now_us } else { last_event_us };
     (certain.max(start.at_us), facts.now_us.max(start.at_us))
 }
 
-/// The intersection of two sections, of which `b` started last.
+/// The overlap of two critical sections, if any. `b` must not start before `a`.
 fn intersect(a: &Section, b: &Section) -> Option<Finding> {
     let from_us = b.start.at_us;
     let until_us = a.end.1.min(b.end.1);

@@ -1,7 +1,8 @@
-//! The content of a replica's card: its process, the state machine of its task, and the three witnesses: what the
-//! replica believes, what the store says, and what the sink accepted. Between two witnesses is a joint, which shows
-//! whether they agree. It compares only whether this replica holds the lock, and ignores other differences in the
-//! texts. It is red only if two replicas are in their critical sections, or if an effect is stale or a duplicate.
+//! The content of a replica's card: process state, task state and three witnesses. The witnesses are what the replica
+//! believes, what the store says, and what the sink accepted.
+//!
+//! A joint is the symbol between two witnesses that shows whether they agree. Only lock ownership is compared, not the
+//! displayed texts. A joint is red only if two critical sections overlap, or if an effect is stale or a duplicate.
 
 use locks::event::EffectAnswer;
 use locks::machine::{LockState, Outcome, TaskState};
@@ -13,18 +14,18 @@ use crate::stage::lock::{HoldEnd, Lock};
 use crate::stage::replica::{AttemptView, Process, Replica};
 use crate::stage::track::Effect;
 
-/// A disagreement that is younger than this is probably a message on its way, and is not shown.
+/// A replica and its store may disagree for this long before the card shows it. A message is probably still in flight.
 const IN_TRANSIT_US: u64 = 100_000;
 
-/// Whether two witnesses agree.
+/// The result of comparing two adjacent rows of a card: replica with store, or store with sink.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Joint {
     Equal,
-    /// No store was asked.
+    /// There is no store reading to compare with.
     Open,
-    /// The witnesses disagree without harm.
+    /// The two rows disagree, but no safety rule is violated.
     Differs,
-    /// The witnesses disagree, and this does harm.
+    /// Critical sections overlap, or an effect is stale or a duplicate.
     Harm,
 }
 
@@ -39,7 +40,6 @@ impl Joint {
         }
     }
 
-    /// Whether the two witnesses disagree.
     pub fn is_disagreement(self) -> bool {
         matches!(self, Joint::Differs | Joint::Harm)
     }
@@ -47,7 +47,7 @@ impl Joint {
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Witness {
-    /// The replica that the statement is about, mostly the holder.
+    /// The replica that this row names, usually the lock holder.
     pub of: Option<String>,
     pub value: String,
     /// A detail, shown next to the value.
@@ -58,11 +58,10 @@ fn witness(of: Option<&str>, value: impl Into<String>, note: impl Into<String>) 
     Witness { of: of.map(str::to_owned), value: value.into(), note: note.into() }
 }
 
-/// A replica's card.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Card {
     pub name: String,
-    /// The process id, or the shift of the replica's clock if there is one.
+    /// The process id. If the replica's clock is shifted, the offset is shown instead.
     pub pid: String,
     pub process: Process,
     /// Icon and text of the process's state.
@@ -75,15 +74,15 @@ pub struct Card {
     pub store: Witness,
     /// What the sink accepted for the slot.
     pub sink: Witness,
-    /// The joint between the replica's belief and the store.
+    /// Whether the replica and the store agree.
     pub first: Joint,
-    /// The joint between the store and the sink.
+    /// Whether the store and the sink agree.
     pub second: Joint,
     pub sink_name: String,
 }
 
 impl Card {
-    /// Whether the witnesses agree. A store that was not asked does not disagree.
+    /// Whether replica, store and sink agree. A missing store reading counts as agreement.
     pub fn agrees(&self) -> bool {
         !self.first.is_disagreement() && !self.second.is_disagreement()
     }
@@ -155,7 +154,7 @@ fn belief(stage: &Stage, replica: &Replica, attempt: Option<&AttemptView>, name:
         };
         let note = match grant.trusted_until_us {
             None => "no deadline".to_owned(),
-            // This time is not a lease: Postgres ends a transaction that is idle until then.
+            // This deadline is Postgres' idle-in-transaction timeout, not the end of a lease.
             Some(until) if until > now_us && idle_bound_ms(stage).is_some() => {
                 format!("idle limit in {}", words::ms(until - now_us))
             }
@@ -176,7 +175,7 @@ fn belief(stage: &Stage, replica: &Replica, attempt: Option<&AttemptView>, name:
     witness(None, "holds nothing", note)
 }
 
-/// How long the holder's transaction may be idle, if the lock is a transaction.
+/// The idle-in-transaction timeout of a row lock. `None` for other locks, or if the timeout is disabled.
 fn idle_bound_ms(stage: &Stage) -> Option<u64> {
     let bounded = stage.setup.strategy.mutant.as_deref() != Some("no-bound");
     let is_row_lock = stage.strategy()?.lock_at == LockAt::RowLock;
@@ -230,7 +229,7 @@ fn first_joint(
     let believes = attempt.is_some_and(|attempt| believes_to_hold(replica, attempt));
     let is_inside = attempt.is_some_and(AttemptView::is_inside);
     let denied = if is_inside && inside > 1 { Joint::Harm } else { Joint::Differs };
-    // No store was asked, or the store that was asked does not count any more, because the strategy has changed.
+    // There is nothing to compare with if the strategy uses no store, or if the grant predates a strategy change.
     if !stage.asks_a_store() || attempt.is_some_and(|attempt| believes && !stage.concerns(attempt)) {
         return match (is_inside, inside) {
             (true, 2..) => Joint::Harm,
@@ -250,8 +249,8 @@ fn first_joint(
             (false, false) => Joint::Open,
         }
     } else if held_here {
-        // The store names this replica, but the replica does not believe that it holds the lock. Either it died, or a
-        // message is on its way.
+        // The store lists this replica as the holder, but the replica does not know it. Either the replica died, or a
+        // message is in flight.
         let young = now_us.saturating_sub(lock.since_us) < IN_TRANSIT_US;
         let giving_back = attempt.is_some_and(|attempt| {
             attempt.state == TaskState::Releasing
@@ -263,7 +262,7 @@ fn first_joint(
     }
 }
 
-/// What the sink accepted for this replica's slot, and whether that does harm.
+/// Summarise the accepted effects of this replica's slot, and flag stale or duplicate ones.
 fn sink_accepted(
     stage: &Stage,
     name: &str,

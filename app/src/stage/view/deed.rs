@@ -1,13 +1,13 @@
-//! Confirms an action in a live run while the page shows an earlier moment, where its effect is not visible.
+//! Confirmation messages for actions taken while a live run is rewound. The user cannot see their results yet.
 
 use serde_json::Value;
 
 use super::words;
 
-/// Describe an action, given as in scenario files. `ahead_us` is the time between the displayed moment and the end of
-/// the run.
+/// Build the confirmation message for `action`, which is in scenario format. `ahead_us` is how far the live run is
+/// ahead of the playhead.
 pub fn in_live_run(action: &Value, ahead_us: u64) -> String {
-    // An action on a node is nested one level deeper.
+    // Actions on a Redis node are nested under the key `node`.
     let (name, what) = first(action.get("node").unwrap_or(action)).unzip();
     let name = name.map_or("", String::as_str);
     let mut to = Vec::new();

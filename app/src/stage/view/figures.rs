@@ -1,22 +1,22 @@
-//! The judge's six figures. In a live run they count from the last change of strategy or guard, so that
-//! the reader sees the effect of the change.
+//! The six counters that summarise a verdict. In a live run they restart when the strategy or guard changes, so that
+//! the user sees what the change did.
 
 use locks::judge::{Finding, Verdict};
 
 use super::{listed, words};
 use crate::stage::Stage;
 
-/// Explains the figure "overlaps".
+/// Tooltip of the "overlaps" counter.
 const OVERLAPS: &str =
     "Pairs of replicas that were inside at the same time. A replica is inside until the log says that it has left";
 
-/// Explains the figure "takeover".
+/// Tooltip of the "takeover" time.
 pub const TAKEOVER: &str = "Time from the latest fault on a holder until another replica was granted its lock";
 
-/// Explains the figure "missed".
+/// Tooltip of the "missed" counter.
 pub const MISSED: &str = "Slots that were due but have no accepted effect, and no attempt can send one any more";
 
-/// Explains the figure "missed" while it is not final.
+/// Tooltip of the "missed" counter while a slot is pending.
 const NOT_YET: &str = "A slot is not settled yet, so it is not known whether it will be missed";
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -24,25 +24,26 @@ pub struct Figure {
     /// The number, with its unit.
     pub value: String,
     pub name: &'static str,
-    /// An explanation, if the name is not enough.
+    /// The tooltip. Empty if the name needs no explanation.
     pub title: &'static str,
     /// Whether the value is a violation.
     pub harm: bool,
-    /// The event that proves the latest violation. At that event, the figure has its present value.
+    /// The `seq` of the event that proves the latest violation. The counter reached its current value at that event.
     pub event: Option<u64>,
 }
 
-/// The figures since the last change of strategy or guard.
+/// Compute the verdict's counters since the last change of strategy or guard.
 pub fn figures(stage: &Stage) -> Vec<Figure> {
     figures_of(stage, &stage.verdict, stage.guard_seq)
 }
 
-/// The figures of the whole run.
+/// Compute the verdict's counters for the whole run.
 pub fn whole_figures(stage: &Stage) -> Vec<Figure> {
     figures_of(stage, &stage.whole_verdict(), 0)
 }
 
-/// `first_seq` is the event from which the figures count. An overlap can begin earlier, but its link must not lead there.
+/// Build the counters, each with a link to its evidence. Counting starts at event `first_seq`. Links never point before
+/// that event, even if an overlap began earlier.
 fn figures_of(stage: &Stage, verdict: &Verdict, first_seq: u64) -> Vec<Figure> {
     let count = |found: &[Finding]| found.iter().filter(|found| found.certain).count() as u64;
     let figure = |n: u64, one: &'static str, many: &'static str, allowed: u64, event: Option<u64>| Figure {
@@ -53,7 +54,7 @@ fn figures_of(stage: &Stage, verdict: &Verdict, first_seq: u64) -> Vec<Figure> {
         event: event.filter(|_| n > allowed).map(|seq| seq.max(first_seq)),
     };
     let found = |one, many, found: &[Finding]| {
-        // Events can arrive late, so the proof is complete at the highest number, not at the latest time.
+        // Events can arrive late, so link to the evidence with the highest `seq`, not the latest timestamp.
         let proofs = found.iter().filter(|found| found.certain).flat_map(|found| &found.events);
         figure(count(found), one, many, 0, proofs.max().copied())
     };
@@ -75,7 +76,7 @@ fn figures_of(stage: &Stage, verdict: &Verdict, first_seq: u64) -> Vec<Figure> {
     ]
 }
 
-/// Slots that were missed. A dash instead of 0 while a slot may still be missed.
+/// The counter of missed slots. Shows a dash instead of 0 while a slot is pending.
 fn missed(verdict: &Verdict) -> Figure {
     let count = verdict.missed_slots.len() as u64;
     let (value, title) = match count {
@@ -85,15 +86,15 @@ fn missed(verdict: &Verdict) -> Figure {
     Figure { value, name: "missed", title, harm: count > 0, event: None }
 }
 
-/// The latest accepted effect of a slot with the most effects.
+/// The `seq` of the latest accepted effect among the slots with the most effects.
 fn worst_duplicate(stage: &Stage, verdict: &Verdict) -> Option<u64> {
     let most = verdict.most_effects();
     let mut effects = stage.judge.accepted_effects().iter();
     effects.rfind(|effect| verdict.effects_per_slot.get(&effect.slot) == Some(&most)).map(|effect| effect.at.seq)
 }
 
-/// Says which slots are not settled yet. There is a text for as long as the run is live, so that the content below does
-/// not move when a slot is settled.
+/// The status line about pending slots. A live run always has this line, so the layout does not jump when a slot
+/// settles.
 pub fn pending(stage: &Stage) -> Option<String> {
     stage.ended.is_none().then(|| match stage.verdict.open_slots.as_slice() {
         [] => "no slot pending".to_owned(),
@@ -102,7 +103,7 @@ pub fn pending(stage: &Stage) -> Option<String> {
     })
 }
 
-/// Says how many slots were settled more than once since the last change of strategy or guard, if any.
+/// Report how many slots have duplicate effects since the last change of strategy or guard. `None` if no slot has.
 pub fn duplicates(stage: &Stage) -> Option<String> {
     let slots = stage.verdict.effects_per_slot.iter().filter(|(_, effects)| **effects > 1);
     let mut schedules: Vec<&str> = slots.map(|(slot, _)| slot.schedule.as_str()).collect();
@@ -115,7 +116,7 @@ pub fn duplicates(stage: &Stage) -> Option<String> {
     Some(format!("{} settled {slots} of {} more than once", stage.setup.sink, listed(&schedules)))
 }
 
-/// Says what the figures count. `None`: the whole run, which has only one schedule.
+/// Name the schedules and the period that the counters cover. `None` if they cover a whole run with one schedule.
 pub fn scope(stage: &Stage) -> Option<String> {
     let mut parts = Vec::new();
     if stage.catalog.len() > 1 {

@@ -1,7 +1,7 @@
-//! What each guard would do with an effect that comes too late or a second time. The panel shows the first of these
-//! effects that exists: an effect on its way; an effect that a holder could send now although it has lost the lock; the
-//! latest effect that the sink received. The guards' own code decides, from what the sink and the lock knew at that
-//! time. This module only displays the result.
+//! The panel that shows how each guard would treat a stale or duplicate effect.
+//!
+//! The panel prefers an effect in flight. Next comes an effect that a former holder could still send, and then the
+//! latest effect that reached the sink. The real guard code decides, using the state of sink and lock at that time.
 
 use locks::event::EffectAnswer;
 use locks::guard::{Guard, Seen, rejects};
@@ -13,21 +13,18 @@ use crate::stage::Stage;
 use crate::stage::replica::Process;
 use crate::stage::track::{Effect, Flight};
 
-/// The decision of a guard.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Decision {
-    /// The guard accepts the effect.
     Accepts,
-    /// The guard rejects the effect.
     Rejects,
     /// The guard compares epochs, and the grant has none.
     Unknown,
 }
 
-/// The decision of one guard, or of no guard.
+/// One row of the guard panel: whether a guard accepts the effect, and why.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Rung {
-    /// The guard that decides. `None`: the decision without a guard.
+    /// `None` for the row that shows an unguarded sink.
     pub guard: Option<Guard>,
     pub decision: Decision,
     /// The reason, in a few words.
@@ -45,7 +42,7 @@ pub struct Ladder {
     pub title: String,
     /// A detail, shown next to the heading.
     pub note: String,
-    /// The decisions: first without a guard, then of each guard from weak to strong.
+    /// The unguarded sink comes first, then the guards from weakest to strongest.
     pub rungs: Vec<Rung>,
 }
 
@@ -55,14 +52,14 @@ struct Subject<'a> {
     lock: LockName,
     slot: &'a Slot,
     epoch: Option<u64>,
-    /// How many effects the sink had settled before this effect.
+    /// The number of effects that the sink accepted or rejected before this one.
     before: usize,
     at_us: u64,
     title: String,
     note: String,
 }
 
-/// The guards' decisions for a schedule. `None` if no effect has come too late or a second time so far.
+/// Compute the guard panel for a schedule. `None` if there is no stale or duplicate effect to show.
 pub fn ladder(stage: &Stage, schedule: &str, now_us: u64) -> Option<Ladder> {
     let subject = in_flight(stage, schedule, now_us)
         .or_else(|| not_sent_yet(stage, schedule, now_us))
@@ -96,7 +93,7 @@ fn accepted<'a>(effects: &'a [Effect], slot: &'a Slot) -> impl Iterator<Item = &
     effects.iter().filter(move |effect| effect.slot == *slot && effect.answer == EffectAnswer::Accepted)
 }
 
-/// Whether an attempt is too late: another attempt has entered under the same lock, or the slot has an effect.
+/// Whether an attempt was overtaken: a newer holder entered its critical section, or the slot has an accepted effect.
 fn is_late(stage: &Stage, id: &AttemptId, slot: &Slot) -> bool {
     let sections = &stage.track.sections;
     let own = sections.iter().find(|section| section.attempt == *id);
@@ -158,7 +155,7 @@ fn not_sent_yet<'a>(stage: &'a Stage, schedule: &str, now_us: u64) -> Option<Sub
 
 fn settled<'a>(stage: &'a Stage, schedule: &str) -> Option<Subject<'a>> {
     let effects = &stage.track.effects;
-    // Effects from before the last change of strategy say nothing about the current one.
+    // Ignore effects that arrived under an earlier strategy.
     let now = &stage.setup.strategy;
     let since_us =
         stage.history.iter().rev().take_while(|era| era.strategy == *now).last().map_or(0, |era| era.from_us);
@@ -181,7 +178,7 @@ fn settled<'a>(stage: &'a Stage, schedule: &str) -> Option<Subject<'a>> {
     })
 }
 
-/// What the sink and the lock knew at the time of the effect.
+/// Reconstruct the epochs and the effect count that the guards see when the effect arrives.
 fn seen_before(stage: &Stage, subject: &Subject<'_>) -> Seen {
     let before = stage.track.effects.get(..subject.before).unwrap_or_default();
     let of_lock = before.iter().filter(|e| e.lock == subject.lock && e.answer == EffectAnswer::Accepted);
@@ -194,7 +191,6 @@ fn seen_before(stage: &Stage, subject: &Subject<'_>) -> Seen {
     }
 }
 
-/// The reason for a guard's decision.
 fn why(guard: Guard, epoch: Option<u64>, seen: &Seen) -> String {
     match (guard, epoch) {
         (Guard::UniqueSlot, _) if seen.effects_of_slot > 0 => "the slot is settled".to_owned(),

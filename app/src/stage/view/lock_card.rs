@@ -10,11 +10,10 @@ use super::words;
 use crate::stage::Stage;
 use crate::stage::lock::{HoldEnd, PreviousHold};
 
-/// The content of the panel.
 #[derive(Clone, Debug, PartialEq)]
 pub struct LockCard {
     pub name: String,
-    /// Where the information comes from.
+    /// Names the store that reported the lock, such as `as postgres reports it`.
     pub source: String,
     pub ring: Ring,
     pub holder: Option<String>,
@@ -22,13 +21,13 @@ pub struct LockCard {
     pub epoch: String,
     /// The current token, or a dash.
     pub token: String,
-    /// The nodes that have the token, if the lock uses several.
+    /// The Redis nodes that store the holder's token. `None` unless the lock spans several nodes.
     pub nodes: Option<String>,
-    /// The previous holder, and how its hold ended.
+    /// The previous holder, and how it lost or released the lock.
     pub before: String,
     /// `None`: the strategy asks no store.
     pub state: Option<LockState>,
-    /// The transitions that led to the state, since the previous hold.
+    /// The arrows to highlight in the state diagram: the lock's transitions since the previous holder.
     pub path: Vec<Transition>,
 }
 
@@ -51,7 +50,7 @@ pub fn lock_card(stage: &Stage, schedule: &str, now_us: u64) -> LockCard {
     let dash = || "–".to_owned();
     let held = lock.is_some_and(|lock| lock.state == LockState::Held);
     let was_taken = lock.and_then(|lock| lock.before.as_ref()).is_some_and(|before| was_taken(stage, before));
-    // If a hold is over and nobody has taken the lock since, its holder is already shown as the current one.
+    // The panel names the last holder until the lock is acquired again. Do not also list it as the previous holder.
     let is_shown_as_holder =
         |before: &&PreviousHold| !held && before.owner.is_some() && lock.is_some_and(|lock| lock.owner == before.owner);
     let earlier = lock.and_then(|lock| lock.before.as_ref()).filter(|before| !is_shown_as_holder(before));
@@ -61,8 +60,8 @@ pub fn lock_card(stage: &Stage, schedule: &str, now_us: u64) -> LockCard {
         let end = match before.end {
             HoldEnd::Expired => "expired",
             HoldEnd::Released if !was_taken => "released",
-            // The owner has not released the lock. Either the current holder has overwritten it, or it was taken away:
-            // by a replica that released a lock it did not hold, or by a store that lost its memory.
+            // The owner did not release the lock. Either the current holder overwrote it, another replica deleted it,
+            // or the store lost its data.
             HoldEnd::Released if held => "overwritten",
             HoldEnd::Released => "taken away",
         };
@@ -100,7 +99,8 @@ pub fn lock_card(stage: &Stage, schedule: &str, now_us: u64) -> LockCard {
     }
 }
 
-/// Whether a hold ended although its owner had not released it. Only known while that attempt is the owner's latest.
+/// Whether the previous holder's lock was removed before the holder released it. Returns `false` once that replica has
+/// started a newer attempt.
 fn was_taken(stage: &Stage, before: &PreviousHold) -> bool {
     let Some(owner) = before.owner.as_ref().filter(|_| before.end == HoldEnd::Released) else { return false };
     let attempts = stage.replicas.get(&owner.replica).into_iter().flat_map(|replica| replica.attempts.values());
@@ -110,8 +110,8 @@ fn was_taken(stage: &Stage, before: &PreviousHold) -> bool {
     })
 }
 
-/// For locks on several Redis nodes: the number of nodes that must have the token, the number of all nodes, and the
-/// nodes that have it.
+/// Return the quorum size, the node count and the nodes that store `token`. `None` unless the lock spans several Redis
+/// nodes.
 fn nodes(stage: &Stage, lock: &str, token: Option<&Token>) -> Option<(u8, u8, Vec<String>)> {
     let LockAt::Keys { nodes: all @ 2.., quorum } = stage.strategy()?.lock_at else { return None };
     let Some(token) = token else { return Some((quorum, all, Vec::new())) };

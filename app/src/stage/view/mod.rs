@@ -4,10 +4,10 @@
 //! | module | what it computes |
 //! |---|---|
 //! | [`caption`] | the current situation in one sentence |
-//! | [`card`] | a replica: its process, its task's state, the three witnesses and their joints |
+//! | [`card`] | a replica: its process, its task's state, and whether store and sink agree with it |
 //! | [`deed`] | confirms an action whose effect is not visible at the playhead |
-//! | [`figures`] | the judge's figures |
-//! | [`ladder`] | what each guard would do with a late or second effect |
+//! | [`figures`] | the counters that summarise the verdict |
+//! | [`ladder`] | what each guard would do with a stale or duplicate effect |
 //! | [`lock_card`] | the lock: holder, epoch, time to live, state |
 //! | [`ring`] | the remaining time to live |
 //! | [`timeline`] | lanes and marks, as a picture and as a table |
@@ -42,12 +42,12 @@ pub fn hue(name: &str) -> char {
     }
 }
 
-/// ` epoch 7`, with a leading space; empty without an epoch.
+/// Format an epoch as a suffix, such as ` epoch 7`. Returns an empty string for `None`.
 fn epoch_words(epoch: Option<u64>) -> String {
     epoch.map(|epoch| format!(" epoch {epoch}")).unwrap_or_default()
 }
 
-/// `A`, `A and B`, `A, B and C`.
+/// Join names as in a sentence: `A`, `A and B`, `A, B and C`.
 fn listed(names: &[&str]) -> String {
     match names {
         [] => String::new(),

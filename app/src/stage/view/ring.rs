@@ -1,5 +1,5 @@
-//! The remaining time to live of a lock, for a ring that shrinks. The ring is dashed if the lock is expired, and empty
-//! if the lock is free.
+//! The countdown ring that shows a lock's remaining time to live. The ring is dashed for an expired lock, and empty for
+//! a free one.
 
 use locks::machine::LockState;
 
@@ -10,7 +10,7 @@ use crate::stage::lock::Lock;
 pub struct Ring {
     /// The part of the lease that is left, from 0 to 1.
     pub part: f64,
-    /// The colour of that part. See [`hue`].
+    /// The colour of the ring's arc. See [`hue`].
     pub hue: char,
     /// The large text inside the ring.
     pub value: String,
@@ -20,7 +20,7 @@ pub struct Ring {
     pub label: String,
 }
 
-/// `lock` is `None` if the strategy asks no store.
+/// Compute the countdown ring. `lock` is `None` if the strategy uses no store.
 pub fn ring(lock: Option<&Lock>, now_us: u64) -> Ring {
     let grey = |part, value: &str, note: &str, label: &str| Ring {
         part,

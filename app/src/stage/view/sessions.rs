@@ -1,5 +1,5 @@
-//! A stored run of the homework. Its actors are database sessions in a sandbox, not replicas with critical sections. So
-//! it is shown as a list of steps, each with its answer and the changes that it made.
+//! Shows a graded homework run as a list of steps, each with its replies and data changes. Such a run consists of
+//! database sessions in a sandbox, so there are no critical sections to draw.
 
 use std::collections::BTreeMap;
 
@@ -8,12 +8,12 @@ use locks::action::{Action, Wait};
 use locks::event::{Event, Kind, Param, Reply};
 use serde_json::Value;
 
-/// One step of the schedule and its results.
+/// One step of a grading run, with its results.
 #[derive(Clone, Debug, PartialEq, BorshSerialize, BorshDeserialize)]
 pub struct Step {
     /// The event that began the step.
     pub seq: u64,
-    /// The session. `None`: the grader itself.
+    /// The session that ran the step. `None` for the grader's own steps.
     pub session: Option<String>,
     pub action: String,
     pub answers: Vec<String>,
@@ -38,7 +38,7 @@ pub fn steps<'a>(events: impl Iterator<Item = &'a Event>) -> Option<Vec<Step>> {
                 step.changes.push(key_change(key, value.as_deref(), *pttl_ms));
             }
             (Kind::Trouble { problem }, Some(step)) => step.violation = Some(problem.text.clone()),
-            // Attempts at slots are made by replicas, so this run is shown on the stage.
+            // Only real replicas log `SlotDue`. Their runs get the normal view with a timeline.
             (Kind::SlotDue { .. }, _) => return None,
             _ => {}
         }
@@ -51,9 +51,9 @@ fn step(seq: u64, action: &Action) -> Step {
         Action::Session(fields) => session_action(fields),
         Action::Wait(Wait::Ms(ms)) => (None, format!("waits {ms} ms")),
         Action::Wait(Wait::Blocked { replica, .. }) => {
-            (None, format!("waits until {replica} is blocked by a lock, or has its answer"))
+            (None, format!("waits until {replica} is blocked by a lock, or gets its reply"))
         }
-        Action::Elapse { ms } => (None, format!("lets {ms} ms of every lease pass")),
+        Action::Elapse { ms } => (None, format!("fast-forwards every lease by {ms} ms")),
         Action::Sql(sql) => (None, sql.clone()),
         Action::Redis { command, .. } => (None, command.clone()),
         other => (None, other.to_toml_inline()),
@@ -69,7 +69,7 @@ fn session_action(fields: &BTreeMap<String, Value>) -> (Option<String>, String) 
         "begin" => "begins a transaction".to_owned(),
         "commit" => "commits".to_owned(),
         "rollback" => "rolls back".to_owned(),
-        "answer" => "runs to its end, and gets its answer".to_owned(),
+        "answer" => "finishes its pending request and gets the reply".to_owned(),
         "pass" => "passes the gate".to_owned(),
         "submit" => format!("runs the answer with {with}"),
         "send" if fields.contains_key("own") => format!("sends {}", text("sql")),

@@ -4,7 +4,7 @@ use locks::event::{EndReason, Whose};
 use locks::guard::Guard;
 use locks::setup::{Handler, SetupChange};
 
-/// Milliseconds with a thin separator: `519 ms`, `1,628 ms`.
+/// Format as milliseconds with thousands separators: `519 ms`, `1,628 ms`.
 pub fn ms(us: u64) -> String {
     format!("{} ms", grouped(us / 1000))
 }
@@ -67,7 +67,7 @@ pub fn token(text: &str) -> String {
     }
 }
 
-/// Guards as scenario files name them.
+/// Format a list of guards, using their names in scenario files.
 pub fn guards(guards: &[Guard]) -> String {
     match guards {
         [] => "none".to_owned(),
@@ -75,7 +75,7 @@ pub fn guards(guards: &[Guard]) -> String {
     }
 }
 
-/// A handler as scenario files name it.
+/// The handler's name in scenario files.
 pub fn handler(handler: Handler) -> &'static str {
     match handler {
         Handler::Cooperative => "cooperative",
@@ -84,7 +84,7 @@ pub fn handler(handler: Handler) -> &'static str {
     }
 }
 
-/// Explains a handler: what the work does when its grant is over.
+/// Help text that says how a handler reacts when its lease ends.
 pub fn handler_text(handler: Handler) -> &'static str {
     match handler {
         Handler::Cooperative => "stops working when it learns that its grant is over",
@@ -93,7 +93,7 @@ pub fn handler_text(handler: Handler) -> &'static str {
     }
 }
 
-/// Explains a guard: what it checks at the sink.
+/// Help text that says which effects a guard rejects.
 pub fn guard_text(guard: Guard) -> &'static str {
     match guard {
         Guard::MaxSeen => "rejects an epoch lower than the highest that the sink accepted for the lock",
@@ -170,7 +170,7 @@ pub fn signed(ms: i64) -> String {
     format!("{sign} {} ms", grouped(ms.unsigned_abs()))
 }
 
-/// The heading of a problem, by who is responsible for it.
+/// The heading of an error message. It tells the user who caused the error.
 pub fn whose(whose: Whose) -> &'static str {
     match whose {
         Whose::Yours => "This is not possible",

@@ -19,6 +19,7 @@ pub const EXERCISE: Exercise = Exercise {
         "Stop replica A after its last check of the lease, and before it sends its effect.",
         "If you hold back A's requests to N Redis nodes, then N - 2 of the other nodes must lose A's key before B can \
          get a quorum.",
-        "Under the guard current-epoch, with which number does the sink compare the effect's epoch? Did B's grant change it?",
+        "The guard current-epoch checks each effect against a stored epoch. Where is that epoch stored, and what \
+         happens to it when B acquires the lock?",
     ],
 };

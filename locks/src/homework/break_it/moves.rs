@@ -1,5 +1,5 @@
-//! Reads the learner's moves from TOML and translates them into a scenario. Each move is one step. The first step,
-//! which fires the slot, is given.
+//! Parses the learner's moves from TOML and translates each into a scenario step. A step that fires the slot is
+//! prepended automatically.
 
 use crate::homework::Mistake;
 use crate::scenario::Scenario;
@@ -48,9 +48,9 @@ pub struct Part {
     /// The name of this part's table in the learner's file.
     pub name: &'static str,
     pub strategy: &'static str,
-    /// Whether `elapse` is allowed, which makes all leases expire.
+    /// Whether the learner may use the `elapse` move, which expires all leases.
     pub can_elapse: bool,
-    /// The shortest solution that is known.
+    /// The number of moves in the shortest known solution.
     pub fewest_moves: usize,
 }
 
@@ -77,7 +77,7 @@ struct Move {
 }
 
 impl Answer {
-    /// Parses the learner's answer. Fails with the first mistake in it.
+    /// Parses the learner's submission. Returns the first error if it is invalid.
     pub fn read(text: &str) -> Result<Answer, Mistake> {
         let mut problems = Problems::default();
         let root = Node::of_toml(text, &mut problems);
@@ -85,7 +85,7 @@ impl Answer {
         match (read, problems.in_text(text).into_iter().next()) {
             (Some(read), None) => Ok(read),
             (_, Some(problem)) => Err(Mistake::of(problem)),
-            // Should never happen: a reader that returns `None` also adds a problem.
+            // Unreachable: the parser records an error whenever it returns `None`.
             (None, None) => Err(Mistake { message: "no moves".to_owned(), ..Mistake::default() }),
         }
     }
@@ -183,7 +183,7 @@ fn allowed_moves(part: &Part) -> String {
     forms.join(", ") + "; A or B, and the gates enter, effect, leave"
 }
 
-/// One move as a step of a scenario.
+/// Translates a move into the TOML of a scenario step. `None` if the move is invalid in this part.
 fn step(part: &Part, text: &str) -> Option<String> {
     let words: Vec<&str> = text.split_whitespace().collect();
     let is_replica = |name: &&str| matches!(*name, "A" | "B");

@@ -1,4 +1,4 @@
-//! Reads the learner's choices from TOML. An invalid file is refused with line and column.
+//! Parses the learner's choices from TOML. Errors carry a line and column.
 
 use super::stories::STORIES;
 use crate::guard::Guard;
@@ -11,7 +11,7 @@ use crate::strategy;
 /// The leases that can be chosen.
 const LEASES_MS: [u64; 4] = [500, 1500, 5000, 30_000];
 
-/// The choice for one story.
+/// The lock configuration that the learner chose for one use case.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Choice {
     pub strategy: StrategyName,
@@ -23,7 +23,7 @@ pub struct Choice {
 }
 
 impl Choice {
-    /// The choice in a few words.
+    /// Summarises the chosen strategy, guard and lease in one line.
     pub fn words(&self) -> String {
         let guard = self.guard.map_or_else(|| "none".to_owned(), |guard| guard.to_string());
         let renewed = if self.renew { ", renewed" } else { "" };
@@ -31,7 +31,7 @@ impl Choice {
     }
 }
 
-/// Reads the choices for all stories, in their order. `Err`: the first mistake.
+/// Parses one choice for each entry of `STORIES`, in order. Returns the first error if the file is invalid.
 pub fn read(text: &str) -> Result<Vec<Choice>, Mistake> {
     let mut problems = Problems::default();
     let root = Node::of_toml(text, &mut problems);
@@ -39,7 +39,7 @@ pub fn read(text: &str) -> Result<Vec<Choice>, Mistake> {
     match (read, problems.in_text(text).into_iter().next()) {
         (Some(read), None) => Ok(read),
         (_, Some(problem)) => Err(Mistake::of(problem)),
-        // Should never happen: a reader that returns `None` also adds a problem.
+        // Unreachable: the parser records an error whenever it returns `None`.
         (None, None) => Err(Mistake { message: "the answer contains no choices".to_owned(), ..Mistake::default() }),
     }
 }

@@ -1,5 +1,5 @@
-//! Exercise 8: choose a strategy, a guard and parameters for each of six stories from production. The server plays the
-//! stories' faults against the choices.
+//! Exercise 8: choose a strategy, a guard and parameters for six production use cases ("stories"). The server tests
+//! each choice by injecting that story's faults.
 
 pub mod choices;
 pub mod stories;

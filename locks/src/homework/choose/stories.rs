@@ -17,7 +17,7 @@ pub struct Story {
     pub forbids_overlaps: bool,
     /// Whether each slot must have at most one effect, and no stale one.
     pub forbids_duplicates: bool,
-    /// Whether replicas must work on different slots at the same time. Otherwise the slots would take too long.
+    /// Whether different slots must run in parallel, because running them one by one would be too slow.
     pub needs_concurrent_slots: bool,
     /// Whether each slot must have an effect.
     pub needs_every_slot: bool,

@@ -8,7 +8,7 @@ const SEEDS: u64 = 30;
 /// The number of steps in a randomly generated schedule.
 const SERIES_STEPS: usize = 25;
 
-/// Plan types that are disabled together, to force other query plans.
+/// Groups of Postgres planner methods. Each group is disabled in turn, to force a different query plan.
 const DISABLED_PLANS: [&[&str]; 7] = [
     &["hashjoin"],
     &["mergejoin", "hashjoin"],
@@ -27,7 +27,7 @@ fn submit(by: Replica, number: usize) -> Step {
     Step::Submit(by, claim_args(by, number))
 }
 
-/// Inserts slots in this order: id, seconds until the slot fires (negative if it is past), and state.
+/// Inserts one slot per `(id, seconds until it fires, state)` tuple. Negative seconds lie in the past.
 fn insert_slots(rows: &[(i64, i64, &str)]) -> Step {
     let rows = rows.iter().map(|(id, in_s, state)| {
         let by = if *state == "due" { "null, null" } else { "'Z', 'Z-1'" };
@@ -44,7 +44,7 @@ fn insert_many(first_id: i64, count: i64) -> Step {
     ))
 }
 
-/// The beginning of the statement by which the grader locks all slots above an id.
+/// The SQL prefix that [`lock_above`] writes and [`locked_above`] parses.
 const LOCK_ABOVE: &str = "select from slot where id > ";
 
 /// Locks every slot above this id until the replica's transaction ends, as if it were claiming them.
@@ -59,7 +59,8 @@ pub fn locked_above(sql: &str) -> Option<i64> {
 
 const NOW: &str = "clock_timestamp()";
 
-/// Inserts due slots in this order: id, schedule, and microseconds from `base` (a SQL expression) to the firing time.
+/// Inserts one slot in state `due` per `(id, schedule, offset)` tuple. The slot fires `offset` microseconds after
+/// `base`, a SQL expression.
 fn insert_due(base: &str, rows: &[(i64, &str, i64)]) -> Step {
     let rows = rows.iter().map(|(id, schedule, in_us)| format!("({id}, '{schedule}', {in_us})"));
     Step::Sql(format!(
@@ -209,7 +210,7 @@ pub fn schedules() -> Vec<Schedule> {
     all
 }
 
-/// Schedules that test which slot is the earliest that is due and free.
+/// Schedules that check that the submission claims the earliest slot that is due and unlocked.
 fn about_order() -> [Schedule; 6] {
     const MINUTE_US: i64 = 60_000_000;
     let zone = |by: Replica, zone: &str| Step::Set(learner(by), "TimeZone", zone.to_owned());

@@ -1,4 +1,4 @@
-//! Exercise 5: the statement by which a sink accepts a write only from the lock's newest holder.
+//! Exercise 5: write a SQL statement that accepts a ledger entry only from the lock's newest holder.
 
 mod reasons;
 pub mod schedules;
@@ -24,7 +24,7 @@ pub const EXERCISE: Exercise = Exercise {
     ],
 };
 
-/// How the server grades an answer: tables, schedules and explanations of mistakes.
+/// The tables, test schedules and error explanations that the server uses to grade a submission.
 pub const SQL: SqlExercise = SqlExercise {
     exercise: &EXERCISE,
     environment: Environment {

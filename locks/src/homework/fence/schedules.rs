@@ -7,7 +7,7 @@ const SEEDS: u64 = 40;
 /// The number of grants and writes in a random series.
 const SERIES_STEPS: usize = 40;
 
-/// Grants the lock to `holder`, without the learner's statement.
+/// Grants the lock to `holder` by writing the lock's row directly.
 fn grant(lock: &str, epoch: i64, holder: &str) -> Step {
     Step::Sql(format!(
         "insert into lock (name, epoch, token, holder, expires_at) \
@@ -17,7 +17,7 @@ fn grant(lock: &str, epoch: i64, holder: &str) -> Step {
     ))
 }
 
-/// The replica takes the lock over, in the grader's session.
+/// The grader takes over the lock on behalf of replica `by`.
 fn take_over(by: Replica) -> Step {
     Step::SendOwn(
         by,
@@ -168,8 +168,8 @@ pub fn schedules() -> Vec<Schedule> {
     all
 }
 
-/// Random grants and writes on three locks. Some writes carry an old epoch or one that was never granted. A write with
-/// a granted epoch comes from the replica that got it. Each lock counts its own slots.
+/// Generates random grants and writes on three locks. Some writes carry a stale epoch, or one that was never granted. A
+/// granted epoch is only used by its holder. Slots are numbered per lock.
 fn random_series(seed: u64) -> Schedule {
     const LOCKS: [&str; 3] = ["settle", "dispatch", "digest"];
     const REPLICAS: [Replica; 3] = ["A", "B", "C"];

@@ -1,18 +1,18 @@
-//! Describes a violation in words, for the page and the command line.
+//! Formats the model checker's counterexample for the page and the command line.
 
 use super::search::{MAX_CALM_TICK, MAX_TICK, Trace, Violation};
 use super::state::{Answer, Call, Move, Phase, Row, State, Timer};
 use super::table::{Base, Table};
 use crate::homework::Failure;
 
-/// One move in words, with the state after it.
+/// One line of a counterexample: a move and the resulting state.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TraceLine {
     pub tick: u8,
     pub what: String,
     /// Replica A's state and deadline, as text.
     pub a: String,
-    /// The store's row.
+    /// The lock's row in the store, as text.
     pub row: String,
     pub is_b_inside: bool,
 }
@@ -161,7 +161,7 @@ impl TraceLine {
     }
 }
 
-/// Tells the learner how many states were explored. Shown when an answer passes.
+/// Tells the learner how many states were explored. Shown when a submission passes.
 pub(super) fn explored(states: u32) -> String {
     format!(
         "All {states} states were explored: every order of events up to tick {MAX_TICK}, and every run without \

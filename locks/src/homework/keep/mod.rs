@@ -8,7 +8,7 @@
 //! | [`table`] | the learner's table, read from TOML |
 //! | [`state`] | the state of holder, store and calls, and what may happen next |
 //! | [`search`] | the search, and the rules that must hold |
-//! | [`explain`] | a violation in words |
+//! | [`explain`] | formats a counterexample |
 
 pub mod explain;
 pub mod search;
@@ -34,7 +34,7 @@ pub const EXERCISE: Exercise = Exercise {
     ],
 };
 
-/// Checks the learner's table.
+/// Model-checks the learner's transition table.
 pub fn grade(text: &str) -> Graded {
     let table = match table::Table::read(text) {
         Ok(table) => table,

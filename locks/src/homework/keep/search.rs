@@ -1,20 +1,20 @@
-//! Explores all states breadth first, so that the first violation is found with the fewest moves.
+//! Explores all states breadth first, so that the first counterexample is a shortest one.
 //!
-//! These rules must hold: A and B are never inside at the same time, A leaves after it has read that the lock is not
-//! its own, and A keeps the lock as long as nothing goes wrong.
+//! Three rules must hold. A and B are never in the critical section together. A leaves once it learns that it lost the
+//! lock. A keeps the lock in a fault-free run.
 
 use std::collections::{HashMap, VecDeque};
 
 use super::state::{Answer, Call, Move, Phase, Row, State, Timer};
 use super::table::Table;
 
-/// All orders of events are explored up to this tick.
+/// All interleavings are explored up to this tick.
 pub const MAX_TICK: u8 = 14;
 
-/// Runs in which nothing goes wrong are explored up to this tick.
+/// Fault-free runs are explored up to this tick.
 pub const MAX_CALM_TICK: u8 = 40;
 
-/// The rule that a table breaks.
+/// The rule that the learner's transition table breaks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Violation {
     /// A and B are in the critical section at the same time.
@@ -28,7 +28,6 @@ pub enum Violation {
 /// All moves from the start, each with the state after it.
 pub type Trace = Vec<(Move, State)>;
 
-/// The result of a search.
 #[derive(Clone, Debug)]
 pub enum Outcome {
     /// No rule is broken. Contains the number of explored states.
@@ -37,7 +36,7 @@ pub enum Outcome {
     Violation(Violation, Trace),
 }
 
-/// Explores all orders of events, and then all runs in which nothing goes wrong.
+/// Explores all interleavings up to [`MAX_TICK`], then all fault-free runs up to [`MAX_CALM_TICK`].
 pub fn search(table: &Table) -> Outcome {
     let violation = |state: &State| match state.row {
         _ if !state.is_a_inside() => None,
@@ -87,7 +86,7 @@ fn breadth_first<S: Node>(
     next: impl Fn(&S) -> Vec<(Move, S)>,
     violation: impl Fn(&S) -> Option<Violation>,
 ) -> Outcome {
-    // For each state that was reached: the state before it, and the move between them.
+    // Maps each visited state to its predecessor and the move between them.
     let mut from: HashMap<S, Option<(S, Move)>> = HashMap::from([(start, None)]);
     let mut open = VecDeque::from([start]);
     while let Some(state) = open.pop_front() {
@@ -115,8 +114,8 @@ fn trace_to<S: Node>(from: &HashMap<S, Option<(S, Move)>>, to: S) -> Trace {
     trace
 }
 
-/// A state in a run in which nothing goes wrong: the store answers every call within a tick, nobody deletes the row,
-/// and B does not interfere. A reads an answer before it gives up the call, and checks its deadline first.
+/// A state of a fault-free run: the store replies within a tick, nobody deletes the row, and B does not interfere.
+/// Within a tick, A handles its deadline first, and a reply before a timeout.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 struct Calm {
     state: State,
@@ -132,7 +131,7 @@ impl Calm {
         if due.contains(&Timer::Deadline) {
             return vec![(Move::Due(Timer::Deadline), calm(state.after_timer(Timer::Deadline, table)))];
         }
-        // The answer took one tick and is read now.
+        // The reply was already delayed by one tick, so A must read it now.
         if self.is_answered {
             return state.read(table).into_iter().map(|(by, state)| (by, calm(state))).collect();
         }

@@ -1,6 +1,5 @@
-//! The state that is explored: holder A, which follows the learner's table, the row in the store, calls that are under
-//! way, and B, which takes over as soon as the lease has expired. [`State::moves`] returns everything that may happen
-//! next.
+//! The model checker's state: holder A, its rival B, the lock's row and the calls in flight. A follows the learner's
+//! transition table. B takes over once the lease has expired. [`State::moves`] lists the possible transitions.
 
 use super::table::{Base, Table, Target};
 
@@ -10,11 +9,11 @@ pub const LEASE: u8 = 6;
 /// What A is doing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Phase {
-    /// A has asked for the lock and not read the answer.
+    /// A has requested the lock and is waiting for the reply.
     Asking,
-    /// A is in its critical section, and waits for no answer.
+    /// A is in its critical section, with no renewal pending.
     Holding,
-    /// A is in its critical section, and waits for the answer to a renewal.
+    /// A is in its critical section, with a renewal pending.
     Renewing,
     /// A has left the critical section, or never entered it.
     Stopped,
@@ -32,13 +31,13 @@ pub enum Row {
     HeldByB,
 }
 
-/// The call whose answer A waits for.
+/// The progress of A's pending call to the store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Call {
     None,
     /// The call is on its way to the store, or was lost.
     Asked,
-    /// The answer is on its way to A, or was lost.
+    /// The reply is on its way to A, or was lost.
     Answered(Answer),
 }
 
@@ -58,7 +57,7 @@ pub enum Answer {
 pub enum Timer {
     Deadline,
     RenewDue,
-    /// A stops waiting for the answer to its call.
+    /// A's pending call times out.
     Timeout,
 }
 
@@ -69,7 +68,7 @@ pub enum Move {
     Tick,
     /// A's call reaches the store, which answers.
     Reaches(Answer),
-    /// A call reaches the store after A has stopped waiting for its answer.
+    /// A call that A has abandoned reaches the store.
     ReachesLate,
     /// A reads the answer to its call.
     Reads(Answer),
@@ -90,14 +89,14 @@ pub struct State {
     pub a: Phase,
     /// The tick by which A must have left the critical section.
     pub deadline: u8,
-    /// Whether the deadline timer has expired and A did not leave. The timer expires only once.
+    /// Whether A stayed in the critical section after its deadline timer fired. Keeps the timer from firing twice.
     pub is_deadline_over: bool,
     /// When A sent its last call.
     pub sent: u8,
     /// Whether the store has told A that it lost the lock.
     pub has_read_zero: bool,
     pub call: Call,
-    /// Whether a call that A has given up is still on its way to the store.
+    /// Whether a call that A has abandoned is still in flight.
     pub has_late_call: bool,
     pub row: Row,
     /// When the lease expires in the store.
@@ -125,7 +124,7 @@ impl State {
         matches!(self.a, Phase::Holding | Phase::Renewing)
     }
 
-    /// Everything that may happen next, with the state after it. Time passes only when none of A's timers is due.
+    /// Lists every possible next move with its resulting state. Time advances only when none of A's timers is due.
     pub fn moves(&self, table: &Table) -> Vec<(Move, State)> {
         let mut moves = Vec::with_capacity(8);
         let due = self.due(table);
@@ -156,7 +155,7 @@ impl State {
         moves
     }
 
-    /// The timers that are due now. A checks its deadline before the others.
+    /// The timers that are due now. The deadline timer takes priority over the other timers.
     pub(super) fn due(&self, table: &Table) -> Vec<Timer> {
         let (deadline, others): (Target, &[(Timer, u8, Target)]) = match self.a {
             Phase::Holding => (
@@ -194,7 +193,7 @@ impl State {
         }
     }
 
-    /// What the store answers to a call of A that arrives now. It grants a free lock, and extends only A's own lease.
+    /// The store's reply if A's call arrives now. The store grants a free lock, and extends only A's unexpired lease.
     fn answer(&self) -> Answer {
         match self.row {
             Row::Empty => Answer::Ok,
@@ -211,7 +210,7 @@ impl State {
         }
     }
 
-    /// A reads the answer to its call, if there is one.
+    /// Delivers the store's reply to A. `None` if no reply is waiting.
     pub(super) fn read(&self, table: &Table) -> Option<(Move, State)> {
         let Call::Answered(answer) = self.call else { return None };
         let read = State { call: Call::None, ..*self };
@@ -236,7 +235,7 @@ impl State {
         }
     }
 
-    /// The deadline of a lease whose answer is read now.
+    /// The deadline that A computes if it receives a grant or renewal now.
     fn new_deadline(&self, table: &Table) -> u8 {
         let base = match table.base {
             Base::Sent => self.sent,
@@ -261,7 +260,7 @@ impl State {
                 let is_deadline_over = self.is_deadline_over && deadline == self.deadline;
                 State { deadline, is_deadline_over, ..self.go(Target::Holding, table) }
             }
-            // At most two calls are under way. Older calls count as lost.
+            // The model tracks at most two calls in flight. Older calls count as lost.
             Target::Renewing => State {
                 a: Phase::Renewing,
                 call: Call::Asked,

@@ -1,5 +1,5 @@
-//! The learner's table: how a holder reacts to timers and answers. It is read from TOML, and an invalid file is refused
-//! with line and column.
+//! Parses the learner's transition table from TOML. The table says how a lock holder reacts to timers and replies.
+//! Errors carry a line and column.
 
 use crate::homework::Mistake;
 use crate::scenario::read::node::{Node, Table as Entries, Value};
@@ -33,16 +33,16 @@ impl Target {
 /// The time from which the holder counts its lease.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Base {
-    /// When the call was sent.
+    /// The lease counts from when the holder sent its request.
     Sent,
-    /// When the answer was read.
+    /// The lease counts from when the holder read the reply.
     Answered,
 }
 
-/// The learner's table and times, in ticks.
+/// The learner's transition table and timer settings. All durations are in ticks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Table {
-    /// The time between the deadline and the end of the lease.
+    /// The safety margin: the holder's deadline is this many ticks before the lease ends.
     pub margin: u8,
     /// The time from sending a call until the next renewal is due.
     pub renew_every: u8,
@@ -59,14 +59,14 @@ pub struct Table {
     pub zero: Target,
     /// The reaction in `Renewing` when the call has failed.
     pub error: Target,
-    /// The reaction in `Renewing` when no answer came in time.
+    /// The reaction in `Renewing` when the renewal times out.
     pub timed_out: Target,
     /// The reaction in `Renewing` when the deadline is reached.
     pub renewing_deadline: Target,
 }
 
 impl Table {
-    /// Parses the learner's table. Fails with the first mistake in it.
+    /// Parses the learner's transition table. Returns the first error if it is invalid.
     pub fn read(text: &str) -> Result<Table, Mistake> {
         let mut problems = Problems::default();
         let root = Node::of_toml(text, &mut problems);
@@ -74,7 +74,7 @@ impl Table {
         match (table, problems.in_text(text).into_iter().next()) {
             (Some(table), None) => Ok(table),
             (_, Some(problem)) => Err(Mistake::of(problem)),
-            // Should never happen: a reader that returns `None` also adds a problem.
+            // Unreachable: the parser records an error whenever it returns `None`.
             (None, None) => Err(Mistake { message: "the table is empty".to_owned(), ..Mistake::default() }),
         }
     }
@@ -114,7 +114,7 @@ fn table(root: &Node, problems: &mut Problems) -> Option<Table> {
     })
 }
 
-/// The longest time that a table may contain: twice the lease.
+/// The upper limit of `margin`, `renew_every` and `timeout`: twice the lease.
 const MAX_TICKS: u8 = 12;
 
 fn ticks(table: &mut Entries, key: &'static str, min: u8, problems: &mut Problems) -> Option<u8> {

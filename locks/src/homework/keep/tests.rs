@@ -1,7 +1,7 @@
 use super::{EXERCISE, grade};
 use crate::homework::Graded;
 
-/// The model answer with other values for some keys, such as `Renewing.zero`.
+/// The reference solution with some keys overridden. Keys are paths such as `Renewing.zero`.
 fn model(changes: &[(&str, &str)]) -> String {
     let mut section = "";
     let mut text = String::new();

@@ -25,7 +25,7 @@ pub const EXERCISE: Exercise = Exercise {
     ],
 };
 
-/// How the server grades an answer: tables, schedules and explanations of mistakes.
+/// The tables, test schedules and error explanations that the server uses to grade a submission.
 pub const SQL: SqlExercise = SqlExercise {
     exercise: &EXERCISE,
     environment: Environment {

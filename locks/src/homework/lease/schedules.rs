@@ -91,7 +91,7 @@ pub fn schedules() -> Vec<Schedule> {
             "8",
             "the row expires after A's transaction began",
             vec![
-                // The transaction must begin before the row is inserted, also on a busy machine.
+                // Begin first, so that the transaction is older than the row even on a busy machine.
                 Step::Begin(learner("A")),
                 insert_lease("settle", 7, 80),
                 Step::Wait(130),
@@ -206,8 +206,8 @@ pub fn schedules() -> Vec<Schedule> {
     all
 }
 
-/// Three sessions in different time zones take the lock in turn. Each time, another session asks too early, and takes
-/// the lock after the lease has expired.
+/// Three sessions in different time zones take the lock in turn. In each round, a rival tries once while the lease is
+/// valid and again after it has expired.
 fn zones(name: &str, title: &str, zones: [&str; 3]) -> Schedule {
     const REPLICAS: [Replica; 3] = ["A", "B", "C"];
     let mut steps: Vec<Step> =
@@ -230,8 +230,7 @@ fn zones(name: &str, title: &str, zones: [&str; 3]) -> Schedule {
     Schedule::new(name, title, steps)
 }
 
-/// Three sessions take locks at random while leases expire, some of them in transactions that have been open for a
-/// while.
+/// Three sessions acquire locks at random while leases expire. Some requests run in a transaction that began earlier.
 fn random_series(seed: u64) -> Schedule {
     const LOCKS: [&str; 3] = ["settle", "dispatch", "digest"];
     const REPLICAS: [Replica; 3] = ["A", "B", "C"];

@@ -1,7 +1,7 @@
 //! Exercise 6: quorum, validity and timeouts of Redlock.
 //!
-//! An answer is checked by properties over whole ranges of numbers: 3 to 9 nodes, leases from 10 ms to 60 s, and many
-//! elapsed times. Nothing is random. The server confirms some results in runs on real nodes.
+//! The learner's formulas are checked for 3 to 9 nodes, leases from 10 ms to 60 s, and many elapsed times. Grading is
+//! deterministic. The server confirms some results on real Redis nodes.
 
 mod expression;
 mod properties;

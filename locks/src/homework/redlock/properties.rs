@@ -1,12 +1,12 @@
-//! Checks a Redlock answer against a fixed list of properties, and reports the first inputs that violate one.
+//! Checks the learner's Redlock formulas against a fixed list of properties, and reports the first counterexample.
 
 use super::expression::{self, Expression, Type, Value, Wanted};
 use crate::homework::{Failure, Graded, Mistake};
 
-/// The variables of `validity`.
+/// The variables that the `validity` formula may use.
 const NUMBERS: &[(&str, Type)] =
     &[("n", Type::Number), ("granted", Type::Number), ("lease", Type::Number), ("elapsed", Type::Number)];
-/// The variables of `acquired`.
+/// The variables that the `acquired` formula may use.
 const ALL: &[(&str, Type)] = &[
     ("n", Type::Number),
     ("granted", Type::Number),
@@ -25,19 +25,19 @@ const WANTED: &[Wanted] = &[
 
 const NODES: std::ops::RangeInclusive<i64> = 3..=9;
 const MAX_LEASE_MS: i64 = 60_000;
-/// The lease for checking timeouts.
+/// The lease that the learner's node timeout and retry jitter are checked against.
 const LEASE_MS: i64 = 1500;
 /// How much of [`LEASE_MS`] must be left for the work if one node is dead.
 const WORK_MS: i64 = 1150;
-/// How late slow nodes answer.
+/// The latency of a slow but healthy node.
 const SLOW_REPLY_MS: i64 = 40;
 
-/// The number of random series of delays.
+/// The number of test cases with random node latencies.
 const SEEDS: u64 = 50;
 /// The longest random delay of a node's reply.
 const MAX_DELAY_MS: u64 = 120;
 
-/// The learner's answer.
+/// The learner's parsed formulas and timeouts.
 #[derive(Clone, Debug)]
 pub struct Answer {
     quorum: Expression,
@@ -71,8 +71,8 @@ impl Answer {
         Ok(Answer { quorum, validity, acquired, node_timeout_ms, retry_jitter_ms })
     }
 
-    /// Whether a replica holds the lock, according to the answer, when `granted` of five nodes granted it. Lease and
-    /// elapsed time are in milliseconds.
+    /// Evaluates the learner's `acquired` formula for `granted` out of five nodes. `lease` and `elapsed` are in
+    /// milliseconds.
     pub fn holds(&self, granted: i64, lease: i64, elapsed: i64) -> Result<bool, Mistake> {
         self.acquired(&Try { n: 5, granted, lease, elapsed })
     }
@@ -119,7 +119,7 @@ impl Try {
     }
 }
 
-/// Checks all properties.
+/// Parses a submission and checks it against every property.
 pub fn grade(text: &str) -> Graded {
     let answer = match Answer::read(text) {
         Ok(answer) => answer,
@@ -193,7 +193,7 @@ fn quorums_overlap(answer: &Answer, checked: &mut u32) -> Checked {
     Ok(None)
 }
 
-/// A majority of the nodes is enough, as long as there is time left.
+/// Checks that a majority of the nodes is enough to acquire the lock while the lease is valid.
 fn majority_suffices(answer: &Answer, checked: &mut u32) -> Checked {
     for n in NODES {
         let quorum = answer.quorum(n)?;
@@ -225,7 +225,7 @@ fn max_validity(of: &Try) -> i64 {
     (100 * of.lease).div_euclid(101) - 1 - of.elapsed
 }
 
-/// The leases that are checked: all short ones, and longer ones in steps that cover every remainder of 100.
+/// The lease lengths to test: every value from 10 to 1200 ms, then steps of 97 ms to cover every remainder modulo 100.
 fn leases() -> impl Iterator<Item = i64> {
     (10..=1200).chain((1200..=MAX_LEASE_MS).step_by(97))
 }
@@ -283,7 +283,7 @@ fn tries() -> impl Iterator<Item = Try> {
     })
 }
 
-/// Without validity left, the lock is not acquired, however many nodes granted it.
+/// Checks that `acquired` is false whenever `validity <= 0`, even if all nodes granted the lock.
 fn validity_is_checked(answer: &Answer, checked: &mut u32) -> Checked {
     for lease in [10, 99, 100, 101, 1500, 3000] {
         for elapsed in 0..=lease + 5 {
@@ -306,7 +306,7 @@ fn validity_is_checked(answer: &Answer, checked: &mut u32) -> Checked {
     Ok(None)
 }
 
-/// A replica waits long enough for slow nodes, and not so long that a dead node uses up the lease.
+/// Checks that the node timeout is long enough for slow nodes, but does not let a dead node use up the lease.
 fn node_timeout(answer: &Answer, checked: &mut u32) -> Checked {
     let timeout = answer.node_timeout_ms;
     *checked += 2;
@@ -335,8 +335,8 @@ fn node_timeout(answer: &Answer, checked: &mut u32) -> Checked {
     Ok(None)
 }
 
-/// Three replicas that ask at the same time may get 2, 2 and 1 nodes. If all wait equally long before they retry, that
-/// happens again.
+/// Checks that retries have jitter. Three simultaneous replicas can split the nodes 2:2:1, so that none has a quorum.
+/// Without jitter, every retry repeats the split.
 fn retry_jitter(answer: &Answer, checked: &mut u32) -> Checked {
     *checked += 1;
     if answer.retry_jitter_ms > 0 && answer.retry_jitter_ms <= LEASE_MS {
@@ -378,7 +378,7 @@ fn random_delays(answer: &Answer, checked: &mut u32) -> Checked {
         let delays_ms: Vec<i64> = (0..5).map(|_| below(MAX_DELAY_MS) as i64).collect();
         let timeout = answer.node_timeout_ms;
         let answered = delays_ms.iter().enumerate().filter(|(node, ms)| *node != dead && **ms <= timeout);
-        // Because of the dead node, the try lasts until the timeout.
+        // The dead node never replies, so acquiring takes the full node timeout.
         let of = Try { n: 5, granted: answered.count() as i64, lease, elapsed: timeout };
         let (acquired, validity) = (answer.acquired(&of)?, answer.validity(&of)?);
         *checked += 1;

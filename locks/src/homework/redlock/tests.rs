@@ -1,7 +1,7 @@
 use super::{EXERCISE, grade};
 use crate::homework::Graded;
 
-/// The model answer with other expressions for some names.
+/// The reference solution with some definitions replaced.
 fn with(changes: &[(&str, &str)]) -> String {
     let line = |line: &str| {
         let name = line.split(" = ").next().unwrap_or_default();

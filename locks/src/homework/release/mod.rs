@@ -23,7 +23,7 @@ pub const EXERCISE: Exercise = Exercise {
         "Your lease may have run out while you worked. Whose token does the key hold then?",
         "Compare what the key holds with your token, and do it in the same script that deletes: nothing can come \
          between two commands of one script.",
-        "If GET of the key equals ARGV[1], return what DEL answers; otherwise return 0.",
+        "If GET of the key equals ARGV[1], return the result of DEL; otherwise return 0.",
     ],
 };
 

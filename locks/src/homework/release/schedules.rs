@@ -37,7 +37,7 @@ fn late_release(a: &[u8], b: &[u8]) -> Vec<Step> {
     ]
 }
 
-/// All schedules for an answer that consists of this many scripts.
+/// All test schedules for a submission. `scripts` is the number of Lua scripts that it contains.
 pub fn schedules(scripts: usize) -> Vec<Schedule> {
     const A: &[u8] = b"7f3a9c21";
     const B: &[u8] = b"e05d44b8";

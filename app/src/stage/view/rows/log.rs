@@ -1,4 +1,4 @@
-//! Events as text.
+//! Formats events for the inspector's log.
 
 use locks::event::{Event, Kind, ProcessState, Source};
 
@@ -21,7 +21,6 @@ pub struct LogLine {
     pub text: String,
 }
 
-/// Describe an event.
 pub fn log_line(event: &Event, origin_us: u64) -> LogLine {
     let (kind, text) = describe(&event.kind);
     LogLine {

@@ -1,5 +1,4 @@
-//! The contents of the inspector: commands, tables and keys, events. Everything is shown as the log has it, nothing is
-//! derived.
+//! The contents of the inspector: commands, tables, keys and events. All values come straight from the event log.
 
 mod log;
 mod sheets;

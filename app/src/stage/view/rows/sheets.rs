@@ -43,7 +43,7 @@ pub struct Sheet {
     pub rows: Vec<(bool, Vec<Cell>)>,
 }
 
-/// All tables and keys that were reported. Audit and settlements are limited to one schedule, if it is given.
+/// List all reported tables and Redis keys. `schedule`, if set, filters the audit rows and the sink's effects.
 pub fn sheets(stage: &Stage, schedule: Option<&str>) -> Vec<Sheet> {
     let mut out = Vec::new();
     for (node, keys) in stage.tables.keys.iter().filter(|(_, keys)| !keys.is_empty()) {
@@ -58,7 +58,7 @@ pub fn sheets(stage: &Stage, schedule: Option<&str>) -> Vec<Sheet> {
             rows: rows.collect(),
         });
     }
-    // The audit has a sheet of its own below. The catalog is not shown: the timeline lists the schedules.
+    // Skip `audit`, which is rendered separately below, and `schedules`, which the timeline already lists.
     let is_shown = |table: &&String| !matches!(table.as_str(), "audit" | "schedules");
     for (table, rows) in stage.tables.rows.iter().filter(|(table, _)| is_shown(table)) {
         let mut heads: Vec<(String, bool)> = Vec::new();

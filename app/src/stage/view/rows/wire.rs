@@ -1,4 +1,4 @@
-//! Commands and effects, with their answers.
+//! Formats store commands, effects and their replies for the inspector's Wire tab.
 
 use locks::event::{EffectAnswer, Param, Reply};
 
@@ -6,10 +6,10 @@ use crate::stage::Stage;
 use crate::stage::view::words;
 use crate::stage::wire::{Answer, WireRow};
 
-/// A command or effect as a line.
+/// One row of the Wire tab: a request and its reply.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct WireLine {
-    /// The event that reported the sending.
+    /// The `seq` of the event that logged the request.
     pub seq: u64,
     /// Seconds since the start of the run.
     pub at: String,
@@ -21,11 +21,11 @@ pub struct WireLine {
     pub text: String,
     /// The values of the command's parameters.
     pub params: String,
-    /// The answer as text.
+    /// The formatted reply.
     pub result: String,
-    /// Whether the answer is still missing.
+    /// Whether the reply is pending.
     pub open: bool,
-    /// Time until the answer, or until now.
+    /// The round-trip time, or the time waited so far if the reply is pending.
     pub latency: String,
     /// The state of the strategy when the command was sent.
     pub machine: String,
@@ -90,7 +90,7 @@ fn param_words(param: &Param) -> String {
     }
 }
 
-/// The answer to a command or effect, as text.
+/// Format the reply of a store or sink.
 pub fn result(what: &Answer) -> String {
     match what {
         Answer::Sink(answer) => answer_words(answer),

@@ -1,5 +1,5 @@
-//! Finds where critical sections of the same job overlap, by the judge's rule. Overlaps of several sections at once are
-//! joined into one mark. This is only for drawing: the judge counts the overlaps.
+//! Finds overlapping critical sections of the same job, for drawing only. The rule is the same as the judge's, but
+//! simultaneous overlaps are merged into one mark.
 
 use locks::judge::Job;
 
@@ -11,7 +11,7 @@ use crate::stage::Stage;
 pub struct Clash {
     /// The event that began the overlap: the second replica entered.
     pub seq: u64,
-    /// The lock of the second replica.
+    /// The name of the lock under which the second replica entered.
     pub lock: String,
     pub replicas: Vec<String>,
     pub from_us: u64,

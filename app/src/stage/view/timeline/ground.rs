@@ -37,7 +37,7 @@ pub fn ground(stage: &Stage, scale: &Scale, lanes: &Lanes, window: (f64, f64)) -
         let mut first = true;
         while at <= until {
             let x = scale.x(at + stage.origin_us);
-            // If a label would cross the edge of its period, draw only the line.
+            // Omit the tick's label if it would extend into a collapsed idle gap.
             let inside = (x > piece.x + LABEL || i == 0) && (x < x_to - LABEL || is_open);
             if !inside {
                 _ = write!(svg, r#"<path d="M{x:.1} 14V{height}" class="axl"/>"#);
@@ -88,8 +88,8 @@ fn gap(svg: &mut String, x: f64, height: f64, length: String) {
     );
 }
 
-/// Draw what is expected after the playhead: the end of the current lease, by the store's clock, and the arrival of
-/// delayed effects. `picked` is the command that the event at the playhead sent. Its whole path is drawn.
+/// Draw what lies after the playhead: the lease's expiry by the store's clock, and the arrival of delayed effects. Also
+/// draw the full round trip of `picked`, the command sent at the playhead.
 pub fn scheduled(
     stage: &Stage,
     shown: &ShownSchedules,

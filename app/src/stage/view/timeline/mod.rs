@@ -1,6 +1,5 @@
-//! The timeline. From the top, its lanes are: what was done to the run; one per replica (what it believes); the lock
-//! (what the store says); the sink (what it accepted); the judge. New events never move marks that are already placed,
-//! so that a live run only slides the picture.
+//! The timeline of a run. Its lanes, from the top, show slots and faults, each replica's belief, the lock in the store,
+//! the sink's effects, and overlaps. New events never move existing marks, so a live run only has to scroll.
 
 use std::collections::BTreeMap;
 
@@ -31,7 +30,7 @@ pub const CAUSES: f64 = 22.0;
 pub const REPLICA: f64 = 32.0;
 /// Height of a replica's lane if all schedules are shown.
 pub const REPLICA_ALL: f64 = 44.0;
-/// Height of the sink's lane, and of the store's if one schedule is shown.
+/// Height of the sink's lane. The store's lane has the same height if only one schedule is shown.
 pub const STORE: f64 = 28.0;
 /// Height of the store's lane if all schedules are shown.
 pub const STORE_ALL: f64 = 36.0;
@@ -54,7 +53,7 @@ impl ShownSchedules {
         }
     }
 
-    /// A prefix for texts that names the schedule, such as `settle-invoices: `, if several are shown.
+    /// A label prefix such as `settle-invoices: `. Empty if the timeline shows only one schedule.
     fn prefix(&self, schedule: &str) -> String {
         if self.is_all() { format!("{schedule}: ") } else { String::new() }
     }
@@ -108,7 +107,7 @@ impl Lanes {
     }
 }
 
-/// The periods in which something happened to the shown schedules. The time between them can be shortened.
+/// The periods in which the shown schedules were active. The timeline can collapse the idle gaps between them.
 pub fn busy(stage: &Stage, shown: &ShownSchedules, now_us: u64) -> Vec<(u64, u64)> {
     let track = &stage.track;
     let until = |span: Span| (span.0, span.1.unwrap_or(now_us).max(span.0));
@@ -136,7 +135,7 @@ fn sections<'a>(stage: &'a Stage, shown: &'a ShownSchedules) -> impl Iterator<It
     stage.track.sections.iter().filter(|section| shown.row(&section.schedule).is_some())
 }
 
-/// The event of the latest effect of each slot.
+/// Map each slot to the `seq` of its latest effect.
 fn last_of_slot(stage: &Stage) -> BTreeMap<&locks::ids::Slot, u64> {
     stage.track.effects.iter().map(|effect| (&effect.slot, effect.seq)).collect()
 }

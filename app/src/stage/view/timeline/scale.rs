@@ -1,5 +1,5 @@
-//! Converts times to positions. The scale is linear, except that long periods without events are shortened to a fixed
-//! width. Positions count from the first event that is kept, so they do not change while the run goes on.
+//! Converts times to x positions. The scale is linear, but long idle gaps collapse to a fixed width. Positions are
+//! measured from the oldest retained event, so new events do not move them.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +13,7 @@ const AFTER: f64 = 92.0;
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Piece {
     pub from_us: u64,
-    /// The last piece continues after this time.
+    /// The end time. The scale's last piece is extrapolated beyond it.
     pub to_us: u64,
     /// Position of the piece's start, in pixels.
     pub x: f64,
@@ -31,8 +31,8 @@ pub struct Scale {
 }
 
 impl Scale {
-    /// Create a scale for everything that happens in the periods `busy`, in any order, up to `now_us`. Gaps that would
-    /// be wider than `max_gap` pixels are shortened.
+    /// Create a scale that covers the `busy` periods up to `now_us`. The periods need not be sorted. Idle gaps wider
+    /// than `max_gap` pixels are collapsed.
     pub fn new(busy: &[(u64, u64)], origin_us: u64, now_us: u64, px_per_s: f64, max_gap: f64) -> Scale {
         let per_us = px_per_s / 1e6;
         let before = (BEFORE / per_us) as u64;
@@ -41,7 +41,7 @@ impl Scale {
         let mut starts: BTreeMap<u64, u64> = BTreeMap::new();
         for (from, to) in busy {
             let from = from.saturating_sub(before).max(origin_us);
-            // The page's clock may be behind an event. Then a period that lasts until now would end before its start.
+            // The page's clock may lag behind an event. Keep an ongoing period from ending before it starts.
             let to = to.saturating_add(after).max(from);
             let end = starts.entry(from).or_default();
             *end = (*end).max(to);
@@ -71,7 +71,7 @@ impl Scale {
             x += width;
             last_to = Some(to);
         }
-        // The time since the last event is also shortened, as soon as it is long enough.
+        // Also collapse the idle time after the last event, once it is wider than `max_gap`.
         if let Some(last) = last_to
             && now_us > last
         {
@@ -83,13 +83,13 @@ impl Scale {
         Scale { pieces, per_us }
     }
 
-    /// A scale without gaps, on which the period has this width.
+    /// Create a linear scale that maps `from_us..to_us` to `width` pixels.
     pub fn linear(from_us: u64, to_us: u64, width: f64) -> Scale {
         let per_us = width / to_us.saturating_sub(from_us).max(1) as f64;
         Scale { pieces: vec![Piece { from_us, to_us, x: 0.0, x_to: width, gap: false }], per_us }
     }
 
-    /// The position of a time.
+    /// Convert a time to an x position.
     pub fn x(&self, at_us: u64) -> f64 {
         let i = self.pieces.partition_point(|piece| piece.to_us < at_us).min(self.pieces.len() - 1);
         let piece = &self.pieces[i];
@@ -101,7 +101,7 @@ impl Scale {
         }
     }
 
-    /// The time at a position.
+    /// Convert an x position to a time.
     pub fn at(&self, x: f64) -> u64 {
         let i = self.pieces.partition_point(|piece| piece.x_to < x).min(self.pieces.len() - 1);
         let piece = &self.pieces[i];

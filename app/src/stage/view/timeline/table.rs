@@ -1,4 +1,4 @@
-//! The timeline as a table, with the same marks as text.
+//! The timeline's text alternative: a table with one row per mark.
 
 use std::cmp::Reverse;
 
@@ -9,7 +9,6 @@ use crate::stage::Stage;
 use crate::stage::track::Span;
 use crate::stage::view::words;
 
-/// One mark as text.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct TableRow {
     pub lane: String,

@@ -1,4 +1,4 @@
-//! The boxes of stores, and of replicas if their cards are not directly above the map.
+//! Draws the stores' boxes on the map. Replicas get boxes too, unless their cards are directly above the map.
 
 use std::fmt::Write;
 
@@ -82,7 +82,7 @@ pub fn face(view: &MapView<'_>, endpoint: Endpoint) -> Face {
     plain("", None, text)
 }
 
-/// How a store came back, if that was a short time ago.
+/// How a store recovered (restart or failover). `None` unless it did so within `RESTART_SHOWN_US`.
 pub(super) fn recent_restart(view: &MapView<'_>, endpoint: Endpoint) -> Option<Back> {
     let (back, at) = view.stage.topology.store(endpoint)?.back?;
     (view.now_us.saturating_sub(at) < RESTART_SHOWN_US).then_some(back)
@@ -176,12 +176,12 @@ fn at_bank(view: &MapView<'_>) -> Option<Face> {
     Some(Face { class, icon, of, text })
 }
 
-/// Seconds in short form, for little space: `1.1s`.
+/// Format a duration compactly, in tenths of a second: `1.1s`.
 fn tenths(us: u64) -> String {
     format!("{}.{}s", us / 1_000_000, us / 100_000 % 10)
 }
 
-/// From this width on, a box shows the slot's time.
+/// The bank's box shows the slot's time only if the box is at least this many pixels wide.
 const WIDTH_WITH_SLOT: i32 = 200;
 
 /// All boxes as SVG.
@@ -237,7 +237,6 @@ fn store(view: &MapView<'_>, area: Area, name: &str, face: &Face, out: &mut Stri
     _ = write!(out, r#"<text x="{at}" y="{base}" class="sto-d">{}</text></svg>"#, escaped(&face.text));
 }
 
-/// The box of a replica.
 fn replica_box(view: &MapView<'_>, name: &str, area: Area, out: &mut String) {
     let Area { x, y, w, h } = area;
     let replica = view.stage.replicas.get(name);

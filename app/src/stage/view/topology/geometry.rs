@@ -4,9 +4,9 @@ use locks::ids::Endpoint;
 
 use crate::stage::Stage;
 
-/// From this width on, three cards fit side by side. Must match `card.css`.
+/// The minimum width for three replica cards side by side. Must match `card.css`.
 const THREE_CARDS: i32 = 700;
-/// From this width on, four cards fit side by side. Must match `card.css`.
+/// The minimum width for four replica cards side by side. Must match `card.css`.
 const FOUR_CARDS: i32 = 930;
 /// Below this width, the map uses the layout for narrow screens.
 const NARROW: i32 = 560;
@@ -23,7 +23,6 @@ pub struct Area {
 }
 
 impl Area {
-    /// Whether two rectangles overlap.
     pub fn overlaps(self, other: Area) -> bool {
         self.x < other.x + other.w
             && other.x < self.x + self.w
@@ -71,13 +70,12 @@ pub struct Geometry {
     pub small: bool,
     /// Replicas, with the area that their links start from.
     pub replicas: Vec<(String, Area)>,
-    /// Whether the map contains boxes for the replicas. It does if their cards are not in one row above it.
+    /// Whether the map draws its own replica boxes. They are needed when the replica cards do not fit in one row.
     pub has_replica_boxes: bool,
     pub stores: Vec<(Endpoint, Area)>,
 }
 
 impl Geometry {
-    /// Compute the layout for a width.
     pub fn new(stage: &Stage, width: i32) -> Geometry {
         let names: Vec<&String> = stage.replicas.keys().collect();
         let (count, small) = (names.len() as i32, width < NARROW);
@@ -126,7 +124,6 @@ impl Geometry {
         Geometry { width, height, small, replicas, has_replica_boxes, stores }
     }
 
-    /// The area of a store.
     pub fn store(&self, endpoint: Endpoint) -> Option<Area> {
         self.stores.iter().find(|(of, _)| *of == endpoint).map(|(_, area)| *area)
     }

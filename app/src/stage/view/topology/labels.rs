@@ -10,7 +10,6 @@ use crate::stage::view::hue;
 /// Height of a label, in pixels.
 const HEIGHT: i32 = 20;
 
-/// A label.
 #[derive(Clone, Debug, Default)]
 pub(super) struct MapLabel<'a> {
     /// The replica that the label belongs to.
@@ -93,7 +92,7 @@ pub(super) fn badge(name: &str, x: i32, y: i32, out: &mut String) {
     );
 }
 
-/// The space that is already in use.
+/// Tracks the occupied areas of the map, so that labels do not overlap.
 pub(super) struct LabelSpace {
     pub taken: Vec<Area>,
     /// Labels must stay inside this area.
@@ -119,7 +118,7 @@ impl LabelSpace {
         }
     }
 
-    /// Place a label on a line, at the first of the positions `parts` where it fits.
+    /// Place a label at the first free position on `curve`. `parts` lists the candidates as fractions of its length.
     pub fn put(&mut self, label: &MapLabel<'_>, curve: Curve, parts: &[f64], out: &mut String) {
         if label.head() == 3 && label.is_bare() {
             return self.dot(label, curve.at(parts.first().copied().unwrap_or(0.5)), out);

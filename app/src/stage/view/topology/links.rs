@@ -57,7 +57,7 @@ pub fn link_words(link: Option<&Link>) -> String {
     faults.join(", ")
 }
 
-/// The lines. They change only when a message or a fault begins or ends.
+/// Render the links as SVG lines. The output changes only when a message or a fault begins or ends.
 pub fn lines(view: &MapView<'_>) -> String {
     let mut plain = String::new();
     let mut above = String::new();
@@ -155,7 +155,7 @@ fn write_labels(view: &MapView<'_>, out: &mut String) -> LabelSpace {
     space
 }
 
-/// The space that the labels of links leave free.
+/// Lay out the links' fault labels, so that message labels can avoid them.
 pub(super) fn space(view: &MapView<'_>) -> LabelSpace {
     write_labels(view, &mut String::new())
 }

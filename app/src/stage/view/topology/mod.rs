@@ -30,7 +30,7 @@ pub struct MapView<'a> {
     /// The current schedule.
     pub schedule: &'a str,
     pub now_us: u64,
-    /// Whether to draw without motion. Each message is then drawn where the log says it is.
+    /// Whether animation is off. Messages then jump between their logged positions.
     pub still: bool,
 }
 

@@ -1,7 +1,8 @@
-//! The positions of messages, computed from the times in the log. A message moves to the middle of its line, and waits
-//! there while the link holds it back. Then it moves on to the store and waits for the answer, which comes back the
-//! same way. Each direction takes at least 300 ms, so that it is visible. On a slow link it takes longer, up to 1.2 s,
-//! and the message waits in the middle.
+//! Animates messages on the map, using the timestamps in the log.
+//!
+//! A request moves to the middle of its link, and waits there while the link delays it. It then moves on to the store,
+//! and the reply returns the same way. Each direction takes at least 300 ms, so that the eye can follow. On a slow link
+//! the movement takes up to 1.2 s.
 
 use std::cmp::Reverse;
 
@@ -16,7 +17,7 @@ use crate::stage::view::rows::result;
 use crate::stage::view::words;
 use crate::stage::wire::Answer;
 
-/// Minimum and maximum time for half of the line, in microseconds.
+/// The minimum and maximum time that a message takes to travel half of its link, in microseconds.
 const HALF_US: (u64, u64) = (150_000, 600_000);
 /// A message that has waited for at least this time, in microseconds, shows its waiting time.
 const LONG_US: u64 = 150_000;
@@ -26,12 +27,12 @@ pub struct Place {
     pub direction: Direction,
     /// Distance from the replica, as a fraction of the line.
     pub part: f64,
-    /// Since when the message waits, in microseconds. `None`: the message moves.
+    /// When the message started waiting, in microseconds. `None` while it is moving.
     pub waits_us: Option<u64>,
 }
 
-/// The position of a message, if it is on its way. `still`: the position that the log gives, even if the message was
-/// there only briefly.
+/// Compute a message's position on its link. `None` if the message is not in flight. `still` turns animation off, so
+/// that the position follows the log exactly.
 pub fn place(packet: &Packet, link: Option<&Link>, stopped: bool, now_us: u64, still: bool) -> Option<Place> {
     let then = |stamp: Option<u64>| stamp.filter(|at| *at <= now_us);
     let (passed, replied, answered) = (then(packet.passed_us), then(packet.replied_us), then(packet.answered_us));
@@ -42,7 +43,7 @@ pub fn place(packet: &Packet, link: Option<&Link>, stopped: bool, now_us: u64, s
     let half = if still { 0 } else { (packet.delay_ms * 500).clamp(HALF_US.0, HALF_US.1) };
 
     let Some(passed) = passed else {
-        // If the sender gave up, the message exists only while the link keeps its bytes.
+        // After the sender times out, draw the request only while the link still buffers it.
         if answered.is_some() && !keeps(Direction::Request) && !slow {
             return None;
         }
@@ -93,13 +94,13 @@ fn is_stale(view: &MapView<'_>, packet: &Packet) -> bool {
     lock.is_some_and(|lock| lock.epoch > packet.epoch && packet.epoch.is_some())
 }
 
-/// All messages, except those that wait at a link with a fault, whose label shows them.
+/// Render the messages in flight. Messages stuck on a faulty link are skipped, because the link's label shows them.
 pub fn svg(view: &MapView<'_>) -> String {
     let mut out = String::new();
     let mut space = links::space(view);
     let mut under_way: Vec<(&Packet, Place)> =
         view.stage.topology.packets.iter().filter_map(|packet| Some((packet, placed(view, packet)?))).collect();
-    // Waiting messages get their place first, then the newest ones.
+    // Lay out waiting messages first, then the others from newest to oldest.
     under_way.sort_by_key(|(packet, place)| (place.waits_us.is_none(), Reverse(packet.sent_us)));
     for (packet, place) in under_way {
         draw(view, packet, place, &mut space, &mut out);

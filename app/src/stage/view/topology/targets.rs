@@ -12,7 +12,7 @@ use crate::stage::menu::Target;
 use crate::stage::replica::Process;
 use crate::stage::topology::Back;
 
-/// The layer as SVG.
+/// Render the map's click targets as SVG.
 pub fn svg(view: &MapView<'_>) -> String {
     let mut out = String::new();
     let mut first = true;
@@ -56,7 +56,7 @@ fn process_words(process: Process) -> &'static str {
     }
 }
 
-/// The state of a store. The current holder is not part of it: it changes too often for a label.
+/// Describe a store's state for screen readers. The lock holder is omitted because it changes too often.
 fn store_words(view: &MapView<'_>, endpoint: Endpoint) -> &'static str {
     let words = process_words(view.stage.topology.process(endpoint));
     match faces::recent_restart(view, endpoint) {

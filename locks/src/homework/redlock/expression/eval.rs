@@ -42,7 +42,7 @@ pub(super) fn value(tree: &Tree, variables: &dyn Fn(&str) -> Option<Value>) -> R
         Node::Binary(operator, of) => {
             let [left, right] = &**of;
             let left = value(left, variables)?;
-            // `and` and `or` compute the right side only if the left side does not decide the result.
+            // `and` and `or` short-circuit.
             match (operator, left) {
                 (Operator::And, Value::Bool(false)) | (Operator::Or, Value::Bool(true)) => return Ok(left),
                 _ => {}

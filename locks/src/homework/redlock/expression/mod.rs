@@ -26,7 +26,7 @@ use crate::homework::Mistake;
 pub enum Type {
     Number,
     Bool,
-    /// A decimal fraction. It can multiply or divide a number, but an expression cannot have it as its value.
+    /// A decimal fraction such as `0.99`. It is valid only as a factor or divisor, never as a result.
     Fraction,
 }
 
@@ -53,27 +53,27 @@ impl Place {
     }
 }
 
-/// A name that an answer must define.
+/// A name that the learner's submission must define.
 #[derive(Clone, Copy, Debug)]
 pub struct Wanted {
     pub name: &'static str,
     pub value_type: Type,
-    /// The variables that its expression may use.
+    /// The variables that the definition may use.
     pub variables: &'static [(&'static str, Type)],
 }
 
-/// A valid expression.
+/// A parsed and type-checked expression.
 #[derive(Clone, Debug)]
 pub struct Expression(Tree);
 
 impl Expression {
-    /// Computes the value. `Err`: the numbers are too large, or there is a division by zero.
+    /// Evaluates the expression. Fails on overflow or division by zero.
     pub fn value(&self, variables: &dyn Fn(&str) -> Option<Value>) -> Result<Value, Mistake> {
         eval::value(&self.0, variables)
     }
 }
 
-/// Reads an answer, and returns the expressions in the order of `wanted`. Every wanted name must be defined once.
+/// Parses a submission, and returns its expressions in the order of `wanted`. Each name must be defined exactly once.
 pub fn read(text: &str, wanted: &[Wanted]) -> Result<Vec<Expression>, Mistake> {
     let mut found: Vec<Option<Expression>> = vec![None; wanted.len()];
     for (line, number) in text.lines().zip(1..) {

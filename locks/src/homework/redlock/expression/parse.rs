@@ -4,7 +4,7 @@ use super::token::{Token, Word};
 use super::{Place, Type, Wanted};
 use crate::homework::Mistake;
 
-/// The maximum nesting of brackets and signs. The limit prevents a stack overflow.
+/// The maximum nesting depth of brackets and unary operators. The limit prevents a stack overflow.
 const MAX_DEPTH: u8 = 40;
 
 #[derive(Clone, Debug)]
@@ -139,7 +139,7 @@ impl Parser<'_> {
         read
     }
 
-    /// Reads operands that are joined by operators of one precedence, from left to right.
+    /// Parses a left-associative chain of operators of equal precedence.
     fn left_associative(&mut self, of: &[(&str, Operator)], operand: fn(&mut Self) -> Parsed) -> Parsed {
         let (mut tree, mut is) = operand(self)?;
         loop {

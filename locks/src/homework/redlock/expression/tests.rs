@@ -44,7 +44,7 @@ fn operators_have_the_usual_precedence_and_division_rounds_down() {
         ("not n == 7", false),
         ("n != 7 or n >= 7", true),
         ("n ≤ 6", false),
-        // The right side is not computed.
+        // `and` short-circuits, so the division by zero is never evaluated.
         ("n < 0 and 1 / 0 == 1", false),
     ] {
         assert_eq!(ok(expression), value, "{expression}");

@@ -90,7 +90,7 @@ pub(super) fn tokens(line: &str, number: u32) -> Result<Vec<Token>, Mistake> {
     Ok(tokens)
 }
 
-/// The length of the prefix whose characters all match. Only for ASCII characters.
+/// The length in bytes of the longest prefix that satisfies `matches`. The predicate must accept only ASCII.
 fn prefix_length(text: &str, matches: impl Fn(char) -> bool) -> usize {
     text.find(|c| !matches(c)).unwrap_or(text.len())
 }

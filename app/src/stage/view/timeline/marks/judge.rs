@@ -68,14 +68,13 @@ impl MarkWriter<'_> {
         format!("overlap {}", words::ms(until.saturating_sub(clash.from_us)))
     }
 
-    /// Draw the label: inside the stripes if it fits, else left of the stripes, else right of them. The label must fit
-    /// between the older overlap, which ends at `taken_to`, and the next newer overlap, which begins at `free_to`.
-    /// Without enough space there is no label. Returns the start of the label.
+    /// Draw an overlap's label inside its stripes, or else to their left or right. The label must fit between the
+    /// neighbouring overlaps, from `taken_to` to `free_to`. Returns the label's left edge, or `None` if there is no
+    /// room.
     fn label(&mut self, placed: &PlacedClash, (taken_to, free_to): (f64, f64)) -> Option<f64> {
         let PlacedClash { clash, from, to, open } = placed;
         let (from, to, open, w) = (*from, *to, *open, to - from);
-        // While the overlap lasts, the label is at its start. It shows no duration, which would need a redraw in each
-        // frame.
+        // An ongoing overlap is labelled at its start. Omit the duration, which would force a redraw on every frame.
         let text = if open { format!("{} inside", clash.replicas.len()) } else { self.duration_text(clash) };
         let chip = text_width(&text) + 28.0;
         let left = from - chip - 4.0;

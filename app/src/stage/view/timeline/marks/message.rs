@@ -1,5 +1,5 @@
-//! Draws the path of a message and of its answer across the lanes, as dotted lines. Only messages that a link delayed
-//! and the selected message are drawn. The path of an effect is drawn with its diamond, in `sink`.
+//! Draws requests and replies as dotted lines across the timeline's lanes. Only delayed messages and the selected
+//! message are drawn. The `sink` module draws the paths of effects.
 
 use std::fmt::Write;
 
@@ -9,7 +9,7 @@ use crate::html::escaped;
 use crate::stage::view::{hue, words};
 use crate::stage::wire::WireRow;
 
-/// A message counts as late if its link kept it for this long.
+/// A message is always drawn if its link delayed it for at least this long.
 const LATE_US: u64 = 50_000;
 
 impl MarkWriter<'_> {

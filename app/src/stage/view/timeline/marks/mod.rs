@@ -14,7 +14,7 @@ mod you;
 pub(super) use message::message;
 pub(super) use replica::{section_words, wait_words};
 
-/// A mark of the timeline. If id and picture are unchanged, it is not drawn again.
+/// One shape on the timeline. It is redrawn only if its `id` or `svg` changes.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct Mark {
     /// Drawing order: higher layers cover lower ones. Overlaps are lowest.
@@ -30,8 +30,7 @@ pub(super) fn text_width(text: &str) -> f64 {
     text.chars().count() as f64 * 6.1
 }
 
-/// Positions for a label along a bar that may be longer than the visible range: at its start, and repeated at a fixed
-/// distance up to the end of the range.
+/// The x positions of a bar's label. The label repeats at a fixed distance, so it stays visible on a long bar.
 fn repeated_positions(from: f64, to: f64, window: (f64, f64)) -> impl Iterator<Item = f64> {
     const EVERY: f64 = 560.0;
     let first = ((window.0 - from) / EVERY).floor().max(0.0);
@@ -74,11 +73,10 @@ pub fn marks(
 }
 
 impl MarkWriter<'_> {
-    /// Start, end, and whether the period is still open. `None` if the period is outside of the visible range.
+    /// Convert a time span to `(left x, right x, is ongoing)`. `None` if the span is outside the visible range.
     fn visible_span(&self, span: (u64, Option<u64>)) -> Option<(f64, f64, bool)> {
         let from = self.scale.x(span.0);
-        // Draw an open period to a place after the playhead, where the picture clips it. So the mark does not change
-        // while time passes.
+        // Extend an ongoing span past the playhead, where it is clipped. Its SVG then stays the same as time passes.
         let to = span.1.map_or(self.window.1 + 400.0, |until| self.scale.x(until));
         (to >= self.window.0 && from <= self.window.1).then_some((from, to.max(from + 3.0), span.1.is_none()))
     }

@@ -107,7 +107,7 @@ impl MarkWriter<'_> {
                         text_width(&text) * 0.92 + 6.0
                     );
                 }
-                // A granted wait needs no text: the bar of the critical section follows.
+                // A wait that ended with a grant needs no label, because the critical section's bar follows it.
                 let granted = stage.track.sections.iter().any(|section| section.attempt == wait.attempt);
                 if wide || (wait.span.1.is_some() && !granted) {
                     _ = write!(svg, r#"<text x="{x:.1}" y="{:.1}" class="t t-s t-halo">{text}</text>"#, y + 4.0);
@@ -124,7 +124,7 @@ impl MarkWriter<'_> {
         }
     }
 
-    /// Commands without an answer: a line from the time of sending.
+    /// Draw a line for each pending command, starting when the command was sent.
     pub(super) fn unanswered(&mut self) {
         let stage = self.stage;
         let open = stage.wire.rows.iter().filter(|row| row.answer.is_none() && row.command.is_some());
@@ -194,7 +194,6 @@ fn label(
     }
 }
 
-/// A wait as text.
 pub(in super::super) fn wait_words(wait: &Wait) -> String {
     match wait.busy.len() {
         0 => "asked for the lock".to_owned(),
@@ -202,7 +201,6 @@ pub(in super::super) fn wait_words(wait: &Wait) -> String {
     }
 }
 
-/// A critical section as text.
 pub(in super::super) fn section_words(section: &Section) -> String {
     let epoch = section.epoch.map(|epoch| format!(", believes epoch {epoch}")).unwrap_or_default();
     let denied = if section.denied.is_empty() { "" } else { "; the store denied it for a time" };
