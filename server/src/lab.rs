@@ -144,8 +144,8 @@ impl Lab {
         Ok(Arc::new(lab))
     }
 
-    /// Get an arena whose Redis nodes have these settings, by node name. Uses the spare arena if possible and prepares
-    /// the next one in the background.
+    /// Returns an arena whose Redis nodes are configured as in `nodes`. Uses the spare arena if possible, and prepares
+    /// a new spare in the background.
     pub async fn arena(&self, nodes: &BTreeMap<String, NodeSetup>) -> Result<Arena, LabError> {
         if self.arena_config.warden.is_gone() {
             return Err(LabError::WardenGone);
@@ -183,15 +183,15 @@ impl Lab {
         }
     }
 
-    /// Open an arena in its own task. If the caller gives up, the arena is still opened completely and then dropped, so
-    /// none is left half open.
+    /// Opens an arena in a separate task, for cancellation safety. If the caller is cancelled, the task still finishes
+    /// and drops the arena, so no arena is left half open.
     fn spawn_arena(&self, nodes: BTreeMap<String, NodeSetup>) -> JoinHandle<Result<Arena, LabError>> {
         let folder = self.new_folder();
         let config = self.arena_config.clone();
         tokio::spawn(async move { Arena::open(config, folder, &nodes).await })
     }
 
-    /// A new path in the lab's folder. The caller creates the folder, and removes it in the end.
+    /// Returns an unused path inside the lab's folder. The caller must create the subfolder and remove it afterwards.
     pub(crate) fn new_folder(&self) -> PathBuf {
         let number = self.last_folder.fetch_add(1, Ordering::Relaxed) + 1;
         self.folder.path().join(number.to_string())
@@ -201,15 +201,15 @@ impl Lab {
         &self.arena_config.warden
     }
 
-    /// The value of this type that belongs to this lab, created on first use. Modules that depend on the lab can keep
-    /// state here for as long as the lab is open.
+    /// Returns the lab's shared instance of `T`, creating it on first use. This lets higher-level modules keep state
+    /// for the lifetime of the lab.
     pub(crate) fn extension<T: Any + Default + Send + Sync>(&self) -> Arc<T> {
         let mut extensions = self.extensions.lock().unwrap_or_else(PoisonError::into_inner);
         let value = extensions.entry(TypeId::of::<T>()).or_insert_with(|| Arc::new(T::default())).clone();
         value.downcast().unwrap_or_else(|_| unreachable!("the key is the value's type"))
     }
 
-    /// The template cluster of this recipe, created if it is missing.
+    /// Returns the Postgres template cluster for `recipe`, creating it if needed.
     pub(crate) async fn template(
         &self,
         recipe: &Recipe,
@@ -246,7 +246,7 @@ impl Lab {
         self.arena_config.user.as_ref()
     }
 
-    /// Does each arena start its own stores? Only then can faults hit the stores' processes.
+    /// Whether each arena starts its own Postgres and Redis. Faults can pause or kill a store only in that case.
     pub fn has_private_stores(&self) -> bool {
         matches!(self.arena_config.stores, StoreConfig::Embedded(_))
     }
@@ -305,8 +305,8 @@ async fn join(task: JoinHandle<Result<Arena, LabError>>) -> Result<Arena, LabErr
     task.await.map_err(|error| LabError::Lab(error.to_string()))?
 }
 
-/// The template cluster of this recipe, created if it is missing. Locks the folder of templates, because another lab
-/// may be creating the same one.
+/// Returns the Postgres template cluster for `recipe`, creating it if needed. Locks the templates folder, because
+/// another `aegis` process may be creating the same template.
 async fn template(
     recipe: &Recipe,
     data_dir: &DataDir,

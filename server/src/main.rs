@@ -4,7 +4,8 @@ use std::process::ExitCode;
 
 use include_dir::{Dir, include_dir};
 
-/// The web page (see `build.rs`). It is not part of the library, so that both can be built at the same time.
+/// The embedded browser assets (see `build.rs`). They are embedded in the binary crate, so that the server library and
+/// the assets can be built in parallel.
 static PAGE: Dir<'_> = include_dir!("$EMBEDDED_PAGE");
 
 fn main() -> ExitCode {

@@ -1,4 +1,4 @@
-//! A test that the top-level modules of this crate do not import each other in a circle.
+//! Tests that there are no import cycles between this crate's top-level modules.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -30,8 +30,8 @@ fn read(path: &Path, module: &str, imports: &mut Imports) {
     }
 }
 
-/// Remove modules that import no remaining module, again and again. What is left are the circles, and the modules that
-/// import them.
+/// Repeatedly removes modules that import none of the remaining modules. Only modules that are in a cycle, or depend on
+/// one, are left.
 fn remove_layers(mut imports: Imports) -> Imports {
     loop {
         let modules: BTreeSet<String> = imports.keys().cloned().collect();

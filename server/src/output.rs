@@ -5,14 +5,14 @@
 use std::fmt::Display;
 use std::io::Write;
 
-/// Print a line of a result. Ignores errors, such as a reader that has closed the pipe.
+/// Prints a line to standard output. Ignores write errors, such as a broken pipe.
 pub fn line(text: impl Display) {
     let mut out = std::io::stdout().lock();
     let _ = writeln!(out, "{text}");
     let _ = out.flush();
 }
 
-/// Print an error.
+/// Prints a message to standard error, prefixed with `aegis:`.
 pub fn error(text: impl Display) {
     let _ = writeln!(std::io::stderr().lock(), "aegis: {text}");
 }

@@ -33,7 +33,7 @@ const PAGE: usize = 5_000;
 /// after 50,000 events.
 const IMPORT_LIMIT: usize = 64 * 1024 * 1024;
 
-/// How many files are imported at the same time. Further requests wait.
+/// Limits the number of concurrent imports. Further requests wait for a permit.
 static IMPORTS: Semaphore = Semaphore::const_new(2);
 
 pub fn router() -> Router<App> {
@@ -67,7 +67,7 @@ struct Page {
     #[serde(default)]
     after: u64,
     limit: Option<usize>,
-    /// Respond in the compact form that our own pages use, instead of JSON.
+    /// Respond in the binary format of `locks::packed` instead of JSON.
     #[serde(default)]
     packed: bool,
 }
@@ -86,15 +86,15 @@ async fn log(
 
 #[derive(Deserialize)]
 struct Position {
-    /// The number of an event.
+    /// The sequence number of the last event to include.
     at: u64,
     schedule: String,
-    /// Empty: the replica that entered its critical section last.
+    /// The replica to show. If empty, defaults to the replica that most recently entered its critical section.
     #[serde(default)]
     replica: String,
 }
 
-/// The state of the strategy's state machine at an event, as HTML.
+/// Renders the strategy's state machine as HTML, as of the requested event.
 async fn machine(
     State(app): State<App>,
     Path(id): Path<String>,
@@ -107,7 +107,7 @@ async fn machine(
     Ok(Html(app::machine::html(events, &position.schedule, &position.replica)))
 }
 
-/// The next step of each replica at an event, as HTML.
+/// Renders each replica's next step as HTML, as of the requested event.
 async fn steps(
     State(app): State<App>,
     Path(id): Path<String>,
@@ -120,7 +120,7 @@ async fn steps(
     Ok(Html(app::steps::html(&stage, &position.schedule, move_history(&app, &id).await)))
 }
 
-/// The moves that can be taken back. `null` if the run has ended.
+/// Returns the undo history of a live run, or `null` if the run has ended.
 async fn moves(
     State(app): State<App>,
     Path(id): Path<String>,
@@ -145,7 +145,7 @@ async fn scenario(
     Ok(([(header::CONTENT_TYPE, "text/plain; charset=utf-8")], text))
 }
 
-/// Export a run as one JSON file. A live run is exported up to now, but such a file cannot be imported.
+/// Exports a run as one JSON file. Exporting a live run yields a partial log, which cannot be imported.
 async fn export(
     State(app): State<App>,
     Path(id): Path<String>,

@@ -106,7 +106,7 @@ async fn serve(args: Args, shutdown: CancellationToken) -> Result<(), ServeError
     served
 }
 
-/// Serve an open lab until the shutdown. Stores all live sessions, but does not close the lab.
+/// Serves HTTP requests until shutdown, then saves all live sessions. The caller must close the lab.
 async fn serve_lab(
     lab: &Arc<Lab>,
     listener: TcpListener,
@@ -115,8 +115,8 @@ async fn serve_lab(
     site: Site,
     names: origin::Names,
 ) -> Result<(), ServeError> {
-    // Start the control plane now, so that the first page does not wait for it, and a second `aegis serve` on the same
-    // data fails at once.
+    // Start the control plane's database now, so that the first request does not wait for it. This also makes a second
+    // `aegis serve` on the same data folder fail immediately.
     lab.control().await?;
     let run_store = RunStore::new(lab.clone());
     let sessions = Arc::new(Sessions::new(lab.clone(), run_store.clone(), Limits::default()));
@@ -188,8 +188,8 @@ fn url(address: SocketAddr) -> String {
     }
 }
 
-/// Cancel `shutdown` at the first signal. End the process at the second one, or when the shutdown takes too long. The
-/// warden then cleans up. Signals have their own thread, so that they work even if all other threads are busy.
+/// Cancels `shutdown` on the first signal. Exits the process on a second signal or after `SHUTDOWN_LIMIT`, leaving the
+/// clean-up to the warden. Signals are handled on a dedicated thread, so they work even if all other threads are busy.
 fn shut_down_on_signal(shutdown: CancellationToken) -> io::Result<()> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let mut signals = runtime.block_on(async { Shutdown::listen() })?;

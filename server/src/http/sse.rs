@@ -30,9 +30,10 @@ use crate::run::log::Log;
 
 /// The maximum number of events in one message.
 const BATCH: usize = 500;
-/// How many streams stay open in total.
+/// The maximum number of open event streams across all browsers.
 const MAX_STREAMS: usize = 64;
-/// How many streams of one browser stay open. The other half of its six connections remains free.
+/// The maximum number of open event streams per browser. This leaves three of a browser's six connections for other
+/// requests.
 const MAX_STREAMS_PER_BROWSER: usize = 3;
 /// How soon a page reconnects after its stream has ended.
 const RECONNECT_DELAY: Duration = Duration::from_secs(1);
@@ -50,7 +51,7 @@ pub fn router() -> Router<App> {
 struct Start {
     #[serde(default)]
     after: u64,
-    /// Send events in the compact form that our own pages use, instead of JSON.
+    /// Send events in the binary format of `locks::packed` instead of JSON.
     #[serde(default)]
     packed: bool,
 }
@@ -135,8 +136,8 @@ fn changes(app: &App, learner: &Learner, headers: &HeaderMap, changes: watch::Re
 pub struct Streams(Arc<Mutex<BTreeMap<String, VecDeque<CancellationToken>>>>);
 
 impl Streams {
-    /// Reserve a place for a stream. If all places are taken, a new page gets the place of the browser's oldest stream.
-    /// A page that reconnects gets no place, otherwise pages would keep replacing each other.
+    /// Reserves a place for a long-lived stream. At the stream limit, a newly opened page evicts the same browser's
+    /// oldest stream. A reconnecting page gets `None` instead, or pages would keep evicting each other.
     fn open(&self, learner: &str, reconnects: bool, gauge: &Gauge) -> Option<Place> {
         let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let total: usize = all.values().map(VecDeque::len).sum();
@@ -152,16 +153,16 @@ impl Streams {
     }
 }
 
-/// The place of an open stream. Released when dropped.
+/// A permit to keep one event stream open. Released on drop.
 struct Place {
     streams: Streams,
     learner: String,
-    /// Cancelled when another stream takes this place.
+    /// Cancelled when a newer stream evicts this one.
     replaced: CancellationToken,
     gauge: Gauge,
 }
 
-/// Wait until another stream takes this place. Returns at once if the stream has no place.
+/// Waits until a newer stream evicts this one. Returns immediately if `place` is `None`.
 async fn replaced(place: Option<&Place>) {
     if let Some(place) = place {
         place.replaced.cancelled().await;
@@ -171,8 +172,8 @@ async fn replaced(place: Option<&Place>) {
 impl Drop for Place {
     fn drop(&mut self) {
         self.gauge.dec();
-        // Cancel this place's token, then remove cancelled tokens from the list. If another stream has taken the place,
-        // the token is no longer in the list.
+        // Remove this stream from the list by cancelling its token and pruning cancelled tokens. An evicted stream has
+        // already been removed.
         self.replaced.cancel();
         let mut all = self.streams.0.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(own) = all.get_mut(&self.learner) {
@@ -184,12 +185,12 @@ impl Drop for Place {
     }
 }
 
-/// The state of one stream of a run.
+/// Reads a run's log on behalf of one event stream.
 struct Reader {
     log: Arc<Log>,
     after: u64,
     packed: bool,
-    /// `None`: the stream ends after the events that exist.
+    /// The permit to stay open. Without it, the stream sends the events logged so far and ends.
     place: Option<Place>,
     _watching: Option<WatchGuard>,
     sent: prometheus_client::metrics::counter::Counter,
@@ -204,7 +205,8 @@ impl Reader {
         })
     }
 
-    /// The next message. `None` if the run or the server has ended, or the stream has no place any more.
+    /// Waits for the next batch of events. Returns `None` once the run has ended, the server shuts down, or the stream
+    /// limit forces this stream to close.
     async fn next(&mut self) -> Option<Message> {
         loop {
             let mut changed = self.log.changed();
@@ -241,14 +243,14 @@ mod tests {
         let (streams, gauge) = (Streams::default(), Gauge::default());
         let open = |reconnects| streams.open("me", reconnects, &gauge);
         let mut first: Vec<Place> = (0..MAX_STREAMS_PER_BROWSER).map(|_| open(false).unwrap()).collect();
-        // A page that reconnects gets no place while all are taken.
+        // At the stream limit, a reconnecting page is refused.
         assert!(open(true).is_none());
         assert!(first.iter().all(|place| !place.replaced.is_cancelled()));
-        // A new page takes the place of the oldest stream.
+        // A newly opened page evicts the oldest stream.
         let new = open(false).unwrap();
         assert!(first[0].replaced.is_cancelled() && !first[1].replaced.is_cancelled());
         assert!(streams.open("another", true, &gauge).is_some());
-        // Dropping the replaced stream does not free another place.
+        // Dropping the evicted stream frees no capacity, because its successor is still open.
         first.remove(0);
         assert!(open(true).is_none());
         drop(new);

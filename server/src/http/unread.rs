@@ -14,8 +14,8 @@ use super::problem::{ApiError, PROBLEM, respond};
 /// The maximum length of the framework's error text, in bytes. Longer text is ignored.
 const MAX_TEXT: usize = 2048;
 
-/// Replace error responses that are not yet a page or a problem detail. Browsers that open an address get a page, all
-/// other clients a problem detail.
+/// Rewrites the framework's plain-text or empty error responses. Browser navigations get an HTML page. All other
+/// requests get JSON problem details.
 pub async fn explain(request: Request, next: Next) -> Response {
     let page = wants_page(request.method(), request.uri().path(), request.headers());
     let response = next.run(request).await;

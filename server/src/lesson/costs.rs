@@ -1,4 +1,4 @@
-//! What each strategy costs, measured in the runs of the learner's matrix cells.
+//! Computes each strategy's costs from the runs that the learner made on the failure matrix.
 
 use std::sync::PoisonError;
 
@@ -9,7 +9,7 @@ use super::tutor::Tutor;
 use crate::error::LabError;
 use crate::run::store::RunStoreError;
 
-/// The cells that are measured: two replicas without a fault, and a holder that dies.
+/// The matrix rows that costs are taken from: two replicas competing without a fault, and a lock holder crashing.
 const MEASURED_FAULTS: [&str; 2] = ["two-at-once", "crash-while-holding"];
 /// The number of runs whose costs are cached.
 const MAX_CACHED: usize = 512;

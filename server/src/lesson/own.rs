@@ -23,22 +23,22 @@ use crate::matrix::job;
 use crate::run::export::judged;
 use crate::run::runner::{Outcome, script_hash};
 
-/// How many scenarios of all learners run at the same time.
+/// The maximum number of learner-written scenarios that run concurrently on the server.
 pub(super) const MAX_RUNNING: usize = 2;
-/// The time limit of a run, without the time in the queue.
+/// The time limit of a run. Time spent in the queue does not count.
 const RUN_LIMIT: Duration = Duration::from_secs(180);
-/// The key under which the last scenario is stored.
+/// The storage key of the scenario that the learner last submitted.
 const OWN: &str = "lesson/own";
-/// The key under which the results of all runs are stored.
+/// The storage key of the results of the learner's scenarios.
 const FINISHED: &str = "lesson/tried";
 /// The maximum number of stored results of a learner. Older results are dropped.
 const MAX_FINISHED: usize = 60;
-/// The file name in error messages.
+/// The file name that parse errors show for a scenario from the editor.
 const FILE: &str = "own.toml";
 
 impl Tutor {
-    /// Starts a scenario with this strategy. The page shows its result. An empty script stops the current run. If
-    /// nothing is running, it restores the example from the lesson's text.
+    /// Runs the scenario in `script` with `strategy` in the background. An empty `script` stops the current run
+    /// instead, or resets the editor to the lesson's example if nothing is running.
     pub(super) fn start_own(&self, learner: &str, script: &str, strategy: &str) -> Result<(), TutorError> {
         let (script, strategy) = (script.replace("\r\n", "\n"), strategy.to_owned());
         if script.contains('\0') || strategy.contains('\0') {
@@ -76,11 +76,11 @@ impl Tutor {
         stop.inspect(CancellationToken::cancel).is_some()
     }
 
-    /// Replaces the learner's current scenario. Fails while it is running.
+    /// Replaces the learner's scenario. Fails if the previous scenario is still running.
     fn set_own(&self, learner: &str, run: Option<OwnRun>) -> Result<(), TutorError> {
         let mut own = self.0.own();
         if own.get(learner).is_some_and(|own| own.state == OwnState::Runs) {
-            let text = "Your last scenario is still running. Wait for its end, or press “Stop the run”.";
+            let text = "Your last scenario is still running. Wait for it to finish, or press “Stop the run”.";
             return Err(TutorError::Bad(text.to_owned()));
         }
         if run.as_ref().is_some_and(|run| run.state == OwnState::Runs) {
@@ -184,7 +184,7 @@ impl Tutor {
     }
 }
 
-/// Reads a scenario and sets its strategy. `Err`: why it cannot be run.
+/// Parses a scenario and sets its strategy. The error tells the learner why the scenario cannot run.
 fn read(text: &str, strategy: &str) -> Result<Scenario, String> {
     let mut scenario = Scenario::parse(text).map_err(|problems| Problem::render_all(&problems, FILE))?;
     let name: StrategyName = strategy.into();
@@ -206,7 +206,7 @@ fn script_id(scenario: &Scenario) -> String {
     script_hash(&scenario)
 }
 
-/// The result of a run, as it is stored.
+/// Builds the summary of a run that is stored with the learner's progress.
 fn scenario_run(scenario: &Scenario, exit: u8, is_imported: bool, run: &str, events: &[Arc<Event>]) -> ScenarioRun {
     let record = Record::of(events.iter().map(|event| &**event));
     let has_chaos = scenario.steps.iter().any(|step| matches!(step.action, Action::Chaos { .. }));
@@ -224,13 +224,13 @@ fn scenario_run(scenario: &Scenario, exit: u8, is_imported: bool, run: &str, eve
     }
 }
 
-/// The verdict's numbers. Times are left out, because they differ from run to run.
+/// Formats the verdict's counts. Durations are omitted, because they differ from run to run.
 fn figures(events: &[Arc<Event>]) -> String {
     let Figures { overlaps, effects_per_slot, stale_effects, missed_slots, .. } = Figures::of(&judged(events));
     format!("overlaps {overlaps}, effects per slot {effects_per_slot}, stale {stale_effects}, missed {missed_slots}")
 }
 
-/// The exit status of `aegis run`, and the outcome in words.
+/// Maps an outcome to the exit status of `aegis run` and a short description.
 fn exit(outcome: &Outcome) -> (u8, String) {
     match outcome {
         Outcome::Held => (0, "all expectations held".to_owned()),

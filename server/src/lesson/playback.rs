@@ -1,4 +1,4 @@
-//! How much of a scene's run the learner may see, and whether the run counts. Both follow from the run's event log.
+//! Decides from a run's event log which frames the learner may see, and whether the run completes the scene.
 
 use app::scenes::data::RunStatus;
 use locks::event::Event;
@@ -11,9 +11,9 @@ pub(super) struct Playback {
     film: Film,
     record: Record,
     turns: Vec<Turn>,
-    /// The number of steps in the stage's script.
+    /// The number of steps in the scenario being played.
     script_steps: u32,
-    /// What the log proves of each task of the scene, by the task's id.
+    /// The result of checking each of the scene's tasks against the log, keyed by task id.
     pub(super) evaluations: Vec<(&'static str, Evaluation)>,
 }
 
@@ -35,7 +35,8 @@ impl Playback {
         Playback { scene, film, record, turns, script_steps, evaluations }
     }
 
-    /// The frames that the learner may see, and what follows them. `must_stop`: the key question is still open.
+    /// Returns the frames that the learner may see, and the run's status. If `must_stop` is set, the frames after the
+    /// scene's key question are withheld.
     pub(super) fn visible(&self, must_stop: bool) -> (&[Frame], RunStatus) {
         match self.scene.stop.filter(|_| must_stop).and_then(|stop| self.film.first(stop.at)) {
             Some(stop) => (&self.film.frames[..=stop], RunStatus::Stopped),
@@ -66,7 +67,7 @@ impl Playback {
             }
             _ if is_proved && !must_stop => return RunStatus::Ended,
             _ if self.scene.is_by_hand => "This order of steps did not do what the task asks for.".to_owned(),
-            _ => "The run did not go as its script intends. This can happen on a busy machine.".to_owned(),
+            _ => "The run did not produce the expected result. This can happen on a busy machine.".to_owned(),
         })
     }
 }

@@ -1,4 +1,4 @@
-//! The learner's progress, and its export and import as a file, so that it is not tied to one browser.
+//! Loads the learner's progress. Progress can be exported and imported as a file, to move it to another browser.
 
 use std::collections::BTreeMap;
 
@@ -17,12 +17,12 @@ use crate::error::LabError;
 /// The version of the file format.
 const VERSION: u32 = 1;
 
-/// The key under which the learner's decision is stored.
+/// The storage key of the decision that the learner records in the lesson's guide.
 pub(super) const DECISION: &str = "lesson/decision";
-/// The longest text of an imported result, in bytes.
+/// The maximum length of each text field in an imported result, in bytes.
 const MAX_RESULT_BYTES: usize = 100;
 
-/// The results in the table of one step, by stage.
+/// The learner's results in one lesson step, keyed by stage name.
 pub(super) type Results = BTreeMap<String, StoredResult>;
 
 /// The key under which the results of a step are stored.
@@ -30,14 +30,14 @@ pub(super) fn results_key(step: u8) -> String {
     format!("lesson/{step}/results")
 }
 
-/// Progress as a file.
+/// The contents of an exported progress file.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct File {
     version: u32,
     answers: Vec<AnswerRow>,
     proofs: Vec<ProofRow>,
-    /// The learner's tables, by the step's number.
+    /// The learner's run results, keyed by lesson step number.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     results: BTreeMap<u8, Results>,
     #[serde(default, skip_serializing_if = "Decision::is_empty")]
@@ -69,7 +69,7 @@ impl File {
         Ok(File { version: VERSION, answers, proofs, results, decision })
     }
 
-    /// Reads a file. Everything in it must belong to this lesson.
+    /// Parses and validates a progress file. Rejects questions, tasks and runs that the lesson does not have.
     pub fn read(bytes: &[u8]) -> Result<File, BadFile> {
         #[derive(Deserialize)]
         struct Header {
@@ -95,8 +95,7 @@ impl File {
         self.proofs.iter().try_for_each(check_proof)
     }
 
-    /// Adds everything in the file to the learner's progress, or nothing if that fails. Nothing that the learner
-    /// already has is replaced.
+    /// Merges the file into the learner's progress atomically. Existing entries are never overwritten.
     pub async fn add(&self, control: &Control, learner: &str) -> Result<(), LabError> {
         let results = self.results.iter().map(|(step, results)| (results_key(*step), json!(results)));
         let values: Vec<_> = results.chain([(DECISION.to_owned(), json!(self.decision))]).collect();
@@ -154,13 +153,13 @@ fn is_run_id(text: &str) -> bool {
     text.len() == 32 && text.bytes().all(|byte| byte.is_ascii_hexdigit())
 }
 
-/// Splits `1/p1` into the step and the rest.
+/// Splits an id such as `1/p1` into the step number and the remainder.
 fn split_step(name: &str) -> Option<(u8, &str)> {
     let (step, rest) = name.split_once('/')?;
     Some((number(step)?, rest))
 }
 
-/// Reads the number of an existing step. Other spellings, such as `01`, are refused.
+/// Parses the number of an existing lesson step. Rejects non-canonical forms such as `01`.
 pub fn number(text: &str) -> Option<u8> {
     STEPS.iter().map(|step| step.number).find(|number| number.to_string() == text)
 }
@@ -169,7 +168,7 @@ fn is_plausible(at: &DateTime<Utc>) -> bool {
     (2000..=2200).contains(&at.year())
 }
 
-/// How the task of a mark is checked. `None`: there is no such mark.
+/// Looks up the check for a proof name of the form `step/task/mark`. Returns `None` if the name is unknown.
 fn check_of(name: &str) -> Option<Check> {
     let (step, rest) = split_step(name)?;
     let (task, mark) = rest.split_once('/')?;

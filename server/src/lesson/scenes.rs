@@ -1,5 +1,5 @@
-//! Which scene and run the page of a step shows. A run's result is kept, and its tasks count, when the log proves them,
-//! the learner has answered the key question, and the page has shown the end of the run.
+//! Tracks which scene and run a lesson page shows, and saves the results of runs. A task is completed once the log
+//! proves it, the learner has answered the key question, and the page has played the run to its end.
 
 use app::scenes::data::{Learned, OpenRun, RunStatus, StoredResult};
 use locks::ids::Gate;
@@ -15,7 +15,7 @@ use crate::clock;
 use crate::error::LabError;
 use crate::run::store::RunStoreError;
 
-/// What the page of a step shows. It is stored, so that a reload changes nothing.
+/// The scene and run that the learner has selected in a lesson step. Persisted, so that it survives a page reload.
 #[derive(Debug, Default, Serialize, Deserialize)]
 struct Selection {
     scene: String,
@@ -27,12 +27,12 @@ struct Selection {
 pub(super) struct SelectedRun {
     pub(super) id: String,
     pub(super) stage: String,
-    /// Whether the picture must stop for the scene's key question.
+    /// Whether playback must pause until the learner has answered the scene's key question.
     pub(super) must_stop: bool,
 }
 
 impl Tutor {
-    /// The learner's table of a step, with the selected scene and its run or activity.
+    /// Loads the learner's state in a lesson step: the results, the selected scene, and that scene's run or activity.
     pub async fn learned(&self, learner: &str, step: &'static Step) -> Result<Learned, TutorError> {
         let (text, mut learned) = (text(step)?, self.table(learner, step).await?);
         let selection = self.selection(learner, step).await?;
@@ -58,7 +58,7 @@ impl Tutor {
         Ok(learned)
     }
 
-    /// Selects a row of the table. An unfinished run of another row is shown again when the learner returns to it.
+    /// Selects a scene. The previous scene's run is remembered, and reappears if the learner returns to that scene.
     pub async fn select(&self, learner: &str, step: &Step, scene: &str) -> Result<(), TutorError> {
         text(step)?.scene(scene).ok_or_else(|| bad("This step has no such scene. Choose a row of its table."))?;
         let selection = Selection { scene: scene.to_owned(), ..self.selection(learner, step).await? };
@@ -70,15 +70,15 @@ impl Tutor {
         Ok(self.store(learner, &selection_key(step), &Selection { scene, run: Some(run) }).await?)
     }
 
-    /// Shows the run behind a result of the table again.
+    /// Replays the run that produced one of the learner's saved results.
     pub async fn watch_again(&self, learner: &str, step: &Step, stage: &str) -> Result<(), TutorError> {
         let kept = self.table(learner, step).await?.results.remove(stage);
         let id = kept.ok_or_else(|| bad("This cell has no result yet. Run it first."))?.run;
         self.select_run(learner, step, SelectedRun { id, stage: stage.to_owned(), must_stop: false }).await
     }
 
-    /// Lets the picture go on after the right answer to the key question. In a run by hand, this also makes the step
-    /// that the question was about: the next replica takes the lock.
+    /// Resumes playback once the key question is answered correctly. In a manually stepped run, this also lets the next
+    /// replica take the lock, which is the move that the question asks about.
     pub async fn go_on(&self, learner: &str, step: &'static Step, run: &str) -> Result<(), TutorError> {
         let run = self.selected_run(learner, step, run).await?;
         if self.has_open_question(learner, step, &run.stage).await? {
@@ -93,7 +93,8 @@ impl Tutor {
         Ok(())
     }
 
-    /// Whether the stage is the first of its scene, and the scene's key question lacks the right answer.
+    /// Whether a run of `stage` must pause for the scene's key question. Only a scene's first stage pauses, and only
+    /// until the learner has answered correctly.
     pub(super) async fn has_open_question(&self, learner: &str, step: &Step, stage: &str) -> Result<bool, TutorError> {
         let scene =
             text(step)?.scene_of(stage).filter(|scene| scene.runs.first().is_some_and(|run| run.stage == stage));
@@ -101,7 +102,8 @@ impl Tutor {
         Ok(scene.and_then(|scene| scene.key.as_ref()).is_some_and(|key| !table.is_right(key)))
     }
 
-    /// Keeps the result of a run whose end the learner has seen, and counts the tasks that the run proves.
+    /// Called when the learner has watched a run to its end. Saves the result and completes the tasks that the run
+    /// proves.
     pub async fn seen(&self, learner: &str, step: &'static Step, run: &str) -> Result<(), TutorError> {
         let run = self.selected_run(learner, step, run).await?;
         if run.must_stop {
@@ -111,7 +113,7 @@ impl Tutor {
         match playback.visible(false).1 {
             RunStatus::Ended => {}
             RunStatus::Failed(why) => return Err(TutorError::Bad(format!("{why} Run it again."))),
-            _ => return Err(bad("This run has not ended yet. Wait for its end.")),
+            _ => return Err(bad("This run has not ended yet. Wait for it to finish.")),
         }
         for (task, evaluation) in &playback.evaluations {
             self.store_proofs(learner, step, task, evaluation, &run.id).await?;
@@ -127,13 +129,13 @@ impl Tutor {
         self.stored(learner, &selection_key(step)).await
     }
 
-    /// The selected run. Fails if it has another id, for example because a second tab has opened a new run.
+    /// Returns the selected run. Fails if its id is not `id`, for example because another tab has started a new run.
     async fn selected_run(&self, learner: &str, step: &Step, id: &str) -> Result<SelectedRun, TutorError> {
         let run = self.selection(learner, step).await?.run.filter(|run| run.id == id);
         run.ok_or_else(|| bad("Another run was opened since, perhaps in another tab. Continue with that run."))
     }
 
-    /// `None` if the run was deleted, or its result was imported from another server.
+    /// Builds the playback from the run's log. Returns `None` if the run was deleted or took place on another server.
     async fn playback(
         &self,
         learner: &str,
@@ -142,7 +144,7 @@ impl Tutor {
     ) -> Result<Option<Playback>, TutorError> {
         let log = match self.0.sessions.get(&run.id).filter(|live| live.owner() == learner) {
             Some(live) => {
-                // Restart the timer that closes sessions without a page.
+                // Reset the session's idle timeout.
                 drop(live.watch());
                 live.log()
             }
@@ -154,7 +156,7 @@ impl Tutor {
         };
         let scene = text(step)?.scene_of(&run.stage).and_then(|scene| step.scene(&scene.id));
         let (scene, scenario) = scene.zip(stages::find(&run.stage)).ok_or(TutorError::NoRun)?;
-        // Leave out the newest events of a live run, because reports of earlier events may still be on their way.
+        // Skip the newest events of a live run, because events with earlier timestamps may still arrive.
         let until_us = if log.is_ended() { u64::MAX } else { clock::now_us() - REPORT_DELAY.as_micros() as u64 };
         let events = log.after(0);
         let events = events.iter().map(|event| &**event).filter(|event| event.at_us <= until_us);

@@ -1,5 +1,5 @@
-//! The live session behind a scene. Each learner has at most one. It is closed and stored when its script has ended, or
-//! when the learner has stepped all replicas to their end.
+//! Manages the live session that runs a lesson scene. Each learner has at most one. The session is closed and saved
+//! when its script ends, or when the learner has stepped every replica to completion.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -43,7 +43,7 @@ impl Tutor {
         .await
     }
 
-    /// Lets a replica send its next command, in a run by hand.
+    /// Lets a replica send its next command in a manually stepped run.
     pub async fn step_replica(&self, learner: &str, step: &'static Step, replica: &str) -> Result<(), TutorError> {
         let (live, turns, _) = self.waiting_run(learner, step).await?;
         let action = turns.iter().find(|turn| turn.replica == replica).and_then(Turn::action);
@@ -56,7 +56,7 @@ impl Tutor {
         .await
     }
 
-    /// Takes the learner's last step back.
+    /// Undoes the learner's last move in a manually stepped run.
     pub async fn step_back(&self, learner: &str, step: &'static Step) -> Result<(), TutorError> {
         let (live, _, true) = self.waiting_run(learner, step).await? else {
             return Err(ActError::NothingToTakeBack.into());
@@ -69,7 +69,8 @@ impl Tutor {
         .await
     }
 
-    /// The session that waits for the learner's step, its turns, and whether there is a step to take back.
+    /// Returns the live session, each replica's next move, and whether undo is possible. Fails unless the run is
+    /// waiting for the learner to step a replica.
     async fn waiting_run(
         &self,
         learner: &str,
@@ -84,7 +85,7 @@ impl Tutor {
     }
 }
 
-/// Waits for late reports. Then closes the session, unless a replica waits for the learner's step.
+/// Waits for late events to reach the log. Then closes the session, unless the learner can still step a replica.
 async fn close_if_over(live: &LiveSession, is_by_hand: bool) {
     sleep(REPORT_DELAY).await;
     let events = live.log().after(0);

@@ -1,8 +1,8 @@
-//! The stages of the lesson. A stage is a scenario file: its set-up opens a live session, and its steps, if there are
-//! any, are played in it immediately.
+//! Looks up the lesson's stages. A stage is a scenario file. Its set-up configures a live session, which immediately
+//! runs the file's steps.
 //!
-//! A stage name may override the strategy and the guard of the file: `pause-at-effect@redlock+unique-slot`. Without
-//! `+`, the stage runs without a guard.
+//! A stage name may override the strategy and the guard of the file: `pause-at-effect@redlock+unique-slot`. A name with
+//! `@` but no `+` runs without a guard.
 
 use locks::scenario::{Problem, Scenario};
 

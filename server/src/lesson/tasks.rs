@@ -1,5 +1,5 @@
-//! Checks the tasks that need no event log, and stores the proofs of all tasks. A proof is stored only when the learner
-//! keeps a result, never in the background.
+//! Checks matrix, editor and quiz tasks, and stores the proofs of all tasks. A proof is stored only when the learner
+//! saves a result, never in the background.
 
 use app::lesson::Text;
 use app::scenes::data::{Activity, Hints, Learned};
@@ -12,7 +12,7 @@ use crate::error::LabError;
 use crate::matrix::today::is_todays;
 
 impl Tutor {
-    /// Adds the hints and the data of the selected activity.
+    /// Fills in `learned` with the hints and data that a matrix, editor or quiz activity displays.
     pub(super) async fn with_activity(
         &self,
         learner: &str,
@@ -29,7 +29,7 @@ impl Tutor {
         Ok(learned)
     }
 
-    /// Counts the task of an activity. Fails if the learner has not done it yet.
+    /// Marks a matrix, editor or quiz task as completed. Fails if the task's check does not pass yet.
     pub async fn finish(&self, learner: &str, step: &Step, task: &str) -> Result<(), TutorError> {
         let evaluation = self.evaluate(learner, step, task).await?;
         if evaluation.hint.is_some() {
@@ -51,7 +51,7 @@ impl Tutor {
         })
     }
 
-    /// `run` is the id of the run that was checked. It is used for proofs that name no run themselves.
+    /// Stores the proofs in `evaluation`. A proof without a run id is attributed to `run`.
     pub(super) async fn store_proofs(
         &self,
         learner: &str,
@@ -73,7 +73,7 @@ impl Tutor {
     }
 }
 
-/// The hints for what a task still lacks. `None` if the task lacks nothing.
+/// Returns the hints for an incomplete task, or `None` if the learner has nothing left to do.
 pub(super) fn hints(text: &Text, task: &str, evaluation: &Evaluation) -> Option<Hints> {
     let key = evaluation.hint.filter(|key| *key != NOT_CLOSED)?;
     let texts = text.task(task).and_then(|task| task.hints(key)).cloned().unwrap_or_default();

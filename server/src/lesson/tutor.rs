@@ -26,14 +26,14 @@ use crate::run::ActError;
 use crate::run::live::{OpenError, Sessions};
 use crate::run::store::{RunStore, RunStoreError};
 
-/// The beginning of the tags of lesson runs.
+/// The tag prefix of runs that the lesson starts.
 pub(super) const LESSON: &str = "lesson";
 
 #[derive(Debug, thiserror::Error)]
 pub enum TutorError {
     #[error("There is no such step.")]
     NoStep,
-    /// The request does not fit the page, for this reason.
+    /// The request is invalid. Contains the message for the learner.
     #[error("{0}")]
     Bad(String),
     #[error("No run of this step is waiting for you. Start a run first.")]
@@ -57,15 +57,15 @@ pub(super) struct Shared {
     pub(super) lab: Arc<Lab>,
     pub(super) run_store: RunStore,
     pub(super) sessions: Arc<Sessions>,
-    /// Counts how often any learner's page has changed.
+    /// Incremented whenever any learner's lesson page needs a refresh.
     changed: signal::Sender<u64>,
-    /// By learner: the scenario that they ran last.
+    /// The scenario that each learner last submitted in the editor.
     own: Mutex<BTreeMap<String, OwnRun>>,
-    /// By learner: stops the scenario that is running.
+    /// The cancellation token of each learner's running scenario.
     stops: Mutex<BTreeMap<String, CancellationToken>>,
-    /// By run: cached costs.
+    /// Cached strategy costs, keyed by run id.
     pub(super) costs: Mutex<BTreeMap<String, Cost>>,
-    /// Held while the stored results of scenarios are read and written back.
+    /// Serializes read-modify-write updates of the stored run results.
     pub(super) updating_runs: tokio::sync::Mutex<()>,
     /// Limits the scenarios that run at the same time.
     pub(super) permits: Semaphore,
@@ -113,7 +113,7 @@ impl Tutor {
         Ok(ScenePage { learned, ..text(step)?.page.clone() })
     }
 
-    /// The learner's answers, results and done tasks in a step.
+    /// Loads the learner's answers, results and completed tasks for one lesson step.
     pub(super) async fn table(&self, learner: &str, step: &Step) -> Result<Learned, LabError> {
         let known = self.known(learner).await?;
         let results = self.stored(learner, &progress::results_key(step.number)).await?;
@@ -145,7 +145,7 @@ impl Tutor {
         Ok(self.store(learner, progress::DECISION, decision).await?)
     }
 
-    /// The learner's proofs, and which of their runs still exist on this server.
+    /// Loads the learner's proofs, and checks which of the runs they refer to still exist on this server.
     pub async fn proved(&self, learner: &str) -> Result<Proved, TutorError> {
         let known = self.known(learner).await?;
         let control = self.0.lab.control().await?;
@@ -188,7 +188,6 @@ impl Tutor {
         }
     }
 
-    /// The learner's progress as a file.
     pub async fn export(&self, learner: &str) -> Result<File, TutorError> {
         Ok(File::of(self.0.lab.control().await?, learner).await?)
     }

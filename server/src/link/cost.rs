@@ -34,10 +34,10 @@ pub enum CostError {
     Store(#[from] sqlx::Error),
 }
 
-/// Sends the prepared statement `select 1` `rounds` times directly, and as often through a link.
+/// Times the prepared statement `select 1` over a direct connection and through a link, `rounds` times each.
 pub async fn measure(postgres: Upstream, login: &PostgresLogin, rounds: usize) -> Result<Cost, CostError> {
     let (sender, passed) = mpsc::unbounded_channel();
-    // Only the link to Postgres is used, so the other links may lead to Postgres too.
+    // Only the Postgres link is used, so point every endpoint at Postgres.
     let links = Links::start(|_| postgres.clone(), sender)?;
     let port = links.add("bench")?[&Endpoint::Postgres];
     let options = PgConnectOptions::new_without_pgpass()
@@ -56,7 +56,7 @@ pub async fn measure(postgres: Upstream, login: &PostgresLogin, rounds: usize) -
     Ok(Cost { bare: median(of_bare), linked: median(of_linked) })
 }
 
-/// Options for a connection without a link.
+/// Points `options` directly at Postgres, bypassing the link.
 fn reach(options: PgConnectOptions, postgres: &Upstream) -> sqlx::Result<PgConnectOptions> {
     match postgres {
         Upstream::Tcp { host, port } => Ok(options.host(host).port(*port)),

@@ -6,12 +6,12 @@ use std::time::Duration;
 use locks::action::Direction;
 use serde::{Deserialize, Serialize};
 
-/// How long bytes are kept before they are passed on. The default is no delay.
+/// How long a link delays bytes before forwarding them. The default is no delay.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Delay {
-    /// Fixed part, in milliseconds.
+    /// The fixed part of the delay, in milliseconds.
     pub ms: u64,
-    /// Maximum of the random part, in milliseconds.
+    /// The maximum random jitter added to `ms`, in milliseconds.
     pub jitter_ms: u64,
     pub seed: u64,
 }

@@ -29,7 +29,7 @@ pub(super) enum Next<'a> {
     /// Wait until this time, in microseconds.
     At(u64),
     Bytes(&'a [u8]),
-    /// Pass on the end of the stream.
+    /// Forward the FIN or reset.
     End(End),
 }
 
@@ -46,8 +46,8 @@ enum Item {
     End(End),
 }
 
-/// The queue of one direction. Call `push` and `push_end` with what was read, `next` for what may pass, and `consume`
-/// for what was written.
+/// Buffers one direction of a connection. Add input with `push` and `push_end`, ask `next` what to forward, and call
+/// `consume` after each write.
 #[derive(Debug)]
 pub(super) struct Flow {
     direction: Direction,
@@ -55,7 +55,7 @@ pub(super) struct Flow {
     bytes_queued: usize,
     /// The earliest time for forwarding the last queued chunk. Later chunks must not overtake it.
     last_due_us: u64,
-    /// Since when unread bytes have been waiting in the kernel's socket buffer.
+    /// The time at which unread bytes were first noticed in the kernel's socket buffer.
     waiting_since_us: Option<u64>,
     has_ended: bool,
     jitter: Jitter,
@@ -78,17 +78,17 @@ impl Flow {
         rules.may_read() && !self.has_ended && self.bytes_queued < MAX_QUEUED
     }
 
-    /// Whether the link should watch for bytes that wait in the kernel.
+    /// Whether to poll the socket for readability during a cut, to record when unread bytes first arrive.
     pub(super) fn should_watch(&self, rules: &Rules) -> bool {
         !rules.may_read() && !self.has_ended && self.waiting_since_us.is_none()
     }
 
-    /// Records that unread bytes wait in the kernel.
+    /// Records that the socket's receive buffer has unread bytes.
     pub(super) fn note_waiting(&mut self, now_us: u64) {
         self.waiting_since_us = Some(now_us);
     }
 
-    /// Records that no bytes wait in the kernel.
+    /// Records that the socket's receive buffer is empty.
     pub(super) fn note_empty(&mut self) {
         self.waiting_since_us = None;
     }
@@ -121,7 +121,7 @@ impl Flow {
         }
     }
 
-    /// Removes bytes that were written. Returns how long they were kept, in microseconds.
+    /// Dequeues `count` forwarded bytes. Returns how long the link delayed them, in microseconds.
     pub(super) fn consume(&mut self, count: usize, now_us: u64) -> u64 {
         let Some(Queued { arrived_us, item: Item::Bytes { bytes, passed }, .. }) = self.queue.front_mut() else {
             return 0;

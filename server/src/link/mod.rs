@@ -36,14 +36,14 @@ pub use rules::{Hold, Rules};
 pub use socket::Upstream;
 use thread::{NewLink, Upstreams};
 
-/// A link has passed on the first byte of a message. A new message begins when the direction changes: the first request
-/// byte at the start or after a reply, the first reply byte after a request.
+/// Reports that a link has forwarded the first byte of a message. A message begins with a connection's first byte, and
+/// whenever the traffic changes direction.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Passed {
     /// The replica that the link belongs to.
     pub replica: String,
     pub endpoint: Endpoint,
-    /// The session that the connection belongs to. `None` until the link has read its name.
+    /// The session that the connection belongs to. `None` until the link has parsed the session name from the traffic.
     pub session: Option<String>,
     /// Number of the connection, from 1, unique among all links of an arena.
     pub connection: u64,
@@ -159,8 +159,8 @@ impl Links {
         Ok(Link { port, rules: sender, requesting })
     }
 
-    /// Waits until everything that a replica sent before its process ended has been passed on. Does not wait for links
-    /// that are cut or held. It does wait for delays, so use a timeout.
+    /// Waits until the links have forwarded everything that a replica sent before it exited. Skips links that are cut
+    /// or held. Delayed links are awaited, so the caller should apply a timeout.
     pub async fn wait_until_delivered(&self, replica: &str) {
         let links: Vec<_> = {
             let links = self.lock();
@@ -168,7 +168,7 @@ impl Links {
             of_replica.map(|(_, link)| (link.rules.subscribe(), link.requesting.clone())).collect()
         };
         for (mut rules, mut requesting) in links {
-            // An error means that the link is gone, so nothing will pass any more.
+            // An error means that the link was closed, so there is nothing left to wait for.
             tokio::select! {
                 _ = requesting.wait_for(|count| *count == 0) => {}
                 _ = rules.wait_for(|rules| !rules.may_pass(Direction::Request)) => {}
@@ -192,8 +192,8 @@ impl Links {
         self.change(replica, endpoint, |rules| rules.cut = true)
     }
 
-    /// Ends a cut. Waiting bytes are delivered, or with `drop` the connections are reset instead. Does nothing if the
-    /// link is not cut.
+    /// Ends a cut and delivers the buffered bytes. If `drop` is set, resets the connections instead. Does nothing if
+    /// the link is not cut.
     pub fn heal(&self, replica: &str, endpoint: Endpoint, drop: bool) -> Result<(), LinkError> {
         self.change(replica, endpoint, |rules| {
             if std::mem::take(&mut rules.cut) && drop {
@@ -202,18 +202,18 @@ impl Links {
         })
     }
 
-    /// Delays everything that is read from now on, in both directions. A delay of 0 without jitter ends it. Bytes
-    /// already on their way keep their old delay.
+    /// Delays all bytes read from now on, in both directions. Pass `Delay::default()` to remove the delay. Bytes that
+    /// are already queued keep their old delay.
     pub fn delay(&self, replica: &str, endpoint: Endpoint, delay: Delay) -> Result<(), LinkError> {
         self.change(replica, endpoint, |rules| rules.delay = delay)
     }
 
-    /// Holds back everything in this direction from now on.
+    /// Buffers all traffic in `direction` until `let_go` is called.
     pub fn hold(&self, replica: &str, endpoint: Endpoint, direction: Direction) -> Result<(), LinkError> {
         self.change(replica, endpoint, |rules| rules.hold.set(direction, true))
     }
 
-    /// Delivers what was held and ends the hold.
+    /// Ends the hold in `direction` and delivers the buffered bytes.
     pub fn let_go(&self, replica: &str, endpoint: Endpoint, direction: Direction) -> Result<(), LinkError> {
         self.change(replica, endpoint, |rules| rules.hold.set(direction, false))
     }
@@ -233,7 +233,7 @@ impl Links {
         }
     }
 
-    /// Changes where new connections to an endpoint lead.
+    /// Sets the address that new connections to `endpoint` are forwarded to.
     pub fn set_upstream(&self, endpoint: Endpoint, upstream: Upstream) {
         self.upstreams.lock().unwrap_or_else(PoisonError::into_inner).insert(endpoint, upstream);
     }
@@ -250,8 +250,8 @@ impl Links {
         self.rules(replica, endpoint).is_some_and(passes)
     }
 
-    /// Opens the link from a Redis node's replica to its primary, or reuses it, and returns its port. The link is
-    /// listed under the name of the node.
+    /// Opens or reuses the replication link from a Redis replica to its primary, and returns the link's port. The link
+    /// is registered under the primary's name, such as `redis-1`.
     pub fn add_replication(&self, node: u8, primary: Upstream) -> Result<u16, LinkError> {
         let endpoint = Endpoint::RedisReplica(node);
         let id = LinkId { replica: Endpoint::Redis(node).to_string(), endpoint };
@@ -274,7 +274,7 @@ impl Links {
     fn change(&self, replica: &str, endpoint: Endpoint, change: impl FnOnce(&mut Rules)) -> Result<(), LinkError> {
         let id = LinkId { replica: replica.to_owned(), endpoint };
         match self.lock().get(&id) {
-            // This blocks only briefly, because a pump never waits while it holds the lock.
+            // This blocks only briefly, because connection tasks never await while they hold the lock on the rules.
             Some(link) => link.rules.send_modify(change),
             None => return Err(LinkError::Unknown { replica: id.replica, endpoint }),
         }

@@ -19,7 +19,7 @@ use super::socket::{Socket, Upstream};
 use super::{LinkId, Reporter};
 use crate::clock::now_us;
 
-/// Limit for connecting to an upstream, which is on this machine or near it.
+/// The timeout for connecting to a store or the bank. Both are expected on this machine or the local network.
 const CONNECT_LIMIT: Duration = Duration::from_secs(5);
 
 /// How long a reply may take after the replica has closed its sending side. Replicas never half-close, so nobody will
@@ -29,13 +29,14 @@ const LAST_REPLY_LIMIT: Duration = Duration::from_secs(2);
 /// The sequence numbers that identify a connection, counted from 1.
 #[derive(Clone, Copy)]
 pub(super) struct ConnectionNumber {
-    /// Number on this link. Seeds the jitter, so the series is the same in each run however replicas interleave.
+    /// The connection's number within its link. It seeds the jitter, so delays do not depend on how replicas
+    /// interleave.
     pub(super) on_link: u64,
-    /// Number among all connections of all links. Used in reports.
+    /// The connection's number across all links, as reported in `Passed`.
     pub(super) overall: u64,
 }
 
-/// A guard that keeps a connection counted while it may still carry requests.
+/// Counts a connection as able to carry requests. Dropping the guard decrements the link's counter.
 pub(super) struct RequestingConnection(Rc<watch::Sender<usize>>);
 
 impl RequestingConnection {
@@ -54,7 +55,7 @@ impl Drop for RequestingConnection {
 /// The connection is broken: both directions end, and the replica's side must be reset.
 struct Broken;
 
-/// What to do after a step.
+/// What the forwarding loop does after one round of reading and writing.
 enum Step {
     /// This direction has ended. The other direction may still be open.
     Done,
@@ -205,8 +206,8 @@ impl Connection {
                         wait.writable = true;
                         break;
                     }
-                    // The target does not accept bytes any more. What it has sent may still pass in the other
-                    // direction.
+                    // The target no longer accepts writes. Keep the other direction open, to deliver what the target
+                    // has already sent.
                     Err(_) => return Ok(Step::Done),
                 },
                 Next::End(End::Fin) => {
@@ -224,8 +225,8 @@ impl Connection {
         Ok(Step::Wait(wait))
     }
 
-    /// Returns when the replica has closed its side and the time for a last reply is over. Time during which replies
-    /// are cut or held does not count.
+    /// Completes when the replica has closed its side and `LAST_REPLY_LIMIT` plus the link's delay has elapsed. If
+    /// replies are cut or held at that point, the timeout restarts after the fault.
     async fn abandoned(&self, mut rules: watch::Receiver<Rules>) {
         self.replica_closed.notified().await;
         let passes = |rules: &Rules| rules.may_pass(Direction::Reply);
@@ -237,8 +238,8 @@ impl Connection {
         }
     }
 
-    /// Reports a message if these bytes began one. `at_us` was taken before the write, so whatever the receiver does
-    /// with the message has a later timestamp.
+    /// Reports a new message if the traffic has changed direction. `at_us` is taken before the write, so the receiver's
+    /// reaction always has a later timestamp.
     fn report(&self, direction: Direction, at_us: u64, kept_us: u64) {
         let mut conversation = self.conversation.borrow_mut();
         if conversation.last.replace(direction) != Some(direction) {

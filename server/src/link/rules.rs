@@ -13,8 +13,8 @@ pub struct Rules {
     pub hold: Hold,
     /// The delay for bytes that are read from now on.
     pub delay: Delay,
-    /// How often the connections were reset. Each connection remembers the value from its start, and ends when the
-    /// value changes.
+    /// Incremented to reset all of the link's connections. A connection closes when this counter differs from its value
+    /// at accept time.
     #[serde(skip)]
     pub(super) resets: u64,
     /// The link is gone, and all its connections end.
@@ -55,7 +55,7 @@ impl Rules {
         !self.cut && !self.hold.holds(direction)
     }
 
-    /// Whether a connection that was accepted when `resets` had this value is still valid.
+    /// Whether a connection may stay open. `accepted_at` is the value of `resets` when the connection was accepted.
     pub(super) fn is_alive(&self, accepted_at: u64) -> bool {
         !self.closed && self.resets == accepted_at
     }

@@ -24,11 +24,11 @@ enum State {
     Http,
     /// This many bytes of the request's body are still to come.
     HttpBody(usize),
-    /// The session is known, or cannot be found out.
+    /// Parsing has stopped, because the session name was found or cannot be determined.
     Done,
 }
 
-/// Result of parsing the beginning of the unparsed bytes.
+/// The result of trying to parse one message from the buffer.
 enum Parsed {
     /// More bytes are needed.
     Incomplete,
@@ -78,7 +78,7 @@ impl Sniffer {
     }
 }
 
-/// A startup packet: length, version or request code, then pairs of zero-terminated strings.
+/// Parses a Postgres startup packet: length, version or request code, then pairs of NUL-terminated strings.
 fn parse_startup(unread: &[u8]) -> Option<Parsed> {
     const VERSION_3: u32 = 3 << 16;
     /// Request codes for encryption, which come in a packet before the startup message.
@@ -113,7 +113,7 @@ fn read_u32(unread: &[u8], at: usize) -> Option<u32> {
     Some(u32::from_be_bytes(unread.get(at..at + 4)?.try_into().ok()?))
 }
 
-/// A command: `*count`, then `$length` and the text for each word. Lines end with CR LF.
+/// Parses a Redis (RESP) command: `*count`, then `$length` and the text of each argument. Lines end with CRLF.
 fn parse_command(unread: &[u8]) -> Option<Parsed> {
     fn line(unread: &[u8], at: usize, mark: u8) -> Option<Option<(usize, usize)>> {
         let Some(rest) = unread.get(at..).filter(|rest| !rest.is_empty()) else { return Some(None) };
@@ -172,7 +172,7 @@ fn skip_body(unread: &[u8], left: usize) -> Option<Parsed> {
 mod tests {
     use super::*;
 
-    /// Parses the bytes at once and one by one, and checks that the result is the same.
+    /// Parses `bytes` in one chunk and byte by byte, and asserts that both yield the same session name.
     fn sniff(endpoint: Endpoint, bytes: &[u8]) -> Option<String> {
         let mut whole = Sniffer::new(endpoint);
         whole.feed(bytes);

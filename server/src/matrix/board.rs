@@ -1,5 +1,5 @@
-//! The data of the matrix page for one learner: predictions, results, and the jobs that wait or run. The control plane
-//! stores the data. The board only creates jobs, and the caller starts them.
+//! Loads a learner's predictions, results and pending jobs for the matrix page. Predictions and results are stored in
+//! the control plane. This module also builds jobs, but leaves queueing them to the caller.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -30,9 +30,9 @@ use crate::run::live::Sessions;
 use crate::run::script;
 use crate::run::store::{RunStore, RunStoreError};
 
-/// The fault of the race that the page shows by default.
+/// The fault on which the matrix page compares the strategies by default.
 const DEFAULT_RACE: &str = "pause-past-lease";
-/// How many runs are cached in the form that pages show, so that reloading a page is quick.
+/// The maximum number of processed runs that are cached to speed up page reloads.
 const MAX_CACHED: usize = 48;
 
 #[derive(Debug, thiserror::Error)]
@@ -43,7 +43,7 @@ pub enum BoardError {
     NotApplicable { fault: &'static str, strategy: String },
     #[error("You have already seen the result of this cell, so you cannot predict it any more.")]
     AlreadyShown,
-    /// This run cannot be raced. Contains the reason.
+    /// The run's scenario cannot be repeated with other strategies. Contains the reason.
     #[error("{0}")]
     NoRace(String),
     #[error(transparent)]
@@ -63,7 +63,7 @@ pub struct Board {
     queue: Arc<MatrixQueue>,
     /// Recently shown runs by id.
     cache: Mutex<VecDeque<(String, Arc<FinishedRun>)>>,
-    /// The scenarios of recent races of live sessions. See [`Board::keep_raced`].
+    /// Snapshots of recently raced scenarios, keyed by run id. See [`Board::keep_raced`].
     raced: Mutex<VecDeque<(String, Arc<Scenario>)>>,
 }
 
@@ -145,7 +145,7 @@ impl Board {
         stored.then_some(()).ok_or(BoardError::AlreadyShown)
     }
 
-    /// The jobs of all cells without a current result that match the filter.
+    /// Returns a job for each cell that matches `filter` and has no up-to-date result.
     pub async fn unmeasured(
         &self,
         learner: &str,
@@ -159,7 +159,8 @@ impl Board {
         unmeasured.filter(|name| filter(name)).map(|name| Board::job(&name, guard)).collect()
     }
 
-    /// The jobs of a race: the lines without a result, or all lines again if every line has a result.
+    /// Returns the jobs for a race, one per strategy that has no result yet. If every strategy has a result, all are
+    /// rerun.
     pub async fn race_jobs(&self, learner: &str, name: &str, guard: Option<Guard>) -> Result<Vec<Job>, BoardError> {
         let mut script = self.script(learner, name).await?;
         let data = self.learner_data(learner).await?;
@@ -176,10 +177,10 @@ impl Board {
         Ok(jobs.into_iter().map(job).collect())
     }
 
-    /// Make sure that all lines of a race run the same scenario, even if the live session has continued since the first
-    /// line. With `restart`, all lines run again and use the current scenario.
+    /// Pins a race's scenario, so that every strategy runs the same steps even if the live session has added more
+    /// since. `restart` replaces the pinned scenario with the current one.
     fn keep_raced(&self, id: &str, scenario: &mut Arc<Scenario>, restart: bool) {
-        // Safe after a panic: entries are inserted and removed completely or not at all.
+        // Ignore mutex poisoning: a panic cannot leave an entry half written.
         let mut raced = self.raced.lock().unwrap_or_else(PoisonError::into_inner);
         match raced.iter().position(|(run, _)| run == id) {
             Some(at) if !restart => return scenario.clone_from(&raced[at].1),
@@ -190,7 +191,7 @@ impl Board {
         raced.push_back((id.to_owned(), scenario.clone()));
     }
 
-    /// The script of a race. `name` is a fault or the id of a run, as in the page's address.
+    /// Looks up the script that a race runs. `name` comes from the URL, and is a fault name or a run id.
     async fn script(&self, learner: &str, name: &str) -> Result<Script, BoardError> {
         if let Some(fault) = faults::find(name) {
             return Ok(Script::Fault(fault));
@@ -209,7 +210,7 @@ impl Board {
         }
     }
 
-    /// The lines of a race: one cell per strategy.
+    /// Returns one cell per strategy for a race of `script`.
     fn race_lines(&self, data: &LearnerData, script: &Script, guard: Option<Guard>) -> Vec<Cell> {
         let applies = |info| match script {
             Script::Fault(fault) => fault.script(info).is_some(),
@@ -234,7 +235,7 @@ impl Board {
         Ok(LearnerData { predictions: predictions.collect(), measured, under_way, learner: learner.to_owned() })
     }
 
-    /// The content of the page at this address.
+    /// Loads the matrix page for the guard, cell and race that `place` selects.
     pub async fn page(&self, learner: &str, place: Place) -> Result<MatrixPage, BoardError> {
         let data = self.learner_data(learner).await?;
         let rows = data.rows(place.guard);
@@ -288,7 +289,8 @@ impl Board {
         Ok(Race::new(name.to_owned(), title, setup, &lines))
     }
 
-    /// The run of a result in the form that the page shows. `None` also if the stored run cannot be read.
+    /// Loads the run that produced the cell's result, ready for display. Returns `None` if the run is missing or
+    /// unreadable.
     async fn stored_run(&self, cell: &Cell) -> Option<Arc<FinishedRun>> {
         let run = cell.measured.as_ref()?.run.as_ref()?;
         if let Some((_, finished)) = self.cache().iter().find(|(id, _)| id == run) {
@@ -312,12 +314,12 @@ impl Board {
         }
     }
 
-    /// Safe after a panic: entries are inserted and removed completely or not at all.
+    /// Ignores mutex poisoning: a panic cannot leave an entry half written.
     fn cache(&self) -> std::sync::MutexGuard<'_, VecDeque<(String, Arc<FinishedRun>)>> {
         self.cache.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// The learner's cells with one guard as JSON, for `/api/matrix`.
+    /// Returns the learner's matrix for `guard` as JSON, for `/api/matrix`.
     pub async fn json(&self, learner: &str, guard: Option<Guard>) -> Result<Value, BoardError> {
         let data = self.learner_data(learner).await?;
         let rows = data.rows(guard);
@@ -343,7 +345,7 @@ impl Board {
         Ok(json!({ "guard": guard_name(guard), "cells": cells.collect::<Vec<_>>() }))
     }
 
-    /// The results with one guard, in the form that `aegis matrix` prints.
+    /// Returns the learner's results for `guard` as the report that `aegis matrix` prints.
     pub async fn export(&self, learner: &str, guard: Option<Guard>) -> Result<Matrix, BoardError> {
         let rows = self.learner_data(learner).await?.rows(guard);
         let mut cells = Vec::new();

@@ -21,7 +21,7 @@ use crate::run::runner::{Outcome, run_cancellable, script_hash};
 #[derive(Clone, Debug)]
 pub struct Cell {
     pub fault: &'static Fault,
-    /// The strategy to measure. It may be a variant, which has no expected results.
+    /// The strategy to measure. It may be a mutant (a deliberately broken variant), which has no expected results.
     pub strategy: StrategyName,
     pub guard: Option<Guard>,
 }
@@ -36,9 +36,9 @@ pub struct Measured {
     /// `None`: the fault cannot happen to the strategy, so nothing was run.
     pub figures: Option<Figures>,
     pub run: Option<Run>,
-    /// A second run with a longer fault, which shows when a lock without a lease ends.
+    /// A second run with a longer fault. It measures the timeout of a lock that has no lease.
     pub longer_run: Option<Run>,
-    /// The script has changed since this was measured.
+    /// Whether the fault's script has changed since the cell was measured.
     pub outdated: bool,
 }
 
@@ -50,7 +50,7 @@ pub type Run = (Scenario, Vec<Arc<Event>>);
 pub enum CellError {
     #[error("the script {script} does not work with {strategy}: {why}")]
     Script {
-        /// The fault's name, or the id of the run that is raced.
+        /// The fault's name or, for a repeated run, the id of the original run.
         script: String,
         strategy: StrategyName,
         why: String,
@@ -64,7 +64,7 @@ pub enum CellError {
 /// A scenario to be measured.
 #[derive(Clone, Debug)]
 pub struct Trial {
-    /// The fault's name, or the id of the run that is raced.
+    /// The fault's name or, for a repeated run, the id of the original run.
     pub script: String,
     pub scenario: Scenario,
     /// Stored with the run, to tell which cell or race it belongs to.
@@ -74,20 +74,20 @@ pub struct Trial {
     /// Whether the lock ends by a timeout other than a lease. If the lock survives the fault, that timeout is measured
     /// too.
     pub has_own_limit: bool,
-    /// The scenario with a longer fault, to measure when the lock ends.
+    /// A variant of the scenario with a longer fault, used to measure the lock's timeout.
     pub longer: Option<Scenario>,
 }
 
 #[derive(Clone, Debug)]
 pub struct TrialResult {
     pub coverage: Coverage,
-    /// Why the result is inconclusive. If a race has a result, this says which replicas its faults hit.
+    /// The reason for an inconclusive result. For a conclusive race, lists the replicas that the faults hit instead.
     pub why: Option<String>,
     pub figures: Figures,
     pub scenario: Scenario,
     /// The complete event log.
     pub events: Vec<Arc<Event>>,
-    /// The run with the longer fault, if it was needed to find the limit.
+    /// The second run with a longer fault, if that run revealed the lock's timeout.
     pub longer_run: Option<Run>,
 }
 
@@ -98,7 +98,8 @@ impl Trial {
         format!("{}:{}{}", judge::VERSION, script_hash(&self.scenario), longer.unwrap_or_default())
     }
 
-    /// Run the scenario. If the strategy survives and its lock has its own limit, measure that limit too.
+    /// Runs the scenario. If the fault is covered by a lock that has a timeout instead of a lease, also measures that
+    /// timeout.
     pub async fn run(&self, lab: &Lab, cancel: &CancellationToken) -> Result<TrialResult, CellError> {
         let mut result = self.run_with_retry(&self.scenario, lab, cancel).await?;
         if result.coverage != Coverage::Covered || !self.has_own_limit {
@@ -229,8 +230,8 @@ impl Measured {
         self.figures.as_ref().and_then(|figures| figures.limit)
     }
 
-    /// Does the result differ from the expected one? Inconclusive and outdated results never do, nor do faults that shared
-    /// stores do not allow.
+    /// Whether the result contradicts the expected one. Always false for inconclusive or outdated results, and for
+    /// faults that cannot be injected into shared stores.
     pub fn differs(&self) -> bool {
         if self.coverage == Coverage::NotApplicable && self.why.is_some() {
             return false;

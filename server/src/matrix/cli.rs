@@ -56,7 +56,7 @@ pub struct Args {
     lab: LabConfig,
 }
 
-/// Cells mostly wait for time to pass, so a core can run several.
+/// A cell's run mostly sleeps, so one core can handle several.
 const CELLS_PER_CORE: usize = 4;
 
 pub fn main(args: Args) -> ExitCode {
@@ -110,7 +110,7 @@ impl Selection {
         if problems.is_empty() { Ok(Selection { strategies, faults, guards }) } else { Err(problems) }
     }
 
-    /// The cells in the order in which they run: those that must run alone come last.
+    /// Returns the selected cells in execution order. Cells that must run alone come last.
     fn cells(&self) -> Vec<Cell> {
         let mut cells = Vec::new();
         for &guard in &self.guards {
@@ -158,7 +158,7 @@ async fn measure(args: Args, selection: Selection, lab: Arc<Lab>, cancel: Cancel
     status
 }
 
-/// The results so far.
+/// Collects the results of the cells as they finish.
 struct Results {
     folder: PathBuf,
     bar: ProgressBar,

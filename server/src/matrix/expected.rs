@@ -27,7 +27,7 @@ pub struct Expected {
     /// The guards with which the fault is covered however long it lasts.
     #[serde(default)]
     no_limit_behind: Vec<Guard>,
-    /// The reason, in one sentence.
+    /// One sentence that explains the expected result.
     pub why: String,
 }
 
@@ -43,18 +43,19 @@ impl Expected {
         own.unwrap_or(self.without_guard)
     }
 
-    /// The limit up to which the cell is covered when the sink has this guard. `None`: the cell is covered without a
-    /// limit, or it is not covered.
+    /// The time limit on the fault's coverage when the sink uses `guard`. Returns `None` if the coverage is unlimited
+    /// or the fault is not covered.
     pub fn limit(&self, guard: Option<Guard>) -> Option<Limit> {
         let is_removed = guard.is_some_and(|guard| self.no_limit_behind.contains(&guard));
         self.limit.filter(|_| !is_removed && self.behind(guard) == Coverage::Covered)
     }
 }
 
-/// The cells of a strategy, by fault.
+/// One strategy's expected results, keyed by fault name.
 type Column = BTreeMap<String, Expected>;
 
-/// All columns, by strategy. A file that cannot be read gives an empty column here; a test reports it.
+/// The expected results, keyed by strategy name. An invalid `expected.toml` yields an empty column, which a test
+/// catches.
 static COLUMNS: LazyLock<BTreeMap<&'static str, Column>> = LazyLock::new(|| {
     strategy::ALL.iter().map(|info| (info.name, toml::from_str(info.expected).unwrap_or_default())).collect()
 });
@@ -131,7 +132,7 @@ mod tests {
         format!("{before}{begin}\n{}\n\n{end}{after}", content.trim_end())
     }
 
-    /// `docs/strategies.md` contains the sections and the failure matrix from the strategies' folders.
+    /// Checks that the generated parts of `docs/strategies.md` match the strategies' descriptions and expected results.
     #[test]
     fn the_strategies_page_is_up_to_date() {
         let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/strategies.md");

@@ -12,7 +12,7 @@ pub enum LockLocation {
     /// The strategy has no lock.
     Nowhere,
     Postgres,
-    /// In the row of the slot, in Postgres.
+    /// The lock is a claim on the slot's row in Postgres.
     Claim,
     /// One Redis node.
     OneNode,
@@ -31,7 +31,7 @@ impl LockLocation {
         }
     }
 
-    /// The endpoint that replaces `@lock`.
+    /// The endpoint name that replaces the `@lock` placeholder in a fault's script.
     fn endpoint(self) -> &'static str {
         match self {
             LockLocation::Nowhere | LockLocation::Postgres | LockLocation::Claim => "postgres",
@@ -56,19 +56,19 @@ pub struct Fault {
     pub heavy: bool,
     /// The replica that the script disconnects from the sink on purpose.
     pub disconnected: Option<&'static str>,
-    /// The scripts with the lock locations that they are made for. The first match counts.
+    /// The fault's scripts, each with the lock locations it supports. The first matching script is used.
     scripts: &'static [(&'static [LockLocation], &'static str)],
     /// A script in which the fault lasts several leases. It measures when a lock without a lease times out.
     longer: Option<&'static str>,
 }
 
-/// Does the lock end by another timeout instead of a lease?
+/// Whether the strategy's lock has no lease and relies on another timeout, such as that of an idle transaction.
 pub fn has_own_limit(info: &Info) -> bool {
     !info.has_lease && LockLocation::of(info) != LockLocation::Nowhere
 }
 
 impl Fault {
-    /// The script for a strategy. `None`: the fault cannot happen to it.
+    /// Parses the fault's script for a strategy. Returns `None` if the fault does not apply to that strategy.
     pub fn script(&self, info: &Info) -> Option<Result<Scenario, Vec<Problem>>> {
         let place = LockLocation::of(info);
         if place == LockLocation::Nowhere && !self.without_lock {
@@ -78,8 +78,8 @@ impl Fault {
         Some(read(text, place))
     }
 
-    /// The script that shows when a lock without a lease ends. `None`: the strategy has a lease, or the fault has no
-    /// duration.
+    /// Parses the script with a longer fault, which measures the timeout of a lock without a lease. Returns `None` if
+    /// the strategy has a lease or the fault cannot be prolonged.
     pub fn longer_script(&self, info: &Info) -> Option<Result<Scenario, Vec<Problem>>> {
         self.longer.filter(|_| has_own_limit(info)).map(|text| read(text, LockLocation::of(info)))
     }

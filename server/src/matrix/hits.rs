@@ -14,11 +14,11 @@ use locks::strategy::{self, LockAt};
 pub struct Hits {
     /// One text per fault, for example `paused B, the holder`.
     faults: Vec<String>,
-    /// Replicas that did not get the lock although the script wanted them to.
+    /// Replicas that failed to get the lock when the script advanced them into the critical section.
     kept_out: BTreeSet<String>,
-    /// The error message, if no replica had the role that a fault needs.
+    /// Set to an error message if no replica had the role that a fault targets, such as lock holder.
     pub no_target: Option<String>,
-    /// A message, if the holder had released the lock just before the fault took effect.
+    /// Set to an explanation if the holder released the lock just before the fault took effect.
     pub too_late: Option<String>,
 }
 
@@ -31,7 +31,8 @@ impl Hits {
         reader.hits
     }
 
-    /// The faults and the replicas that were kept out, as one line of text. `None` if there are none.
+    /// Describes in one line which replicas were hit by faults or failed to get the lock. Returns `None` if there were
+    /// none.
     pub fn summary(&self) -> Option<String> {
         let kept_out = self.kept_out.iter().map(|name| format!("{name} was kept out"));
         let all: Vec<String> = self.faults.iter().cloned().chain(kept_out).collect();
@@ -51,7 +52,7 @@ struct Reader {
     holders: BTreeSet<AttemptId>,
     /// All attempts, oldest first.
     attempts: Vec<AttemptId>,
-    /// Holders that the current step pauses or kills, until the fault has begun.
+    /// Lock holders that the current step is about to pause or kill. They move to `stopped` when the fault begins.
     targets: Vec<AttemptId>,
     /// Holders that were paused or killed, with the time at which their process had certainly stopped.
     stopped: Vec<(AttemptId, u64)>,
@@ -150,7 +151,7 @@ mod tests {
         Arc::new(Event { seq: at_us, at_us, until_us, source: Source::Runner, kind })
     }
 
-    /// B is granted the lock at 10 and paused between 20 and 30.
+    /// Builds a log in which B gets the lock at 10 µs, and a pause takes effect on B between 20 and 30 µs.
     fn paused(strategy: &str) -> Vec<Arc<Event>> {
         let setup = Box::new(Setup { strategy: strategy.into(), ..Setup::default() });
         let slot = Slot { schedule: "send-digests".to_owned(), fire_ms: 1 };

@@ -11,7 +11,7 @@ use super::cell::{Cell, CellError, Trial};
 use super::faults::Fault;
 use crate::run::log::RunId;
 
-/// The maximum duration of a raced scenario, as the sum of its waits. It is short, because the learner watches the
+/// The maximum total duration of the `wait` steps in a race's scenario. Kept short, because the learner watches the
 /// race.
 const MAX_MS: u64 = 90_000;
 const MAX_STEPS: usize = 2_000;
@@ -83,7 +83,7 @@ fn with_strategy(scenario: &Scenario, strategy: &StrategyName, guard: Option<Gua
     scenario
 }
 
-/// Why the scenario of a run cannot be raced, or `None` if it can.
+/// Returns the reason why a scenario cannot be repeated with other strategies, or `None` if it can.
 pub fn refusal(scenario: &Scenario) -> Option<String> {
     if scenario.homework.is_some() {
         return Some(

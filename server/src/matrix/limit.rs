@@ -1,5 +1,5 @@
-//! Measures how long a lock without a lease holds. Such a lock ends by another timeout, for example that of an idle
-//! transaction in Postgres. The result is read from the event log, and counted in leases.
+//! Measures the timeout of a lock that has no lease, such as Postgres' idle transaction timeout. The timeout is derived
+//! from the event log, and expressed as a multiple of the configured lease duration.
 
 use std::sync::Arc;
 
@@ -21,13 +21,14 @@ pub fn held_for(events: &[Arc<Event>], lease_ms: u64) -> Option<u64> {
     Some(leases((next_us - first_us) / 1000, lease_ms))
 }
 
-/// The limit of a cell in which another replica got the lock, but only after several leases.
+/// Returns the takeover time as a `Limit`, if another replica needed more than one lease duration to get the lock.
 pub fn taken_over_after(figures: &Figures, lease_ms: u64) -> Option<Limit> {
     let leases = leases(figures.takeover_ms?, lease_ms);
     (leases > 1).then_some(Limit::AfterLeases(leases))
 }
 
-/// Rounded to whole leases: the timeout is configured in leases, and commands take some time.
+/// Converts `ms` to the nearest whole number of leases. Timeouts are configured in whole leases, so the remainder is
+/// only command latency.
 fn leases(ms: u64, lease_ms: u64) -> u64 {
     (ms + lease_ms / 2) / lease_ms.max(1)
 }

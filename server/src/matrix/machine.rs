@@ -8,11 +8,11 @@ use locks::action::Timeouts;
 use locks::event::{EffectAnswer, Event, Kind, Reply};
 use locks::matrix::Figures;
 
-/// Why the run proves nothing, or `None` if the machine was fast enough. The script disconnects `disconnected` from the
-/// sink on purpose, so that its effects have no answer.
+/// Returns an explanation if machine load made the run inconclusive. `disconnected` names a replica that the script
+/// deliberately cuts off from the sink. That replica's unanswered effects are ignored.
 pub fn too_busy(events: &[Arc<Event>], figures: &Figures, disconnected: Option<&str>) -> Option<String> {
     unanswered_effect(events, disconnected).or_else(|| {
-        // If no slot was missed, the replica has retried the command successfully.
+        // A command timeout matters only if a slot was missed. Otherwise a retry succeeded.
         (figures.missed_slots > 0).then(|| unanswered_command(events)).flatten()
     })
 }
@@ -29,7 +29,7 @@ fn unanswered_effect(events: &[Arc<Event>], disconnected: Option<&str>) -> Optio
     })
 }
 
-/// A command that timed out on a replica that the script does not disturb.
+/// Finds a command that timed out although no fault affected its replica.
 fn unanswered_command(events: &[Arc<Event>]) -> Option<String> {
     let disturbed = disturbed_replicas(events)?;
     events.iter().find_map(|event| match &event.kind {
@@ -42,7 +42,7 @@ fn unanswered_command(events: &[Arc<Event>]) -> Option<String> {
     })
 }
 
-/// The replicas that the script disturbs. `None`: it disturbs a store, and with it all replicas.
+/// Returns the replicas that the script's faults affect. `None` means all replicas, because a fault hits a store.
 fn disturbed_replicas(events: &[Arc<Event>]) -> Option<BTreeSet<&str>> {
     let mut disturbed = BTreeSet::new();
     for event in events {

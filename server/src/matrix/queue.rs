@@ -1,5 +1,5 @@
-//! The queue of the matrix page: measures cells and race lines for learners, a limited number at the same time, and
-//! stores the results and their runs in the control plane. Results survive a restart of the lab, waiting jobs do not.
+//! The job queue of the matrix page. It runs cells and races with limited concurrency, and saves results and logs in
+//! the control plane. Results survive a restart of the lab, but queued jobs do not.
 
 use std::collections::BTreeMap;
 use std::num::NonZeroUsize;
@@ -21,18 +21,20 @@ use crate::error::LabError;
 use crate::lab::Lab;
 use crate::run::store::{RunStore, RunStoreError};
 
-/// Cells mostly wait for time to pass, so a core can run several. `aegis matrix` runs more, because it serves no pages.
+/// A cell's run mostly sleeps, so one core can handle several. This is lower than in `aegis matrix`, to leave CPU time
+/// for serving pages.
 const JOBS_PER_CORE: usize = 2;
 /// The maximum number of unfinished jobs of one learner: enough for the whole matrix and a race.
 const MAX_JOBS: usize = 240;
-/// The maximum number of runs for a line of a race. A run is repeated if its fault came too late to hit the holder.
+/// The maximum number of tries per strategy in a race. A run is retried if its fault came too late to hit the lock
+/// holder.
 const MAX_ATTEMPTS: usize = 3;
 
 /// Identifies a job of a learner.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Key {
     pub learner: String,
-    /// The name of a fault, or the id of the run that is raced.
+    /// The fault's name or, for a repeated run, the id of the original run.
     pub script: String,
     pub strategy: String,
     pub guard: Option<Guard>,
@@ -117,7 +119,7 @@ impl MatrixQueue {
         Ok(count)
     }
 
-    /// Cancel all jobs of a learner, and return their number. They end a moment later.
+    /// Cancels all of a learner's jobs without waiting for them to stop. Returns how many were cancelled.
     pub fn cancel(&self, learner: &str) -> usize {
         let pending = self.0.pending();
         let own = pending.iter().filter(|(key, _)| key.learner == learner);
@@ -145,7 +147,7 @@ impl MatrixQueue {
 }
 
 impl Shared {
-    /// Safe after a panic: jobs are inserted and removed completely or not at all.
+    /// Ignores mutex poisoning: a panic cannot leave an entry half written.
     fn pending(&self) -> MutexGuard<'_, BTreeMap<Key, Pending>> {
         self.pending.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -188,7 +190,7 @@ impl Shared {
                 Script::Fault(_) => trial.run(&self.lab, cancel).await,
                 Script::Run { .. } => run_race_line(&self.lab, &trial, cancel).await,
             },
-            // The fault cannot happen to the strategy. The board creates no such jobs.
+            // The fault does not apply to the strategy. `Board` never creates such a job.
             Ok(None) => return Ok(()),
             Err(error) => Err(error),
         };
@@ -200,7 +202,7 @@ impl Shared {
         Ok(self.lab.control().await?.keep_measured(&key.learner, &row).await?)
     }
 
-    /// Store the runs of a result, and add the result to the row.
+    /// Saves the event logs in `result`, and returns `row` with the measurements filled in.
     async fn store_runs(
         &self,
         learner: &str,
@@ -217,8 +219,8 @@ impl Shared {
     }
 }
 
-/// Run the script of an earlier run. The result is comparable only if the faults hit the same roles as in that run. If
-/// the holder released the lock before it could be stopped, try again.
+/// Repeats an earlier run's script with one strategy. The result is comparable only if the faults hit replicas in the
+/// same roles as before. Retries if the holder released the lock before the fault took effect.
 async fn run_race_line(lab: &Lab, trial: &Trial, cancel: &CancellationToken) -> Result<TrialResult, CellError> {
     let mut attempts = 1;
     loop {
@@ -236,12 +238,12 @@ async fn run_race_line(lab: &Lab, trial: &Trial, cancel: &CancellationToken) -> 
     }
 }
 
-/// The name that the database stores, in kebab-case like in JSON.
+/// Formats `coverage` for the database, in the same kebab-case as in JSON.
 fn stored_name(coverage: Coverage) -> String {
     coverage.name().replace(' ', "-")
 }
 
-/// The reverse of `stored_name`.
+/// Parses a `Coverage` from its name in the database.
 pub fn coverage(name: &str) -> Result<Coverage, LabError> {
     let all = [Coverage::Covered, Coverage::NotCovered, Coverage::NotApplicable, Coverage::Inconclusive];
     let found = all.into_iter().find(|coverage| stored_name(*coverage) == name);

@@ -14,7 +14,7 @@ use super::faults::{self, Fault};
 
 /// The measured cells, in the order of rows and columns.
 pub struct Matrix {
-    /// The columns.
+    /// The strategies, one per table column.
     pub strategies: Vec<StrategyName>,
     /// The guards. Each has its own table.
     pub guards: Vec<Option<Guard>>,
@@ -121,7 +121,7 @@ fn short(measured: &Measured) -> String {
     format!("{mark}{}", describe(measured))
 }
 
-/// The result with the most important figures.
+/// Formats a cell's result, followed by the damage done or the takeover time.
 fn describe(measured: &Measured) -> String {
     let word = word(measured.coverage, measured.limit());
     match (&measured.figures, measured.coverage) {

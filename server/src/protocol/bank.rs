@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 /// POST sends a settlement, GET lists them, newest first.
 pub const SETTLEMENTS_PATH: &str = "/settlements";
 
-/// A request to settle what is due for a slot. This is the side effect of an attempt.
+/// Asks the bank to settle one slot's payments. This request is the side effect that the lock protects.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Settlement {
@@ -30,14 +30,14 @@ pub struct Settlement {
 pub enum BankReply {
     /// Status 201: the settlement was accepted.
     Accepted {
-        /// Always true, because a rejection has other fields.
+        /// Always `true`. Rejections use the other variants.
         accepted: bool,
         /// Number of accepted effects of this slot, including this one.
         nth: u32,
     },
     /// Status 409: a guard rejected the settlement.
     Rejected { rejected_by: Guard },
-    /// Status 503: a guard could not read what it compares with. Guards fail closed, so the settlement is rejected.
+    /// Status 503: a guard could not query its store. Guards fail closed, so the settlement is rejected.
     GuardUnreachable { guard_unreachable: Guard },
 }
 
@@ -51,7 +51,8 @@ impl BankReply {
         }
     }
 
-    /// Parses a response. `None` means that it is not a reply to a settlement, so the outcome is unknown.
+    /// Parses the bank's HTTP response. Returns `None` for an unexpected status or body. The settlement's outcome is
+    /// then unknown.
     pub fn parse(status: u16, body: &[u8]) -> Option<BankReply> {
         serde_json::from_slice(body).ok().filter(|reply: &BankReply| reply.status() == status)
     }

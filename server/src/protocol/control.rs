@@ -22,7 +22,7 @@ pub enum Control {
         postgres: PostgresLogin,
         redis: RedisLogin,
     },
-    /// Runs a slot now, whatever the timers say.
+    /// Starts an attempt at a slot immediately, without waiting for the schedule's timer.
     Fire {
         slot: Slot,
         /// The lock that the attempt competes for.
@@ -35,16 +35,16 @@ pub enum Control {
         /// attempt has waited longest.
         gate: Option<Gate>,
     },
-    /// Replaces the set-up. Attempts under way keep the old one.
+    /// Replaces the set-up. Attempts in progress keep the old set-up.
     Set {
         /// The complete set-up of the run.
         setup: Box<Setup>,
     },
-    /// The catalog has changed: load it again and reset the timers.
+    /// Reloads the catalog of schedules and resets the timers. Sent after the catalog has changed.
     Rebind,
     /// Cancels all attempts under way.
     Cancel,
-    /// Ends the handlers that are running, as if their work were done. Used when moves are replayed.
+    /// Makes running handlers finish immediately, as if their work were done. Used to replay the learner's moves.
     EndWork,
     /// Sets the replica's wall clock.
     Clock {
@@ -60,7 +60,7 @@ pub enum Control {
     Shutdown,
 }
 
-/// Exit status of a replica that refuses to work. It has reported the reason as an event.
+/// The exit status of a replica that cannot work safely. The replica logs the reason as an event before it exits.
 pub const REFUSED: u8 = 3;
 
 /// How a replica logs in to Postgres through its link.
@@ -72,12 +72,12 @@ pub struct PostgresLogin {
     pub password: Option<String>,
 }
 
-/// How a replica uses the Redis nodes behind its links.
+/// The key prefix and credentials that a replica uses for Redis.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RedisLogin {
     /// Prefix of every key of the arena.
     pub key_prefix: String,
-    /// Logins of the nodes that need one.
+    /// Credentials for the Redis nodes that require authentication.
     pub nodes: BTreeMap<Endpoint, RedisUser>,
 }
 

@@ -21,7 +21,7 @@ pub struct SessionName {
     pub replica: String,
     /// 1 for the replica's first process, increased with each restart.
     pub incarnation: u32,
-    /// The name within the replica, as in events: `settle-invoices/lock`, `audit`.
+    /// The session's name within its replica, such as `settle-invoices/lock` or `audit`. Events use this name.
     pub session: String,
 }
 

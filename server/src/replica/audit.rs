@@ -39,7 +39,7 @@ pub(super) struct Audit {
 }
 
 impl Audit {
-    /// Opens the session. The receiver is notified when it is open for the first time.
+    /// Opens the audit session. The returned receiver completes after the first successful connection.
     pub(super) fn open(
         context: &Rc<Context>,
         store_timeout: Duration,
@@ -54,7 +54,7 @@ impl Audit {
             on_lost: Box::new(|| {}),
         };
         let (session, opened) = Session::start(context.clone(), client, spec);
-        // No strategy waits for this session, so it may be slow.
+        // Use a generous timeout, because no strategy waits for this session.
         let timeout = (store_timeout * 10).max(Duration::from_secs(2));
         Ok((Audit { context: context.clone(), session, commands: Rc::new(Cell::new(FIRST_COMMAND)), timeout }, opened))
     }
@@ -104,7 +104,7 @@ impl Audit {
         });
     }
 
-    /// Reads the catalog. The error describes the reply or says why there is none.
+    /// Loads the schedules from Postgres. Fails if the reply is missing or malformed.
     pub(super) async fn catalog(&self) -> Result<Vec<Schedule>, String> {
         let (answer, answered) = oneshot::channel();
         self.call(CATALOG, Vec::new(), move |reply| drop(answer.send(reply)));

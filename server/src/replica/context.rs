@@ -67,9 +67,9 @@ impl Context {
         self.events.emit(kind)
     }
 
-    /// Buffers an event. Do not use this for an event that announces what the current task does next. Call
-    /// [`Context::flush`] before the task yields. Only events that report what has already happened may wait until
-    /// [`Context::flush_deadline`].
+    /// Buffers an event and returns its timestamp. If the event announces an action of the current task, use
+    /// [`Context::emit`] instead. If it announces another task's action, call [`Context::flush`] before yielding.
+    /// Events about the past may stay buffered until [`Context::flush_deadline`].
     pub(super) fn emit_buffered(&self, kind: Kind) -> u64 {
         self.events.emit_buffered(kind)
     }
@@ -79,7 +79,7 @@ impl Context {
         self.events.flush();
     }
 
-    /// When buffered events must be written at the latest. `None` if there are none.
+    /// The deadline for flushing buffered events. `None` if the buffer is empty.
     pub(super) fn flush_deadline(&self) -> Option<Instant> {
         self.events.flush_deadline()
     }
@@ -131,7 +131,7 @@ impl Context {
     /// The replica's wall clock, in microseconds since the Unix epoch.
     pub(super) fn wall_us(&self) -> i64 {
         let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-        // The conversion fails only after 290,000 years.
+        // The conversion to `i64` will not overflow for another 290,000 years.
         i64::try_from(since.as_micros()).unwrap_or(i64::MAX).saturating_add(self.shift_ms.get().saturating_mul(1000))
     }
 
@@ -148,12 +148,11 @@ impl Context {
 /// How far this process's lease clock is ahead of the machine's monotonic clock, in milliseconds.
 static ELAPSED_MS: AtomicU64 = AtomicU64::new(0);
 
-/// Sets how far the lease clock is ahead, in milliseconds.
 pub(super) fn set_elapsed_ms(elapsed_ms: u64) {
     ELAPSED_MS.store(elapsed_ms, Ordering::Relaxed);
 }
 
-/// How far the lease clock is ahead, in milliseconds.
+/// How far the lease clock is ahead of the machine's monotonic clock, in milliseconds.
 pub(super) fn elapsed_ms() -> u64 {
     ELAPSED_MS.load(Ordering::Relaxed)
 }
@@ -173,7 +172,7 @@ pub(super) fn to_machine_us(At(ms): At) -> u64 {
     ms.saturating_sub(elapsed_ms()) * 1000
 }
 
-/// Sleeps until a time of the lease clock, or forever if it is `None`.
+/// Sleeps until the lease clock reaches `at`. Never completes if `at` is `None`.
 pub(super) async fn sleep_until_lease_time(at: Option<At>) {
     match at {
         Some(at) => tokio::time::sleep_until(instant(to_machine_us(at))).await,

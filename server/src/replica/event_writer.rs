@@ -1,8 +1,9 @@
-//! Writes events to standard output, one JSON object per line. Some events say what the replica will do next, such as
-//! sending a command. They are written before the replica does it, so that they are in the log even if the replica is
-//! killed. If other tasks will do it, their events may wait until the current task yields: five commands that are sent
-//! together cost one `write`. All other events may stay in the buffer for [`MAX_DELAY`], so five replies that arrive
-//! together cost one `write`, too.
+//! Writes events to standard output, one JSON object per line.
+//!
+//! An event that announces an action, such as sending a command, is written before the action. The event thus reaches
+//! the log even if the replica is killed. If another task performs the action, the event may stay buffered until the
+//! current task yields. All other events may stay buffered for [`MAX_DELAY`]. Buffering lets five simultaneous commands
+//! or replies share one `write`.
 
 use std::cell::RefCell;
 use std::fs::File;
@@ -16,11 +17,10 @@ use tokio::time::Instant;
 use crate::clock::now_us;
 use crate::output;
 
-/// A pipe takes writes up to this size completely or not at all (`PIPE_BUF`). So a replica that is killed never leaves
-/// half a line.
+/// Pipe writes up to this size (`PIPE_BUF`) are atomic, so a killed replica never leaves half a line.
 const MAX_WRITE: usize = 4096;
 
-/// How long an event may stay in the buffer if it only says what has already happened.
+/// The maximum buffering time for events that report something that has already happened.
 const MAX_DELAY: Duration = Duration::from_millis(1);
 
 pub(super) struct EventWriter {
@@ -31,7 +31,7 @@ struct Buffer {
     out: Box<dyn Write>,
     /// Lines that are not written yet.
     lines: Vec<u8>,
-    /// When the lines must be written at the latest.
+    /// The deadline for flushing `lines`.
     flush_deadline: Option<Instant>,
 }
 
@@ -46,14 +46,14 @@ impl EventWriter {
         EventWriter { buffer: RefCell::new(Buffer { out: Box::new(out), lines: Vec::new(), flush_deadline: None }) }
     }
 
-    /// Writes an event after all buffered ones and returns its timestamp.
+    /// Flushes the buffered events followed by this event, and returns this event's timestamp.
     pub(super) fn emit(&self, kind: Kind) -> u64 {
         let at_us = self.emit_buffered(kind);
         self.flush();
         at_us
     }
 
-    /// Buffers an event until the next flush and returns its timestamp, which is now.
+    /// Stamps an event with the current time and buffers it until the next flush. Returns the timestamp.
     pub(super) fn emit_buffered(&self, kind: Kind) -> u64 {
         let at_us = now_us();
         exit_on_error(self.buffer.borrow_mut().emit_buffered(&Line { at_us, kind }));
@@ -64,7 +64,7 @@ impl EventWriter {
         exit_on_error(self.buffer.borrow_mut().flush());
     }
 
-    /// When the buffered events must be written at the latest. `None` if there are none.
+    /// The deadline for flushing buffered events. `None` if the buffer is empty.
     pub(super) fn flush_deadline(&self) -> Option<Instant> {
         self.buffer.borrow().flush_deadline
     }
@@ -97,7 +97,7 @@ impl Buffer {
     }
 }
 
-/// Ends the process if standard output is closed: then the server is gone.
+/// Exits the process if a write failed. A closed standard output means that the server is gone.
 fn exit_on_error(written: std::io::Result<()>) {
     if let Err(error) = written {
         output::error(format_args!("replica: standard output is closed: {error}"));
@@ -111,7 +111,7 @@ mod tests {
 
     use super::*;
 
-    /// Keeps each write separately.
+    /// A writer that records each `write` call separately.
     #[derive(Clone, Default)]
     struct Writes(Rc<RefCell<Vec<String>>>);
 

@@ -1,5 +1,5 @@
-//! Keeps attempts that wait at gates. A gate holds back one output and all outputs that the strategy returned after it,
-//! so their order is kept. Outputs that the strategy returns later are not held back.
+//! Tracks attempts that wait at gates. A gate blocks one output and the rest of that output's batch, which preserves
+//! their order. Later batches from the strategy are not blocked.
 
 use std::collections::VecDeque;
 
@@ -10,9 +10,9 @@ use locks::strategy::Output;
 pub(super) struct Waiting<O> {
     pub(super) attempt: AttemptId,
     pub(super) gate: Gate,
-    /// When the gate opens by itself.
+    /// The deadline at which the gate opens automatically.
     pub(super) until: Option<At>,
-    /// The output that waits, and the outputs behind it. Empty at gate `done`.
+    /// The blocked output, followed by the rest of its batch. Empty at gate `done`.
     pub(super) outputs: VecDeque<Output<O>>,
 }
 
@@ -46,22 +46,22 @@ impl<O> Gates<O> {
         self.waiting.push(waiting);
     }
 
-    /// Removes and returns the attempt's oldest entry. With `gate`, the oldest entry at that gate.
+    /// Removes and returns the attempt's longest-waiting entry. If `gate` is given, considers only entries at that
+    /// gate.
     pub(super) fn pass(&mut self, attempt: &AttemptId, gate: Option<&Gate>) -> Option<Waiting<O>> {
         self.take_first(|waiting| waiting.attempt == *attempt && gate.is_none_or(|gate| *gate == waiting.gate))
     }
 
-    /// Removes an entry whose gate has opened because its time is over.
+    /// Removes and returns a waiting entry whose deadline has passed.
     pub(super) fn take_expired(&mut self, now: At) -> Option<Waiting<O>> {
         self.take_first(|waiting| waiting.until.is_some_and(|until| until <= now))
     }
 
-    /// When the next gate opens because its time is over.
+    /// The earliest deadline at which a gate opens automatically.
     pub(super) fn next_timer(&self) -> Option<At> {
         self.waiting.iter().filter_map(|waiting| waiting.until).min()
     }
 
-    /// Removes the first entry that matches.
     pub(super) fn take_first(&mut self, matches: impl Fn(&Waiting<O>) -> bool) -> Option<Waiting<O>> {
         let first = self.waiting.iter().position(matches)?;
         Some(self.waiting.remove(first))

@@ -16,14 +16,14 @@ pub(super) struct RunningHandler {
 enum Signal {
     /// Stop early. Only cooperative handlers obey.
     Stop,
-    /// The work counts as done now.
+    /// Finish immediately and report the work as done.
     End,
 }
 
 /// The stack size in bytes. It is small because the thread only waits.
 const STACK: usize = 64 * 1024;
 
-/// Starts a handler. `done` is called on the handler's thread when it ends.
+/// Starts a handler on a new thread. That thread calls `done` when the work ends.
 pub(super) fn start(
     kind: Handler,
     work: Duration,

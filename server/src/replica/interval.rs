@@ -12,8 +12,8 @@ pub struct Interval {
 }
 
 impl Interval {
-    /// Fires when the seconds since the epoch minus the offset are a multiple of `every_s`. The minimum of `every_s` is
-    /// 1.
+    /// Creates an interval that fires whenever Unix time minus `offset_s` is a multiple of `every_s`. An `every_s` of 0
+    /// is treated as 1.
     pub fn new(every_s: u32, offset_s: u32) -> Interval {
         let every_s = every_s.max(1);
         Interval { every_s, offset_s: offset_s % every_s }

@@ -70,7 +70,7 @@ pub fn main() -> ExitCode {
     }
 }
 
-/// Ends the whole process when one thread panics, so that the others do not go on as if nothing had happened.
+/// Installs a panic hook that exits the process, so that other threads do not keep running after a panic.
 fn end_on_panic() {
     let hook = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {
@@ -79,8 +79,8 @@ fn end_on_panic() {
     }));
 }
 
-/// Reads control lines on a separate thread, so that the end of standard input ends the process even while the lock
-/// thread is blocked.
+/// Reads control messages from standard input, and exits the process at EOF. Runs on its own thread, so that EOF is
+/// noticed even while the lock thread is blocked.
 fn read(lines: &mpsc::UnboundedSender<Control>) {
     for line in std::io::stdin().lock().lines() {
         let control = line

@@ -34,10 +34,10 @@ pub(super) enum Error {
     NoLink(Endpoint),
 }
 
-/// How long releasing all locks may take.
+/// The timeout for releasing all locks at shutdown.
 const END_LIMIT: Duration = Duration::from_secs(2);
-/// Maximum time between two checks of the wall clock. They are needed because nothing signals that the clock was set
-/// or that the machine has slept.
+/// The maximum interval between checks of the wall clock. Polling is needed, because the replica is not notified of
+/// clock changes or system sleep.
 const MAX_SLEEP: Duration = Duration::from_secs(1);
 /// Minimum pause between attempts to read the catalog.
 const PAUSE_MS: u64 = 50;
@@ -172,8 +172,8 @@ impl Process {
         }
     }
 
-    /// Passes a slot to the driver of its schedule. Without a lock name, the strategy's scope decides which lock to
-    /// use.
+    /// Passes a slot to its schedule's driver. If `lock` is `None`, the lock name is derived from the slot and the
+    /// strategy's `LockScope`.
     fn fire(&self, slot: Slot, lock: Option<String>) {
         let Some(driver) = self.drivers.get(&slot.schedule) else {
             self.report_problem(format!("the catalog has no schedule {}", slot.schedule));
@@ -199,7 +199,7 @@ impl Process {
         }
     }
 
-    /// Reads the catalog, with retries. The result arrives through `read`.
+    /// Loads the catalog in a background task, retrying until it succeeds. Sends the result on the `read` channel.
     fn read_catalog(&self) {
         let (audit, read, context) = (self.audit.clone(), self.read.clone(), self.context.clone());
         tokio::task::spawn_local(async move {
@@ -217,7 +217,7 @@ impl Process {
 
     /// Applies the catalog: sets a timer and keeps a driver for each schedule.
     fn bind(&mut self, catalog: &[Schedule]) -> Result<(), Error> {
-        // Fire the slots that are due by the old timers before these are replaced.
+        // Fire any due slots before replacing the timers, so that none is lost.
         let now_ms = self.wall_ms();
         self.fire_due_slots(now_ms);
         for problem in self.timers.bind(catalog, now_ms) {
@@ -278,8 +278,8 @@ impl Process {
         self.retired.push((schedule, driver));
     }
 
-    /// Applies a new set-up. Drivers are replaced unless only the timers change. Reports again when the replica is
-    /// ready.
+    /// Applies a new set-up, and emits `Ready` once the new sessions are open. Replaces all drivers, unless only timer
+    /// settings have changed.
     fn set(&mut self, setup: Setup) -> Result<(), Error> {
         let before = std::mem::replace(&mut self.setup, Rc::new(setup));
         if self.setup.cron && !before.cron {
@@ -298,7 +298,7 @@ impl Process {
         Ok(())
     }
 
-    /// Releases all locks, then ends.
+    /// Tells every driver to release its locks, and waits up to `END_LIMIT` for the drivers to stop.
     async fn shut_down(self) -> Result<(), Error> {
         self.send_to_all(|| Message::Shutdown);
         let retired = self.retired.into_iter().map(|(_, driver)| driver);
@@ -315,7 +315,8 @@ impl Process {
     }
 }
 
-/// Waits until a time of the replica's wall clock, at most for [`MAX_SLEEP`].
+/// Sleeps until the replica's wall clock reaches `at_ms`, but no longer than [`MAX_SLEEP`]. Never completes if `at_ms`
+/// is `None`.
 async fn due(context: &Context, at_ms: Option<i64>) {
     match at_ms {
         Some(at_ms) => {

@@ -9,7 +9,7 @@ use locks::ids::Slot;
 
 use super::timetable::Timetable;
 
-/// Maximum number of missed slots that are listed per schedule when the clock jumps. It may jump by a year.
+/// The maximum number of missed slots reported per schedule after a clock jump. A jump can be as long as a year.
 const MAX_LISTED: usize = 100;
 /// Number of fired slots that are remembered per schedule, so that a clock that is set back does not run them again.
 const MAX_REMEMBERED: usize = 10_000;
@@ -17,7 +17,7 @@ const MAX_REMEMBERED: usize = 10_000;
 #[derive(Default)]
 pub(super) struct Timers {
     bound: Vec<Bound>,
-    /// Fire times that were already handed out, per schedule.
+    /// The times of the slots that have already fired, keyed by schedule.
     fired: BTreeMap<String, BTreeSet<i64>>,
     /// The wall clock at the last check.
     last_ms: i64,
@@ -42,7 +42,7 @@ pub(super) struct Due {
     pub(super) run: Vec<Slot>,
     /// Missed slots that are not run.
     pub(super) missed: Vec<Slot>,
-    /// For each schedule with too many missed slots: the first one that is not in `missed`.
+    /// The first slot omitted from `missed`, for each schedule that missed more than `MAX_LISTED` slots.
     pub(super) unlisted: Vec<Slot>,
 }
 
@@ -58,7 +58,7 @@ impl Bound {
         Some(self.timetable.after(ms - self.shift_ms)? + self.shift_ms)
     }
 
-    /// Sets the timer to the first fire time after `after_ms` whose slot was not handed out yet.
+    /// Sets the timer to the first fire time after `after_ms` that is not in `fired`.
     fn set(&mut self, after_ms: i64, fired: Option<&BTreeSet<i64>>) {
         self.next_ms = self.after(after_ms);
         while let Some(next_ms) = self.next_ms.filter(|ms| fired.is_some_and(|fired| fired.contains(ms))) {
@@ -104,8 +104,8 @@ impl Timers {
         self.bound.iter().filter_map(|bound| bound.next_ms).min()
     }
 
-    /// Returns the slots that are due. If several slots of a schedule were passed over, the first is run late and the
-    /// others count as missed.
+    /// Returns the slots that are due. If several slots of a schedule are overdue, the oldest runs late and the others
+    /// count as missed.
     pub(super) fn due(&mut self, now_ms: i64) -> Due {
         if now_ms < self.last_ms {
             // The clock was set back, so some slots are due again. Run only those that have not run yet.
@@ -162,7 +162,7 @@ mod tests {
         timers
     }
 
-    /// Seconds after `NOW`.
+    /// Returns each slot's fire time in seconds after `NOW`.
     fn seconds(slots: &[Slot]) -> Vec<i64> {
         slots.iter().map(|slot| (slot.fire_ms - NOW) / 1_000).collect()
     }

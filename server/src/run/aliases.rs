@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-/// Contains only the names that refer to a replica with a different name.
+/// Maps a script's replica names to actual replica names. A name without an entry maps to itself.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Aliases(BTreeMap<String, String>);
 

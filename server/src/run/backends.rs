@@ -12,22 +12,24 @@ use super::outsider;
 /// How long the backends may take to end.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The sessions of replicas have application names such as `A.1/settle-invoices/lock`.
+/// Terminates the backends of replica `$1`. They are identified by application names such as
+/// `A.1/settle-invoices/lock`.
 const OF_REPLICA: &str = "\
 select count(pg_terminate_backend(pid, 4000)) from pg_stat_activity
  where regexp_replace(split_part(application_name, '/', 1), '\\.[0-9]+$', '') = $1
    and application_name like '%/%' and datname = current_database()";
-/// The arena has one database, and its bank has another.
+/// Terminates all other backends of the arena's database and the bank's database. `$1` is the name suffix of the bank's
+/// database.
 const OF_ARENA: &str = "\
 select count(pg_terminate_backend(pid, 4000)) from pg_stat_activity
  where datname in (current_database(), current_database() || $1) and pid <> pg_backend_pid()";
 
-/// Terminates the backends of a replica. Returns their number when they are gone.
+/// Terminates a replica's Postgres backends, waits for them to exit, and returns how many there were.
 pub async fn terminate_of(env: &Environment, name: &str) -> Result<i64, ActError> {
     terminate(env, OF_REPLICA, name).await
 }
 
-/// Terminates all backends of the arena and its bank. Returns their number when they are gone.
+/// Terminates all Postgres backends of the arena and its bank, waits for them to exit, and returns how many there were.
 pub async fn terminate_all(env: &Environment) -> Result<i64, ActError> {
     terminate(env, OF_ARENA, "_bank").await
 }

@@ -8,7 +8,7 @@ use crate::replica::interval::Interval;
 /// Sets every schedule to fire each `every_s` seconds. Their first fire times are spread evenly over that period.
 pub fn with_cadence(mut catalog: Vec<Schedule>, every_s: u64) -> Vec<Schedule> {
     let count = catalog.len().max(1) as u64;
-    // The set-up was checked: `every_s` is an hour at most.
+    // The conversion cannot overflow, because validation limits `every_s` to one hour.
     let every_s = u32::try_from(every_s.max(1)).unwrap_or(u32::MAX);
     for (nth, schedule) in (0..).zip(&mut catalog) {
         let offset_s = u64::from(every_s) * nth / count;
@@ -17,8 +17,8 @@ pub fn with_cadence(mut catalog: Vec<Schedule>, every_s: u64) -> Vec<Schedule> {
     catalog
 }
 
-/// A cron expression if the period divides a minute or an hour, else an interval: cron starts to count again with each
-/// minute and hour, so other periods would have uneven gaps.
+/// Returns a cron expression if the period divides a minute or an hour evenly, and an `@every` interval otherwise. Cron
+/// steps restart each minute or hour, so other periods would fire at uneven gaps.
 fn expression(every_s: u32, offset_s: u32) -> String {
     let (minute, second) = (offset_s / 60, offset_s % 60);
     match every_s {
@@ -33,7 +33,7 @@ fn expression(every_s: u32, offset_s: u32) -> String {
     }
 }
 
-/// A cron field that matches `first` and every `every`th second or minute after it.
+/// Builds a cron field that starts at `first` and repeats in steps of `every`.
 fn stepped(first: u32, every: u32) -> String {
     if first == 0 { format!("*/{every}") } else { format!("{first}-59/{every}") }
 }

@@ -57,7 +57,6 @@ pub fn main(args: Args, run_scenario: RunScenario) -> ExitCode {
     command::run(planned, lab, |planned, lab, cancel| run_all(args, planned, lab, cancel, run_scenario))
 }
 
-/// A run to execute.
 struct PlannedRun {
     file: String,
     scenario: Scenario,
@@ -99,7 +98,7 @@ fn read(args: &Args) -> Result<Vec<PlannedRun>, Vec<String>> {
     if problems.is_empty() { Ok(runs) } else { Err(problems) }
 }
 
-/// Checks the folder before the first run, so that no run is lost because it cannot be written.
+/// Checks up front that the `--record` folder is writable, so that no finished run is lost.
 fn can_record_in(folder: &Path) -> std::io::Result<()> {
     std::fs::create_dir_all(folder)?;
     let probe = folder.join(format!(".aegis-{}", std::process::id()));
@@ -110,7 +109,7 @@ fn can_record_in(folder: &Path) -> std::io::Result<()> {
 fn scenario(path: &Path, file: &str) -> Result<Scenario, String> {
     // Read one byte more than allowed: `Scenario::parse` then reports that the file is too long.
     let bytes = command::contents(path, MAX_BYTES as u64 + 1).map_err(|error| format!("{file}: {error}"))?;
-    // A character may be cut in two at the end of a file that is too long.
+    // Decode an oversized file lossily, because truncating it may have split a UTF-8 character.
     let text = if bytes.len() > MAX_BYTES {
         String::from_utf8_lossy(&bytes).into_owned()
     } else {
@@ -182,16 +181,16 @@ async fn run_all(
     status
 }
 
-/// Collects results and prints them in the order of the command line, each as soon as all before it are printed.
+/// Collects the results of parallel runs and prints them in command-line order, as early as possible.
 struct Results<'a> {
     args: &'a Args,
     status: u8,
     /// The number of the run to print next.
     next: usize,
-    /// Finished runs that wait for an earlier one.
+    /// Runs that finished out of order, buffered until all earlier runs are printed.
     early: BTreeMap<usize, (String, Finished)>,
     shown: usize,
-    /// Files whose expectations did not hold, each with the result in a word.
+    /// One summary entry for each run that did not pass, with its file name and outcome.
     others: Vec<String>,
 }
 
@@ -210,7 +209,7 @@ impl Results<'_> {
         }
     }
 
-    /// Prints the runs that still wait for an earlier one. Returns the exit status and the number of printed runs.
+    /// Prints any buffered results and the summary. Returns the exit status and the number of runs printed.
     fn rest(mut self) -> (u8, usize) {
         for (file, finished) in std::mem::take(&mut self.early).into_values() {
             self.show(&file, finished);
@@ -224,7 +223,7 @@ impl Results<'_> {
     fn show(&mut self, file: &str, finished: Finished) {
         if finished.outcome != Outcome::Interrupted {
             if finished.outcome != Outcome::Held {
-                // One file may run many times, with other strategies and guards.
+                // Name the strategy and guard, because the same file may run with several of them.
                 let conditions = match self.args.strategy.is_empty() && self.args.guard.is_empty() {
                     true => String::new(),
                     false => report::conditions(&finished.scenario),
@@ -273,7 +272,8 @@ fn record(folder: &Path, finished: Finished) -> std::io::Result<()> {
     let guards = if guards.is_empty() { String::new() } else { format!("+{}", guards.join("+")) };
     let name = format!("{}--{}{guards}", finished.scenario.name, setup.strategy.to_string().replace('/', "."));
     let text = Export::new(finished.scenario, finished.events).to_json()?;
-    // Never overwrite a run of the same name, which may come from an earlier call or another file.
+    // Add a numeric suffix instead of overwriting. An earlier invocation or another scenario may have used the same
+    // file name.
     for nth in 1.. {
         let name = if nth == 1 { format!("{name}.json") } else { format!("{name}-{nth}.json") };
         match std::fs::File::create_new(folder.join(name)) {

@@ -13,14 +13,14 @@ use tokio::time::timeout;
 use super::error::ActError;
 use crate::arena::budget::{Demand, Reservation};
 
-/// Three connections of the observer, one of the bank, and one for steps that run SQL.
+/// The Postgres connections that every run needs: three for the observer, one for the bank, and one for `sql` steps.
 const PER_RUN: usize = 5;
-/// Rows of the catalog (`migrations/arena`). A replica opens its strategy's sessions for each of them.
+/// The number of schedules in the catalog (`migrations/arena`). A replica opens separate sessions for each schedule.
 const SCHEDULES: usize = 3;
-/// How long a learner waits for connections that other runs hold.
+/// How long to wait for other runs to free Postgres connections.
 const WAIT_LIMIT: Duration = Duration::from_secs(10);
 
-/// Reserves the connections of a set-up that a run starts with or changes to.
+/// Grows the reservation to the number of Postgres connections that `setup` needs.
 pub(super) async fn reserve(reservation: &Reservation, setup: &Setup) -> Result<(), ActError> {
     match timeout(WAIT_LIMIT, reservation.grow_to(of_setup(setup))).await {
         Ok(reserved) => reserved.map_err(|error| ActError::NoConnections(error.to_string())),
@@ -32,7 +32,8 @@ pub(super) async fn reserve(reservation: &Reservation, setup: &Setup) -> Result<
     }
 }
 
-/// The highest demand during a scenario. Reserving it at the start means that no step has to wait.
+/// Returns the most Postgres connections that a scenario needs at any step. Reserving them up front means that no step
+/// has to wait.
 pub(super) fn of_scenario(scenario: &Scenario) -> Demand {
     let mut setup = scenario.setup.clone();
     let mut highest = of_setup(&setup);
@@ -52,7 +53,7 @@ pub(super) fn of_scenario(scenario: &Scenario) -> Demand {
 fn of_setup(setup: &Setup) -> Demand {
     let of_replica = |name: &String| {
         let own = setup.of_replica(name);
-        // A replica with an unknown strategy does not start, and reports that itself.
+        // Count an unknown strategy as zero sessions. The replica reports the error when it fails to start.
         let for_lock = strategy::dispatch(&own.strategy, CountSessions(&own)).unwrap_or(0);
         let (for_ledger, for_audit) = (usize::from(own.sink == SinkName::Ledger), 1);
         SCHEDULES * (for_lock + for_ledger) + for_audit

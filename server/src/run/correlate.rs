@@ -1,8 +1,8 @@
-//! Finds out which command a link message carries. A link sees only bytes of a named session. The replica reports, on
-//! another path, which command it sends in which session. It reports a command before it sends the bytes, but the
-//! report may arrive here after the link message. Then the message waits for the report, for a limited time.
+//! Matches the messages that links forward with the commands that replicas report. A link knows only a message's
+//! session. The replica separately reports each command and its session before sending it. That report can still arrive
+//! after the link's message, so unmatched messages are buffered for a limited time.
 //!
-//! This module does no I/O and does not wait: callers pass the time in. `traffic` uses it to write the log.
+//! This module does no I/O and never sleeps: callers pass in the current time. `traffic` uses it to write the log.
 
 use std::collections::{HashMap, VecDeque};
 
@@ -32,7 +32,7 @@ pub struct LinkMessage {
     pub kept_us: u64,
     pub replica: String,
     pub endpoint: Endpoint,
-    /// The number of the connection on this link.
+    /// The number that identifies the TCP connection.
     pub connection: u64,
     /// `None` while the name of the session is unknown.
     pub session: Option<SessionKey>,
@@ -40,7 +40,7 @@ pub struct LinkMessage {
 }
 
 impl LinkMessage {
-    /// When the link read the message. The replica reported the command before that.
+    /// The time at which the link read the message. The matching command was reported before this time.
     fn read_us(&self) -> u64 {
         self.at_us.saturating_sub(self.kept_us)
     }
@@ -49,7 +49,7 @@ impl LinkMessage {
 /// The command or effect that a message carries.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Label {
-    /// `None` for effects.
+    /// The id of the store command, or `None` if the message carries an effect.
     pub command: Option<CommandId>,
     pub name: String,
     pub attempt: Option<AttemptId>,
@@ -70,7 +70,7 @@ type ConnectionKey = (String, Endpoint, u64);
 struct Connection {
     /// The label of the latest request.
     latest: Option<Label>,
-    /// Has the reply to that request begun?
+    /// Whether the link has forwarded any part of the reply to the latest request.
     answered: bool,
 }
 
@@ -82,14 +82,14 @@ pub struct Correlator {
     /// The time of the latest event of each process.
     heard_us: HashMap<(String, u32), u64>,
     connections: HashMap<ConnectionKey, Connection>,
-    /// Messages that wait for their label or for an earlier message, with their time of arrival. Connections without
-    /// such messages have no entry, because this map is searched for each event and a run has hundreds of connections.
+    /// The pending messages of each connection, with their arrival times. Empty queues are removed, because this map is
+    /// scanned for every event and a run has hundreds of connections.
     waiting: HashMap<ConnectionKey, VecDeque<(u64, LinkMessage)>>,
 }
 
 impl Correlator {
-    /// Takes an event of a replica. Call [`Correlator::take_ready`] afterwards, because messages may have waited for
-    /// this event.
+    /// Records a replica's event. Call [`Correlator::take_ready`] afterwards, because the event may resolve pending
+    /// messages.
     pub fn add_event(&mut self, replica: &str, incarnation: u32, at_us: u64, kind: &Kind) {
         let heard_us = self.heard_us.entry((replica.to_owned(), incarnation)).or_default();
         *heard_us = at_us.max(*heard_us);
@@ -125,7 +125,7 @@ impl Correlator {
         }
     }
 
-    /// Takes a message of a link. Call [`Correlator::take_ready`] afterwards.
+    /// Queues a message that a link has forwarded. Call [`Correlator::take_ready`] afterwards.
     pub fn add_message(&mut self, now_us: u64, message: LinkMessage) {
         let connection = (message.replica.clone(), message.endpoint, message.connection);
         self.waiting.entry(connection).or_default().push_back((now_us, message));
@@ -138,7 +138,8 @@ impl Correlator {
         self.connections.retain(|key, _| key.0 != replica || self.waiting.contains_key(key));
     }
 
-    /// Removes and returns all messages that need not wait any longer. The messages of one connection stay in order.
+    /// Removes and returns the messages that are matched to a command or can no longer be matched. Each connection's
+    /// messages stay in order.
     pub fn take_ready(&mut self, now_us: u64) -> Vec<LabelledMessage> {
         let Correlator { announced, heard_us, connections, waiting } = self;
         let mut ready = Vec::new();
@@ -185,8 +186,8 @@ impl Correlator {
     }
 }
 
-/// Does the replica report the requests of this session? It does for strategies (`settle-invoices/lock`) and effects
-/// (`settle-invoices/bank`), but not for its own bookkeeping (`audit`).
+/// Whether to wait for the replica to report this session's requests. True for strategy sessions
+/// (`settle-invoices/lock`) and sink sessions (`settle-invoices/bank`), false for `audit`.
 fn is_announced(session: &str) -> bool {
     session.contains('/')
 }

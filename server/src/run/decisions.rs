@@ -1,5 +1,5 @@
-//! The list of moves that a learner has made in a live session. It is used to take the last move back (`undo`), and to
-//! make a link that repeats the moves elsewhere. This module only holds and converts the list.
+//! The moves that a learner has made in a live session. The list is used for undo, and for building a shareable URL
+//! that replays the moves. This module only stores and encodes the list.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -77,7 +77,7 @@ impl Decisions {
         Decisions { from, made: Vec::new() }
     }
 
-    /// The relative URL that replays the moves.
+    /// Builds a relative URL that replays the learner's moves.
     pub fn address(&self) -> String {
         let setup = scenario(self.from.clone(), Vec::new()).to_toml();
         let setup = setup.split_once("[setup]\n").map_or("", |(_, setup)| setup).trim_end();
@@ -111,11 +111,11 @@ pub fn parse_address(setup: &str, moves: &str) -> Result<(Setup, Vec<Action>), S
     Ok((scenario.setup, scenario.steps.into_iter().map(|step| step.action).collect()))
 }
 
-/// A move as it is written in a URL. One step of a single replica is just the replica's name.
+/// Formats a move for a URL. Advancing one replica by one gate is abbreviated to the replica's name.
 pub fn short_form(action: &Action) -> String {
     match action {
         Action::Advance(Advance { replica, until: None, .. }) if replica.len() == 1 => replica[0].clone(),
-        // The time limit is not part of the move, so all moves get the default.
+        // Use the default timeout, so that the same move always has the same text.
         Action::Advance(advance) => Action::Advance(Advance { limit_ms: LIMIT_MS, ..advance.clone() }).to_toml_inline(),
         action => action.to_toml_inline(),
     }
@@ -126,7 +126,7 @@ fn scenario(setup: Setup, steps: Vec<Step>) -> Scenario {
     Scenario { name, title, timed: false, setup, steps, expect: Expect::default(), homework: None }
 }
 
-/// Encodes text for the query part of an address.
+/// Percent-encodes text for a URL query string.
 fn url_encode(text: &str) -> String {
     let byte = |byte: u8| match byte {
         b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'-' | b'.' | b'_' => char::from(byte).to_string(),

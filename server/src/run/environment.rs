@@ -38,7 +38,7 @@ use crate::lab::Lab;
 use crate::link::{LinkError, Links, Passed};
 use crate::protocol::control::Control;
 
-/// How long writing the last messages and effects to the log may take when a run ends.
+/// The timeout for flushing pending messages and effects to the log when a run ends.
 const LOG_LIMIT: Duration = Duration::from_secs(2);
 
 /// How long a replica may take to set its clocks.
@@ -51,7 +51,7 @@ const WAITS_FOR_REPLICA: &str = "wait-1";
 #[derive(Clone, Debug)]
 pub struct Plan {
     pub name: String,
-    /// One line that describes the run to people.
+    /// A human-readable, one-line description of the run.
     pub title: String,
     /// The lesson step, exercise or matrix cell that the run belongs to.
     pub tag: Option<String>,
@@ -64,7 +64,7 @@ pub struct Plan {
     pub live: bool,
 }
 
-/// A cheap handle: clones share the same environment.
+/// A handle to a run's stores, replicas, links and log. Cheap to clone.
 #[derive(Clone)]
 pub struct Environment(Arc<EnvironmentParts>);
 
@@ -104,7 +104,7 @@ pub struct MutableState {
     pub fired: BTreeMap<String, Slot>,
     /// The latest fire time of all slots.
     pub newest_fire_ms: i64,
-    /// The number of the last gate that each attempt was allowed to pass.
+    /// For each attempt, the number of the latest gate arrival for which `Pass` was sent.
     pub passed: BTreeMap<AttemptId, u64>,
     /// Offsets of the replicas' wall clocks in milliseconds. Replicas without an entry use the machine's time.
     pub clocks: BTreeMap<String, i64>,
@@ -132,9 +132,9 @@ impl MutableState {
     }
 }
 
-/// The background tasks that write messages of links and effects of the bank to the log.
+/// The background tasks that log link messages and bank effects.
 struct LogWriters {
-    /// Cancelled when nothing more will arrive. The tasks then write what has arrived already, and end.
+    /// Cancelled when the run ends. The tasks then drain their channels and stop.
     ending: CancellationToken,
     tasks: TaskTracker,
 }
@@ -237,7 +237,7 @@ impl Environment {
         Ok(())
     }
 
-    /// Stops all processes, writes their last messages to the log, then `ended`, and removes the arena.
+    /// Stops all processes, flushes their pending events, logs `ended`, and removes the arena.
     pub async fn end(&self, why: EndReason) {
         self.stores.end();
         self.replicas.end().await;
@@ -278,7 +278,7 @@ impl LogWriters {
         LogWriters { ending, tasks }
     }
 
-    /// Waits until everything that has arrived is in the log.
+    /// Stops the writer tasks, and waits up to `LOG_LIMIT` for them to log their pending events.
     async fn finish(&self) {
         self.ending.cancel();
         self.tasks.close();
@@ -299,7 +299,7 @@ impl EnvironmentParts {
         self.plan.live
     }
 
-    /// The lock that attempts at a slot compete for. A replica may have its own strategy, and then another lock.
+    /// Returns the name of the lock for `slot`. The name depends on the strategy, which `replica` may override.
     pub fn lock_of(&self, slot: &Slot, replica: Option<&str>) -> Result<LockName, ActError> {
         let state = self.state();
         let name = match replica {
@@ -318,12 +318,11 @@ impl EnvironmentParts {
         }
     }
 
-    /// Is a fault active that disturbs only this replica?
+    /// Whether an active fault targets this replica specifically.
     pub fn has_fault_on(&self, name: &str) -> bool {
         self.state().faults.open().iter().any(|(_, open)| open.replica() == Some(name))
     }
 
-    /// Is exactly this fault active?
     pub fn has_fault(&self, what: &Fault) -> bool {
         self.state().faults.open().iter().any(|(_, open)| open == what)
     }
@@ -345,7 +344,7 @@ impl EnvironmentParts {
         Err(ActError::NoReplica { name: name.to_owned(), there })
     }
 
-    /// Fails if the replica has no process. The process may be paused.
+    /// Fails if the replica is unknown or its process has exited. A paused replica passes the check.
     pub fn check_not_gone(&self, name: &str) -> Result<(), ActError> {
         self.check_known(name)?;
         if self.is_gone(name) { Err(ActError::NotRunning { name: name.to_owned() }) } else { Ok(()) }
@@ -381,9 +380,8 @@ impl EnvironmentParts {
         links.each().iter().try_for_each(|(name, endpoint)| act(name, *endpoint).map_err(ActError::lab))
     }
 
-    /// Sends a replica the offsets of its clocks, if there are any, and waits until it has applied them. Does not wait
-    /// for a replica that is paused or not ready yet: it reads control messages in order, so it applies them before
-    /// later ones.
+    /// Sends a replica its clock offsets, if any, and waits until they are applied. Does not wait for a paused or
+    /// starting replica. That is safe, because replicas process control messages in order.
     pub async fn sync_clocks(&self, name: &str) -> Result<(), ActError> {
         let (shift, elapsed_ms) = {
             let state = self.state();
@@ -439,7 +437,7 @@ fn began(id: &str, plan: &Plan, setup: &Setup, catalog: &[Schedule]) -> Kind {
     }
 }
 
-/// Passes every item of a channel to `record`. When cancelled, it records the items that are left, and returns.
+/// Passes every item from `items` to `record`. Once `ending` is cancelled, drains the channel and returns.
 async fn forward<T>(mut items: mpsc::UnboundedReceiver<T>, ending: CancellationToken, mut record: impl FnMut(T)) {
     while let Some(Some(item)) = ending.run_until_cancelled(items.recv()).await {
         record(item);
@@ -449,7 +447,8 @@ async fn forward<T>(mut items: mpsc::UnboundedReceiver<T>, ending: CancellationT
     }
 }
 
-/// The Redis node that must have a replica under this set-up, because a strategy waits for its acknowledgement.
+/// Returns the Redis node that needs replication, if a strategy in `setup` waits for a Redis replica to acknowledge the
+/// lock.
 pub fn replicated_node(setup: &Setup) -> Option<u8> {
     let own = setup.replica.values().filter_map(|own| own.strategy.as_ref());
     let wants = |name: &StrategyName| name.mutant.as_deref() == Some(WAITS_FOR_REPLICA);

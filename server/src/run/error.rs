@@ -40,12 +40,12 @@ pub enum ActError {
     )]
     AtWork {
         name: String,
-        /// How long the replica's work takes at most.
+        /// An upper bound on the handler's remaining time.
         left: Duration,
     },
     #[error("{name} has no running attempt to cancel; fire a slot first")]
     NothingUnderWay { name: String },
-    /// The action needs the process of a store, but with shared stores the lab does not own it.
+    /// The action must control a store's process, which is impossible with shared stores.
     #[error("not applicable here: {0}")]
     NotApplicable(&'static str),
     /// The store is in the wrong state for the action.
@@ -78,11 +78,11 @@ pub enum ActError {
     /// A time limit ran out or a precondition was not met, so the run proves nothing.
     #[error("{0}")]
     Inconclusive(String),
-    /// The replica cannot reach the gate that the step asks for: it did not get the lock, or its attempt has ended. In
-    /// a replay of a live session that is a valid result. Elsewhere it means that a precondition was not met.
+    /// The replica cannot reach the requested gate, because it did not get the lock or its attempt has ended. This is a
+    /// valid result when replaying a live session. In other runs it means that a precondition was not met.
     #[error("{0}")]
     NoFurther(String),
-    /// An `assert` step found another value than expected.
+    /// An `assert` step found an unexpected value.
     #[error("{0}")]
     Differs(String),
     #[error("this run has ended; open a new one")]
@@ -106,12 +106,12 @@ impl ActError {
         Problem { whose: self.whose(), text: self.to_string() }
     }
 
-    /// Turns any error into a failure of the lab.
+    /// Wraps any error as an internal error (`ActError::Lab`).
     pub fn lab(error: impl std::fmt::Display) -> ActError {
         ActError::Lab(error.to_string())
     }
 
-    /// Converts an error of the arena. An action that shared stores do not support is not a failure of the lab.
+    /// Converts a `LabError`. `NotApplicable` is preserved, and everything else becomes an internal error.
     pub fn arena(error: LabError) -> ActError {
         match error {
             LabError::NotApplicable(what) => ActError::NotApplicable(what),

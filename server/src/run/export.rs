@@ -1,5 +1,5 @@
-//! A run as one JSON file: scenario, event log and verdict. Files may come from anybody, so an import checks that the
-//! log is complete and not larger than a lab can produce. The verdict in the file is ignored and computed again.
+//! Exports and imports a run as one JSON file with its scenario, event log and verdict. Imported files are untrusted,
+//! so the log must be complete and within size limits, and the verdict is recomputed.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -17,25 +17,25 @@ pub const FORMAT: &str = "aegis-run/1";
 
 /// Highest allowed event time: more than a century of uptime.
 const MAX_US: u64 = 1 << 52;
-/// Latest allowed start, in milliseconds since the Unix epoch: the end of the year 9999.
+/// The latest start time of an imported run, in Unix milliseconds: the end of the year 9999.
 const MAX_WALL_MS: i64 = 253_402_300_799_000;
 
-/// The maximum number of events. The longest run of a lab has fewer.
+/// The maximum number of events in an imported run. Real runs stay below this limit.
 const MAX_EVENTS: usize = 60_000;
-/// The maximum number of attempts. The longest run of a lab has fewer.
+/// The maximum number of attempts in an imported run. Real runs stay below this limit.
 const MAX_ATTEMPTS: usize = 20_000;
-/// The maximum number of schedules. The catalog of a lab has fewer.
+/// The maximum number of schedules in an imported run. Real runs stay below this limit.
 const MAX_SCHEDULES: usize = 50;
 /// Longest allowed name or title, in characters.
 const MAX_TEXT: usize = 200;
 
-/// The content of the file.
+/// The contents of an exported run file.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Export {
     /// Always [`FORMAT`].
     pub format: String,
-    /// The scenario that was run, or one that repeats the live session.
+    /// The scenario that was run. For a live session, it is reconstructed from the log.
     pub scenario: Scenario,
     /// The complete log.
     pub events: Vec<Arc<Event>>,
@@ -54,18 +54,16 @@ pub enum ImportError {
 }
 
 impl Export {
-    /// Creates the export of a finished run.
     pub fn new(scenario: Scenario, events: Vec<Arc<Event>>) -> Export {
         let verdict = judged(&events);
         Export { format: FORMAT.to_owned(), scenario, events, verdict }
     }
 
-    /// The content of the file.
     pub fn to_json(&self) -> Result<String, serde_json::Error> {
         serde_json::to_string(self)
     }
 
-    /// Reads and checks a file.
+    /// Parses and validates an exported run, and recomputes its verdict.
     pub fn read(json: &[u8]) -> Result<Export, ImportError> {
         let mut export: Export = serde_json::from_slice(json)?;
         if export.format != FORMAT {
@@ -99,7 +97,7 @@ impl Export {
         Ok(export)
     }
 
-    /// Refuses logs that are larger than those of a lab, because pages and the judge could not handle them.
+    /// Rejects oversized logs, which the pages and the judge could not handle.
     fn check_size(&self) -> Result<(), ImportError> {
         if self.events.len() > MAX_EVENTS {
             return Err(ImportError::Log("the log has more events than the lab supports"));
@@ -127,7 +125,7 @@ impl Export {
         Ok(())
     }
 
-    /// The events as a new run with the given id.
+    /// Returns the events, with the run id in the `began` event replaced by `id`.
     pub fn with_run_id(self, id: RunId) -> Result<Vec<Arc<Event>>, ImportError> {
         let mut events = self.events;
         let first = events.first_mut().ok_or(ImportError::Log("the log has no events"))?;
@@ -183,11 +181,11 @@ mod tests {
         Export::new(script::of_log(&events), events).to_json().unwrap().into_bytes()
     }
 
-    /// The import error of a run that begins with `began` and in which replica A enters `entered` times.
+    /// Imports a log in which replica A enters its critical section `entered` times. Returns the import error, if any.
     fn refusal(began: Kind, entered: u64) -> Option<String> {
         let mut events = vec![event(1, began)];
         for n in 1..=entered {
-            // The latest attempt first, which is the slowest order for the judge.
+            // Number the attempts in descending order, which is the judge's slowest case.
             let attempt = format!("A.1.{}", entered - n + 1).parse().unwrap();
             let kind = Kind::Entered { attempt, lock: "s".to_owned(), epoch: None };
             let source = Source::Replica { name: "A".to_owned(), incarnation: 1 };

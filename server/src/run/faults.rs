@@ -1,4 +1,4 @@
-//! Numbers the faults that are in force, so that the log can name the same fault when it begins and when it ends.
+//! Assigns a number to each active fault, which links its `fault_began` and `fault_ended` events.
 
 use locks::event::Fault;
 

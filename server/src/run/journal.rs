@@ -32,7 +32,7 @@ pub struct Journal {
 }
 
 impl Journal {
-    /// Creates the file of a run in `folder`, and the folder if it is missing.
+    /// Creates the run's journal file and starts writing `log` to it. Creates `folder` if needed.
     pub fn start(folder: &Path, id: &RunId, owner: &str, log: Arc<Log>) -> io::Result<Journal> {
         fs::create_dir_all(folder)?;
         let path = folder.join(format!("{id}.jsonl"));

@@ -11,13 +11,13 @@ use super::environment::Environment;
 use super::error::ActError;
 use super::outsider;
 
-/// The time to live of a key that is made to expire.
+/// The TTL that is set to make a key expire immediately.
 const EXPIRE_NOW_MS: i64 = 1;
 /// How long Redis may take to remove an expired key.
 const REMOVAL_LIMIT: Duration = Duration::from_secs(2);
 
-/// Shortens the time to live of one key atomically, and returns the new time. Does nothing if the key does not expire.
-/// A key whose time is over gets one more millisecond, so that Redis reports it as expired and not as deleted.
+/// A Lua script that atomically shortens a key's TTL and returns the new TTL. Keys without a TTL are ignored. The new
+/// TTL is at least 1 ms, so that Redis reports the key as expired rather than deleted.
 const SHIFT: &str = "\
 local left = redis.call('PTTL', KEYS[1])
 if left < 0 then return false end
@@ -63,7 +63,8 @@ async fn wait_until_removed(connection: &mut MultiplexedConnection, key: &str) -
     }
 }
 
-/// Deletes all keys of the arena. A private node is flushed, a shared one keeps the keys of others.
+/// Deletes the arena's keys from a Redis node. A private node is flushed. On a shared node, other arenas' keys are
+/// kept.
 pub async fn delete_all(env: &Environment, node: Endpoint) -> Result<(), ActError> {
     let mut connection = outsider::connect(env, node).await?;
     if !env.arena.is_shared() {

@@ -44,7 +44,7 @@ impl Log {
         self.page(seq, usize::MAX)
     }
 
-    /// The first events with a number above `seq`, `limit` of them at most.
+    /// Returns up to `limit` events that follow sequence number `seq`.
     pub fn page(&self, seq: u64, limit: usize) -> Vec<Arc<Event>> {
         let events = self.lock();
         let from = usize::try_from(seq).unwrap_or(usize::MAX).min(events.len());
@@ -98,7 +98,7 @@ impl Default for Recorder {
 }
 
 impl Recorder {
-    /// The log that events are written to now.
+    /// Returns the current log segment.
     pub fn log(&self) -> Arc<Log> {
         self.log.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
@@ -110,7 +110,7 @@ impl Recorder {
         log.push(at_us, until_us, source, kind)
     }
 
-    /// Appends an event of the lab itself, with the current time.
+    /// Appends an event with `Source::Runner` and the current time.
     pub fn note(&self, kind: Kind) -> Option<u64> {
         self.record(clock::now_us(), None, Source::Runner, kind)
     }

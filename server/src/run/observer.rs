@@ -1,9 +1,9 @@
-//! Reads the true state of the locks directly from the stores, on its own connections that faults never affect, and
-//! writes it to the event log. It does not rely on what replicas report.
+//! The observer reads the true lock state directly from the stores and writes it to the event log. Its connections
+//! bypass the links, so network faults do not affect it. It does not rely on what replicas report.
 //!
-//! It reads all known locks whenever they may have changed and when one expires, and judges their expiry by the clock
-//! of the store. Changed rows and keys are reported by the stores themselves (Postgres `NOTIFY`, Redis keyspace
-//! notifications). It changes nothing in the stores except the catalog of schedules, and what actions ask it to change.
+//! All known locks are read again whenever one may have changed or expired. Expiry is judged by the store's clock. The
+//! stores report changed rows and keys through Postgres `NOTIFY` and Redis keyspace notifications. The observer writes
+//! to the stores only to update the catalog of schedules, or on behalf of an action.
 
 mod keys;
 mod keys_read;
@@ -37,7 +37,7 @@ const READ_LIMIT: Duration = Duration::from_secs(5);
 const SUBSCRIBE_LIMIT: Duration = Duration::from_secs(2);
 /// How long closing the connections may take.
 const CLOSE_LIMIT: Duration = Duration::from_millis(500);
-/// The pause before a lost connection or a failed read is tried again.
+/// The delay before reconnecting or retrying a failed read.
 const RETRY_DELAY: Duration = Duration::from_millis(20);
 /// The `NOTIFY` channel on which the arena's triggers report changed rows.
 const CHANNEL: &str = "aegis_rows";
@@ -45,10 +45,10 @@ const CHANNEL: &str = "aegis_rows";
 /// Reads locks, keys and rows from the stores in the background, until it is dropped.
 pub struct Observer {
     pool: PgPool,
-    /// The read-only role that executes statements of scenarios.
+    /// Connection options for the read-only role that runs a scenario's SQL assertions.
     reader: PgConnectOptions,
     requests: mpsc::UnboundedSender<ReadRequest>,
-    /// The newest mark that has come back on the `NOTIFY` channel. See [`Observer::flush_notices`].
+    /// The latest flush marker received on the `NOTIFY` channel. See [`Observer::flush_notices`].
     marks: watch::Receiver<u64>,
     tasks: Vec<JoinHandle<()>>,
 }
@@ -57,7 +57,7 @@ pub struct Observer {
 enum ReadRequest {
     /// The locks may have changed. Nobody waits for the result.
     Changed,
-    /// The sender waits until the result is in the log.
+    /// The caller is notified on this channel once the lock states are in the log.
     Wait(oneshot::Sender<()>),
 }
 
@@ -94,7 +94,7 @@ impl Observer {
         Ok(Observer { pool, reader: arena.reader_options(), requests, marks, tasks })
     }
 
-    /// Call this when locks may have changed. They are read soon, but this function does not wait for the result.
+    /// Schedules a read of all known locks, without waiting for it. Call this whenever a lock may have changed.
     pub fn request_read(&self) {
         // This cannot fail: the reading task lives as long as the observer.
         let _ = self.requests.send(ReadRequest::Changed);
@@ -112,8 +112,8 @@ impl Observer {
         }
     }
 
-    /// Waits until all rows that are committed so far are in the log. It sends a numbered mark on the `NOTIFY` channel
-    /// and waits for it to come back: notices arrive in the order of the commits.
+    /// Waits until all row changes committed so far are in the log. Sends a numbered marker through `NOTIFY` and waits
+    /// to receive it. This works because Postgres delivers notifications in commit order.
     pub async fn flush_notices(&self) -> Result<(), ActError> {
         let mut marks = self.marks.clone();
         let mark = *marks.borrow() + 1;
@@ -147,8 +147,8 @@ impl Drop for Observer {
     }
 }
 
-/// Writes changed rows to the log as Postgres reports them. A lost connection is opened again. Notices in between are
-/// lost, so the locks are read after each reconnect.
+/// Logs row changes as Postgres reports them, and reconnects if the connection is lost. Notifications are missed while
+/// disconnected, so the locks are read again after each reconnect.
 async fn listen(
     mut listener: PgListener,
     recorder: Recorder,
@@ -168,7 +168,7 @@ async fn listen(
                 }
             }
             Ok(None) => {}
-            // Postgres is down or paused. Nothing reports when it is back, so try again.
+            // Postgres is down or paused. Poll until it is back.
             Err(_) => sleep(RETRY_DELAY).await,
         }
         if requests.send(ReadRequest::Changed).is_err() {
@@ -177,7 +177,7 @@ async fn listen(
     }
 }
 
-/// Reads all known locks at each request and when one expires, and writes changes to the log.
+/// Reads all known locks on request and whenever a lease expires. Logs the locks whose state has changed.
 async fn read_locks(
     pool: PgPool,
     mut nodes: Reader,
@@ -208,7 +208,7 @@ async fn read_locks(
             let known: Vec<LockName> = run.locks.keys().cloned().collect();
             (known, run.lock_at, run.has_epochs, run.stopped_stores())
         });
-        // After a change of the strategy the locks are in another place, so earlier readings cannot be compared.
+        // The new strategy stores its locks elsewhere, so discard the previous readings.
         if std::mem::replace(&mut last_at, lock_at) != lock_at {
             last.clear();
         }
@@ -224,7 +224,8 @@ async fn read_locks(
                         last.insert(reading.lock.clone(), reading);
                     }
                 }
-                // After an incomplete read the senders are dropped, and their requests fail.
+                // Notify the waiting callers only if the read was complete. Otherwise their channels are dropped, and
+                // `read_now` fails.
                 if whole {
                     waiting.into_iter().for_each(|answer| answer.send(()).unwrap_or_default());
                 }
@@ -233,7 +234,7 @@ async fn read_locks(
                 let text = format!("the locks could not be read from Postgres: {error}");
                 recorder.note(Kind::Trouble { problem: Problem { whose: Whose::Lab, text } });
             }
-            // The store is down or paused. Try again soon, so that no change after its return is missed.
+            // The store is down or paused. Retry soon, so that no change is missed once the store is back.
             _ => {
                 expiry = Some(Instant::now() + RETRY_DELAY);
                 sleep(RETRY_DELAY).await;

@@ -10,9 +10,9 @@ use crate::replica::context::Context;
 use crate::replica::gates::Waiting;
 use crate::replica::handler::RunningHandler;
 
-/// Reason for skipping a slot that comes while the previous one is still running.
+/// The reason logged when a slot is skipped because the previous slot is still running.
 const STILL_RUNNING: &str = "previous slot still running";
-/// Reason for skipping a slot whose time was over before the timer was checked.
+/// The reason logged when a slot is skipped because the replica noticed it too late.
 const MISSED: &str = "missed: the replica was stopped, or its clock was set ahead";
 
 pub(super) struct Attempt {
@@ -61,7 +61,7 @@ impl<S: Strategy> Driver<S> {
         self.attempt = Some(attempt);
     }
 
-    /// Logs an attempt at a slot that was missed. It is skipped at once.
+    /// Logs a missed slot as an attempt with the outcome `skipped`.
     pub(super) fn log_missed(&mut self, slot: Slot, lock: LockName) {
         let attempt = self.new_attempt(slot, lock, true);
         self.log_finished(attempt, Outcome::Skipped, MISSED);

@@ -24,7 +24,7 @@ use super::session::{self, postgres::Postgres, redis::Redis, yield_to_ready_task
 use attempt::Attempt;
 pub(super) use start::{DriverHandle, Opening, Spec};
 
-/// A message to a driver, from the process or from a task that the driver has started.
+/// A message to a driver, sent by the replica's main loop or by one of the driver's own tasks.
 pub(super) enum Message {
     Due {
         slot: Slot,
@@ -33,7 +33,7 @@ pub(super) enum Message {
         /// True if a timer fired the slot, false if the control message `fire` did.
         by_timer: bool,
     },
-    /// The slot's time was over before the timer was checked.
+    /// The replica noticed the slot too late to run it.
     Missed {
         slot: Slot,
         /// The lock that the attempt would have competed for.
@@ -47,9 +47,10 @@ pub(super) enum Message {
     EndWork,
     /// The lease clock was moved, so timers must be checked.
     Elapsed,
-    /// End after the current attempt. Another driver handles new attempts.
+    /// Stops the driver after the current attempt. A new driver handles later slots.
     Retire,
-    /// The successor of this driver got a slot. Release any finished attempt that still waits at gate `done`.
+    /// The driver that replaces this one has received a slot. Releases any finished attempt that still waits at gate
+    /// `done`.
     Replaced,
     /// Release all locks, then end.
     Shutdown,
@@ -81,8 +82,8 @@ struct Driver<S: Strategy> {
     attempt: Option<Attempt>,
     /// Inputs for the strategy that are still to be processed.
     inputs: VecDeque<Input>,
-    /// An attempt whose blocking handler must run on this thread, as soon as the strategy knows that the attempt has
-    /// entered its critical section.
+    /// The attempt whose blocking handler is due to run on this thread. The handler starts after the strategy has
+    /// processed `Input::Entered`.
     blocking: Option<AttemptId>,
     /// Time of the last tick. The next one is at least 1 ms later, even if the strategy asks for an earlier one, so the
     /// driver cannot spin.
@@ -234,7 +235,8 @@ impl<S: Strategy> Driver<S> {
         }
     }
 
-    /// Tells the strategy that an output was not performed. The exception is `Leave`, which is performed anyway.
+    /// Drops an output that waits at a gate, and tells the strategy that it was not performed. A `Leave` output is
+    /// performed anyway.
     fn reject_output(&mut self, mut waiting: Waiting<S::Op>) {
         self.emit_passed(&waiting);
         match waiting.outputs.pop_front() {

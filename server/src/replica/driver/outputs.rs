@@ -21,9 +21,9 @@ use crate::replica::session::redis;
 /// What to do with an output.
 enum Decision {
     Perform,
-    /// Wait at a closed gate. At the given time, the gate opens by itself.
+    /// Wait at a closed gate. If a deadline is given, the gate opens automatically at that time.
     Wait(AttemptId, Gate, Option<At>),
-    /// Do not perform the output, because it is too late. Give this input to the strategy instead.
+    /// Drop the output, because the grant's deadline has passed. The strategy receives this input instead.
     Reject(Input),
 }
 
@@ -32,8 +32,8 @@ fn has_passed(not_after: Option<At>) -> bool {
 }
 
 impl<S: Strategy> Driver<S> {
-    /// Performs outputs in order, up to the first closed gate. Commands with the name in `passed` do not wait again, so
-    /// that Redlock's five commands pass their gate together.
+    /// Performs outputs in order, up to the first closed gate. `passed` names the command that has just passed its
+    /// gate. Directly following commands with that name skip the gate, so Redlock's five commands are sent together.
     pub(super) fn perform(&mut self, mut outputs: VecDeque<Output<S::Op>>, mut passed: Option<&'static str>) {
         while let Some(output) = outputs.pop_front() {
             match self.decide(&output, passed) {
@@ -50,7 +50,7 @@ impl<S: Strategy> Driver<S> {
         }
     }
 
-    /// Lets an attempt wait at a gate.
+    /// Parks an attempt at a gate and logs `GateReached`.
     pub(super) fn wait(&mut self, waiting: Waiting<S::Op>) {
         let (text, params) = self.request_text(waiting.outputs.front());
         self.context.emit(Kind::GateReached {
@@ -62,7 +62,7 @@ impl<S: Strategy> Driver<S> {
         self.gates.wait(waiting);
     }
 
-    /// Text and parameters of what an output would send.
+    /// Returns the text and parameters of the command or effect that `output` would send.
     fn request_text(&mut self, output: Option<&Output<S::Op>>) -> (String, Vec<Param>) {
         match output {
             Some(Output::Send { op, .. }) => {
@@ -83,7 +83,7 @@ impl<S: Strategy> Driver<S> {
         Some(Effect { attempt: attempt.clone(), lock, slot, epoch, token })
     }
 
-    /// Performs an output whose gate was passed, and the outputs that waited behind it.
+    /// Opens a gate: performs the output that waited there, then continues with the outputs queued behind it.
     pub(super) fn pass_gate(&mut self, mut waiting: Waiting<S::Op>) {
         self.emit_passed(&waiting);
         if let Some(output) = waiting.outputs.pop_front() {

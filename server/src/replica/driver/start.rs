@@ -1,4 +1,4 @@
-//! Starts a driver with its sessions for a schedule and a set-up, whatever the type of its strategy.
+//! Starts the driver for one schedule and opens its sessions. The returned handle hides the strategy's type.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
@@ -28,8 +28,7 @@ pub(in crate::replica) struct Spec {
     pub(in crate::replica) audit: Audit,
 }
 
-/// How long to wait for a Redis node before the replica reports that it is ready. One dead node of five must not keep
-/// it from starting.
+/// How long a starting replica waits for a Redis node. One dead node out of five must not block the start.
 const NODE_LIMIT: Duration = Duration::from_secs(2);
 
 /// A session that is being opened for the first time.

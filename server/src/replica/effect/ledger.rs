@@ -7,7 +7,7 @@ use locks::guard::Guard;
 use super::Effect;
 use crate::replica::session::postgres::Call;
 
-/// Returns the guard that rejected the effect, or null.
+/// The statement that sends an effect to the ledger. It returns the name of the rejecting guard, or null on acceptance.
 pub(in crate::replica) const LEDGER: &str = "select settle($1::text, $2::text, $3::text, $4::timestamptz, $5::text, \
                                              $6::bigint, string_to_array($7::text, ','))";
 

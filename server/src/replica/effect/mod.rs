@@ -21,7 +21,7 @@ use super::session::{self, Session};
 use crate::protocol::bank::{SETTLEMENTS_PATH, Settlement};
 pub(super) use ledger::LEDGER;
 
-/// Suffixes of the session names, after the schedule's name.
+/// Sink sessions are named `<schedule>/bank` and `<schedule>/ledger`.
 const BANK_SESSION: &str = "bank";
 const LEDGER_SESSION: &str = "ledger";
 
@@ -61,8 +61,7 @@ impl Request {
 }
 
 impl Sink {
-    /// Opens the session on the sink that the set-up names. The receiver is notified when it is open for the first
-    /// time.
+    /// Opens a session to the configured sink. The returned receiver completes after the first successful connection.
     pub(super) fn open(
         context: &Rc<Context>,
         schedule: &str,
@@ -92,7 +91,7 @@ impl Sink {
                 (Target::Ledger(session, setup.guard.clone()), opened)
             }
         };
-        // Wait much longer than for other replies, because it matters whether the effect was accepted.
+        // Effects get a much longer timeout than store commands, because a timeout leaves the effect's outcome unknown.
         Ok((Sink { target, timeout: (limit * 10).max(Duration::from_secs(5)) }, opened))
     }
 
@@ -108,7 +107,7 @@ impl Sink {
         }
     }
 
-    /// Sends a request, within the open transaction of session `transaction` if given.
+    /// Sends an effect to the sink. If `transaction` is given, a ledger effect runs in that session's open transaction.
     pub(super) fn send(
         &self,
         request: Request,

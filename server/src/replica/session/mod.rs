@@ -22,16 +22,16 @@ use tokio::time::{Instant, sleep, sleep_until, timeout};
 use super::context::Context;
 use crate::protocol::session::NOT_NEEDED;
 
-/// A kind of connection.
+/// The protocol-specific part of a session, implemented for Postgres, Redis and the bank.
 pub(super) trait Client: 'static {
     type Conn;
     type Call;
     type Answer;
     /// The result of a call that was definitely never sent.
     const NOT_SENT: Self::Answer;
-    /// The answer if the call may or may not have been executed.
+    /// The result of a call that was sent but got no reply. The call may or may not have been executed.
     const UNKNOWN: Self::Answer;
-    /// Connects and prepares everything. `limit` applies to each round trip.
+    /// Connects, and prepares any statements or scripts. `limit` is the timeout for each round trip.
     fn open(&self, limit: Duration) -> impl Future<Output = Result<Self::Conn, String>>;
     /// Sends a call and waits for the answer. An error means that the connection was lost.
     fn call(&self, conn: &mut Self::Conn, call: Self::Call) -> impl Future<Output = Result<Self::Answer, String>>;
@@ -56,11 +56,11 @@ pub(super) struct Spec {
     pub(super) endpoint: Endpoint,
     /// The session's name, unique within the replica.
     pub(super) name: String,
-    /// Limit for each step of reconnecting.
+    /// The timeout for each round trip while reconnecting.
     pub(super) limit: Duration,
     /// The session's settings, for the event log.
     pub(super) settings: BTreeMap<String, String>,
-    /// Called when the connection was lost, but not when it was discarded.
+    /// Called when the connection is lost unexpectedly. `Session::discard` does not trigger it.
     pub(super) on_lost: Box<dyn Fn()>,
 }
 
@@ -77,12 +77,13 @@ struct PendingCall<C: Client> {
     answer: Box<dyn FnOnce(C::Answer)>,
 }
 
-/// Limit for each step of the first connection. It is longer because all replicas of an arena start at once.
+/// The timeout for each round trip of the initial connect. It is generous, because all replicas of an arena start at
+/// once.
 const FIRST_LIMIT: Duration = Duration::from_secs(2);
-/// First pause between attempts to connect. Each pause is twice as long as the one before.
+/// The initial reconnect backoff. It doubles after each failure, up to `MAX_PAUSE_MS`.
 const PAUSE_MS: u64 = 15;
 const MAX_PAUSE_MS: u64 = 250;
-/// How many times other tasks may run when a deadline is reached, so that an answer that has already arrived is read.
+/// How often to yield before declaring a timeout, so that other tasks can read a reply that has already arrived.
 const YIELDS: usize = 8;
 
 /// Lets all ready tasks run.
@@ -93,7 +94,7 @@ pub(super) async fn yield_to_ready_tasks() {
 }
 
 impl<C: Client> Session<C> {
-    /// Starts a session. The receiver is notified when it is open for the first time.
+    /// Spawns the session's task. The returned receiver completes after the first successful connection.
     pub(super) fn start(context: Rc<Context>, client: C, spec: Spec) -> (Session<C>, oneshot::Receiver<()>) {
         let (requests, inbox) = mpsc::unbounded_channel();
         let (opened, first) = oneshot::channel();
@@ -113,7 +114,7 @@ impl<C: Client> Session<C> {
         (session, first)
     }
 
-    /// Sends a call. `answer` is always called, at the latest shortly after the deadline.
+    /// Sends a call. The `answer` callback receives the reply, or a failure shortly after `deadline`.
     pub(super) fn call(&self, call: C::Call, deadline: Instant, answer: impl FnOnce(C::Answer) + 'static) {
         self.queue(PendingCall { call, deadline, only_on_connection: None, answer: Box::new(answer) });
     }
@@ -209,7 +210,8 @@ impl<C: Client> SessionTask<C> {
         }
     }
 
-    /// Sends calls until the connection is gone, and returns the reason. `None` if all handles were dropped.
+    /// Sends calls until the connection closes, and returns why it closed. Returns `None` if all `Session` handles were
+    /// dropped.
     async fn serve(&mut self, mut conn: C::Conn) -> Option<String> {
         loop {
             let pending = match self.queue.pop_front() {
@@ -255,7 +257,8 @@ impl<C: Client> SessionTask<C> {
     }
 }
 
-/// Awaits a future while no connection is open. Calls are queued until their deadlines.
+/// Drives `awaited` while the session is disconnected. Incoming calls are queued, and fail with `NOT_SENT` at their
+/// deadlines.
 async fn queue_calls_during<C: Client, T>(
     inbox: &mut mpsc::UnboundedReceiver<Request<C>>,
     queue: &mut VecDeque<PendingCall<C>>,
@@ -321,7 +324,7 @@ async fn await_answer<C: Client>(
     }
 }
 
-/// Runs one step of connecting within its time limit.
+/// Applies a timeout to one step of opening a connection.
 async fn with_limit<T, E: ToString>(limit: Duration, step: impl Future<Output = Result<T, E>>) -> Result<T, String> {
     match timeout(limit, step).await {
         Ok(done) => done.map_err(|error| error.to_string()),

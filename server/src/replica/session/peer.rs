@@ -13,7 +13,7 @@ use crate::clock::now_us;
 
 const CHECK_INTERVAL_US: u64 = 40_000;
 
-/// A socket of this process. The local port is part of it because file descriptors are reused.
+/// Identifies one of the replica's sockets. Includes the local port, because file descriptors are reused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Socket {
     fd: RawFd,
@@ -55,8 +55,8 @@ fn until_next_check_us(now_us: u64, process: u32) -> u64 {
     CHECK_INTERVAL_US - (now_us + u64::from(process) * 1_777) % CHECK_INTERVAL_US
 }
 
-/// Whether the bytes are an error that no query caused, or the notice of a server that shuts down (SQLSTATE 57P..).
-/// Postgres closes the connection after these, but the unread bytes hide the end of the stream.
+/// Whether `bytes` start with an unsolicited Postgres error or a shutdown notice (SQLSTATE 57P..). Postgres closes the
+/// connection after either, but a peek cannot see the EOF behind the unread message.
 fn announces_end(bytes: &[u8]) -> bool {
     match bytes.first() {
         Some(b'E') => true,

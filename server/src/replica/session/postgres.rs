@@ -1,5 +1,5 @@
-//! Sessions on Postgres. All statements are prepared when the session is opened, so each call is exactly one request on
-//! the wire. When a link holds back a reply, its command has been executed.
+//! Sessions on Postgres. All statements are prepared when the session opens, so each call is exactly one request on the
+//! wire. A reply that a link holds back therefore always belongs to a command that Postgres has executed.
 
 use std::collections::HashMap;
 use std::rc::Rc;
@@ -29,7 +29,7 @@ pub(in crate::replica) struct Postgres {
 pub(in crate::replica) struct Call {
     /// The statement. It must be one of the prepared statements.
     pub(in crate::replica) text: &'static str,
-    /// The statement's parameters. They must not contain `WallClock` or `Key`.
+    /// The statement's parameters. The caller must have resolved the `WallClock` and `Key` placeholders.
     pub(in crate::replica) params: Vec<Param>,
 }
 
@@ -39,18 +39,17 @@ pub(in crate::replica) struct Conn {
     socket: Option<Socket>,
 }
 
-/// Settings of a session.
 #[derive(Clone, Debug, Default)]
 pub(in crate::replica) struct Settings {
     pub(in crate::replica) time_zone: Option<String>,
-    /// Isolation level of its transactions.
+    /// The session's default transaction isolation level.
     pub(in crate::replica) isolation: Option<String>,
     /// Settings that the strategy asks for.
     pub(in crate::replica) from_strategy: Vec<(&'static str, String)>,
 }
 
 impl Postgres {
-    /// `session` is the name within the replica. Returns `None` if there is no link to Postgres.
+    /// Creates the client for the named session, without connecting. Returns `None` if there is no link to Postgres.
     pub(in crate::replica) fn new(
         context: &Rc<Context>,
         session: &str,
@@ -75,7 +74,7 @@ impl Postgres {
 }
 
 impl Settings {
-    /// The settings that the set-up gives to a replica.
+    /// Reads a replica's time zone and isolation level from the set-up.
     pub(in crate::replica) fn for_replica(setup: &Setup, replica: &str) -> Settings {
         let own = setup.replica.get(replica);
         Settings {
@@ -85,8 +84,8 @@ impl Settings {
         }
     }
 
-    /// One statement for all settings. The timeouts make sure that a backend does not keep locks after its replica is
-    /// gone.
+    /// Builds one statement that applies all settings. It includes timeouts, so that a backend cannot keep locks after
+    /// its replica has died.
     fn sql(&self) -> String {
         let own = [("TimeZone", &self.time_zone), ("default_transaction_isolation", &self.isolation)];
         let own = own.into_iter().filter_map(|(name, value)| Some((name, value.as_deref()?)));
@@ -113,7 +112,7 @@ impl Client for Postgres {
             let socket = Socket::connected_to(self.port).difference(&before).next().copied();
             (postgres, socket)
         };
-        // All values were quoted above, and they come from the run's own set-up.
+        // Safe from SQL injection: the values come from the run's set-up, and `Settings::sql` quotes them.
         with_limit(limit, postgres.execute(sqlx::raw_sql(AssertSqlSafe(self.settings.as_str())))).await?;
         let mut statements = HashMap::new();
         for &text in &self.prepare {
@@ -158,7 +157,7 @@ fn refused(code: &str, message: &str) -> Reply {
     Reply::Refused { code: code.to_owned(), message: message.to_owned() }
 }
 
-/// Converts a refusal by the database to a reply. An error means that the connection is gone.
+/// Converts a database error into a `Reply`. Returns `Err` if the connection is lost.
 fn reply_from_error(error: sqlx::Error) -> Result<Reply, String> {
     let sqlx::Error::Database(refusal) = &error else { return Err(error.to_string()) };
     let code = refusal.code().unwrap_or_default();
@@ -204,7 +203,8 @@ fn values(row: &PgRow) -> Vec<Param> {
     (0..row.columns().len()).map(|at| value(row, at)).collect()
 }
 
-/// Converts the value of a column. Types without a `Param` are returned as text, or as the name of the type.
+/// Converts a column value into a `Param`. Unsupported types are decoded as text if possible, and otherwise shown as
+/// their type name.
 fn value(row: &PgRow, at: usize) -> Param {
     let null = row.try_get_raw(at).map_or(true, |raw: PgValueRef<'_>| raw.is_null());
     if null {

@@ -1,6 +1,6 @@
-//! Sessions on a Redis node: one pinned connection. It is named first, so that its link can identify it, and its
-//! scripts are loaded before it counts as open. A call is exactly one request on the wire, except for a script that the
-//! node has forgotten. The session enforces timeouts, so those of the client library are turned off.
+//! Sessions on a Redis node, each with one pinned connection. On connecting, a session sends `CLIENT SETNAME` so that
+//! the link can identify it, then loads its scripts. Each call is one request on the wire, unless a `NOSCRIPT` error
+//! forces a resend. The session enforces timeouts itself, so the client library's timeouts are disabled.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -28,7 +28,7 @@ pub(in crate::replica) struct Redis {
     port: u16,
     name: String,
     login: RedisConnectionInfo,
-    /// The scripts with their hashes.
+    /// Each Lua script's source and SHA-1 hash.
     scripts: Vec<(&'static str, String)>,
     needs_all_keys: bool,
 }
@@ -36,11 +36,11 @@ pub(in crate::replica) struct Redis {
 pub(in crate::replica) struct Call {
     /// The language of `text`. Never SQL.
     pub(in crate::replica) language: Language,
-    /// The words of the command, or the script.
+    /// A space-separated Redis command, or the source of a Lua script.
     pub(in crate::replica) text: &'static str,
-    /// The parameters, without `WallClock` and `Key`. The keys of a script come first.
+    /// The parameters, with the `WallClock` and `Key` placeholders already resolved. A script's keys come first.
     pub(in crate::replica) params: Vec<Param>,
-    /// The number of parameters that are keys of a script.
+    /// How many of the leading parameters are passed to a Lua script as `KEYS`.
     pub(in crate::replica) keys: usize,
 }
 
@@ -57,7 +57,7 @@ impl Drop for Conn {
 }
 
 impl Redis {
-    /// `session` is the name within the replica. Returns `None` if there is no link to the node.
+    /// Creates the client for the named session, without connecting. Returns `None` if there is no link to the node.
     pub(in crate::replica) fn new(
         context: &Rc<Context>,
         endpoint: Endpoint,
@@ -142,7 +142,7 @@ impl Client for Redis {
             Language::Lua => true,
             Language::LuaByHash => false,
         };
-        // An unknown script gets an empty hash, so the node answers as if it had forgotten the script.
+        // A script that was not preloaded gets an empty hash, so Redis replies with `NOSCRIPT`.
         let hash = self.scripts.iter().find(|(known, _)| *known == text).map_or("", |(_, hash)| hash);
         let answer = reply(conn.redis.send_packed_command(&script("EVALSHA", hash, &params, keys)).await);
         match answer {
@@ -154,7 +154,7 @@ impl Client for Redis {
     }
 
     async fn closed(&self, conn: &mut Conn) -> String {
-        // This task ends when the connection does.
+        // The I/O task finishes when the connection closes.
         let _ = (&mut conn.io).await;
         "closed by the store".to_owned()
     }
@@ -173,7 +173,7 @@ fn command(text: &str, params: &[Param]) -> Cmd {
     command
 }
 
-/// Calls a script with its keys and other parameters.
+/// Builds an `EVAL` or `EVALSHA` command. `which` is the script's source or hash.
 fn script(how: &str, which: &str, params: &[Param], keys: usize) -> Cmd {
     let mut command = redis::cmd(how);
     command.arg(which).arg(keys);
@@ -192,7 +192,7 @@ fn argument(param: &Param) -> String {
     }
 }
 
-/// Converts a value or error of Redis to a reply. An error means that the connection is gone.
+/// Converts a Redis result into a `Reply`. Returns `Err` if the connection is lost.
 fn reply(answer: Result<Value, RedisError>) -> Result<Reply, String> {
     let refused = |code: &str, message: Option<&str>| Reply::Refused {
         code: code.to_owned(),
@@ -208,7 +208,7 @@ fn reply(answer: Result<Value, RedisError>) -> Result<Reply, String> {
     }
 }
 
-/// Values without a `Param` are returned as text.
+/// Converts a Redis value into a `Param`. Unsupported types become their debug text.
 fn param(value: Value) -> Param {
     match value {
         Value::Nil => Param::Null,

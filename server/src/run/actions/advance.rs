@@ -17,7 +17,7 @@ use crate::run::environment::Environment;
 use crate::run::error::ActError;
 use crate::run::state::{AttemptState, ReplicaState, RunState};
 
-/// A replica reaches its next gate within this time, unless it works or waits for a lock.
+/// The time allowed for a replica to reach its next gate. Running a handler or waiting for a lock may take longer.
 const TIME_TO_GATE: Duration = Duration::from_millis(300);
 
 pub(super) async fn run(env: &Environment, advance: &Advance) -> Result<(), ActError> {
@@ -48,7 +48,7 @@ async fn advance_one(env: &Environment, name: &str, advance: &Advance) -> Result
     done.ok_or_else(|| missed_gate(env, name, advance))
 }
 
-/// Returns `None` if no gate was passed before the deadline.
+/// Lets the replica pass its next gate. Returns `None` on timeout.
 async fn pass_one_gate(env: &Environment, name: &str, deadline: Instant) -> Result<Option<()>, ActError> {
     let passed = env.state().passed.clone();
     let at_gate = |state: &RunState| match running_replica(state, name)? {
@@ -61,7 +61,8 @@ async fn pass_one_gate(env: &Environment, name: &str, deadline: Instant) -> Resu
     let waiting = waiting?;
     let number = waiting.number;
     pass(env, waiting)?;
-    // Wait until the log shows that the gate was passed. The next step, or the end of the run, reads the same state.
+    // Wait until the log shows that the gate was passed. Otherwise the next step would still see the replica waiting
+    // there.
     let has_passed = |state: &RunState| (!is_waiting_at(state, name, number)).then_some(());
     Ok(env.state_watch.until(left(deadline), has_passed).await)
 }
@@ -83,7 +84,7 @@ async fn pass_gates_until(
                 Ok(replica) => replica,
                 Err(error) => return Some(Err(error)),
             };
-            // A slot was fired whose attempt has not begun yet: wait for that attempt.
+            // Pick an attempt only after the replica has started one for every fired slot.
             if moving.is_none() && replica.fired.is_empty() {
                 moving = attempt_to_move(replica, until);
             }
@@ -110,8 +111,8 @@ async fn pass_gates_until(
     }
 }
 
-/// Picks the attempt that an `advance` step with `until` applies to: the oldest one that is not at that gate yet. A
-/// replica can have several attempts, for different schedules or set-ups.
+/// Picks the attempt to advance: the oldest one that has not reached the gate `until`. A replica can have several
+/// attempts, for different schedules or set-ups.
 fn attempt_to_move(replica: &ReplicaState, until: &Gate) -> Option<AttemptId> {
     let is_there = |attempt: &AttemptState| attempt.at.iter().any(|(gate, _)| until.covers(gate));
     let running = || replica.attempts.iter().filter(|(_, attempt)| attempt.outcome.is_none());
@@ -135,7 +136,7 @@ fn left(deadline: Instant) -> Duration {
     deadline.saturating_duration_since(Instant::now())
 }
 
-/// Fails early if the replica's work takes longer than this step may wait.
+/// Fails early if the handler would outlast this step's timeout.
 fn check_time_for_work<T>(
     env: &Environment,
     name: &str,
@@ -159,8 +160,8 @@ fn is_waiting_at(state: &RunState, name: &str, number: u64) -> bool {
     replica.attempts.values().any(|attempt| attempt.at.iter().any(|(_, other)| *other == number))
 }
 
-/// Checks an attempt that ended during this step. Its end is an error only if the step waits for gate `enter` or
-/// `effect` and the replica lost its grant before that gate.
+/// Fails if the attempt lost its grant while advancing to gate `enter` or `effect`. Any other early end of the attempt
+/// is accepted.
 fn check_end(name: &str, until: &Gate, outcome: Outcome) -> Result<(), ActError> {
     if outcome == Outcome::Lost && matches!(until, Gate::Enter | Gate::Effect) {
         return Err(ActError::Inconclusive(format!("{name} lost its grant before it reached gate {until}")));

@@ -1,5 +1,5 @@
-//! `assert`: compares what the stores answer now with what the step expects. A difference is a failed expectation, not
-//! an error of the run. The statements run with read-only rights.
+//! `assert`: queries a store with read-only privileges and compares the result with the expected value. A mismatch
+//! counts as a failed expectation, not as an error.
 
 use locks::action::Assert;
 use locks::ids::Endpoint;
@@ -32,7 +32,7 @@ pub(super) async fn run(env: &Environment, assert: &Assert) -> Result<(), ActErr
     }
 }
 
-/// Reads the lock of the latest `fire` from the store: its name, state and holder.
+/// Reads the lock of the most recently fired slot from the store. Returns the lock's name, state and holder.
 async fn latest_lock(env: &Environment) -> Result<(String, (LockState, Option<String>)), ActError> {
     let lock = env.state_watch.look(|state| state.latest_lock.clone()).ok_or(ActError::NothingFired)?;
     env.observer.read_now().await?;

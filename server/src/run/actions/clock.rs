@@ -1,5 +1,5 @@
-//! `clock`: sets how far the wall clocks of replicas are off; 0 corrects them. Leases do not depend on wall clocks
-//! unless the set-up says `clock = "replica"`. Returns when the replicas use the new time.
+//! `clock`: offsets the wall clocks of replicas. An offset of 0 restores the correct time. Leases do not depend on wall
+//! clocks unless the set-up has `clock = "replica"`. Returns once the replicas use the new time.
 
 use locks::event::Fault;
 

@@ -1,4 +1,4 @@
-//! `cut`: stops reading both sides of links. Bytes wait until `heal`.
+//! `cut`: blocks traffic on links in both directions. The bytes stay buffered until `heal`.
 
 use locks::action::Links;
 use locks::event::Fault;

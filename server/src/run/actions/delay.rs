@@ -1,4 +1,4 @@
-//! `delay`: delays everything that passes links; 0 ends the delay.
+//! `delay`: adds latency to all traffic on the given links. A delay of 0 without jitter removes the latency.
 
 use locks::action::Links;
 use locks::event::Fault;

@@ -8,8 +8,8 @@ use crate::run::error::ActError;
 use crate::run::keys;
 use crate::run::outsider;
 
-/// Builds one statement for each table of the strategies, which shifts all timestamps in the table. Key columns, the
-/// catalog, `audit` and `ledger` stay as they are.
+/// Generates one `update` per strategy table, which moves the table's timestamps back by `$1` milliseconds. Key
+/// columns, `fire_at`, the catalog, `audit` and `ledger` are left unchanged.
 const SHIFT: &str = "\
 select format('update %I set %s', c.table_name,
               string_agg(format('%1$I = %1$I - interval ''1 millisecond'' * $1', c.column_name), ', '))

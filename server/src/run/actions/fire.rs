@@ -1,5 +1,5 @@
-//! `fire`: gives replicas a slot now, independent of their timers. The slot's fire time is the next whole millisecond
-//! of the wall clock that no other slot of this run has.
+//! `fire`: makes a slot due on replicas immediately, bypassing their timers. The fire time is the current wall-clock
+//! time, rounded up to a millisecond that is unique within the run.
 
 use locks::action::Fire;
 use locks::event::Kind;
@@ -22,7 +22,7 @@ pub(super) fn run(env: &Environment, fire: &Fire) -> Result<(), ActError> {
         None => env.replicas.alive().into_iter().map(|(name, ..)| name).collect(),
     };
     let lock = env.lock_of(&slot, None)?;
-    // Log this first, so that no attempt comes before its slot in the log.
+    // Log `SlotFired` before notifying the replicas, so that it precedes their attempts in the log.
     env.recorder.note(Kind::SlotFired { slot: slot.clone(), lock, to: to.clone() });
     for name in &to {
         let lock = env.lock_of(&slot, Some(name))?;

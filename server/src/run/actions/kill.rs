@@ -1,5 +1,4 @@
-//! `kill`: kills the processes of replicas. Returns when they are gone. The fault lasts until a process of that name is
-//! started again.
+//! `kill`: kills replica processes and waits for them to exit. The fault stays active until the replica is restarted.
 
 use locks::event::{Fault, ProcessName};
 

@@ -1,4 +1,4 @@
-//! `let_go`: delivers what links hold back, and ends the hold.
+//! `let_go`: ends a `hold` on links and delivers the buffered messages.
 
 use locks::action::{Direction, Links};
 use locks::event::Fault;

@@ -61,7 +61,7 @@ pub async fn step(env: &Environment, step: u32, action: &Action) -> Result<(), A
     result
 }
 
-/// Starts the replica of every Redis node whose replication link is among `links`, unless the replica runs already.
+/// Starts a Redis replica for each replication link in `links`, unless one is already running.
 async fn start_pairs(env: &Environment, links: &Links) -> Result<(), ActError> {
     for node in links.pairs() {
         redis_pair::ready(env, node).await?;

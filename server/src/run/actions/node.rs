@@ -1,8 +1,8 @@
-//! `node`: disturbs one Redis node. A node has no persistence and loses all keys when it is killed. The clock of a
-//! single node cannot be changed, so a jump of the clock moves the expiries of the arena's keys instead.
+//! `node`: injects a fault into one Redis node. Nodes have no persistence, so a killed node loses all keys. A single
+//! node's clock cannot be changed, so a clock jump is simulated by shifting the expiry times of the arena's keys.
 //!
-//! On shared stores `kill` makes the node unreachable and deletes the arena's keys, which looks the same to replicas.
-//! Other faults of a shared node's process are not applicable.
+//! On shared stores, `kill` makes the node unreachable and deletes the arena's keys, which looks the same to replicas.
+//! Other process faults are not applicable to shared nodes.
 
 use locks::action::NodeAction;
 use locks::event::{Fault, ProcessName};

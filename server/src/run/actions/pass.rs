@@ -19,16 +19,16 @@ pub(super) struct Waiting {
     pub(super) outcome: Option<Outcome>,
 }
 
-/// The gate at which an attempt has waited longest. Gates that it was already allowed to pass do not count, even if the
-/// log does not show that yet.
+/// Returns the gate at which an attempt has waited longest. Skips gates for which `Pass` was already sent, because the
+/// log may lag behind.
 pub(super) fn gate_of(id: &AttemptId, attempt: &AttemptState, passed: &BTreeMap<AttemptId, u64>) -> Option<Waiting> {
     let passed = passed.get(id).copied().unwrap_or(0);
     let (gate, number) = attempt.at.iter().find(|(_, number)| *number > passed)?;
     Some(Waiting { attempt: id.clone(), gate: gate.clone(), number: *number, outcome: attempt.outcome })
 }
 
-/// The gate that a replica passes next. Running attempts come first, then ended ones. `None` while a fired slot has no
-/// attempt yet, because that attempt may have to pass a gate first.
+/// Returns the gate that a replica should pass next, preferring running attempts to finished ones. Returns `None` until
+/// every fired slot has an attempt, because the new attempt may take priority.
 pub(super) fn next_gate(replica: &ReplicaState, passed: &BTreeMap<AttemptId, u64>) -> Option<Waiting> {
     if !replica.fired.is_empty() {
         return None;

@@ -1,6 +1,6 @@
-//! `postgres`: disturbs Postgres, that is the postmaster and all its backends. A restart is immediate: committed data
-//! stays, every session is lost. On shared stores a restart terminates the arena's own sessions, and the other faults
-//! are not applicable.
+//! `postgres`: injects a fault into the postmaster and all its backends. A restart is immediate: committed data
+//! survives, but every session is lost. On shared stores, a restart only terminates the arena's sessions, and the other
+//! faults are not applicable.
 
 use locks::action::PostgresAction;
 use locks::event::{Fault, ProcessName};

@@ -1,5 +1,5 @@
-//! Faults of a store's process, for Postgres and Redis nodes alike. Each function returns when its effect is complete:
-//! all threads are stopped, all processes are gone, or the store answers and the replicas have their sessions again.
+//! Kills, starts, pauses and resumes the processes of Postgres and Redis. Each function waits until the change has
+//! taken effect. After a start or resume, that includes waiting for the replicas to reconnect.
 
 use std::time::Duration;
 
@@ -29,8 +29,8 @@ pub(super) async fn start(env: &Environment, store: Endpoint) -> Result<(), ActE
     env.stores.wait_for_sessions(store, asked_us).await
 }
 
-/// A Redis node starts with no keys. Under `redlock/delayed-restart` it therefore starts only when every lease that it
-/// may have lost is over.
+/// Under `redlock/delayed-restart`, delays a Redis node's restart until all leases that it granted have expired. The
+/// node comes back empty, and could otherwise grant a held lock again.
 pub(super) async fn wait_for_lost_leases(env: &Environment, store: Endpoint) {
     if matches!(store, Endpoint::Redis(_)) {
         let delay_ms = restart_delay_ms(&env.state().setup);
@@ -48,7 +48,7 @@ pub(super) async fn resume(env: &Environment, store: Endpoint) -> Result<(), Act
     let paused = Fault::Pause { process: ProcessName::Store(store) };
     env.end_faults(|open| *open == paused);
     env.stores.resume(store).await?;
-    // Replicas may have given up sessions during the pause. Wait until these are open again.
+    // Replicas may have dropped their connections during the pause. Wait for them to reconnect.
     env.stores.wait_for_sessions(store, 0).await
 }
 

@@ -1,5 +1,5 @@
-//! `redis`: sends a command as a client that is not a replica. Administrative commands and those that may block forever
-//! are refused. Redis itself reports which commands these are.
+//! `redis`: sends a command to a Redis node as an external client. Administrative and blocking commands are rejected,
+//! based on their flags in `COMMAND INFO`.
 
 use locks::ids::Endpoint;
 
@@ -12,7 +12,7 @@ const REFUSED_FLAGS: [&str; 4] = ["admin", "blocking", "pubsub", "no_multi"];
 
 pub(super) async fn run(env: &Environment, node: Endpoint, command: &str) -> Result<(), ActError> {
     if env.arena.is_shared() {
-        // A shared node has the keys of all arenas, and a command could change those of others.
+        // On a shared node, an arbitrary command could modify the keys of other runs.
         return Err(ActError::NotApplicable("sending commands to shared Redis nodes"));
     }
     let words = outsider::words(command)?;

@@ -1,4 +1,4 @@
-//! `remove`: shuts replicas down, which lets them release what they hold, and removes them from the run.
+//! `remove`: shuts replicas down gracefully, so that they release their locks, and removes them from the run.
 
 use crate::run::environment::Environment;
 use crate::run::error::ActError;

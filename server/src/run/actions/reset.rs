@@ -1,5 +1,5 @@
-//! `reset`: ends every fault, starts and empties every store, and replaces each replica of the set-up by a new process
-//! with undisturbed links. The log continues.
+//! `reset`: ends every fault, starts any stopped store, empties all stores, and restarts every replica. The run keeps
+//! its event log.
 
 use std::collections::BTreeSet;
 
@@ -12,8 +12,8 @@ use crate::run::error::ActError;
 use crate::run::keys;
 use crate::run::outsider;
 
-/// Builds a statement for every table that strategies and sinks write. Tables of strategies use `delete`, so that the
-/// database reports each row. `audit` and `ledger` are truncated.
+/// Generates the statements that empty the tables of strategies and sinks. Strategy tables use `delete`, so that
+/// triggers report each removed row. `audit` and `ledger` are truncated.
 const TABLES: &str = "\
 select case when table_name in ('audit', 'ledger') then 'truncate ' else 'delete from ' end || quote_ident(table_name)
   from information_schema.tables

@@ -1,5 +1,5 @@
-//! `role`: waits until a replica has a role, such as the holder of a lock, and gives it the step's name for the
-//! following steps. This file also has the other waits that depend on who holds a lock.
+//! `role`: waits until some replica has a given role, such as lock holder. Later steps refer to that replica by the
+//! name given in the `role` step. This module also implements waiting for the end of a holder's lease.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -39,8 +39,9 @@ pub(super) async fn run(env: &Environment, step: &RoleStep) -> Result<(), ActErr
     }
 }
 
-/// Picks the replica for a `role` step. Prefers `own`, the replica that the name refers to now, and otherwise the one
-/// that got the role last. A replica with an active fault is never renamed, because a later step must end that fault.
+/// Finds a replica with the requested role. Prefers `own`, the replica that currently has the step's name, then the one
+/// that got the lock most recently. A replica with an active fault is never renamed, because a later step ends the
+/// fault by name.
 fn find_replica(env: &Environment, roles: &Roles, step: &RoleStep, own: &str) -> Option<String> {
     let schedule = step.schedule.as_deref();
     let has_role = |name: &str| roles.role(name, schedule) == step.is;
@@ -64,8 +65,8 @@ fn no_replica_has_role(step: &RoleStep) -> String {
     format!("{what} within {} ms, so the `role` step cannot assign the name {}", step.limit_ms, step.replica)
 }
 
-/// Waits until the store no longer holds a lock for the replica. Under a strategy without leases it waits for the time
-/// that a lease would have lasted.
+/// Waits until the store no longer lists the replica as a lock holder. If the strategy has no leases, sleeps until a
+/// lease would have expired.
 pub(super) async fn wait_for_lease_end(env: &Environment, replica: &str, limit_ms: u64) -> Result<(), ActError> {
     let setup = env.state().setup.of_replica(replica);
     let has_lease = strategy::info(&setup.strategy.strategy).is_some_and(|info| info.has_lease);
@@ -77,7 +78,7 @@ pub(super) async fn wait_for_lease_end(env: &Environment, replica: &str, limit_m
         sleep(left.min(Duration::from_millis(limit_ms))).await;
         return Ok(());
     }
-    // Read the store again, because the last reading may be older than the last step.
+    // Refresh the lock state, because the previous step may have changed it.
     env.observer.read_now().await?;
     let over = env.state_watch.until(Duration::from_millis(limit_ms), |state| {
         let holds = held().any(|(attempt, part)| {
@@ -90,7 +91,7 @@ pub(super) async fn wait_for_lease_end(env: &Environment, replica: &str, limit_m
         .ok_or_else(|| ActError::Inconclusive(format!("the lease of {replica} was not over within {limit_ms} ms")))
 }
 
-/// Names the replica that holds the lock for which replica `name` waits. `None` if `name` does not wait for a lock.
+/// Returns a message that names the lock holder blocking replica `name`, or `None` if `name` is not waiting for a lock.
 pub(super) fn why_kept_out(env: &Environment, name: &str) -> Option<String> {
     let roles = current_roles(env);
     let (attempt, part) = roles.part(name, None)?;

@@ -21,7 +21,7 @@ pub(super) async fn run(env: &Environment, change: &SetupChange) -> Result<(), A
     setup.apply(change);
     check_together(&setup)?;
     check_observable(&env.arena, &setup)?;
-    // The catalog is in Postgres. Check that it can be written before anything changes.
+    // Changing `every_s` rewrites the catalog in Postgres. If Postgres is down, fail before changing anything.
     if change.every_s.is_some() {
         env.stores.check_runs(Endpoint::Postgres)?;
     }
@@ -43,11 +43,12 @@ pub(super) async fn run(env: &Environment, change: &SetupChange) -> Result<(), A
         env.recorder.note(Kind::CatalogChanged { catalog: schedules });
         env.replicas.tell_all(&Control::Rebind);
     }
-    // The new set-up may need other sessions. Wait for them before the next step fires a slot.
+    // The replicas may open new sessions for the new set-up. Wait until they are ready, because the next step may fire
+    // a slot.
     env.replicas.wait_all_ready().await
 }
 
-/// Checks values that depend on one another.
+/// Rejects invalid combinations of settings.
 fn check_together(setup: &Setup) -> Result<(), ActError> {
     if setup.margin_ms >= setup.lease_ms {
         let (margin, lease) = (setup.margin_ms, setup.lease_ms);

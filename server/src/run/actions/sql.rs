@@ -1,5 +1,4 @@
-//! `sql`: sends a statement as a client that is not a replica, but with a replica's rights. It opens a new connection,
-//! and closes it afterwards.
+//! `sql`: runs a statement on a temporary connection, as an external client with the same privileges as a replica.
 
 use locks::ids::Endpoint;
 use serde_json::Value;
@@ -12,7 +11,7 @@ use crate::run::environment::Environment;
 use crate::run::error::ActError;
 use crate::run::outsider;
 
-/// The maximum number of rows of an answer that are logged.
+/// The maximum number of result rows written to the event log.
 const MAX_ROWS: usize = 20;
 
 pub(super) async fn run(env: &Environment, statement: &str) -> Result<(), ActError> {
@@ -65,7 +64,8 @@ fn values(row: &PgRow) -> Value {
     row.columns().iter().map(|column| (column.name().to_owned(), Value::from(value(column.ordinal())))).collect()
 }
 
-/// Whether the error comes from a lost race or an unreachable store, and not from the statement.
+/// Whether the error is transient, such as a lock conflict or a lost connection, rather than a mistake in the
+/// statement.
 fn is_temporary(error: &sqlx::Error) -> bool {
     match error {
         sqlx::Error::Database(error) => {

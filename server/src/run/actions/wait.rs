@@ -1,5 +1,5 @@
-//! `wait`: waits for a time, a state of the lock, an event or the end of a lease. A lock's state is what the store
-//! reports, and an event is one in the log.
+//! `wait`: waits for a duration, a lock state in the store, an event in the log, a replica blocking in Postgres, or the
+//! end of a lease.
 
 use std::time::Duration;
 
@@ -29,8 +29,8 @@ async fn wait_for_lock(env: &Environment, states: &[LockState], limit_ms: u64) -
     let setup = env.state().setup.clone();
     let (info, _) = strategy::find(&setup.strategy).map_err(|error| ActError::BadValue(error.to_string()))?;
     if !info.has_lease && states.contains(&LockState::Expired) {
-        // This strategy has no lease that could expire. Instead, sleep for the longest `lease_ms` of the replicas that
-        // have work.
+        // This strategy has no lease that could expire. Sleep instead for the longest `lease_ms` among the replicas
+        // with an unfinished slot.
         let leases = env.state_watch.look(|state| {
             let replicas = state.replicas.iter().filter(|(_, replica)| replica.has_next());
             replicas.map(|(name, _)| setup.of_replica(name).lease_ms).max()
@@ -39,7 +39,7 @@ async fn wait_for_lock(env: &Environment, states: &[LockState], limit_ms: u64) -
         return Ok(());
     }
     let lock = env.state_watch.look(|state| state.latest_lock.clone()).ok_or(ActError::NothingFired)?;
-    // Read the store again, because the last reading may be older than the last step.
+    // Refresh the lock state, because the previous step may have changed it.
     env.observer.read_now().await?;
     let limit = Duration::from_millis(limit_ms);
     let reached = env.state_watch.until(limit, |state| {
@@ -54,7 +54,7 @@ async fn wait_for_lock(env: &Environment, states: &[LockState], limit_ms: u64) -
     })
 }
 
-/// Postgres does not report that a session waits, so it is asked again after this time.
+/// How often to poll Postgres for a blocked session. Postgres sends no notification for lock waits.
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 async fn wait_until_blocked(env: &Environment, replica: &str, limit_ms: u64) -> Result<(), ActError> {

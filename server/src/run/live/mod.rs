@@ -1,7 +1,6 @@
-//! Live sessions: runs that learners control in the browser. [`Sessions`] opens, finds and closes them, limits their
-//! number, and stores those that a crash of the server interrupted. A learner has one session for the lab page, and may
-//! have one more for each other page that needs its own, such as the lesson. `session` holds what happens inside one
-//! session.
+//! Live sessions are runs that learners control in the browser. [`Sessions`] opens, finds and closes them, limits their
+//! number, and recovers their logs after a server crash. A learner has at most one session per kind of page, such as
+//! the lab or the lesson. The `session` module implements a single session.
 
 mod session;
 
@@ -54,12 +53,13 @@ struct Shared {
     lab: Arc<Lab>,
     run_store: RunStore,
     limits: Limits,
-    /// Holds the log of each open session, in case the server crashes.
+    /// The folder with the journal files of open sessions, used for crash recovery.
     folder: PathBuf,
     open: Mutex<Vec<Arc<LiveSession>>>,
     /// Held while a session is opened, so that two pages of one learner get the same session.
     opening: tokio::sync::Mutex<()>,
-    /// Lab sessions that were closed because no page showed them, by learner. Kept until the learner is told.
+    /// The run id of each learner's lab session that was closed by the idle timeout. Kept until the learner is
+    /// notified.
     suspended: Mutex<BTreeMap<String, RunId>>,
 }
 
@@ -105,8 +105,8 @@ impl Sessions {
         .await
     }
 
-    /// Opens a session for something other than the lab page, such as a lesson step. Closes the learner's earlier
-    /// session whose tag has the same first part.
+    /// Opens a session for a page other than the lab, such as a lesson step. First closes the learner's session with
+    /// the same tag prefix, such as `lesson`.
     pub async fn open_labelled(
         &self,
         owner: &str,
@@ -146,7 +146,7 @@ impl Sessions {
         Ok(live)
     }
 
-    /// The learner's open session whose tag begins with `to`. With `None`, the session of the lab page, which has no
+    /// Finds the learner's open session with the tag prefix `to`. Pass `None` for the lab page's session, which has no
     /// tag.
     pub fn find(&self, owner: &str, to: Option<&str>) -> Option<Arc<LiveSession>> {
         let its =
@@ -154,7 +154,7 @@ impl Sessions {
         self.0.open().iter().find(its).cloned()
     }
 
-    /// If the learner's lab session was closed because no page showed it, returns its run. Later calls return `None`.
+    /// Returns the run id if the learner's lab session was closed by the idle timeout. Later calls return `None`.
     pub fn take_suspended(&self, owner: &str) -> Option<RunId> {
         self.0.suspended().remove(owner)
     }
@@ -194,7 +194,7 @@ impl Shared {
         self.suspended.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Stores a log segment that has ended in the database, and then deletes its file on disk.
+    /// Saves a finished log segment to the database, then deletes its journal file.
     async fn store(&self, owner: &str, log: &Log, journal: Option<Journal>) {
         match self.run_store.save(Some(owner), &log.after(0)).await {
             Ok(_) => drop(journal.map(Journal::discard)),
@@ -203,12 +203,12 @@ impl Shared {
     }
 }
 
-/// Marks a session that does not belong to the lab page.
+/// The tag and title of a session opened outside the lab page, for example by the lesson.
 #[derive(Clone, Debug)]
 pub struct SessionLabel {
     /// What the session belongs to, such as `lesson/3`. [`Sessions::find`] looks for the part before the first slash.
     pub tag: String,
-    /// The title of its run on the page of stored runs.
+    /// The title shown in the list of stored runs.
     pub title: String,
 }
 

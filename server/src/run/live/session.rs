@@ -26,10 +26,10 @@ use crate::run::runner::script_hash;
 use crate::run::undo::StepRunner;
 use crate::run::{actions, script};
 
-/// How long a request for the list of moves waits for a running action.
+/// How long `decision_summary` waits for a running action to finish.
 const SUMMARY_LIMIT: Duration = Duration::from_millis(100);
 
-/// How long a replayed move waits until the replicas have handled the move before it.
+/// During a replay, the maximum wait for the replicas to process one move before the next is made.
 const SETTLE_LIMIT: Duration = Duration::from_millis(500);
 
 /// A run that a learner controls in the browser.
@@ -39,7 +39,7 @@ pub struct LiveSession {
     env: Environment,
     /// Locked while an action is executed.
     history: tokio::sync::Mutex<History>,
-    /// A copy of the latest summary, which can be read while an action is executed.
+    /// A snapshot of the move history, readable while a running action holds the `history` lock.
     summary: Mutex<DecisionSummary>,
     /// The number of open pages that show the session.
     watchers: watch::Sender<usize>,
@@ -51,14 +51,14 @@ pub struct LiveSession {
     limits: Limits,
 }
 
-/// What the learner has done so far.
+/// The learner's moves in this session, kept for undo and replay.
 struct History {
     /// The number of the latest step.
     step: u32,
     decisions: Decisions,
     /// When the latest action ended.
     last_action_at: Instant,
-    /// How many moves were taken back. A script that is being played stops when this number changes.
+    /// The number of undos so far. A running script stops when this number changes.
     undo_count: u32,
 }
 
@@ -69,7 +69,7 @@ pub struct DecisionSummary {
     pub address: String,
     /// The number of moves.
     pub count: usize,
-    /// The move that was just taken back. `None` after the next move.
+    /// The move that was just undone. Reset to `None` by the next move.
     pub taken_back: Option<String>,
 }
 
@@ -126,7 +126,8 @@ impl LiveSession {
         self.env.state().id.clone()
     }
 
-    /// The current log segment. If it ends with reason `Segment`, the session continues in a new one: call this again.
+    /// Returns the current log segment. When a segment ends with `EndReason::Segment`, call this again to get the next
+    /// one.
     pub fn log(&self) -> Arc<Log> {
         self.env.recorder.log()
     }
@@ -154,8 +155,8 @@ impl LiveSession {
         }
     }
 
-    /// Plays a script until its end or its first failing step. The log holds the error. Taking a move back stops the
-    /// script.
+    /// Runs a script, stopping early if a step fails or the learner undoes a move. A failure is reported in the event
+    /// log.
     pub async fn play(&self, script: impl IntoIterator<Item = Action>) {
         let undo_count = self.history.lock().await.undo_count;
         for action in script {
@@ -191,7 +192,7 @@ impl LiveSession {
         Ok(step)
     }
 
-    /// Takes the latest move back and returns the remaining ones.
+    /// Undoes the latest move and returns a summary of the remaining moves.
     pub async fn undo(&self) -> Result<DecisionSummary, ActError> {
         let mut history = self.history.lock().await;
         let history = &mut *history;
@@ -215,7 +216,8 @@ impl LiveSession {
         back.map(|_| summary)
     }
 
-    /// The moves so far. Waits a moment for a running action, so that the answer includes it.
+    /// Returns a summary of the moves so far. Waits briefly for a running action, so that the summary can include that
+    /// action.
     pub async fn decision_summary(&self) -> DecisionSummary {
         drop(timeout(SUMMARY_LIMIT, self.history.lock()).await);
         self.summary.lock().unwrap_or_else(PoisonError::into_inner).clone()
@@ -249,7 +251,7 @@ impl LiveSession {
 
     async fn end(&self, why: EndReason) {
         self.ending.cancel();
-        // Wait until the aborted action has released the lock.
+        // Wait for the cancelled action to release the `history` mutex.
         let _guard = self.history.lock().await;
         if self.log().is_ended() {
             return;
@@ -286,7 +288,7 @@ impl LiveSession {
     }
 }
 
-/// Counts as one open page that shows the session, until it is dropped.
+/// Keeps a live session from timing out while a page is watching it.
 pub struct WatchGuard(Arc<LiveSession>);
 
 impl Drop for WatchGuard {
@@ -295,7 +297,7 @@ impl Drop for WatchGuard {
     }
 }
 
-/// Runs beside a session: closes it when no page has shown it for a while or the lab has failed, and starts a new log
+/// The session's background task. Closes the session after the idle timeout or if the warden dies, and starts a new log
 /// segment when the current one is full.
 pub(super) async fn supervise(live: Arc<LiveSession>) {
     let mut watchers = live.watchers.subscribe();

@@ -1,5 +1,5 @@
-//! `chaos`: a series of gate moves and faults, drawn from a seed. The same seed and replicas give the same series.
-//! Every fault is undone, at the latest when the series ends or runs out of time.
+//! `chaos`: advances replicas and injects faults in a pseudo-random order. The same seed and replicas give the same
+//! sequence. Every fault is undone before the step ends, even after a timeout.
 
 mod series;
 

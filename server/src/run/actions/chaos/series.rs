@@ -13,7 +13,7 @@ use rand::{RngExt, SeedableRng};
 pub(super) struct ChaosState {
     /// The replicas, which are all running.
     pub(super) replicas: Vec<String>,
-    /// Whether the stores are private, so that their processes can be disturbed.
+    /// Whether the lab owns the store processes, and can therefore pause or kill them.
     pub(super) has_processes: bool,
 }
 
@@ -22,7 +22,7 @@ pub(super) enum Move {
     /// Let this replica pass a gate.
     Pass(String),
     Wait(Duration),
-    /// `undo` ends the fault; `None` if it ends without an action.
+    /// Inject `fault`. `undo` is the action that ends it, or `None` if the fault ends by itself.
     Begin {
         fault: Action,
         undo: Option<Action>,
@@ -32,16 +32,16 @@ pub(super) enum Move {
 
 /// How many faults may be in force at the same time.
 const MAX_OPEN: usize = 2;
-/// How many moves there may be between two faults.
+/// The maximum number of gates that replicas pass in a row, before the next fault is drawn.
 const MAX_MOVES: u64 = 4;
 /// The longest wait between two moves.
 const MAX_WAIT_MS: u64 = 40;
 
-/// Generates a sequence with this number of faults, and moves between them. Every fault is ended within the sequence.
+/// Generates `faults` random faults, interleaved with waits and gate passes. The sequence also ends every fault.
 pub(super) fn draw_series(seed: u64, faults: u64, state: &ChaosState) -> Vec<Move> {
     let mut random = StdRng::seed_from_u64(seed);
     let mut series = Vec::new();
-    // The target of each open fault, and the action that ends it.
+    // The target of each active fault, and the action that ends the fault.
     let mut open: Vec<(Target, Action)> = Vec::new();
     let mut begun = 0;
     while begun < faults {
