@@ -8,17 +8,17 @@ use serde::{Deserialize, Serialize};
 use crate::stage::Stage;
 use crate::stage::view::sessions;
 
-/// A run as a page shows it: its state, and what the reader may do with it.
+/// The data of a run's page: the run's state and the user's permissions.
 #[derive(Clone, Debug, PartialEq, BorshSerialize, BorshDeserialize)]
 pub struct RunPage {
     pub id: String,
     /// The state after the event [`Stage::seq`]. The browser streams the events after it.
     pub stage: Stage,
-    /// Whether the run continues. Only then is there an event stream.
+    /// Whether the run is still in progress. Only live runs have an event stream.
     pub live: bool,
-    /// Whether the reader may act on the run.
+    /// Whether the user may send actions to the run.
     pub owner: bool,
-    /// The event that is shown first, unless the address names one. `None`: the end of the run.
+    /// The event at which the playhead starts, or `None` for the end of the run. `?at=` in the URL overrides this.
     pub at: Option<u64>,
     pub heading: Heading,
 }
@@ -27,13 +27,14 @@ pub struct RunPage {
 #[derive(Clone, Debug, PartialEq, BorshSerialize, BorshDeserialize)]
 pub enum Heading {
     None,
-    /// A notice that the previous lab was closed because no page showed it.
+    /// A notice that the previous lab session was closed because nobody was watching it.
     NewLab {
         previous_run: String,
     },
     /// Title, strategies and verdict of a run that has ended.
     Verdict,
-    /// The steps of a graded schedule of the homework. Such a run has no replicas, so most of the stage is hidden.
+    /// The steps of a test case that graded a homework submission. Such a run has no replicas, so most panels are
+    /// hidden.
     Homework(Vec<sessions::Step>),
 }
 
@@ -51,19 +52,19 @@ impl RunPage {
     }
 }
 
-/// One of two runs that are compared, with its state at its end.
+/// One side of a comparison: a run's id and final state.
 #[derive(Clone, Debug)]
 pub struct ComparedRun {
     pub id: String,
     pub stage: Stage,
 }
 
-/// The moves of a run, as a link to `/lab/moves` contains them.
+/// The moves of a step-by-step run, taken from a `/lab/moves` link.
 #[derive(Clone, Debug)]
 pub struct MovesPage {
     /// The set-up, in the format of a scenario file.
     pub setup: String,
-    /// The moves, encoded as in the address.
+    /// The moves in the encoding that the URL uses.
     pub moves: String,
     /// One short description per move.
     pub lines: Vec<String>,
@@ -83,14 +84,14 @@ pub struct RunLine {
     pub events: u64,
     /// `None` while the run is live.
     pub ended: Option<EndReason>,
-    /// The judge's figures. `None` if the run is not judged yet, or if it is a schedule of the homework in which no
-    /// critical section was entered.
+    /// The judge's metrics. `None` if the run has not been judged yet. Also `None` for a homework run without critical
+    /// sections.
     pub counted: Option<Counted>,
     /// Whether the current version of the judge has judged this run.
     pub judged: bool,
 }
 
-/// The figures of a run in the list of runs.
+/// The metrics that the run list shows for each run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Counted {
     pub overlaps: u32,
@@ -113,7 +114,8 @@ pub struct PageProblem {
 /// The id of the element that holds a page's embedded data.
 pub(crate) const EMBEDDED: &str = "stage-data";
 
-/// Embed a run for [`embedded`]. The type `text/plain` keeps the browser from executing the element.
+/// Serialize a run into a `<script>` element, which [`embedded`] reads in the browser. The type `text/plain` prevents
+/// execution.
 #[cfg(feature = "ssr")]
 pub(crate) fn embed(page: &RunPage) -> String {
     format!("<script type=\"text/plain\" id=\"{EMBEDDED}\">{}</script>", locks::packed::pack_text(page))

@@ -28,9 +28,9 @@ pub enum Page {
     Compare(Box<[ComparedRun; 2]>),
     /// `/runs/compare` with only one run given: the reader chooses the second run from the list.
     CompareWith(Box<ComparedRun>, Vec<RunLine>),
-    /// `/lab/moves`: a link to the moves of a run, which can be played again.
+    /// `/lab/moves`: lists the moves of a step-by-step run and offers to replay them.
     Moves(MovesPage),
-    /// The page for an unknown address.
+    /// The 404 page.
     Missing,
     /// An error page.
     Problem(PageProblem),
@@ -59,7 +59,7 @@ impl Page {
     }
 }
 
-/// A page that contains only a stage.
+/// Renders the `<main>` element of a run's page.
 fn stage(heading: &str, run: RunPage) -> String {
     format!("<main id=\"main\"><h1 class=\"sr\">{heading}</h1>{}</main>", run_view::render(run))
 }
@@ -91,7 +91,7 @@ const HEAD: &str = r#"<!DOCTYPE html><html lang="en"><head><meta charset="utf-8"
 <script src="/frame.js" defer></script>
 "#;
 
-/// Loads the WebAssembly program. Preloaded, because a page does not react before the program has arrived.
+/// The tags that load the WebAssembly bundle. The bundle is preloaded, because the page is not interactive without it.
 const PROGRAM: &str = r#"<link rel="modulepreload" href="/pkg/aegis.js">
 <link rel="preload" href="/pkg/aegis.wasm" as="fetch" type="application/wasm" crossorigin>
 <script type="module" src="/hydrate.js"></script>

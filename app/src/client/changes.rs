@@ -5,7 +5,7 @@ use std::time::Duration;
 use leptos::prelude::*;
 use wasm_bindgen::prelude::*;
 
-/// Changes within this time cause a single refresh.
+/// Change notifications within this interval are batched into one refresh.
 const DEBOUNCE: Duration = Duration::from_millis(200);
 
 struct Subscription {
@@ -39,7 +39,7 @@ pub(crate) fn on_change(path: &'static str, is_needed: Memo<bool>, refresh: impl
             set_timeout(run, DEBOUNCE);
         }
     };
-    // The effect owns the subscription, and drops it when it runs again.
+    // The effect owns the subscription, so each rerun closes the previous stream.
     Effect::new(move |_: Option<Option<Subscription>>| {
         if !is_needed.get() || !is_visible.get() {
             return None;

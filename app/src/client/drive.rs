@@ -1,6 +1,6 @@
-//! The animation loop of a stage. Each frame it applies the events that the stream delivered and moves the displayed
-//! time on. Event times are on the monotonic clock of the lab's machine. The page estimates the offset between that
-//! clock and its own from the events that arrived with the least delay.
+//! The animation loop of a stage. Each frame applies newly streamed events and advances the displayed time. Event times
+//! are on the monotonic clock of the lab's machine. The page estimates the offset between that clock and its own from
+//! the events that arrived with the least delay.
 
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
@@ -16,10 +16,10 @@ use crate::components::view_state::{Head, Stream, ViewState};
 const WORDS_MS: f64 = 100.0;
 /// Minimum time between two updates if the reader prefers reduced motion.
 const CALM_MS: f64 = 500.0;
-/// While playing, a period without events is shortened to this time.
+/// Playback fast-forwards through idle periods that are longer than this.
 const QUIET_MS: f64 = 500.0;
 
-/// The callback that runs in each frame. It is in a shared cell because it passes itself to the next frame's request.
+/// The animation frame callback. It lives in a shared cell so that it can reschedule itself.
 type Tick = Rc<RefCell<Option<Closure<dyn FnMut()>>>>;
 
 struct FrameLoop {
@@ -100,7 +100,7 @@ impl FrameLoop {
             Head::At(_) if self.state.playing.get_untracked() => self.play_on(passed),
             Head::End | Head::At(_) => None,
         };
-        // While the displayed time does not change, parts are redrawn only after new events.
+        // When playback is stopped, only new events trigger a redraw.
         let due_ms = match at_us {
             Some(_) if less_motion() => CALM_MS,
             Some(_) => WORDS_MS,
@@ -109,7 +109,7 @@ impl FrameLoop {
         self.state.draw_next(at_us.unwrap_or_default(), now, due_ms);
     }
 
-    /// Move the displayed time on to the present, and return it.
+    /// Advance the displayed time to the live run's current time, and return the new value.
     fn follow_present(&self, now: f64) -> u64 {
         let at_us = ((now * 1000.0 + self.offset.get()) as u64).max(self.state.last_us());
         if !less_motion() || now - self.last_slide.get() >= CALM_MS {
@@ -119,7 +119,7 @@ impl FrameLoop {
         at_us
     }
 
-    /// Move the playhead on, faster through periods without events. Returns the new time, or `None` at the end of the
+    /// Advance the playhead, fast-forwarding through idle periods. Returns the new time, or `None` at the end of the
     /// run.
     fn play_on(&self, passed: f64) -> Option<u64> {
         let at = self.state.frame_now.get_untracked();

@@ -1,4 +1,4 @@
-//! HTTP requests to the server. A request that fails returns a notice for the reader.
+//! HTTP requests to the server. A failed request returns a `Notice` to show to the user.
 
 use leptos::prelude::*;
 use serde::de::DeserializeOwned;
@@ -21,8 +21,8 @@ pub(crate) enum Body<'a> {
     File(&'a web_sys::File),
 }
 
-/// Sends a request and returns the text of the response. Routes that can answer with a page or with its data send the
-/// data, because the request accepts only JSON.
+/// Sends a request and returns the response body. The `Accept` header asks for JSON, because some routes can also
+/// return HTML.
 pub(crate) async fn send(method: &str, path: &str, body: Body<'_>) -> Result<String, Notice> {
     let unreachable = |_: JsValue| Notice {
         title: "The lab did not answer".to_owned(),
@@ -39,7 +39,7 @@ pub(crate) async fn send(method: &str, path: &str, body: Body<'_>) -> Result<Str
 /// Like [`send`], but parses the response as JSON.
 pub(crate) async fn json<T: DeserializeOwned>(method: &str, path: &str, body: Body<'_>) -> Result<T, Notice> {
     serde_json::from_str(&send(method, path, body).await?).map_err(|error| Notice {
-        title: "The lab's answer cannot be read".to_owned(),
+        title: "The lab's response cannot be parsed".to_owned(),
         detail: format!("{error}. Reload the page."),
     })
 }
@@ -80,7 +80,7 @@ fn request(method: &str, path: &str, body: Body<'_>) -> Result<web_sys::Request,
     web_sys::Request::new_with_str_and_init(path, &init)
 }
 
-/// The notice for a refused request, from the problem details (RFC 9457) if the server sent them.
+/// Builds a notice from an error response. Uses the problem details (RFC 9457) in the body, if present.
 fn refusal(status: u16, text: &str) -> Notice {
     let problem: serde_json::Value = serde_json::from_str(text).unwrap_or_default();
     let field = |name: &str| problem[name].as_str().map(str::to_owned);

@@ -22,7 +22,7 @@ pub(crate) use moves::Moves;
 /// Number of events per request when the log is fetched.
 const PAGE: u64 = 5000;
 
-/// The page's clock, in milliseconds.
+/// Returns `performance.now()`, in milliseconds.
 pub(crate) fn performance_ms() -> f64 {
     window().performance().map_or(0.0, |performance| performance.now())
 }
@@ -38,7 +38,7 @@ pub(crate) fn is_narrow() -> bool {
     query.ok().flatten().is_some_and(|query| query.matches())
 }
 
-/// The number of the event in the page's address, such as 88 in `?at=88`.
+/// Parses the event number from the page's URL, such as 88 in `?at=88`.
 pub(crate) fn event_in_address() -> Option<u64> {
     let search = window().location().search().ok()?;
     web_sys::UrlSearchParams::new_with_str(&search).ok()?.get("at")?.parse().ok()
@@ -58,7 +58,6 @@ pub(crate) fn track_width(element: &web_sys::HtmlElement, width: RwSignal<f64>) 
     on_cleanup(move || handle.remove());
 }
 
-/// Copy text to the clipboard.
 pub(crate) fn copy_to_clipboard(text: &str) {
     // Ignore a failure: the page may lack the permission, and the reader can still select the text.
     _ = window().navigator().clipboard().write_text(text);

@@ -1,4 +1,5 @@
-//! The moves of a step-by-step run. The log does not say which moves can be taken back, so the page asks the server.
+//! Tracks the move history of a step-by-step run. The log does not record which moves can be undone, so the history is
+//! fetched from the server.
 
 use leptos::prelude::*;
 use leptos::task::spawn_local;
@@ -18,7 +19,7 @@ pub(crate) struct Moves {
 }
 
 impl Moves {
-    /// Fetches the moves now, and again after new events.
+    /// Fetches the move history now, and refetches it whenever new events arrive.
     pub(crate) fn watch(state: ViewState) -> Moves {
         let moves = Moves {
             state,
@@ -32,7 +33,7 @@ impl Moves {
         moves
     }
 
-    /// Sends one request at a time, so that an older answer cannot replace a newer one.
+    /// Refetches the move history. Only one request is in flight at a time, so responses cannot arrive out of order.
     fn refresh(self) {
         self.is_outdated.set_value(true);
         if self.is_fetching.get_value() {
@@ -51,7 +52,7 @@ impl Moves {
         });
     }
 
-    /// Takes the last move back, if there is one.
+    /// Undoes the last move, if any.
     pub(crate) fn undo(self) {
         let has_moves = self.history.read_untracked().as_ref().is_some_and(|history| history.moves > 0);
         if self.is_undoing.get_untracked() || !has_moves {

@@ -30,13 +30,13 @@ impl Drop for OpenStream {
     }
 }
 
-/// Receives the events of a run until the animation loop takes them.
+/// Buffers a run's streamed events until the animation loop consumes them.
 #[derive(Clone)]
 pub(crate) struct Listener {
     /// The run's id.
     run: String,
     stream: RwSignal<Stream>,
-    /// Returns the number of the last event that the page has.
+    /// Returns the sequence number of the last applied event.
     last_seq: Rc<dyn Fn() -> u64>,
     open: Rc<RefCell<Option<OpenStream>>>,
     inbox: Rc<RefCell<Vec<Event>>>,
@@ -45,7 +45,7 @@ pub(crate) struct Listener {
 }
 
 impl Listener {
-    /// Opens the stream of a run. `stream` shows the state of the connection.
+    /// Opens a run's event stream. The connection status is written to the `stream` signal.
     pub(crate) fn new(run: String, stream: RwSignal<Stream>, last_seq: Rc<dyn Fn() -> u64>) -> Listener {
         let (open, inbox, heard_ms) = (Rc::default(), Rc::default(), Rc::default());
         let listener = Listener { run, stream, last_seq, open, inbox, heard_ms };
@@ -58,7 +58,7 @@ impl Listener {
         std::mem::take(&mut *self.inbox.borrow_mut())
     }
 
-    /// Close the stream if the tab is hidden, else open it if needed.
+    /// Close the stream when the tab is hidden, and reopen it when the tab becomes visible.
     pub(super) fn open_or_close(&self) {
         if document().hidden() {
             self.close();

@@ -1,10 +1,10 @@
-//! A replica's badge: its letter on its colour and hatch.
+//! A replica's badge: the replica's letter on a coloured, hatched background.
 
 use leptos::prelude::*;
 
 use crate::stage::view::hue;
 
-/// A badge in the size for text and tables.
+/// A small badge for use in text and tables.
 #[component]
 pub(crate) fn Badge(name: String) -> impl IntoView {
     let class = format!("rep {} rep-s", hue(&name));

@@ -1,4 +1,4 @@
-//! The caption: one sentence on the current situation, and the judge's six figures.
+//! The caption bar: a one-sentence summary of the run's state, next to the judge's six metrics.
 
 use leptos::prelude::*;
 

@@ -34,7 +34,7 @@ pub(crate) fn Cards() -> impl IntoView {
                 <For each=move || names.get() key=Clone::clone children=|name| view! { <CardView name /> } />
             </div>
             <Show when=move || names.read().is_empty()>
-                <p class="empty">"No replica runs. Add one with + in the bar above."</p>
+                <p class="empty">"No replica is running. Add one with + in the bar above."</p>
             </Show>
             <Map />
         </section>
@@ -79,7 +79,7 @@ fn CardView(name: String) -> impl IntoView {
 #[component]
 fn CardHeader(name: String, card: Memo<card::Card>) -> impl IntoView {
     let is_halted = move || matches!(card.read().process, Process::Stopped | Process::Dead);
-    // A folded card has room only for the more important joint.
+    // A collapsed card has room for only one `=`/`≠` sign. A mismatch between replica and store takes priority.
     let joint =
         Memo::new(move |_| card.with(|card| if card.first.is_disagreement() { card.first } else { card.second }));
     view! {

@@ -21,7 +21,7 @@ const SMALL_STAGE: usize = 3;
 /// The redraw state of one part.
 #[derive(Clone, Copy)]
 pub(super) struct PartClock {
-    /// Counts redraws. Reactive code that reads the stage tracks it and so runs again.
+    /// A redraw counter. Views subscribe to it, so incrementing it rerenders them.
     pub frame: RwSignal<u64>,
     /// The time that the part shows, in microseconds on the run's clock.
     pub now: RwSignal<u64>,
@@ -55,7 +55,7 @@ pub(super) struct DrawSchedule {
 }
 
 impl DrawSchedule {
-    /// A schedule whose parts all show the time `now`.
+    /// Creates a schedule in which every part starts at time `now`.
     pub fn new(now: u64) -> DrawSchedule {
         DrawSchedule { parts: [(); PARTS].map(|()| PartClock::new(now)), last_drawn: StoredValue::new(0) }
     }
@@ -64,7 +64,7 @@ impl DrawSchedule {
         self.parts[part as usize]
     }
 
-    /// New events arrived: redraw every part as soon as it has its turn.
+    /// Mark every part for redrawing on its next turn. Called when new events arrive.
     pub fn mark_stale(self) {
         self.parts.iter().for_each(|part| part.stale.set_value(true));
     }
@@ -109,7 +109,7 @@ impl DrawSchedule {
 mod tests {
     use super::*;
 
-    /// For each part, how often it was redrawn and the time that it shows.
+    /// Returns each part's redraw count and displayed time.
     fn drawn(schedule: DrawSchedule) -> Vec<(u64, u64)> {
         schedule.parts.iter().map(|part| (part.frame.get_untracked(), part.now.get_untracked())).collect()
     }

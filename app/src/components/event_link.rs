@@ -1,4 +1,4 @@
-//! The number of an event, as a button that moves the playhead there.
+//! A button that shows an event's number and moves the playhead to that event.
 
 use leptos::prelude::*;
 
@@ -6,7 +6,7 @@ use super::view_state::ViewState;
 
 #[component]
 pub(crate) fn EventLink(seq: u64) -> impl IntoView {
-    // There is no state when the server renders the state machine without a stage.
+    // The `ViewState` context is missing when the server renders a standalone state machine.
     let state = use_context::<ViewState>();
     let show = move |_| {
         if let Some(state) = state {

@@ -1,4 +1,4 @@
-//! The judge's figures. A figure that shows a violation links to the event that proves it.
+//! The judge's metrics, such as the overlap count. Each violation links to the event that proves it.
 
 use leptos::prelude::*;
 
@@ -6,7 +6,7 @@ use super::icons::Icon;
 use super::view_state::view_state;
 use crate::stage::view::figures::{self, Figure};
 
-/// The figures at the playhead, with a line that says what they count.
+/// Renders the judge's metrics as of the playhead, under a line that says which part of the run they cover.
 #[component]
 pub(super) fn Figures() -> impl IntoView {
     let state = view_state();
@@ -27,7 +27,7 @@ pub(super) fn Figures() -> impl IntoView {
     .into_any()
 }
 
-/// A row of figures. Their number must not change.
+/// Renders a row of metrics. The length of `figures` must stay constant.
 #[component]
 pub(super) fn Tally(label: &'static str, #[prop(into)] figures: Signal<Vec<Figure>>) -> impl IntoView {
     let count = figures.read_untracked().len();

@@ -1,4 +1,4 @@
-//! The panel that shows what each guard would do with an effect that comes too late or a second time.
+//! The panel that shows how each guard would treat a stale or duplicate effect.
 
 use leptos::prelude::*;
 use locks::guard::Guard;
@@ -42,7 +42,7 @@ fn GuardLine(ladder: Memo<Option<Ladder>>, guard: Option<Guard>) -> impl IntoVie
         format!("{fill} f-{hue} s-{hue}")
     };
     let text = move || {
-        let Some(rung) = rung() else { return "no late or second effect yet".to_owned() };
+        let Some(rung) = rung() else { return "no late or duplicate effect yet".to_owned() };
         let decision = match rung.decision {
             Decision::Accepts => "accepts: ",
             Decision::Rejects => "rejects: ",

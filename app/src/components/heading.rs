@@ -28,7 +28,7 @@ fn NewLab(previous_run: String) -> impl IntoView {
     view! {
         <h2>"A new lab"</h2>
         <span>
-            "The previous lab was closed because no page showed it for a minute. Its run is stored: "
+            "The previous lab was closed because nobody watched it for a minute. Its run is stored: "
             <a href=format!("/runs/{previous_run}")>"watch it"</a>
             "."
         </span>

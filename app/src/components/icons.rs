@@ -1,4 +1,4 @@
-//! Icons by name. The frame of every page defines their SVG symbols.
+//! Renders icons by name. Every page includes the SVG symbols through `page::frame`.
 
 use leptos::prelude::*;
 

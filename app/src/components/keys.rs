@@ -21,7 +21,7 @@ pub(crate) fn is_for_page(event: &KeyboardEvent) -> bool {
     !target.is_some_and(is_field) && dialog.is_none()
 }
 
-/// Handle the shortcuts of a stage for as long as it is shown.
+/// Listen for keyboard shortcuts until the stage is unmounted.
 pub(crate) fn listen(state: ViewState) {
     let handle = window_event_listener(leptos::ev::keydown, move |event| {
         if is_for_page(&event) && press(state, &event) {
@@ -31,7 +31,7 @@ pub(crate) fn listen(state: ViewState) {
     on_cleanup(move || handle.remove());
 }
 
-/// Handle a key. Returns false if the key has no function.
+/// Handle a key press. Returns false if the key is not a shortcut.
 fn press(state: ViewState, event: &KeyboardEvent) -> bool {
     let key = event.key();
     // On a focused button or link, the space bar activates that element.

@@ -1,4 +1,4 @@
-//! The column with the lock, as its store reports it, and the guards below it.
+//! The side column. It shows the lock's state as read from the store, and the guards panel.
 
 use leptos::prelude::*;
 use locks::machine::LockState;
@@ -40,7 +40,7 @@ pub(crate) fn LockColumn() -> impl IntoView {
     .into_any()
 }
 
-/// One text of the panel, kept up to date.
+/// Returns a reactive getter for one text field of the lock panel.
 fn text(lock: Memo<LockCard>, read: fn(&LockCard) -> &String) -> impl Fn() -> String {
     move || read(&lock.read()).clone()
 }
@@ -90,7 +90,7 @@ fn LockMachine(lock: Memo<LockCard>) -> impl IntoView {
     let label = move || match (holder.get(), lock.with(|lock| lock.state)) {
         (Some(holder), _) => format!("Lock: held by {holder}."),
         (_, Some(state)) => format!("Lock: {}.", state.name()),
-        (_, None) => "Lock: no store is asked.".to_owned(),
+        (_, None) => "Lock: this strategy uses no store.".to_owned(),
     };
     let state_box = move |(state, x, width): (LockState, u32, u32)| {
         let class = |lit: &'static str, plain| move || if lock.read().state == Some(state) { lit } else { plain };
@@ -129,7 +129,7 @@ fn Arrow(lock: Memo<LockCard>, transition: Transition) -> impl IntoView {
     .into_any()
 }
 
-/// Covers the box of the state "Held".
+/// Draws the holder's name and colour over the "Held" box of the lock diagram.
 #[component]
 fn HeldBy(holder: String) -> impl IntoView {
     let hue = hue(&holder);

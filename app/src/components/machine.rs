@@ -1,4 +1,5 @@
-//! A strategy's state machine with the replicas' positions: as a horizontal picture, a vertical one and a list.
+//! Renders a strategy's state machine and marks each replica's current state. There are three layouts: a horizontal
+//! diagram, a vertical diagram and a list.
 
 use leptos::prelude::*;
 use locks::strategy::{self, Info};
@@ -8,10 +9,10 @@ use super::event_link::EventLink;
 use crate::machine::{Arrow, Drawing, Orientation, Positions, Row, StateBox};
 use crate::stage::view::hue;
 
-/// The width that the badges in a state may use, in pixels. Badges overlap if they do not fit.
+/// The width available for replica badges inside a state's box, in pixels. Badges overlap if they do not fit.
 const BADGES_WIDTH: f64 = 44.0;
 
-/// `selected` is set when the reader chooses a replica.
+/// Renders the state machine. Clicking a replica's button stores the replica's name in `selected`.
 #[component]
 pub(super) fn StateMachine(positions: Memo<Positions>, selected: RwSignal<Option<String>>) -> impl IntoView {
     let strategy = Memo::new(move |_| positions.read().strategy);
@@ -29,7 +30,8 @@ pub(super) fn StateMachine(positions: Memo<Positions>, selected: RwSignal<Option
     (move || strategy.get().and_then(strategy::info).map(machine)).into_any()
 }
 
-/// The state machine after these events as HTML, for the API. Empty if there is no machine to show.
+/// Renders the state machine as of the end of `events`, for the HTTP API. Returns an empty string if the run has no
+/// replica or its strategy is unknown.
 #[cfg(feature = "ssr")]
 pub fn html<'a>(events: impl IntoIterator<Item = &'a locks::event::Event>, schedule: &str, chosen: &str) -> String {
     let positions = Positions::new(crate::machine::Trace::of(events, schedule), chosen);
@@ -68,8 +70,8 @@ fn ReplicaBar(positions: Memo<Positions>, selected: RwSignal<Option<String>>) ->
     .into_any()
 }
 
-/// The bottom layer has all transitions in grey. The layer above repeats each one, and shows it only if it was taken or
-/// the mouse is over it, so that the path is never covered.
+/// Draws the diagram in two layers. The bottom layer has every transition in grey. The top layer highlights taken and
+/// hovered transitions, so grey lines never cover them.
 #[component]
 fn Diagram(info: &'static Info, orientation: Orientation, positions: Memo<Positions>) -> impl IntoView {
     let Drawing { width, height, arrows, states } = Drawing::new(info.transitions, orientation);
@@ -136,7 +138,7 @@ fn StateBadge(name: String, x: f64) -> impl IntoView {
     .into_any()
 }
 
-/// A transition as text. If it was taken, the item says at which event and how often.
+/// Renders a transition as a list item. A taken transition also shows a count and links to its latest event.
 #[component]
 fn TransitionItem(transition: Row, positions: Memo<Positions>) -> impl IntoView {
     let (from, on, to) = transition;

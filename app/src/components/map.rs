@@ -98,7 +98,7 @@ fn is_still(state: ViewState) -> bool {
     matches!(state.head.get(), Head::At(_)) && !state.playing.get() || client::less_motion()
 }
 
-/// Replace the clickable targets of the map, and keep the focus.
+/// Replace the map's clickable elements, and restore the keyboard focus afterwards.
 fn replace_targets(layer: &Element, names: &str) {
     let focused = document().active_element().filter(|active| layer.contains(Some(active)));
     let focused = focused.and_then(|active| active.get_attribute("data-to"));
@@ -120,7 +120,7 @@ fn target_of(event: &web_sys::Event) -> Option<Element> {
     event.target()?.dyn_into::<Element>().ok()?.closest("[data-to]").ok()?
 }
 
-/// Open the menu of the clicked target.
+/// Open the menu of the clicked replica, link or store.
 pub(crate) fn on_click(state: ViewState, event: &MouseEvent) {
     if let Some(element) = target_of(event) {
         // A click caused by the keyboard has no position.

@@ -18,7 +18,6 @@ use crate::stage::view::words;
 /// Width of the popover, including its distance from the window's edge.
 const POPOVER_WIDTH: f64 = 320.0;
 
-/// The open menu.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Opened {
     pub target: Target,
@@ -28,7 +27,7 @@ pub(crate) struct Opened {
     pub place: (f64, f64),
 }
 
-/// The entries for a target in the latest state of the run.
+/// Returns the menu entries for `target`, based on the run's latest state regardless of the playhead.
 pub(crate) fn live_entries(state: ViewState, target: &Target) -> Vec<Entry> {
     untrack(|| state.with_live(|stage| entries(stage, target)))
 }
@@ -44,7 +43,7 @@ fn Popover(opened: Opened) -> impl IntoView {
     let state = view_state();
     let Opened { target, place, .. } = opened;
     let label = format!("Actions for {}", target.words());
-    // The menu's entries, followed by those of each open submenu with its title. The last list is visible.
+    // A stack of (title, entries): the root menu, then each open submenu. Only the top of the stack is visible.
     let lists = RwSignal::new(vec![(None::<String>, live_entries(state, &target))]);
     let popover = NodeRef::<html::Div>::new();
     let close = move || {
@@ -69,7 +68,7 @@ fn Popover(opened: Opened) -> impl IntoView {
     });
     let visible_list = move || {
         let (title, entries) = lists.read().last().cloned().unwrap_or_default();
-        // This effect runs when the new list is on the page, so that its height is known.
+        // Position the popover in an effect, because its height is known only after rendering.
         Effect::new(move |_| {
             if let Some(popover) = popover.get() {
                 move_to(&popover, place);
@@ -127,7 +126,7 @@ fn MenuHeader(target: Target) -> impl IntoView {
     .into_any()
 }
 
-/// The first item of a submenu, which closes it.
+/// The first item of a submenu. It returns to the parent menu.
 #[component]
 fn BackItem(title: String, back: Callback<()>) -> impl IntoView {
     view! {

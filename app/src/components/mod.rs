@@ -27,7 +27,7 @@ pub(crate) mod transport;
 pub(crate) mod view_state;
 mod witnesses;
 
-/// Renders a view that is never hydrated, so without the markers that Leptos adds for hydration.
+/// Renders a view to static HTML, without Leptos's hydration markers.
 #[cfg(feature = "ssr")]
 fn static_html(view: impl FnOnce() -> leptos::prelude::AnyView) -> String {
     use leptos::prelude::{Owner, RenderHtml};

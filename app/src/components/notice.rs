@@ -1,5 +1,5 @@
 //! Notices: a refused action, a problem in the run, a lost connection, the end of a run. Each says what happened and
-//! what to do. They lie over the page, so that its content does not move.
+//! what to do. Notices are overlays, so they do not shift the layout.
 
 use leptos::prelude::*;
 use locks::event::EndReason;
@@ -49,14 +49,14 @@ pub(crate) fn Notices() -> impl IntoView {
                     .filter(|_| state.owner)
                     .map(|why| {
                         let title = match why {
-                            EndReason::Segment => "This run is full and continues in a new one",
+                            EndReason::Segment => "This run hit the event limit and continues as a new run",
                             _ => "This run was closed",
                         };
                         view! {
                             <div class="msg-b">
                                 <Icon name="clock" />
                                 <p class="b">{title}</p>
-                                <p>"You find this run under Runs."</p>
+                                <p>"You can find this run under Runs."</p>
                                 <a class="btn" href="/lab" rel="external">
                                     "Continue"
                                 </a>

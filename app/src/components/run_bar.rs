@@ -1,5 +1,5 @@
-//! The bar with the set-up, which can be changed while the run is live. A control always shows the current setting.
-//! If a change is refused, the control returns to it.
+//! The settings bar of a run. Settings can be changed while the run is live. If the server rejects a change, the
+//! control reverts to the current value.
 
 use leptos::prelude::*;
 use locks::setup::{Handler, Setup};
@@ -154,8 +154,7 @@ fn ReplicaCount(count: Memo<usize>) -> impl IntoView {
     .into_any()
 }
 
-/// A button that starts a new run in which replicas move only step by step. If they already do, they run freely in the
-/// new run.
+/// A button that switches between step-by-step and free-running mode. Switching starts a new run.
 #[component]
 fn StepSwitch() -> impl IntoView {
     let gated = view_state().peek(Stage::is_gated);
@@ -184,11 +183,11 @@ fn last_replica(state: ViewState) -> Option<String> {
     untrack(|| state.with_live(|stage| stage.replicas.keys().next_back().cloned()))
 }
 
-/// One option of a selection.
+/// One option of a drop-down list.
 struct Choice {
     value: String,
     text: String,
-    /// Whether the variant is broken on purpose. Its option then says so.
+    /// Whether this strategy variant is deliberately broken. If so, its label ends in "(broken)".
     broken: bool,
 }
 
@@ -225,7 +224,7 @@ fn guards() -> Vec<Group> {
     vec![("", values)]
 }
 
-/// A selection that changes one setting of the run.
+/// A drop-down list that changes one setting of the run.
 #[component]
 fn Pick(
     label: &'static str,

@@ -51,7 +51,7 @@ fn run_view(page: RunPage) -> AnyView {
     Effect::new(move |_| {
         client::drive(state);
         keys::listen(state);
-        // An event number in the page's address has priority.
+        // `?at=` in the URL overrides the initial event that the server chose.
         if let Some(seq) = client::event_in_address().or(at) {
             state.seek(seq);
         }

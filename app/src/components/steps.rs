@@ -1,5 +1,5 @@
-//! The panel for stepping by hand: each replica's next step with a button that allows it, a button that takes the last
-//! move back, and one that lets a lease pass.
+//! The control panel for step-by-step mode. Its buttons advance one replica, undo the last move, or skip ahead by one
+//! lease duration.
 
 use leptos::prelude::*;
 use serde_json::json;
@@ -17,7 +17,7 @@ enum Command {
     ElapseLease,
 }
 
-/// The panel. Shown only in runs whose replicas wait at gates.
+/// The step-by-step panel. It is shown only in runs whose replicas wait at gates.
 #[component]
 pub(crate) fn Steps() -> impl IntoView {
     let state = view_state();
@@ -48,7 +48,7 @@ pub(crate) fn Steps() -> impl IntoView {
     .into_any()
 }
 
-/// The lines of the panel as HTML, for the API. `history` is `None` if the run has ended.
+/// Renders the step-by-step panel as HTML, for the HTTP API. `history` is `None` if the run has ended.
 #[cfg(feature = "ssr")]
 pub fn html(stage: &crate::stage::Stage, schedule: &str, history: Option<MoveHistory>) -> String {
     super::static_html(|| {
@@ -76,7 +76,7 @@ fn StepLines(#[prop(into)] steps: Signal<Vec<NextStep>>, run: Callback<Command>)
     view! { <For each=replicas key=Clone::clone children=line /> }.into_any()
 }
 
-/// `digit` is the key that allows the step.
+/// Renders one replica's next step and its "Step" button. `digit` is the button's keyboard shortcut.
 #[component]
 fn StepLine(replica: String, digit: usize, step: Memo<NextStep>, run: Callback<Command>) -> impl IntoView {
     view! {
@@ -102,7 +102,7 @@ fn UndoLine(
     #[prop(into)] is_undoing: Signal<bool>,
     run: Callback<Command>,
 ) -> impl IntoView {
-    // Screen readers announce the status whenever it is rendered, so ignore answers that change nothing.
+    // Screen readers announce the status on every render, so skip updates that leave the history unchanged.
     let history = Memo::new(move |_| history.get());
     let has_moves = move || history.read().as_ref().is_some_and(|history| history.moves > 0);
     let status = move || match is_undoing.get() {
@@ -146,7 +146,7 @@ fn MoveCount(history: MoveHistory) -> impl IntoView {
 fn ElapseLine(#[prop(into)] lease_ms: Signal<u64>, run: Callback<Command>) -> impl IntoView {
     let note = move || {
         let seconds = lease_ms.get() as f64 / 1000.0;
-        format!("For leases and expiry times only, {seconds} s pass at once. Replicas still wait for their steps.")
+        format!("Skips {seconds} s ahead, for leases and expiry times only. Replicas still wait for you to step them.")
     };
     view! {
         <div class="step">

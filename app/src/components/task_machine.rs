@@ -4,7 +4,7 @@
 use leptos::prelude::*;
 use locks::machine::TaskState;
 
-/// The states on the main line, each with its horizontal position.
+/// The task's non-final states, each with its x coordinate in the diagram.
 const LINE: [(TaskState, f64); 5] = [
     (TaskState::Scheduled, 24.0),
     (TaskState::Due, 75.0),
@@ -16,7 +16,7 @@ const LINE: [(TaskState, f64); 5] = [
 const ENDS: [(TaskState, f64); 4] =
     [(TaskState::Executed, 5.5), (TaskState::Skipped, 17.0), (TaskState::Lost, 28.5), (TaskState::Failed, 40.0)];
 
-/// `path` has the task's states so far. The last one is the current state.
+/// Draws a task's state machine. `path` lists the visited states and ends with the current one.
 #[component]
 pub(super) fn TaskMachine(path: Memo<Vec<TaskState>>, hue: char) -> impl IntoView {
     let current = move || path.read().last().copied().unwrap_or(TaskState::Scheduled);
@@ -67,7 +67,7 @@ fn taken_lines(path: &[TaskState]) -> String {
     }
 }
 
-/// Puts the marker on a state. Final states are drawn smaller.
+/// Returns the SVG transform that moves the marker to the current state. The marker is smaller on final states.
 fn marker_transform(current: TaskState) -> Option<String> {
     let position = |states: &[(TaskState, f64)]| states.iter().find(|(state, _)| *state == current).map(|(_, at)| *at);
     let on_line = position(&LINE).map(|x| format!("translate({x} 15)"));

@@ -1,4 +1,4 @@
-//! The buttons that move the playhead, and those that set the speed of playing.
+//! The playback controls: play, pause, seek and speed.
 
 use leptos::prelude::*;
 
@@ -41,7 +41,7 @@ pub(crate) fn Transport() -> impl IntoView {
             </button>
             <button
                 class="btn btn-quiet btn-s btn-ic"
-                aria-label="One event on (right arrow)"
+                aria-label="One event forward (right arrow)"
                 on:click=move |_| state.step(1)
             >
                 <Icon name="next" />
@@ -103,7 +103,7 @@ fn position_text(state: ViewState) -> String {
             let ahead = words::short(ahead_us);
             match live {
                 true => format!("Live is {ahead} ahead"),
-                // The remaining events follow within a millisecond, which is too short to show.
+                // Less than a millisecond remains, so omit the duration.
                 false if ahead_us < 1000 => "To the end".to_owned(),
                 false => format!("The end is {ahead} ahead"),
             }

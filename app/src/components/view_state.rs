@@ -1,6 +1,5 @@
-//! The state shared by the parts of a stage: the run, the displayed time, and the reader's selection. The stage at the
-//! end of the run is `live`. If the playhead is elsewhere, another stage is computed from the log in memory and shown
-//! instead.
+//! The UI state shared by all components of a run's page: run data, playhead and selection. `live` holds the run's
+//! latest state. When the user rewinds, the earlier state is rebuilt from the log and displayed instead.
 
 use leptos::prelude::*;
 use locks::event::Event;
@@ -23,7 +22,7 @@ mod tests;
 /// Initial scale of the timeline, in pixels per second.
 const DEFAULT_ZOOM: f64 = 420.0;
 
-/// A message for the reader, mostly about a refused action.
+/// A message for the user, such as the reason why an action was rejected.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Notice {
     /// What happened, in a few words.
@@ -52,30 +51,30 @@ pub(crate) enum Head {
     At(u64),
 }
 
-/// The state shared by the parts of a stage. Contains only handles, so it can be copied.
+/// The UI state shared by all components of a run's page. It holds only handles, so it is `Copy`.
 #[derive(Clone, Copy)]
 pub(crate) struct ViewState {
     pub id: StoredValue<String>,
-    /// Whether the reader may act on the run.
+    /// Whether the user may send actions to the run.
     pub owner: bool,
-    /// The stage at the end of the run, whether the run is live or over.
+    /// The run's state after its latest event. Despite the name, finished runs use this field too.
     live: StoredValue<Stage>,
-    /// The stage at the playhead. `None` while the playhead is at the end of the run.
+    /// The run's state at the playhead. `None` while the playhead is at the end of the run.
     scrubbed: StoredValue<Option<Stage>>,
     draws: DrawSchedule,
     /// Changes whenever this part of the stage is redrawn. See [`ViewState::for_part`].
     frame: RwSignal<u64>,
     /// The time that this part shows, in microseconds on the run's clock. Changes about ten times a second.
     pub now: RwSignal<u64>,
-    /// The displayed time, updated in every frame. Used by everything that slides.
+    /// The displayed time, updated on every animation frame for smooth motion.
     pub frame_now: RwSignal<u64>,
     pub head: RwSignal<Head>,
-    /// Whether the playhead moves on by itself.
+    /// Whether playback is running.
     pub playing: RwSignal<bool>,
-    /// Speed of playing; 1 is real time.
+    /// Playback speed, where 1 is real time.
     pub speed: RwSignal<f64>,
     pub stream: RwSignal<Stream>,
-    /// The schedule that cards, lock and map show.
+    /// The name of the selected schedule. The replica cards, the lock panel and the map show only this schedule.
     pub schedule: RwSignal<String>,
     /// Whether the timeline shows all schedules, and not only the current one.
     pub all_schedules: RwSignal<bool>,
@@ -88,24 +87,23 @@ pub(crate) struct ViewState {
     pub menu: RwSignal<Option<Opened>>,
     /// The message to show, such as the last refusal.
     pub notice: RwSignal<Option<Notice>>,
-    /// Confirms the last action while the playhead is not at the end of the run, where its effect would be visible.
+    /// A message that confirms the last action. Set only if the user has rewound and so cannot see the action's result.
     pub confirmation: RwSignal<Option<String>>,
-    /// Counts refused actions. Controls track it to return to the current setting.
+    /// Counts rejected actions. Form controls subscribe to this counter and revert their value when it changes.
     pub refused: RwSignal<u32>,
-    /// The log, as far as it was fetched.
+    /// The part of the log that has been fetched so far.
     history: StoredValue<History>,
-    /// Events that the stream delivered while the log is not complete in memory.
+    /// Buffers streamed events until the earlier part of the log has been fetched.
     tail: StoredValue<Vec<Event>>,
     /// Whether the whole log is in memory.
     pub log_complete: RwSignal<bool>,
-    /// Whether the log is being fetched.
     fetching_log: StoredValue<bool>,
-    /// The latest move of the playhead that waits for the log.
+    /// A pending seek, which runs once the log has been fetched. A newer seek replaces it.
     waiting_move: StoredValue<Option<Box<dyn FnOnce() + Send + Sync>>>,
 }
 
 impl ViewState {
-    /// Start from the run that the page embeds.
+    /// Create the initial state from the run data embedded in the page.
     pub(crate) fn new(page: RunPage) -> ViewState {
         let mut stage = page.stage;
         stage.judge();
@@ -142,7 +140,8 @@ impl ViewState {
         }
     }
 
-    /// This state for the reactive code of one part. Such code runs again only when that part is redrawn.
+    /// Returns a copy that is tied to the redraw signal of `part`. Views that use the copy update only when that part
+    /// is redrawn.
     pub(crate) fn for_part(self, part: Part) -> ViewState {
         let PartClock { frame, now, .. } = self.draws.part(part);
         ViewState { frame, now, ..self }
@@ -154,13 +153,13 @@ impl ViewState {
         self.draws.draw_next(replicas, at_us, page_ms, max_age_ms);
     }
 
-    /// Read the stage that is shown, and run the calling reactive code again when the stage changes.
+    /// Read the run's state at the playhead, and subscribe the caller to changes.
     pub(crate) fn with<R>(self, read: impl FnOnce(&Stage) -> R) -> R {
         self.frame.track();
         self.peek(read)
     }
 
-    /// Like [`ViewState::with`], but changes of the stage do not run the calling code again.
+    /// Like [`ViewState::with`], but does not subscribe the caller to changes.
     pub(crate) fn peek<R>(self, read: impl FnOnce(&Stage) -> R) -> R {
         let scrubbed = self.scrubbed.read_value();
         match scrubbed.as_ref() {
@@ -169,19 +168,19 @@ impl ViewState {
         }
     }
 
-    /// Like [`ViewState::with`], for the stage at the end of the run.
+    /// Like [`ViewState::with`], but reads the run's latest state regardless of the playhead.
     pub(crate) fn with_live<R>(self, read: impl FnOnce(&Stage) -> R) -> R {
         self.frame.track();
         self.live.with_value(read)
     }
 
-    /// Read the stage whose set-up the bar shows: the stage at the end of the run if the reader can change the set-up,
-    /// else the stage that is shown.
+    /// Read the run's state for the settings bar. The owner of a live run gets the latest state, because edits apply
+    /// there. Everyone else gets the state at the playhead.
     pub(crate) fn with_setup<R>(self, read: impl FnOnce(&Stage) -> R) -> R {
         if self.owner { self.with_live(read) } else { self.with(read) }
     }
 
-    /// Read the log in memory.
+    /// Read the events that have been fetched so far.
     pub(crate) fn with_log<R>(self, read: impl FnOnce(&[Event]) -> R) -> R {
         self.frame.track();
         self.log_complete.track();
@@ -243,14 +242,14 @@ impl ViewState {
         }
     }
 
-    /// Tell the reader that an action was done, if its effect is not visible at the playhead.
+    /// Show a confirmation for `action` if the user has rewound and so cannot see the result.
     pub(crate) fn confirm(self, action: &Value) {
         let ahead = self.last_us().saturating_sub(self.now.get_untracked());
         let elsewhere = self.head.get_untracked() != Head::End;
         self.confirmation.set(elsewhere.then(|| deed::in_live_run(action, ahead)));
     }
 
-    /// Fetch the whole log into memory, unless it is there or on its way.
+    /// Start fetching the whole log, unless it is already loaded or loading.
     pub(crate) fn fetch_log(self) {
         if !self.log_complete.get_untracked() && !self.fetching_log.get_value() {
             self.fetching_log.set_value(true);
@@ -263,7 +262,7 @@ impl ViewState {
         self.fetch_log();
     }
 
-    /// Add a page of the log. Returns the number of events in memory.
+    /// Append a fetched batch of events to the log. Returns the number of events in memory.
     pub(crate) fn push_log_page(self, events: Vec<Event>) -> u64 {
         self.history
             .try_update_value(|history| {
@@ -273,7 +272,8 @@ impl ViewState {
             .unwrap_or(0)
     }
 
-    /// Called when the fetched pages reach the events that the stream delivered. Appends those events to the log.
+    /// Called once the fetch has caught up with the stream. Appends the buffered stream events, then runs any pending
+    /// seek.
     pub(crate) fn finish_log(self) {
         let tail = self.tail.try_update_value(std::mem::take).unwrap_or_default();
         self.history.update_value(|history| tail.into_iter().for_each(|event| history.push(event)));
@@ -292,12 +292,12 @@ impl ViewState {
     }
 }
 
-/// The state of the stage that the calling component belongs to.
+/// Returns the `ViewState` from the Leptos context.
 pub(crate) fn view_state() -> ViewState {
     expect_context()
 }
 
-/// Like [`view_state`], for the reactive code of one part of the stage. See [`ViewState::for_part`].
+/// Like [`view_state`], but tied to the redraw signal of `part`. See [`ViewState::for_part`].
 pub(crate) fn view_state_of(part: Part) -> ViewState {
     view_state().for_part(part)
 }

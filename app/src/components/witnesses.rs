@@ -1,5 +1,5 @@
-//! The three lines of a card: what the replica believes, what the store says, and what the sink accepted. A joint
-//! between two lines shows whether they agree.
+//! The three lines of a card: what the replica believes, what the store says, and what the sink accepted. A sign
+//! (`Joint`) between two lines shows whether they agree.
 
 use leptos::prelude::*;
 
@@ -22,7 +22,8 @@ pub(super) fn Witnesses(card: Memo<Card>) -> impl IntoView {
     .into_any()
 }
 
-/// `joint` connects the line with the line above. The children name the witness.
+/// Renders one line of a replica's card. `children` is the label. `joint` shows whether the line agrees with the line
+/// above.
 #[component]
 fn WitnessLine(
     witness: Memo<Witness>,

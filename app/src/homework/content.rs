@@ -1,10 +1,10 @@
 //! The parsed texts of the exercises: Markdown with three embeds. The first line is `# Title`, followed by a question
 //! as a quote (`>`). Embeds are:
-//! - `:::contract`: lines `name | meaning` with the parameters, results and rights of an answer.
+//! - `:::contract`: lines `name | meaning` with the parameters, results and permissions of a submission.
 //! - `:::schedules`: lines `key | title` with everything that is checked, in order.
 //! - `:::discussion`: Markdown that is shown to learners who passed.
 //!
-//! An invalid text is a bug, which tests find. A page then shows an error instead of half a text.
+//! Tests check that every text parses. If parsing fails anyway, the page shows an error instead of partial content.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -21,9 +21,10 @@ pub struct Text {
     pub plain: String,
     /// The task as HTML.
     pub task: String,
-    /// Name and description (as HTML) of each parameter, return value and permission of an answer.
+    /// The interface that a submission must follow: the name and HTML description of each parameter, return value and
+    /// permission.
     pub contract: Vec<(String, String)>,
-    /// Key and title of everything that is checked, in order.
+    /// The key and title of each grading check, in order.
     pub schedules: Vec<(String, String)>,
     /// Whether all checks run at once instead of in order. If so, the checks listed before a failed one have not
     /// necessarily passed.
@@ -43,12 +44,11 @@ static ALL: LazyLock<Result<BTreeMap<&'static str, Text>, Vec<String>>> = LazyLo
 });
 
 impl Text {
-    /// The texts of all exercises, by slug. `Err`: the problems in the texts.
+    /// Returns the texts of all exercises by slug, or the list of parse errors.
     pub fn all() -> Result<&'static BTreeMap<&'static str, Text>, &'static [String]> {
         ALL.as_ref().map_err(Vec::as_slice)
     }
 
-    /// The text of the exercise with this slug.
     pub fn of(slug: &str) -> Option<&'static Text> {
         Text::all().ok()?.get(slug)
     }
@@ -124,7 +124,7 @@ fn pairs(
         match line.split_once(" | ") {
             Some((key, words)) => found.push((key.trim().to_owned(), made(words.trim(), problems))),
             None => problems
-                .push(format!("each line of this embed must have the form `name | description`, but one is {line:?}")),
+                .push(format!("each line of this embed must have the form `name | description`, but found {line:?}")),
         }
     }
     found

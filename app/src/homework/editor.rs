@@ -4,7 +4,7 @@ use super::page::{ExercisePage, language};
 use crate::html::Html;
 use crate::stage::view::words;
 
-/// The minimum height, in lines.
+/// The minimum height of the editor, in lines.
 const LINES: usize = 12;
 
 pub(super) fn panel(html: &mut Html, page: &ExercisePage) {
@@ -39,7 +39,7 @@ pub(super) fn panel(html: &mut Html, page: &ExercisePage) {
     html.text("Grade").element("kbd", "hide-s", "Ctrl \u{21b5}").close().close().close().close();
 }
 
-/// Says whether the draft is saved. `homework.js` changes this text, too.
+/// Renders the draft's save status. `homework.js` also updates this element.
 pub(super) fn kept(html: &mut Html, page: &ExercisePage) {
     html.class("span", if page.error.is_some() { "bad" } else { "num" }).attr("id", "h-kept");
     if let Some(error) = &page.error {

@@ -53,7 +53,7 @@ pub(super) fn number(html: &mut Html, number: u8, passed: bool) {
     html.close();
 }
 
-/// The learner's progress with an exercise, in words.
+/// Formats the learner's progress on an exercise, such as "passed, 2 attempts".
 fn says(stand: &Stand) -> String {
     let attempts = match stand.attempts {
         0 => String::new(),
@@ -68,7 +68,7 @@ fn says(stand: &Stand) -> String {
     }
 }
 
-/// The language of an answer, and how it is graded.
+/// Describes which language a submission is written in and how it is graded.
 pub(super) fn written_in(language: Language) -> &'static str {
     match language {
         Language::Lua => "Lua on Redis",

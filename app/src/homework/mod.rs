@@ -9,7 +9,7 @@
 //! | [`state`] | the learner's submissions and progress |
 //! | `list` | the list of exercises |
 //! | [`page`] | the page of an exercise |
-//! | `editor` | the editor for the answer |
+//! | `editor` | the editor for the learner's code |
 //! | `result` | the result of a submission |
 //! | `schedules` | everything that is checked, and which of it passed |
 //! | `trace` | a violation of exercise `keep`, as a picture and as a table |
@@ -37,7 +37,7 @@ pub enum HomeworkPage {
     Exercise(Box<ExercisePage>),
 }
 
-/// Writes text in which `backticks` mark code.
+/// Writes text as HTML, turning spans in backticks into `<code>` elements.
 fn worded(html: &mut crate::html::Html, words: &str) {
     for (at, part) in words.split('`').enumerate() {
         match at % 2 {

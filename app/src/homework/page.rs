@@ -45,7 +45,7 @@ impl ExercisePage {
         self.standing.of(self.exercise).passed.is_some()
     }
 
-    /// The line of the mistake in the submission that is shown.
+    /// The line number of the error in the displayed submission, if any.
     pub(super) fn mistaken_line(&self) -> Option<u32> {
         match self.shown.as_ref().map(|shown| &shown.graded) {
             Some(Graded::YourError(mistake)) => mistake.line,
@@ -53,12 +53,11 @@ impl ExercisePage {
         }
     }
 
-    /// The file name of an answer.
+    /// The file name for the learner's code, such as `release.lua`.
     pub(super) fn file(&self) -> String {
         format!("{}.{}", self.exercise.slug, self.exercise.language.extension())
     }
 
-    /// The path of the page.
     pub(super) fn path(&self) -> String {
         format!("/homework/{}", self.exercise.slug)
     }
@@ -92,7 +91,7 @@ pub(crate) fn main(page: &ExercisePage) -> String {
     html.finish()
 }
 
-/// The bar with all exercises.
+/// Renders the navigation bar that links to every exercise.
 fn bar(html: &mut Html, page: &ExercisePage) {
     html.class("nav", "steps").attr("id", "h-bar").attr("aria-label", "Exercises").open("ol");
     for exercise in EXERCISES {
@@ -115,7 +114,7 @@ fn hints(html: &mut Html, exercise: &Exercise) {
     html.close();
 }
 
-/// The model answer and the discussion, once the exercise is passed.
+/// Renders the model solution and the discussion if the learner has passed the exercise.
 fn after(html: &mut Html, page: &ExercisePage) {
     html.open("div").attr("id", "h-after");
     if page.passed() {

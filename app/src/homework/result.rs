@@ -67,7 +67,7 @@ pub(super) fn in_a_line(graded: &Graded) -> String {
     }
 }
 
-/// The number of schedules and the score, in one line.
+/// Summarizes a passing submission in one line, with the number of schedules tested and the score.
 pub(crate) fn passed_in_a_line(schedules: u32, score: Option<u32>) -> String {
     match score {
         None => format!("passed: {}", no_violation(schedules).to_lowercase()),
@@ -134,7 +134,7 @@ fn failed(html: &mut Html, page: &ExercisePage, attempt: &SubmissionView, failur
         at => (format!("/runs/{run}?at={at}"), format!("Open at event #{at}")),
     };
     html.class("a", "btn").attr("href", &href).icon("play", false).text(&text).close();
-    // Offer a file only if the steps are a scenario. Other steps are the trace of a search.
+    // Offer a download only if `steps` is a scenario file, not a model checker's trace.
     if failure.steps.contains("[[step]]") {
         html.class("a", "btn").attr("href", &format!("/api/runs/{run}/scenario")).icon("file", false);
         html.text("The schedule as a file").close();
@@ -164,7 +164,7 @@ fn error(html: &mut Html, mistake: &Mistake) {
     html.close();
 }
 
-/// An explanation of the four results.
+/// Renders the legend that explains the four possible grading results.
 pub(super) fn kinds(html: &mut Html) {
     html.class("section", "panel").attr("aria-labelledby", "h-kinds").class("header", "panel-h");
     html.open("h2").attr("id", "h-kinds").text("Possible results").close().element("span", "grow", "");

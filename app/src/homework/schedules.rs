@@ -39,7 +39,7 @@ pub(super) fn list(html: &mut Html, page: &ExercisePage) {
     html.close().close();
 }
 
-/// The index of the entry that failed.
+/// Returns the index of the failed check in `text.schedules`.
 fn which(text: &Text, failure: &Failure) -> Option<usize> {
     let named = |key: &str| {
         let is = |name: &str| name == key || name.strip_prefix(key).is_some_and(|rest| rest.starts_with('-'));

@@ -17,9 +17,9 @@ pub struct Stand {
 pub struct Passed {
     /// When the first submission passed, in milliseconds since the Unix epoch.
     pub at_ms: i64,
-    /// The number of schedules without a violation.
+    /// The number of test schedules that the submission passed.
     pub schedules: u32,
-    /// The submission's number, for the query parameter `attempt`. `None`: the page cannot show the submission.
+    /// The submission's number, as used in `?attempt=`. `None` if the submission is not available for display.
     pub best: Option<u32>,
     /// The score, where lower is better. Only some exercises have one.
     pub score: Option<u32>,
@@ -63,7 +63,7 @@ pub struct SubmissionView {
 }
 
 impl SubmissionView {
-    /// The name in the list of submissions.
+    /// The submission's label, such as "attempt 3".
     pub fn name(&self) -> String {
         self.counted.map_or_else(|| "not counted".to_owned(), |number| format!("attempt {number}"))
     }

@@ -1,4 +1,4 @@
-//! Rules for the texts, and tests of the pages.
+//! Tests the wording of the exercise texts and the rendering of the homework pages.
 
 use locks::homework::{EXERCISES, Exercise, Failure, Graded, Mistake, exercise};
 
@@ -84,7 +84,7 @@ fn each_result_is_shown_with_its_own_words() {
     assert!(error.contains("Line 4.") && error.contains("data-line=\"4\""), "{error}");
     let lab = page(Graded::LabFailed { why: "redis-server did not start".to_owned() });
     assert!(lab.contains("Not your fault. The attempt is not counted"), "{lab}");
-    // Each word also occurs once in the explanation of the four results.
+    // Each result label also appears once in the "Possible results" legend.
     for (html, word) in
         [(&passed, "Passed"), (&failed, "Failed"), (&error, "Error in your code"), (&lab, "The lab failed")]
     {

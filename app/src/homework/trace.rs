@@ -1,5 +1,5 @@
-//! Draws a violation of exercise `keep`: one column per move, and a table below. The trace is not stored, but
-//! searched for again: the same answer always leads to the same trace.
+//! Draws the counterexample for a failed `keep` submission, as a diagram and a table. The trace is recomputed rather
+//! than stored, because the search is deterministic.
 
 use std::fmt::Write;
 
@@ -12,12 +12,12 @@ use super::page::ExercisePage;
 use super::state::SubmissionView;
 use crate::html::{Html, Size, escaped};
 
-/// The width of a move in the picture.
+/// The width of one move's column, in pixels.
 const WIDE: usize = 58;
 const AXIS: usize = 18;
 const LANE: usize = 32;
 
-/// Returns `false`, and draws nothing, if the exercise has no traces.
+/// Draws the submission's counterexample. Returns `false` if there is none to draw.
 pub(super) fn draw(html: &mut Html, page: &ExercisePage, attempt: &SubmissionView) -> bool {
     if page.exercise.slug != "keep" {
         return false;

@@ -1,4 +1,4 @@
-//! A page to print: everything that the learner proved, with the runs that prove it.
+//! The printable certificate. It lists the learner's completed tasks and the runs that prove them.
 
 use std::collections::BTreeSet;
 

@@ -1,6 +1,6 @@
 //! The parsed texts of the lesson. They are parsed once, when a page first needs them.
 //!
-//! An invalid text is a bug, which tests find. A page then shows an error instead of half a text.
+//! Tests check that every text parses. If parsing fails anyway, the page shows an error instead of partial content.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -19,7 +19,6 @@ pub struct Lesson {
     pub terms: Vec<Term>,
 }
 
-/// A term of the glossary.
 #[derive(Clone, Debug)]
 pub struct Term {
     pub word: String,
@@ -35,7 +34,7 @@ pub struct Text {
     pub tasks: Vec<TaskText>,
     /// The questions for the printed guide, as HTML. May be empty.
     pub guide: String,
-    /// Statements about the failure matrix.
+    /// The claims that the text makes about cells of the failure matrix.
     pub claims: Vec<Claim>,
 }
 
@@ -46,11 +45,11 @@ pub struct TaskText {
     pub title: String,
     /// Three hints, from vague to specific, by the key that the task's check returns. `*` stands for all other keys.
     pub hints: BTreeMap<String, [String; 3]>,
-    /// A description of each mark.
+    /// A description of each subgoal ("mark") of the task, by name.
     pub marks: BTreeMap<String, String>,
 }
 
-/// A statement about a cell of the failure matrix.
+/// A claim in the lesson text that a strategy does or does not cover a fault.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Claim {
     pub strategy: String,
@@ -74,7 +73,7 @@ static ALL: LazyLock<Result<Lesson, Vec<String>>> = LazyLock::new(|| {
 });
 
 impl Lesson {
-    /// The parsed texts. `Err`: the problems in the texts.
+    /// Returns the parsed lesson, or the list of parse errors.
     pub fn get() -> Result<&'static Lesson, &'static [String]> {
         ALL.as_ref().map_err(Vec::as_slice)
     }
@@ -97,7 +96,7 @@ impl Text {
         self.page.scenes.iter().find(|scene| scene.id == id)
     }
 
-    /// The scene in which a stage is run.
+    /// Finds the scene that runs the scenario named `stage`.
     pub fn scene_of(&self, stage: &str) -> Option<&SceneData> {
         self.page.scenes.iter().find(|scene| scene.runs.iter().any(|run| run.stage == stage))
     }

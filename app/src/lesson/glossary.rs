@@ -1,4 +1,4 @@
-//! The glossary: its own page (`/lesson/glossary`), and the terms that open beside a word in a step's text.
+//! Renders the glossary page (`/lesson/glossary`) and the popovers that define terms inside the lesson text.
 
 use leptos::prelude::*;
 

@@ -1,5 +1,5 @@
-//! The last page of the lesson (`/lesson/guide`): the learner's decision beside their results. Printed, it is a guide of
-//! one page.
+//! The last page of the lesson (`/lesson/guide`). It shows the learner's locking decision next to their results, and
+//! prints on one sheet.
 
 use std::collections::BTreeMap;
 
@@ -19,7 +19,7 @@ pub(super) const TERMS: [&str; 10] =
 pub struct Guide {
     pub decision: Decision,
     pub steps: Vec<StepProgress>,
-    /// The learner's tables, by the step's number.
+    /// The learner's results, by step number.
     pub tables: BTreeMap<u8, Learned>,
     /// The current time, in milliseconds since the Unix epoch.
     pub at_ms: i64,

@@ -74,7 +74,7 @@ impl Markup<'_> {
     }
 }
 
-/// Makes wide code and tables scrollable, also by keyboard.
+/// Makes wide code blocks and tables scrollable, including by keyboard.
 fn marked(events: Vec<Event>) -> Vec<Event> {
     let mut out = Vec::with_capacity(events.len());
     for event in events {

@@ -1,6 +1,6 @@
 //! Parses the text of a step: Markdown with embeds. The first line is `# Title`, followed by a question as a quote
-//! (`>`). An embed begins with `:::kind words` and ends with `:::`. Its content is described at its parser below.
-//! Unknown embeds, terms and lines are reported as problems, and not ignored.
+//! (`>`). An embed begins with `:::kind words` and ends with `:::`. Each parser below documents the syntax of its
+//! embed. Unknown embeds, terms and lines are errors.
 
 use locks::lesson::{Check, Step};
 
@@ -30,7 +30,7 @@ pub(super) fn glossary(text: &str) -> (Vec<Term>, Vec<String>) {
     (terms, reader.problems)
 }
 
-/// Parses the text of a step. Returns it with all problems.
+/// Parses a step's Markdown. Returns the parsed text and any errors.
 pub(super) fn step(step: &Step, text: &str, terms: &[String]) -> (Text, Vec<String>) {
     let mut reader = Reader::new(terms);
     let (title, rest) = text.split_once('\n').unwrap_or((text, ""));
@@ -81,7 +81,7 @@ impl<'a> Reader<'a> {
         self.markup.html(text, &mut self.problems, &mut self.text.claims)
     }
 
-    /// Converts one line, without a paragraph around it.
+    /// Converts one line of Markdown to HTML, without the enclosing `<p>`.
     fn line(&mut self, text: &str) -> String {
         inline(&self.html(text))
     }
@@ -139,7 +139,7 @@ impl<'a> Reader<'a> {
         self.text.page.scenes.push(SceneData { look, is_by_hand: rules.is_by_hand, detail: rules.detail, ..row });
     }
 
-    /// Parses the row of a task that needs no event log. The row's id is the task's letter.
+    /// Parses an `:::activity` embed: a matrix, editor or quiz task. The embed's id is the task's letter.
     fn activity(&mut self, step: &Step, words: &str, body: &[&str]) {
         let row = self.row(words, body);
         let activity = match step.task(&row.id).map(|task| task.check) {
@@ -155,7 +155,7 @@ impl<'a> Reader<'a> {
         self.text.page.scenes.push(SceneData { html, activity: Some(activity), ..row });
     }
 
-    /// Gives the content of an editor or a quiz to all earlier activities of that kind.
+    /// Copies `content` into every activity of the same kind (editor or quiz) parsed so far.
     fn fill(&mut self, content: Activity) {
         for activity in self.text.page.scenes.iter_mut().filter_map(|scene| scene.activity.as_mut()) {
             if std::mem::discriminant(activity) == std::mem::discriminant(&content) {
@@ -164,8 +164,8 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Parses a row of the table. The head is `id | title`. The body is the situation, with a line
-    /// `+ stage | label | explanation` per run, and `= text` for the conclusion.
+    /// Parses a scene or activity. The header is `id | title`. The body has a description, one
+    /// `+ stage | label | explanation` line per run, and `= text` for the conclusion.
     fn row(&mut self, words: &str, body: &[&str]) -> SceneData {
         let [id, title] = columns(words).map(str::to_owned);
         let (mut prose, mut after, mut runs) = (Vec::new(), Vec::new(), Vec::new());
@@ -223,7 +223,7 @@ impl<'a> Reader<'a> {
                 asked.push(*line);
             }
         }
-        // The choices of a key question explain themselves.
+        // A question needs no overall explanation if every choice has its own note.
         let is_explained = !after.is_empty() || choices.iter().all(|choice| !choice.note.is_empty());
         if id.is_empty() || asked.is_empty() || !is_explained {
             self.problems.push(format!("question {id:?} lacks its name, its text or its explanation (`= text`)"));

@@ -1,4 +1,4 @@
-//! The learner's answers and proofs.
+//! The learner's lesson progress: answers to questions, and the events that prove completed tasks.
 
 use std::collections::BTreeMap;
 
@@ -28,7 +28,7 @@ impl Known {
         self.proofs.get(&format!("{step}/{task}/{mark}"))
     }
 
-    /// A task is done when all its marks are proved.
+    /// A task is done when each of its subgoals (`marks`) has a proof.
     pub fn is_done(&self, step: u8, task: &Task) -> bool {
         task.marks.iter().all(|mark| self.proof(step, task.id, mark).is_some())
     }

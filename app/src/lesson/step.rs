@@ -11,7 +11,7 @@ pub(super) fn main(page: ScenePage) -> AnyView {
     view! { <main id="main" data-step=step>{scenes::ROOT.render(page)} {terms}</main> }.into_any()
 }
 
-/// The markup of a step without the document around it.
+/// Renders a lesson step as an HTML fragment.
 pub fn fragment(page: ScenePage) -> String {
     Owner::new().with(|| scenes::ROOT.render(page).to_html())
 }

@@ -35,7 +35,7 @@ fn texts_have_a_reasonable_length_and_start_with_something_to_do() {
     for (number, source) in STEPS.iter().map(|step| (step.number, step.text)) {
         let count = words(source);
         assert!(WORDS.contains(&count), "step {number} has {count} words");
-        // The first thing to do is a prediction, or a scene.
+        // The first embed is a prediction or a scene, so it contains the first button.
         let (before, rest) = source.split_once("\n:::").unwrap();
         let asked = rest.split(":::").next().unwrap();
         let asked: Vec<&str> = asked.lines().filter(|line| !line.starts_with(['=', '+'])).collect();
@@ -53,7 +53,7 @@ fn text_and_tasks_match() {
             let name = format!("task {number}{}", task.id);
             let mut scenes = step.scenes.iter().filter(|scene| scene.tasks.contains(&rules.id));
             assert!(scenes.clone().count() > 0 || text.scene(rules.id).is_some(), "{name} has no row in the table");
-            // Hints are needed where the learner acts, and not where a script does.
+            // Tasks that the learner performs by hand need hints. Scripted scenes do not.
             let needs_hints =
                 matches!(rules.check, Check::Matrix(_) | Check::OwnRuns(_)) || scenes.any(|scene| scene.is_by_hand);
             assert!(rules.hints.iter().all(|key| task.hints(key).is_some() == needs_hints), "hints of {name}");
@@ -71,7 +71,7 @@ fn text_and_tasks_match() {
     }
 }
 
-/// Words such as "safe" and "correct" are allowed only if the sentence says against what.
+/// A sentence may say "safe" or "correct" only if it names the failure, as in "safe against crashes".
 #[test]
 fn no_text_calls_something_safe_without_saying_against_what() {
     for (number, source) in STEPS.iter().map(|step| (step.number, step.text)) {

@@ -9,7 +9,7 @@ use super::layout::{Layout, Orientation};
 /// The approximate width of a letter, and the margin around a name, in pixels.
 const LETTER_WIDTH: f64 = 6.2;
 const PADDING: f64 = 14.0;
-/// Height of a box, with the name and below it the badges of the replicas in this state.
+/// The height of a state's box. It fits the state's name and one row of replica badges.
 const BOX_HEIGHT: f64 = 36.0;
 /// The minimum width of a box.
 const MIN_WIDTH: f64 = 46.0;
@@ -32,7 +32,7 @@ pub(crate) struct Arrow {
 
 pub(crate) struct StateBox {
     pub name: &'static str,
-    /// Identifies the box. The name does not, because the initial state is drawn a second time at the end.
+    /// A unique key for the box. `name` is not unique, because the initial state is drawn again as the end state.
     pub key: &'static str,
     /// The top left corner.
     pub corner: (f64, f64),

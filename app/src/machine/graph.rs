@@ -8,10 +8,10 @@ use super::Row;
 
 /// The key of the end state. No state has this name.
 pub(super) const END: &str = ".";
-/// The maximum number of steps in the search for the spine. All tables need far fewer.
+/// The step limit for the longest-path search. Every existing strategy stays far below it.
 const PATIENCE: u32 = 2_000_000;
 
-/// A transition. States are numbers, the indices in [`Graph::states`].
+/// A transition. `from` and `to` are indices into [`Graph::states`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Edge {
     pub from: usize,
@@ -19,11 +19,11 @@ pub(super) struct Edge {
     pub on: &'static str,
 }
 
-/// The place of a state.
+/// A state's position in the diagram.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Spot {
     pub column: usize,
-    /// Whether the state is on the spine.
+    /// Whether the state is on the spine, the longest path from start to end.
     pub spine: bool,
 }
 
@@ -36,7 +36,7 @@ pub(super) struct Graph {
 }
 
 impl Graph {
-    /// An empty table gives an empty graph.
+    /// Builds the graph of a transition table. An empty table gives an empty graph.
     pub fn new(rows: &[Row]) -> Graph {
         let mut states: Vec<&'static str> = Vec::new();
         for name in rows.iter().flat_map(|(from, _, to)| [*from, *to]) {
@@ -58,7 +58,7 @@ impl Graph {
         Graph { states, edges, spots }
     }
 
-    /// The number of the end state.
+    /// The index of the end state.
     pub fn end(&self) -> usize {
         self.states.len().saturating_sub(1)
     }
@@ -68,7 +68,6 @@ impl Graph {
         if state == self.end() { END } else { self.states[state] }
     }
 
-    /// The number of columns.
     pub fn columns(&self) -> usize {
         self.spots.iter().map(|spot| spot.column + 1).max().unwrap_or(0)
     }
@@ -92,7 +91,7 @@ fn spots(edges: &[Edge], states: usize) -> Vec<Spot> {
         let mut near: Vec<usize> = neighbours.filter(|other| *other != end).filter_map(|n| columns[n]).collect();
         near.sort_unstable();
         let middle = near.get(near.len() / 2).copied().unwrap_or(1);
-        // The nearest column without another state beside the spine.
+        // Pick the nearest column that has no off-spine state yet.
         let free = (0..states).flat_map(|by| [middle + by, middle.saturating_sub(by)]).find(|c| !taken.contains(c));
         let column = free.unwrap_or(middle);
         taken.push(column);
@@ -103,8 +102,8 @@ fn spots(edges: &[Edge], states: usize) -> Vec<Spot> {
     columns.into_iter().enumerate().map(spot).collect()
 }
 
-/// Searches the longest path. If several paths are equally long, it prefers the path with the fewest transitions back,
-/// and then the first path in the order of the table.
+/// A depth-first search for the longest path. Ties go to the path with the fewest backward transitions, then to table
+/// order.
 struct Search<'a> {
     edges: &'a [Edge],
     end: usize,
@@ -123,7 +122,7 @@ impl Search<'_> {
         self.best
     }
 
-    /// How many transitions lead to a state that comes earlier on this path.
+    /// Counts the transitions that point backward along the path `way`.
     fn back(&self, way: &[usize]) -> usize {
         let at = |state: usize| way.iter().position(|other| *other == state);
         self.edges.iter().filter(|edge| at(edge.from).zip(at(edge.to)).is_some_and(|(from, to)| from > to)).count()

@@ -23,7 +23,7 @@ const MARGIN: f64 = 3.0;
 /// Half the distance between the two lines that connect boxes in the same column.
 const PAIR: f64 = 4.0;
 
-/// The direction of the spine.
+/// The direction in which the diagram's main path (the spine) runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Orientation {
     /// The spine runs from left to right.
@@ -51,18 +51,18 @@ impl Box_ {
 #[derive(Clone, Debug)]
 pub(super) struct Layout {
     pub boxes: Vec<Box_>,
-    /// The corners of each transition's line, along and across.
+    /// The corner points of each transition's line, as `(along, across)` coordinates.
     pub ways: Vec<Vec<(f64, f64)>>,
-    /// Size of the picture, along and across.
+    /// The diagram's size, parallel and perpendicular to its main path.
     pub size: (f64, f64),
 }
 
-/// Where the line of a transition runs.
+/// How a transition's line is routed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Band {
     /// Straight, to the next state of the spine.
     Straight,
-    /// Between a state of the spine and the state beside it in the same column.
+    /// Directly between two states in the same column.
     Facing,
     /// On a lane outside of the spine.
     Outer,
@@ -79,7 +79,7 @@ fn band(from: Spot, to: Spot) -> Band {
     }
 }
 
-/// A lane for all transitions to the same state.
+/// A routing track that is shared by transitions with the same target state.
 struct Lane {
     band: Band,
     to: usize,
@@ -88,7 +88,7 @@ struct Lane {
     level: usize,
 }
 
-/// The end of a line at one side of a box.
+/// The point where a transition's line attaches to a state's box.
 struct Port {
     state: usize,
     /// Whether the port is on the side of the outer lanes.
@@ -96,7 +96,7 @@ struct Port {
     lane: usize,
     /// Whether the line ends at this port. Otherwise it begins here.
     enters: bool,
-    /// The direction of the lane, seen from the port. Ports are sorted by this value.
+    /// The sort key of the port. Negative if its line heads back toward the start, positive otherwise.
     towards: f64,
 }
 
@@ -127,7 +127,7 @@ impl Layout {
             let own = |port: &&(Port, f64)| (port.0.state, port.0.lane, port.0.enters) == (state, lane, enters);
             ports.iter().find(own).map_or(boxes[state].middle(), |(_, along)| *along)
         };
-        // The position across the spine at which a transition's line touches a box.
+        // Returns the `across` coordinate of the box edge where a transition's line attaches.
         let side = |state: usize, band: Band| {
             let one = boxes[state];
             let far = graph.spots[state].spine && band != Band::Outer;
@@ -178,7 +178,7 @@ fn boxes(graph: &Graph, length: impl Fn(usize) -> f64, breadth: f64) -> Vec<Box_
     graph.spots.iter().enumerate().map(place).collect()
 }
 
-/// Gives each lane the nearest free level, the shortest lanes first.
+/// Builds the routing lanes. Each lane goes as close to the boxes as it can without overlap, shortest lane first.
 fn lanes(graph: &Graph, boxes: &[Box_], bands: &[Band]) -> Vec<Lane> {
     let mut lanes: Vec<Lane> = Vec::new();
     for (edge, band) in graph.edges.iter().zip(bands) {
@@ -217,7 +217,7 @@ fn ports(graph: &Graph, boxes: &[Box_], bands: &[Band], lanes: &[Lane]) -> Vec<(
                 return;
             }
             let level = lanes[lane].level as f64 + 1.0;
-            // Lines on farther lanes are nearer to the middle of the box.
+            // The farther out a line's lane is, the closer to the box's centre the line attaches.
             let leads_on = boxes[other].middle() > boxes[state].middle();
             let towards = if leads_on { 1.0 / level } else { -1.0 / level };
             let outer = *band == Band::Outer;
@@ -245,7 +245,7 @@ fn ports(graph: &Graph, boxes: &[Box_], bands: &[Band], lanes: &[Lane]) -> Vec<(
             let count = own.len();
             for (nth, port) in own.into_iter().enumerate() {
                 let along = if free > 0.0 {
-                    // The middle is reserved for lines within the column.
+                    // Keep the centre of the box edge free for lines between states in the same column.
                     let (nth, count) = if nth < back { (nth, back) } else { (nth - back, count - back) };
                     let part = (nth as f64 + 0.5) / count as f64 * (half - free);
                     if port.towards < 0.0 { one.middle() - half + part } else { one.middle() + free + part }

@@ -1,4 +1,4 @@
-//! Where the replicas are in a state machine, and the path of the selected replica.
+//! Decides what the state machine diagram highlights: each replica's current state, and the selected replica's path.
 
 use locks::strategy::{self, Info, Mutant};
 
@@ -16,7 +16,7 @@ pub struct Positions {
 }
 
 impl Positions {
-    /// Selects the chosen replica, or else the replica that entered last.
+    /// Selects the replica named `chosen`. Falls back to the replica that most recently entered its critical section.
     pub fn new(trace: Trace, chosen: &str) -> Positions {
         let selected = trace.whose(chosen);
         let strategy = selected.and_then(|name| strategy::info(&trace.strategy(name).strategy)).map(|info| info.name);
@@ -35,7 +35,7 @@ impl Positions {
         self.trace.who.get(&self.selected)?.way.as_ref()
     }
 
-    /// The key of a replica's state.
+    /// Returns the diagram key of the replica's current state.
     fn state_of(&self, replica: &str) -> &str {
         self.trace.who.get(replica).map_or("", |who| who.key(self.initial_state()))
     }
@@ -48,13 +48,13 @@ impl Positions {
         self.trace.who.keys().cloned().collect()
     }
 
-    /// The living replicas in the state with this key.
+    /// Returns the replicas that are in state `key`, excluding dead ones.
     pub fn replicas_in(&self, key: &str) -> Vec<String> {
         let living = self.trace.who.iter().filter(|(_, who)| who.process != "dead").map(|(name, _)| name);
         living.filter(|name| self.state_of(name) == key && self.uses_this_machine(name)).cloned().collect()
     }
 
-    /// The transition, if the selected replica has taken it.
+    /// Looks up the transition `from` → `to` in the selected replica's path.
     pub fn taken(&self, from: &str, to: &str) -> Option<&Move> {
         self.path()?.took(from, to)
     }
@@ -68,7 +68,7 @@ impl Positions {
         }
     }
 
-    /// The CSS class of a state: current, passed, or neither.
+    /// The CSS class of a state: current, visited, or neither.
     pub fn state_class(&self, key: &str) -> String {
         if key == self.state_of(&self.selected) {
             return format!("sm-s lit s-{}", hue(&self.selected));
@@ -95,7 +95,7 @@ impl Positions {
         }
     }
 
-    /// Says whose path is highlighted.
+    /// Returns the legend text, which names the replica and slot of the highlighted path.
     pub fn legend(&self) -> String {
         match self.path() {
             Some(path) => format!("The path of {} for slot {}.", self.selected, words::clock(path.slot.fire_ms)),

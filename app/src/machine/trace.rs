@@ -1,5 +1,4 @@
-//! Reads from the event log in which state of the strategy's machine each replica is, and by which transitions its
-//! attempt got there.
+//! Reconstructs from the event log each replica's path through its strategy's state machine.
 
 use std::collections::BTreeMap;
 
@@ -27,7 +26,7 @@ pub struct Way {
     pub slot: Slot,
     /// The strategy at the start of the attempt.
     pub strategy: StrategyName,
-    /// The current state, or the end state if the machine has returned to its initial state.
+    /// The name of the current state. `END` once the attempt has returned to the initial state.
     pub at: String,
     /// The taken transitions, in the order in which each was first taken.
     pub moves: Vec<Move>,
@@ -48,7 +47,7 @@ pub struct Trace {
     setup: Setup,
     /// Replicas by name.
     pub who: BTreeMap<String, Who>,
-    /// The replica that entered last.
+    /// The replica that most recently entered its critical section.
     entered: Option<String>,
 }
 
@@ -81,7 +80,8 @@ impl Trace {
             (Source::Replica { name, .. }, Kind::SlotDue { attempt, slot, .. }) if slot.schedule == schedule => {
                 let strategy = self.setup.of_replica(name).strategy;
                 let who = self.who.entry(name.clone()).or_default();
-                // Ignore a slot that comes while the previous one still runs: the replica skips it.
+                // Ignore a slot that becomes due while the previous attempt is still running. The replica skips such a
+                // slot.
                 if who.way.as_ref().is_none_or(|way| way.moves.is_empty() || way.at == END) {
                     let (attempt, slot) = (attempt.clone(), slot.clone());
                     who.way = Some(Way { attempt, slot, strategy, at: String::new(), moves: Vec::new() });
@@ -100,7 +100,8 @@ impl Trace {
         }
     }
 
-    /// The replica whose path is shown: the chosen replica, or else the replica that entered last.
+    /// Returns the replica to highlight: `chosen` if it exists, otherwise the last replica to enter its critical
+    /// section.
     pub fn whose(&self, chosen: &str) -> Option<&str> {
         let known = |name: &&str| self.who.contains_key(*name);
         let chosen = Some(chosen).filter(known).or(self.entered.as_deref().filter(known));
@@ -108,7 +109,7 @@ impl Trace {
         self.who.get_key_value(name).map(|(name, _)| name.as_str())
     }
 
-    /// The strategy of the replica's latest attempt, or its current strategy if there is none.
+    /// Returns the strategy of the replica's latest attempt. Before the first attempt, returns the configured strategy.
     pub fn strategy(&self, name: &str) -> StrategyName {
         let way = self.who.get(name).and_then(|who| who.way.as_ref());
         way.map_or_else(|| self.setup.of_replica(name).strategy, |way| way.strategy.clone())
@@ -132,7 +133,7 @@ impl Way {
         self.at = if ended { END.to_owned() } else { to.to_owned() };
     }
 
-    /// The transition, if it was taken.
+    /// Looks up the transition `from` → `to`. Returns `None` if this attempt never took it.
     pub fn took(&self, from: &str, to: &str) -> Option<&Move> {
         self.moves.iter().find(|one| one.from == from && one.to == to)
     }

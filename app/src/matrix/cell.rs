@@ -8,14 +8,14 @@ use crate::page::agreement::Agreement;
 
 pub(super) const NOT_APPLICABLE: &str = "this fault cannot happen to this strategy";
 
-/// What a cell shows.
+/// The display state of a matrix cell.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CellState<'a> {
     /// The fault cannot happen to the strategy.
     NotApplicable,
     /// There is neither a prediction nor a result.
     Unpredicted,
-    /// There is a prediction. A run will show the result.
+    /// The learner has made a prediction, but the cell has not been run yet.
     Predicted(Prediction),
     UnderWay(UnderWay),
     Measured(&'a Measured),
@@ -46,7 +46,7 @@ impl Cell {
         }
     }
 
-    /// The latest result, unless a new run hides it.
+    /// Returns the latest result, or `None` while a rerun is queued or in progress.
     pub fn shown_result(&self) -> Option<&Measured> {
         match self.state() {
             CellState::Measured(result) => Some(result),
@@ -61,7 +61,7 @@ impl Cell {
         Some(measured.map_or(Agreement::Open, |measured| compare(prediction.covered, measured.coverage)))
     }
 
-    /// True without a result, after an inconclusive run, and after a change of the script.
+    /// Whether the cell should be run: its result is missing, inconclusive, or from an older version of the script.
     pub fn needs_run(&self) -> bool {
         match self.state() {
             CellState::Unpredicted | CellState::Predicted(_) => true,
@@ -75,14 +75,14 @@ impl Cell {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Score {
     pub predicted: usize,
-    /// Predictions with a result.
+    /// The number of predictions whose cell has a conclusive result.
     pub revealed: usize,
-    /// Predictions that were right.
+    /// The number of correct predictions.
     pub right: usize,
 }
 
 impl Score {
-    /// Counts a prediction, with its result if there is one.
+    /// Adds one prediction to the score. `measured` is the cell's result, if known.
     pub fn count(&mut self, covered: bool, measured: Option<Coverage>) {
         self.predicted += 1;
         match measured.map(|measured| compare(covered, measured)) {
@@ -100,7 +100,7 @@ impl Score {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct ColumnTotals {
     pub covered: usize,
-    /// Covered cells with a limit.
+    /// The number of cells that are covered only up to a limit, such as a pause of three leases.
     pub limited: usize,
     /// Cells with a conclusive result.
     pub all: usize,

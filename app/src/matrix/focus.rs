@@ -20,15 +20,15 @@ pub(super) fn move_to_next_cell(page: &MatrixPage, from: (usize, usize), step: (
     next.is_some_and(|control| control.focus().is_ok())
 }
 
-/// The focused element before an update. The update can remove it, for example when "run to reveal" becomes "waits".
-/// The nearest attribute `data-focus-fallback` then gives the id of the element that gets the focus instead.
+/// Remembers the focused element across a rerender. If the rerender removes the element, the focus moves to the id in
+/// the nearest `data-focus-fallback` attribute.
 pub(super) struct SavedFocus {
     element: HtmlElement,
     fallback_id: String,
 }
 
 impl SavedFocus {
-    /// `None` if the focus is outside the page's form.
+    /// Records the focused element. Returns `None` if the focus is outside the matrix form.
     pub fn save() -> Option<SavedFocus> {
         let element: HtmlElement = document().active_element()?.dyn_into().ok()?;
         let fallback_id = element.closest("[data-focus-fallback]").ok()??.get_attribute("data-focus-fallback")?;

@@ -32,16 +32,16 @@ pub use place::{CellName, Place};
 
 pub(crate) const ROOT: Root<MatrixPage> = Root { id: "matrix-page", view: view::matrix_page };
 
-/// Everything that the page shows. The browser receives all of it, so it must not contain a result that the learner
-/// can still predict.
+/// The data of the matrix page. All of it is sent to the browser, so it must not reveal results that the learner has
+/// yet to predict.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct MatrixPage {
     pub place: Place,
     /// The strategies, one per column.
     pub strategies: Vec<String>,
-    /// Rows of the same group follow each other.
+    /// One row per fault. Rows of the same group are adjacent.
     pub rows: Vec<Row>,
-    /// The learner's predictions, over all guards.
+    /// The learner's prediction score, summed over all guards.
     pub score: Score,
     pub opened: Option<OpenedCell>,
     pub race: Race,
@@ -52,15 +52,16 @@ impl MatrixPage {
         self.rows.iter().flat_map(|row| &row.cells)
     }
 
-    /// The unfinished runs of the table and of the race.
+    /// Returns the status of every queued or active run, in both the matrix and the race panel.
     fn unfinished_runs(&self) -> impl Iterator<Item = UnderWay> {
-        // The race of a fault consists of the cells in that fault's row, which must not count twice.
+        // When the race panel shows a fault from the matrix, it shares that row's runs. Do not count them twice.
         let is_row = self.rows.iter().any(|row| row.fault == self.race.script);
         let race = self.race.lines.iter().filter(move |_| !is_row).map(|line| &line.cell);
         self.cells().chain(race).filter_map(|cell| cell.under_way)
     }
 
-    /// The strategy whose column a narrow screen shows. The default is the first strategy with a lock.
+    /// The strategy to display on narrow screens, which fit only one column. Defaults to the first strategy other than
+    /// `none`.
     fn selected_strategy(&self) -> String {
         let opened = self.place.cell.as_ref().map(|cell| &cell.strategy);
         let named = self.place.strategy.as_ref().or(opened).filter(|name| self.strategies.contains(name));
@@ -70,7 +71,7 @@ impl MatrixPage {
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Row {
-    /// The name of the fault in addresses.
+    /// The fault's name, as used in URLs.
     pub fault: String,
     pub title: String,
     /// The heading above the row.
@@ -98,11 +99,12 @@ pub struct Prediction {
     pub at_ms: i64,
 }
 
-/// The result of a run, for a cell or for a line of the race.
+/// The result of running one script under one strategy.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Measured {
     pub coverage: Coverage,
-    /// Why the result is inconclusive or not applicable. For other results of a race: the replicas that the faults hit.
+    /// Why the result is inconclusive or not applicable. For a conclusive result in the race panel, this instead names
+    /// the replicas that the faults hit.
     pub why: Option<String>,
     pub figures: Option<Figures>,
     /// The run's id.
@@ -155,15 +157,15 @@ pub struct OpenedCell {
     proof: Option<u64>,
 }
 
-/// The same script under several strategies.
+/// A side-by-side comparison of strategies that all run the same script.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Race {
-    /// The name of the script in addresses.
+    /// The script's name, as used in URLs.
     script: String,
     title: String,
-    /// What the set-ups of all lines have in common, in a few words.
+    /// A short summary of the settings that all compared runs share.
     setup: String,
-    /// `None` if no line has pictures.
+    /// The shared time axis. `None` if no strategy has a run to draw.
     axis: Option<Picture>,
     lines: Vec<RaceLine>,
 }
@@ -173,7 +175,7 @@ struct RaceLine {
     cell: Cell,
     /// Short texts below the strategy's name.
     notes: Vec<String>,
-    /// The pictures of the run, or the reason why there are none.
+    /// The run's timelines, or a message that explains why they are missing.
     pictures: Result<RacePictures, String>,
     verdict: Option<RaceVerdict>,
 }

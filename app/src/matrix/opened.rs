@@ -1,4 +1,4 @@
-//! Computes the data of the opened cell.
+//! Computes the data for the details panel of the selected matrix cell.
 
 use locks::event::EffectAnswer;
 use locks::judge::Finding;
@@ -8,12 +8,12 @@ use super::{Cell, CellName, Expected, Measured, OpenedCell, Row};
 use crate::picture::timeline::FinishedRun;
 use crate::stage::Stage;
 
-/// In pixels.
+/// The width of the timeline in the details panel, in pixels.
 const TIMELINE_WIDTH: f64 = 306.0;
 
 impl OpenedCell {
-    /// `run` is the run of the cell's result. `expected` is dropped while the learner can still predict the cell, which
-    /// is also possible after an inconclusive run.
+    /// Builds a cell's details. `run` is the run that produced the cell's result. `expected` is withheld until the
+    /// result is conclusive, because the learner can make a prediction until then.
     pub fn new(row: &Row, cell: &Cell, expected: Option<Expected>, run: Option<&FinishedRun>) -> OpenedCell {
         let result = cell.shown_result();
         let expected = expected.filter(|_| result.is_some_and(Measured::is_conclusive));

@@ -1,5 +1,4 @@
-//! The state of the matrix page, which is stored in its address: guard, opened cell, race, and the strategy that a
-//! narrow screen shows.
+//! The matrix page's URL state: the selected guard, cell, race script and strategy.
 
 use std::fmt;
 use std::str::FromStr;
@@ -41,15 +40,15 @@ impl FromStr for CellName {
     }
 }
 
-/// The state of the matrix page, as its address stores it.
+/// The part of the matrix page's state that is stored in the query string.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Place {
     pub guard: Option<Guard>,
-    /// The opened cell.
+    /// The cell whose details panel is open.
     pub cell: Option<CellName>,
-    /// The raced script: the name of a fault, or the id of a run.
+    /// The script that the race panel runs under every strategy: a fault name or a run id.
     pub race: Option<String>,
-    /// The strategy that a narrow screen shows.
+    /// The strategy to display on narrow screens, which fit only one column.
     pub strategy: Option<String>,
 }
 
@@ -63,7 +62,8 @@ impl Place {
         format!("/matrix{}", self.query())
     }
 
-    /// The query with its `?`, or nothing for the default state. Names need no escaping.
+    /// Returns the query string including `?`, or an empty string for the default state. The values need no URL
+    /// escaping.
     pub(super) fn query(&self) -> String {
         let mut parts = Vec::new();
         if self.guard.is_some() {

@@ -1,4 +1,4 @@
-//! Computes the data of the race: the pictures and the verdict of each line.
+//! Computes the data for the race panel: a timeline and a verdict for each strategy.
 
 use std::fmt::Write;
 use std::sync::Arc;
@@ -13,11 +13,11 @@ use crate::picture::timeline::FinishedRun;
 use crate::stage::Stage;
 use crate::stage::view::words;
 
-/// The width of a line's picture on a wide screen and on a phone, in pixels.
+/// The width of each strategy's timeline on a wide screen and on a phone, in pixels.
 const WIDTHS: [f64; 2] = [1032.0, 326.0];
 
 impl Race {
-    /// `cells` has one cell per strategy, with the run of its result if that run is stored.
+    /// Builds the race panel's data. `cells` has one entry per strategy: its cell and, if still stored, the cell's run.
     pub fn new(script: String, title: String, setup: String, cells: &[(Cell, Option<Arc<FinishedRun>>)]) -> Race {
         let runs = || cells.iter().filter_map(|(_, run)| run.as_deref());
         let scales = WIDTHS.map(|width| RaceScale::new(runs(), width));
@@ -49,7 +49,7 @@ fn measured_line(
         None => lock_location(&cell.strategy),
     }];
     let run = match &result.why {
-        // If the run proves nothing, the reason is shown instead of a picture.
+        // For an inconclusive run, show the reason instead of a timeline.
         Some(reason) if !result.is_conclusive() => Err(reason.as_str()),
         hit_replicas => {
             notes.extend(hit_replicas.clone());
@@ -105,7 +105,7 @@ impl RaceVerdict {
     }
 }
 
-/// The effects that the sink accepted, in a few words.
+/// Summarizes the accepted effects, such as "2 effects, 1 stale".
 fn effects_text(figures: &Figures) -> String {
     let effects = figures.effects_per_slot;
     let mut text = format!("{effects} {}", if effects == 1 { "effect" } else { "effects" });

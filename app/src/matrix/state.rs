@@ -9,18 +9,18 @@ use super::{MatrixPage, Place};
 use crate::client::http::{self, Body, Fields};
 use crate::components::view_state::Notice;
 
-/// Takes the same query and the same form as `/matrix`, but answers with data.
+/// The JSON counterpart of `/matrix`. It accepts the same query string and form fields.
 const API: &str = "/api/matrix/page";
 
 #[derive(Clone, Copy)]
 pub(super) struct MatrixState {
     pub page: RwSignal<MatrixPage>,
     pub place: Memo<Place>,
-    /// The strategy whose column a narrow screen shows.
+    /// The strategy to display on narrow screens, which fit only one column.
     pub selected_strategy: Memo<String>,
-    /// Why the last button had no effect. Shown until the learner's next action.
+    /// The error from the last form submission. Shown until the learner's next action.
     refusal: RwSignal<Option<Notice>>,
-    /// Why the page is not up to date. Shown until a refresh succeeds.
+    /// The error from the last refresh. Shown until a refresh succeeds.
     refresh_error: RwSignal<Option<Notice>>,
     /// Refreshes are numbered, because their responses can arrive in any order.
     last_requested: StoredValue<u64>,
@@ -41,8 +41,8 @@ impl MatrixState {
         }
     }
 
-    /// A part of the page's data. Views that read the part are left alone when other parts change, so a refresh does
-    /// not interrupt a click or reset a scroll position.
+    /// Memoizes one part of the page's data. Views that read the memo rerender only when that part changes, so a
+    /// refresh does not interrupt a click or reset scrolling.
     pub fn select<T>(self, part: impl Fn(&MatrixPage) -> T + Send + Sync + 'static) -> Memo<T>
     where
         T: PartialEq + Send + Sync + 'static,
@@ -54,7 +54,7 @@ impl MatrixState {
         self.refusal.get().or_else(|| self.refresh_error.get())
     }
 
-    /// Sends the page's form, and then shows what has changed.
+    /// Posts the form, then refreshes the page's data.
     pub fn submit(self, fields: Fields) {
         let path = format!("{API}{}", self.place.read_untracked().query());
         spawn_local(async move {
@@ -63,7 +63,7 @@ impl MatrixState {
         });
     }
 
-    /// Shows another address of this page, and adds the address to the browser's history.
+    /// Navigates to another matrix URL without a reload, and adds a browser history entry.
     pub fn navigate(self, href: &str) {
         _ = window().history().and_then(|history| history.push_state_with_url(&JsValue::NULL, "", Some(href)));
         self.refusal.set(None);
@@ -92,7 +92,7 @@ impl MatrixState {
         let focus = SavedFocus::save();
         self.refresh_error.set(None);
         self.page.set(page);
-        // Leptos updates the document in tasks of its own. Let them run first.
+        // Leptos updates the DOM asynchronously. Wait for the update before restoring the focus.
         leptos::task::tick().await;
         if let Some(focus) = focus {
             focus.restore();

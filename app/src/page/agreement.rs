@@ -19,7 +19,7 @@ impl Agreement {
 #[component]
 pub(crate) fn AgreementSign(
     agreement: Agreement,
-    /// Shows a difference in the colour of violations.
+    /// Whether to draw a mismatch in the colour used for violations.
     #[prop(optional)]
     is_harm: bool,
 ) -> impl IntoView {

@@ -10,7 +10,7 @@ const SYMBOLS: &str = include_str!("marks.svg");
 const PAGES: [(&str, &str); 5] =
     [("/lesson", "Lesson"), ("/lab", "Lab"), ("/matrix", "Matrix"), ("/homework", "Homework"), ("/runs", "Runs")];
 
-/// The top bar. `here` is the path of the current entry. `frame.js` handles its buttons.
+/// Renders the top bar and highlights the link whose path is `here`. `frame.js` handles the buttons.
 pub(crate) fn bar(here: &'static str) -> AnyView {
     let links = PAGES
         .map(|(path, name)| view! { <a href=path aria-current=(path == here).then_some("page")>{name}</a> }.into_any());

@@ -62,7 +62,7 @@ const MARKS: [(&str, &str); 7] = [
     ),
 ];
 
-/// Terms of the set-up and of the verdict, with their meaning.
+/// Returns the definitions that the help dialog gives for settings and metrics.
 fn terms() -> impl Iterator<Item = (String, &'static str)> {
     let handlers = [Handler::Cooperative, Handler::Stubborn, Handler::Blocking];
     let handlers =
@@ -73,7 +73,7 @@ fn terms() -> impl Iterator<Item = (String, &'static str)> {
     handlers.into_iter().chain(guards).chain(figures)
 }
 
-/// The dialog. `frame.js` opens and closes it.
+/// Renders the help dialog. `frame.js` opens and closes it.
 pub(crate) fn dialog() -> AnyView {
     let keys = KEYS.map(|(key, action)| view! { <dt><kbd>{key}</kbd></dt><dd>{action}</dd> }.into_any());
     view! {

@@ -1,4 +1,4 @@
-//! The page for unknown addresses.
+//! The 404 page.
 
 use leptos::prelude::*;
 

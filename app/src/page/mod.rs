@@ -1,4 +1,4 @@
-//! The frame around every page, and the smaller pages. Only the list of runs and the start page's replay are hydrated.
+//! The shared page layout and the smaller pages. Of these, only the run list and the start page's replay are hydrated.
 
 pub mod agreement;
 #[cfg(feature = "ssr")]

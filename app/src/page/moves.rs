@@ -1,4 +1,4 @@
-//! A list of moves from a step-by-step run, to read and to play again.
+//! The page that lists the moves of a step-by-step run and offers to replay them.
 
 use leptos::prelude::*;
 

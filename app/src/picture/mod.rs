@@ -4,7 +4,7 @@
 //! | module | what it holds |
 //! |---|---|
 //! | `timeline` | the timeline of a whole run, with the marks of the lab's timeline; server only |
-//! | `strip` | a low timeline for one line of a race; server only |
+//! | `strip` | a compact timeline for one strategy in the race panel; server only |
 //! | `quorum` | whose token was on which node, for locks on several nodes; server only |
 //! | `view` | the components |
 
@@ -29,7 +29,7 @@ pub struct Picture {
     pub shapes: Vec<Shape>,
 }
 
-/// A picture with lanes, and the names that are shown left of the lanes.
+/// A timeline picture and the labels of its lanes.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Timeline {
     pub replicas: Vec<String>,
@@ -69,7 +69,7 @@ pub enum Shape {
         title: String,
         shapes: Vec<Shape>,
     },
-    /// SVG from the lab's timeline, which writes markup because it is redrawn at frame rate.
+    /// Raw SVG from the live timeline's renderer, which produces strings for speed.
     TimelineMarks(String),
 }
 
@@ -101,7 +101,7 @@ impl Shape {
     }
 }
 
-/// More digits would be invisible, and only make the page longer.
+/// Rounds to two decimals. More precision would be invisible and only enlarge the HTML.
 #[cfg(feature = "ssr")]
 fn rounded(pixels: f64) -> f64 {
     (pixels * 100.0).round() / 100.0

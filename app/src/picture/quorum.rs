@@ -1,5 +1,5 @@
-//! Shows whose token was on which node at each time, for strategies that use several nodes. Each line shows only what
-//! was read from that node.
+//! Draws which replica's token each Redis node held over time, for multi-node strategies. Each node's line uses only
+//! readings from that node.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +13,7 @@ use crate::stage::track::Span;
 use crate::stage::view::hue;
 use crate::stage::view::timeline::Scale;
 
-/// A time during which a token was on a node.
+/// An interval during which a Redis node held one lock token.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TokenPeriod {
     /// The number of the node, from 1.
@@ -23,17 +23,17 @@ pub struct TokenPeriod {
     pub span: Span,
 }
 
-/// Whose token was on which node at each time.
+/// The history of lock tokens on each Redis node.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Quorum {
     /// The number of nodes. 0 if the strategy uses fewer than two nodes.
     pub nodes: u8,
-    /// The times during which tokens were on nodes, in order of their start.
+    /// The intervals during which a node held a token, sorted by start time.
     pub periods: Vec<TokenPeriod>,
 }
 
 impl Quorum {
-    /// Reads the events of the nodes.
+    /// Builds the token history from the key changes in the log.
     pub fn of<'a>(stage: &Stage, events: impl IntoIterator<Item = &'a Event>) -> Quorum {
         let Some(LockAt::Keys { nodes: nodes @ 2.., .. }) = stage.strategy().map(|info| info.lock_at) else {
             return Quorum::default();

@@ -1,5 +1,5 @@
-//! The picture for one line of a race: a low timeline of a run, on the time scale of all lines. It uses the shapes of
-//! the lab's timeline: bars for replicas in their critical section, blocks for the lock in the store, diamonds for
+//! Draws the compact timeline of one strategy in the race panel. All strategies share a time scale. It uses the shapes
+//! of the lab's timeline: bars for replicas in their critical section, blocks for the lock in the store, diamonds for
 //! effects.
 
 use locks::event::EffectAnswer;
@@ -21,10 +21,10 @@ const NODE_HEIGHT: f64 = 2.0;
 const LETTER_WIDTH: f64 = 6.1;
 /// Space before the first event.
 const SPACE_BEFORE: f64 = 16.0;
-/// Lower lanes have no room for a name or for rings.
+/// The minimum lane height for drawing the replica's name and the rings that mark "busy" replies.
 const MIN_DETAILED_LANE: f64 = 12.0;
 
-/// The time scale that all lines of a race share.
+/// The time scale shared by all timelines in the race panel.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct RaceScale {
     width: f64,
@@ -64,7 +64,7 @@ impl RaceScale {
     }
 }
 
-/// Without `has_text`, the picture contains only shapes, as on a narrow screen.
+/// Draws a run as a compact timeline. Narrow screens set `has_text` to false to omit the labels.
 pub fn strip(run: &FinishedRun, scale: RaceScale, has_text: bool, label: &str) -> Picture {
     let stage = &run.stage;
     let grid: Vec<String> = scale.ticks().map(|(x, _)| format!("M{x:.1} 0V{HEIGHT}")).collect();
@@ -87,7 +87,7 @@ pub fn strip(run: &FinishedRun, scale: RaceScale, has_text: bool, label: &str) -
     Picture { width: scale.width, height: HEIGHT, label: label.to_owned(), shapes: painter.shapes }
 }
 
-/// The column left of a strip.
+/// Draws the lane labels that go to the left of a compact timeline.
 pub fn lane_names(stage: &Stage) -> Picture {
     let height = lane_height(stage);
     let replicas = stage.replicas.keys().enumerate().filter(|_| height >= MIN_DETAILED_LANE);
@@ -208,7 +208,7 @@ impl Painter<'_> {
         }
     }
 
-    /// The label is right of the diamond if `space_right` is enough for it, and left of the diamond otherwise.
+    /// Draws an effect as a diamond. The label goes on the right if it fits in `space_right`, otherwise on the left.
     fn effect(&self, effect: &Effect, x: f64, space_right: f64) -> Shape {
         let hue = hue(&effect.attempt.replica);
         let (is_accepted, is_stale) = (effect.answer == EffectAnswer::Accepted, self.stage.is_stale(effect.seq));

@@ -1,4 +1,4 @@
-//! The timeline of a finished run, from the first activity to the last, with the marks of the lab's timeline.
+//! Draws a static timeline of a finished run, in the same style as the live timeline.
 
 use locks::event::Event;
 
@@ -7,9 +7,9 @@ use super::{Picture, Shape, Timeline};
 use crate::stage::Stage;
 use crate::stage::view::timeline::{self, Lanes, Scale, ShownSchedules};
 
-/// Height of the line of a node, in pixels.
+/// The height of one Redis node's line, in pixels.
 const NODE_HEIGHT: f64 = 5.0;
-/// In pixels.
+/// The minimum distance between axis ticks, in pixels.
 const MIN_TICK_DISTANCE: f64 = 60.0;
 
 /// A run that is prepared for drawing.
@@ -20,7 +20,6 @@ pub struct FinishedRun {
 }
 
 impl FinishedRun {
-    /// Reads a complete log.
     pub fn of<'a>(events: impl IntoIterator<Item = &'a Event> + Clone) -> FinishedRun {
         let stage = without_shutdown(Stage::of(events.clone()));
         FinishedRun { quorum: Quorum::of(&stage, events), stage }
@@ -32,7 +31,7 @@ impl FinishedRun {
         (from.saturating_sub((to - from) / 24), to + (to - from) / 3)
     }
 
-    /// The whole run on a linear scale that fits into `width`.
+    /// Draws the whole run on a linear scale that fits into `width`.
     pub fn timeline(&self, width: f64, label: String) -> Timeline {
         let stage = &self.stage;
         let (begin, end) = self.shown_period();
@@ -66,7 +65,7 @@ impl FinishedRun {
     }
 }
 
-/// A run up to `end_us`, on a scale that may shorten periods without events.
+/// Draws a run up to `end_us`. `scale` may compress idle periods.
 pub fn timeline_on_scale(stage: &Stage, scale: &Scale, end_us: u64, width: f64, label: String) -> Timeline {
     let lanes = Lanes::new(stage, &shown_schedules(stage));
     let mut shapes = vec![Shape::TimelineMarks(timeline::ground(stage, scale, &lanes, (0.0, width)))];
@@ -86,7 +85,7 @@ fn with_lane_names(stage: &Stage, has_nodes: bool, picture: Picture) -> Timeline
     Timeline { replicas, has_nodes, sink: stage.setup.sink.to_string(), picture }
 }
 
-/// A still picture shows every schedule that had a slot.
+/// Returns the schedules to draw in a static timeline: all that fired at least once.
 pub fn shown_schedules(stage: &Stage) -> ShownSchedules {
     let mut names: Vec<String> = stage.slots.keys().cloned().collect();
     if names.len() > 1 { ShownSchedules::All(names) } else { ShownSchedules::One(names.pop().unwrap_or_default()) }
@@ -100,20 +99,21 @@ pub fn active_period(stage: &Stage) -> (u64, u64) {
     (from, to.max(from + 1))
 }
 
-/// Removes the marks of processes that ended after the last activity. They only mean that the run is over.
+/// Removes the marks for processes that exited after the last activity. Those exits are the normal shutdown, not
+/// faults.
 pub fn without_shutdown(mut stage: Stage) -> Stage {
     let (_, end) = active_period(&stage);
     stage.track.stops.retain(|stop| stop.span.0 <= end);
     stage
 }
 
-/// The shortest round time between ticks that leaves room for their labels.
+/// Returns the smallest round tick interval at which the axis labels do not overlap.
 pub(super) fn tick_us(px_per_us: f64) -> u64 {
     let mut steps = (0..8).flat_map(|power| [1, 2, 5].map(|factor| factor * 1_000 * 10_u64.pow(power)));
     steps.find(|step| *step as f64 * px_per_us >= MIN_TICK_DISTANCE).unwrap_or(60_000_000)
 }
 
-/// Only the label of the first tick has the unit.
+/// Formats an axis label in seconds. Only the label at zero includes the unit.
 pub(super) fn tick_label(at_us: u64, tick_us: u64) -> String {
     let unit = if at_us == 0 { " s" } else { "" };
     match tick_us {

@@ -44,7 +44,8 @@ fn draw(shape: Shape) -> AnyView {
     }
 }
 
-/// The column left of a timeline. Screen readers skip it, because they read only the picture's label.
+/// Renders the lane labels to the left of a timeline. They are hidden from screen readers, which read the timeline's
+/// `aria-label` instead.
 #[component]
 pub(crate) fn LaneNames(replicas: Vec<String>, has_nodes: bool, sink: String) -> impl IntoView {
     let lane = |class: &'static str, name_class: String, name: String, verb: &'static str| {

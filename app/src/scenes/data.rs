@@ -14,36 +14,36 @@ pub struct ScenePage {
     pub title: String,
     /// The question below the title, as HTML.
     pub question: String,
-    /// The text above the table, as HTML.
+    /// The step's introduction, as HTML.
     pub intro: String,
-    /// The text to read after the runs, with examples from real systems and sources, as HTML.
+    /// The explanation to read after the runs, as HTML. It includes real-world examples and references.
     pub explanation: String,
     pub scenes: Vec<SceneData>,
     pub learned: Learned,
 }
 
-/// One row of a step's table: a scene with runs, or an activity.
+/// One row of a lesson step's results table: either a scene with runs to watch, or an activity.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct SceneData {
     /// The id of the `locks::lesson::Scene`, or of the activity's task.
     pub id: String,
     pub title: String,
-    /// The situation, as HTML.
+    /// The description of the scene or activity, as HTML.
     pub html: String,
     pub prediction: Option<Question>,
-    /// The question that is asked when the picture of the first run has stopped.
+    /// The key question. Playback of the scene's first run pauses until the learner answers it.
     pub key: Option<Question>,
-    /// The lane that is marked while the picture has stopped.
+    /// The id of the lane to highlight while playback is paused at the key question.
     pub look: String,
     pub runs: Vec<RunData>,
-    /// The conclusion of the whole row, as HTML.
+    /// The conclusion shown once the scene or activity is complete, as HTML.
     pub after: String,
     pub is_by_hand: bool,
     pub detail: Detail,
     pub activity: Option<Activity>,
 }
 
-/// A task that the learner does with a tool, and not by watching runs.
+/// A hands-on task in the matrix, the scenario editor or the quiz.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Activity {
     /// Predict and measure cells on the matrix page.
@@ -56,7 +56,7 @@ pub enum Activity {
     Quiz(Vec<Question>),
 }
 
-/// One cell of a step's table.
+/// One run of a scene. It fills one cell of the step's results table.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct RunData {
     /// The name of the scenario to run. It may override strategy and guard: `name@strategy+guard`.
@@ -82,10 +82,11 @@ pub struct Question {
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Choice {
-    /// The value in the form, and in stored answers.
+    /// The identifier that is submitted and stored when the learner picks this choice.
     pub value: String,
     pub html: String,
-    /// For a prediction, a detail below the choice. For a key question, the reply to this choice. May be empty.
+    /// Optional extra text. A prediction shows it below the choice. A key question shows it as feedback once the choice
+    /// is picked.
     pub note: String,
     pub right: bool,
 }
@@ -94,20 +95,20 @@ pub struct Choice {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Learned {
     pub steps: Vec<StepProgress>,
-    /// The id of the row that is shown.
+    /// The id of the selected scene or activity.
     pub scene: String,
     /// The learner's answers by the question's id. Several values are separated by commas.
     pub answers: BTreeMap<String, String>,
-    /// The results of finished runs, by stage.
+    /// The results of finished runs, keyed by `RunData::stage`.
     pub results: BTreeMap<String, StoredResult>,
     /// The ids of the step's tasks that are done.
     pub done: BTreeSet<String>,
     pub run: Option<OpenRun>,
-    /// Help for the shown activity or run by hand. `None`: its task lacks nothing.
+    /// Hints for the current activity or manually stepped run. `None` once the task's requirements are met.
     pub hints: Option<Hints>,
     /// The scenario that the learner ran last in the editor.
     pub own: Option<OwnRun>,
-    /// The measured costs of each strategy, while an activity on the matrix is shown.
+    /// The measured costs of each strategy. Empty unless a matrix activity is selected.
     pub costs: Vec<(String, Cost)>,
 }
 
@@ -122,9 +123,9 @@ pub struct StepProgress {
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Hints {
-    /// A nudge, a pointer and the exact moves, as HTML.
+    /// Three hints as HTML, from a vague nudge to the exact solution.
     pub texts: [String; 3],
-    /// Whether the learner must take a move back, or start again, to do the task.
+    /// Whether the task can no longer be completed without undoing a move or restarting.
     pub is_too_late: bool,
 }
 
@@ -151,11 +152,12 @@ pub enum RunStatus {
     Playing,
     /// The replicas wait until the learner steps them.
     Waiting { turns: Vec<Turn>, can_undo: bool },
-    /// The frames end at the key question. The server sends the others once the question is answered.
+    /// Playback stops at the key question. The server withholds the remaining frames until the learner answers
+    /// correctly.
     Stopped,
-    /// The run is over, and its result can be kept.
+    /// The run has finished, and its result can be saved.
     Ended,
-    /// The run does not count, for this reason.
+    /// The run does not count toward the task. Contains the reason.
     Failed(String),
 }
 
@@ -171,7 +173,7 @@ pub struct OwnRun {
 pub enum OwnState {
     /// The scenario was loaded from storage. Its last result is not known.
     Kept,
-    /// The scenario was not run, for this reason.
+    /// The scenario was rejected without being run. Contains the reason.
     Refused(String),
     Runs,
     Over {
@@ -186,14 +188,14 @@ pub enum OwnState {
 }
 
 impl Question {
-    /// Whether these values are a possible answer.
+    /// Whether `values` is a well-formed answer: only known choices, and an allowed number of them.
     pub fn takes(&self, values: &[impl AsRef<str>]) -> bool {
         let is_choice = |value: &str| self.choices.iter().any(|choice| choice.value == value);
         let most = if self.several { self.choices.len() } else { 1 };
         (1..=most).contains(&values.len()) && values.iter().all(|value| is_choice(value.as_ref()))
     }
 
-    /// Whether these values, separated by commas, are the right answer.
+    /// Whether the comma-separated `answer` selects exactly the correct choices.
     pub fn is_right(&self, answer: &str) -> bool {
         self.choices.iter().all(|choice| choice.right == answer.split(',').any(|value| value == choice.value))
     }

@@ -1,4 +1,4 @@
-//! The end of the lesson: the learner's decision for a job of their own, in five short fields.
+//! The form at the end of the lesson. In five short fields, learners decide how to lock a job of their own.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -12,7 +12,7 @@ use crate::root::Root;
 
 pub(crate) const ROOT: Root<Decision> = Root { id: "decision", view: form };
 
-/// The longest text of a field, in characters. With this limit, the printed guide fits on one page.
+/// The maximum length of a field, in characters. This limit keeps the printed guide on one page.
 pub const MAX_CHARS: usize = 200;
 const PATH: &str = "/lesson/guide";
 /// The shortest time between two automatic saves.
@@ -23,7 +23,7 @@ struct Field {
     name: &'static str,
     question: &'static str,
     example: &'static str,
-    /// The words before the field's text in the paragraph and in print.
+    /// The field's label in the summary paragraph and in the printed guide.
     label: &'static str,
 }
 
@@ -32,7 +32,7 @@ static FIELDS: [Field; 5] = [
     Field {
         name: "cost",
         question: "What does it cost if the job runs twice? And if it does not run?",
-        example: "a double costs money, a miss costs a day",
+        example: "running twice costs money, not running costs a day",
         label: "Cost of a double and of a miss",
     },
     Field {
@@ -154,7 +154,8 @@ fn input(field: &'static Field, decision: RwSignal<Decision>) -> AnyView {
     .into_any()
 }
 
-/// Sends one request at a time, so that an older text cannot overwrite a newer one. A failed request is repeated.
+/// Autosaves the form and retries on failure. Only one request is in flight at a time, so older text cannot overwrite
+/// newer text.
 fn save_while_typing(decision: RwSignal<Decision>, status: RwSignal<String>) {
     let (saved, is_saving) = (StoredValue::new(decision.get_untracked()), RwSignal::new(false));
     Effect::new(move |_| {

@@ -22,7 +22,7 @@ fn progress_file((): ()) -> AnyView {
     .into_any()
 }
 
-/// Posts the chosen file to `path`. Then it calls `on_success`, or writes the reason of the failure to `error`.
+/// A button that uploads a file to `path`. It calls `on_success` on success, and sets `error` on failure.
 pub(super) fn import_button(
     text: &'static str,
     path: &'static str,

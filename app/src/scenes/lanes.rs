@@ -13,11 +13,11 @@ const MIN_COLUMNS: usize = 20;
 const HALT: &str = " halt";
 /// A pause between two frames gets a label above the lanes if it is at least this long, in microseconds.
 const LONG_PAUSE_US: u64 = 800_000;
-/// The number of columns of a frame that is followed by a long pause.
+/// A frame that precedes a long pause is stretched to this many columns.
 const LONG_PAUSE_COLUMNS: usize = 5;
 /// How many labels of pauses fit side by side.
 const MAX_PAUSE_LABELS: usize = 6;
-/// A lease with more time left than this plays no part in a scene, so its time is not shown.
+/// The remaining lease time is hidden above this threshold, because such a long lease never expires during a scene.
 const LONG_LEASE_US: u64 = 10_000_000;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -26,13 +26,13 @@ pub struct Lane {
     pub id: String,
     /// One mark for each shown frame.
     pub marks: Vec<Mark>,
-    /// The lane's state in the last shown frame, in words.
+    /// A short description of the lane's state in the current frame.
     pub says: String,
-    /// An epoch, or the time that is left of a lease. May be empty.
+    /// The replica's epoch or the remaining lease time, as text. May be empty.
     pub note: String,
     pub nodes: Vec<Node>,
     pub is_harm: bool,
-    /// Whether the last shown frame has changed this lane.
+    /// Whether this lane changed in the current frame.
     pub has_changed: bool,
 }
 
@@ -44,7 +44,7 @@ pub struct Mark {
     pub label: String,
 }
 
-/// The number of columns for this many frames.
+/// Returns how many columns to allocate for `frames` frames.
 pub fn columns(frames: usize) -> usize {
     frames.max(MIN_COLUMNS).next_multiple_of(COLUMN_STEP)
 }
@@ -156,7 +156,7 @@ fn has_changed<'a, T: PartialEq>(shown: &'a [Frame], part: impl Fn(&'a Frame) ->
 /// its last column gets the class `to`.
 fn bars(shown: &[Frame], mark: impl Fn(&Frame) -> Mark) -> Vec<Mark> {
     let marks: Vec<Mark> = shown.iter().map(mark).collect();
-    // A stopped replica is still inside, so its bar goes on.
+    // A paused replica is still in its critical section, so a pause does not split its bar.
     let kind = |at: usize| marks.get(at).map(|mark| (mark.class.trim_end_matches(HALT), &mark.label));
     let joined = marks.iter().enumerate().map(|(at, mark)| {
         if mark.class.is_empty() {

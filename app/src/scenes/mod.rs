@@ -1,11 +1,11 @@
-//! The interactive parts of the lesson. A step consists of scenes: predict what happens, watch the run, answer a
-//! question where the picture stops, and keep the result in a table.
+//! The interactive parts of the lesson. A step consists of scenes. In each scene, the learner predicts the outcome,
+//! watches a run, answers a question midway, and saves the result.
 //!
 //! | module | what it holds |
 //! |---|---|
 //! | [`data`] | the data that the server sends to a step's page |
 //! | [`lanes`] | the picture of a run: one lane for each replica, the store, the network and the bank |
-//! | `state` | the state of the page, and which moment of a scene it shows |
+//! | `state` | the state of the page, and the current phase of the scene |
 //! | `player` | shows the frames of a run one after the other; browser only |
 //! | `view` | the components of a step |
 //! | [`decision`] | the form at the end of the lesson |

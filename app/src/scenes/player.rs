@@ -1,5 +1,5 @@
-//! Shows the frames of a run one after the other. The run itself goes on at its own speed, so no lease expires while
-//! the learner reads.
+//! Plays back a run frame by frame. The real run does not wait for playback, so reading slowly cannot make a lease
+//! expire.
 
 use std::cell::Cell;
 use std::time::Duration;
@@ -18,10 +18,10 @@ const FRAME_MS: f64 = 300.0;
 const LETTER_MS: f64 = 22.0;
 /// How often new frames are fetched while a script runs.
 const SCRIPT_POLL_MS: f64 = 400.0;
-/// How often the page contacts the server while the replicas wait for the learner. This keeps their session open.
+/// The polling interval while the replicas wait for the learner. Polling keeps the session alive.
 const IDLE_POLL_MS: f64 = 2000.0;
 
-/// Plays until the page is closed.
+/// Starts the playback timer, which runs until the page is closed.
 pub(super) fn start(state: SceneState) {
     let (shown_ms, polled_ms) = (Cell::new(performance_ms()), Cell::new(performance_ms()));
     let tick = move || {
@@ -42,7 +42,7 @@ pub(super) fn start(state: SceneState) {
     set_interval(move || untrack(&tick), TICK);
 }
 
-/// The time between two refreshes. `None`: nothing changes until the learner acts.
+/// Returns the polling interval, or `None` if nothing can change until the learner acts.
 fn poll_ms(state: SceneState) -> Option<f64> {
     match state.status() {
         _ if state.is_offline.get() => Some(IDLE_POLL_MS),
@@ -65,7 +65,7 @@ fn frame_ms(state: SceneState) -> f64 {
     FRAME_MS + LETTER_MS * new.map_or(0, |(frame, _)| frame.caption.len()) as f64
 }
 
-/// Shows the next frame, or keeps the result after the last one. Returns whether there was anything to do.
+/// Shows the next frame. After the last frame, asks the server to save the result. Returns false if it did neither.
 fn advance(state: SceneState) -> bool {
     let (at, last) = (state.at.get(), state.last_frame());
     if at < last {

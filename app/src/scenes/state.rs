@@ -1,5 +1,5 @@
-//! The state of a step's page. The server decides what the learner has done and may see. The page adds only the
-//! position in the run's frames.
+//! The client state of a lesson step. The server owns the learner's progress and decides what is visible. The client
+//! adds only the playback position.
 
 use leptos::prelude::*;
 use locks::lesson::film::Frame;
@@ -8,18 +8,18 @@ use super::data::{Learned, RunData, RunStatus, SceneData, ScenePage};
 use crate::client::http::{self, Body, Fields};
 use crate::components::view_state::Notice;
 
-/// What the learner has to do now.
+/// The current phase of a scene, which determines what the learner does next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Moment {
-    /// Nothing runs. The learner predicts what will happen.
+    /// The run has not started. The learner predicts its outcome.
     Predict,
-    /// The run is shown, one frame after the other.
+    /// The run is playing back frame by frame.
     Watch,
     /// The learner steps the replicas by hand.
     Step,
-    /// The picture has stopped right before the consequence, and there is a question.
+    /// Playback is paused just before the outcome, and the learner must answer the key question.
     Stop,
-    /// The result is in the table.
+    /// The result has been saved to the step's results table.
     Keep,
     /// The run does not count, and must be repeated.
     Retry,
@@ -34,15 +34,15 @@ pub(crate) struct SceneState {
     /// The index of the frame that is shown.
     pub at: RwSignal<usize>,
     pub is_paused: RwSignal<bool>,
-    /// Whether frames are shown as soon as they arrive, until the next question or the end of the run.
+    /// Whether playback is fast-forwarding to the next question or the end of the run.
     pub is_skipping: RwSignal<bool>,
-    /// Whether the page waits for the answer to a form.
+    /// Whether a form submission is in flight.
     pub is_busy: RwSignal<bool>,
-    /// Why the latest form was refused.
+    /// The error from the latest form submission.
     pub error: RwSignal<Option<String>>,
     /// Whether the latest refresh failed.
     pub is_offline: RwSignal<bool>,
-    /// The number of the latest request. Answers to earlier refreshes are out of date, and are ignored.
+    /// Counts form submissions. A refresh that began before the latest submission is stale, so its response is ignored.
     request: StoredValue<u64>,
     is_refreshing: StoredValue<bool>,
     /// Whether another refresh must follow the current request.
@@ -76,7 +76,7 @@ impl SceneState {
         format!("/lesson/{}", self.page(|page| page.step))
     }
 
-    /// Reads the scene that is shown.
+    /// Calls `read` with the selected scene.
     pub(crate) fn scene<R>(self, read: impl FnOnce(&SceneData) -> R) -> R {
         let id = self.learned.read().scene.clone();
         self.page(|page| read(page.scenes.iter().find(|scene| scene.id == id).unwrap_or(&SceneData::default())))
@@ -90,13 +90,13 @@ impl SceneState {
         self.learned.read().run.as_ref().map(|run| run.status.clone())
     }
 
-    /// The table cell of the run that is shown.
+    /// Returns the scene's entry for the displayed run.
     pub(crate) fn cell(self) -> Option<RunData> {
         let stage = self.learned.read().run.as_ref()?.stage.clone();
         self.scene(|scene| scene.runs.iter().find(|cell| cell.stage == stage).cloned())
     }
 
-    /// Reads the frame that is shown.
+    /// Calls `read` with the current playback frame, if any.
     pub(crate) fn frame<R>(self, read: impl FnOnce(&Frame) -> R) -> Option<R> {
         self.learned.read().run.as_ref()?.frames.get(self.at.get()).map(read)
     }
@@ -105,7 +105,7 @@ impl SceneState {
         last_frame(&self.learned.read())
     }
 
-    /// Whether every row of the table is complete.
+    /// Whether the learner has completed every scene and activity of this step.
     pub(crate) fn is_complete(self) -> bool {
         self.page(|page| page.scenes.iter().all(|scene| self.learned.read().is_complete(scene)))
     }
@@ -137,7 +137,7 @@ impl SceneState {
         self.is_skipping.set(false);
     }
 
-    /// Sends a form to the server, and shows the new state. Does nothing while another form is on its way.
+    /// Posts a form and displays the returned state. Does nothing while another submission is in flight.
     pub(crate) fn send(self, fields: Fields) {
         if self.is_busy.get_untracked() {
             return;
@@ -159,7 +159,8 @@ impl SceneState {
         });
     }
 
-    /// Fetches the current state from the server, after any request that is on its way.
+    /// Fetches the current state from the server. If a request is in flight, the fetch is deferred until that request
+    /// completes.
     pub(crate) fn refresh(self) {
         let must_wait = self.is_busy.get_untracked() || self.is_refreshing.get_value();
         self.is_stale.set_value(must_wait);
@@ -196,7 +197,7 @@ impl SceneState {
         if untrack(|| self.run_id()).as_ref() != learned.run.as_ref().map(|run| &run.id) {
             self.rewind();
         }
-        // There are fewer frames after a move was taken back.
+        // Clamp the playback position, because undoing a move removes frames.
         self.at.update(|at| *at = last_frame(&learned).min(*at));
         self.learned.set(learned);
     }

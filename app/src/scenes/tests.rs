@@ -1,4 +1,4 @@
-//! Tests of the moments of a scene, without a browser: the state follows from the run's film and the answers.
+//! Tests a scene's phases without a browser. The phase is derived from the run's frames and the learner's answers.
 
 use leptos::prelude::*;
 use locks::event::{EffectAnswer, EndReason, Event, Kind, Source};

@@ -1,4 +1,5 @@
-//! The components of a step's page. Every change is a form, so the page also works without scripts.
+//! The components of a lesson step's page. Every change is a form submission, so the page also works without
+//! JavaScript.
 
 mod activity;
 mod controls;
@@ -35,7 +36,7 @@ pub(crate) fn scene_page(page: ScenePage) -> AnyView {
     let steps = Memo::new(move |_| state.learned.read().steps.clone());
     let submit = move |event: web_sys::SubmitEvent| {
         let fields = http::form_fields(&event);
-        // The answer to `save` is a file, which the browser downloads.
+        // Let the browser submit `save` itself, because the response is a file download.
         if fields.iter().all(|(name, _)| name != "save") {
             event.prevent_default();
             state.send(fields);
@@ -103,7 +104,7 @@ fn intro(state: SceneState) -> AnyView {
     .into_any()
 }
 
-/// The panel above the dock: the picture of the run, or the tool of an activity.
+/// Renders the main panel: the run's diagram, the scenario editor or the cost table.
 fn stage(state: SceneState) -> AnyView {
     match state.scene(|scene| scene.activity.clone()) {
         None => picture::picture(state),
@@ -113,7 +114,8 @@ fn stage(state: SceneState) -> AnyView {
     }
 }
 
-/// The text for screen readers. Captions are announced only if the learner sets the pace.
+/// Returns the text to announce to screen readers. Captions are announced only while playback is paused or stepped by
+/// hand.
 fn announcement(state: SceneState) -> String {
     let caption = || state.frame(|frame| frame.caption.clone());
     let text = match state.moment() {

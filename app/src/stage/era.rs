@@ -1,5 +1,5 @@
-//! The strategies and guards that a run had, one after the other. A strategy is only responsible for attempts that
-//! began while it was set.
+//! The history of strategy and guard changes in a run. Each attempt is attributed to the strategy that was active when
+//! the attempt began.
 
 use borsh::{BorshDeserialize, BorshSerialize};
 
@@ -29,7 +29,7 @@ impl Era {
     }
 }
 
-/// The eras of a log, in order.
+/// Splits a log into periods of unchanged strategy and guard, oldest first.
 pub fn eras<'a>(events: impl IntoIterator<Item = &'a Event>) -> Vec<Era> {
     let mut eras: Vec<Era> = Vec::new();
     for event in events {

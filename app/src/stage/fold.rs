@@ -1,4 +1,4 @@
-//! Applies events to the stage: decides which parts of the stage an event changes. Each part has its own module.
+//! Updates a `Stage` from events, by dispatching each event to the modules that it affects.
 
 use locks::action::Action;
 use locks::event::{Event, Kind, ProcessName, ProcessState, Source};
@@ -118,8 +118,8 @@ impl Stage {
         }
     }
 
-    /// A slot became due or was fired. The first event of a new slot makes the slot the latest of its schedule, and
-    /// marks it in the timeline.
+    /// Records that a slot became due or was fired. A new slot becomes its schedule's latest slot and gets a timeline
+    /// mark.
     fn note_slot(&mut self, event: &Event, slot: &Slot) {
         let latest = self.slots.get(&slot.schedule);
         if latest.is_none_or(|latest| latest.fire_ms < slot.fire_ms) {
@@ -160,7 +160,7 @@ impl Stage {
                 self.note_slot(event, slot);
                 let replica = self.replicas.entry(name.to_owned()).or_default();
                 // A slot that becomes due while the replica still works on the previous slot is skipped at once. Keep
-                // showing the attempt at work.
+                // showing the running attempt.
                 let is_busy = replica
                     .attempts
                     .get(&slot.schedule)
@@ -228,7 +228,8 @@ impl Stage {
             Kind::Entered { attempt: id, lock, epoch } => {
                 let Some(attempt) = self.attempt_mut(id) else { return };
                 attempt.entered_us = Some(at);
-                // The replica reports this state with its next event, but links to an overlap lead to this one.
+                // Switch to `Running` now, although the replica reports that state one event later. Links to an overlap
+                // point at this `Entered` event.
                 attempt.move_to(TaskState::Running, at);
                 let (schedule, began_us) = (attempt.slot.schedule.clone(), attempt.began_us);
                 let elsewhere = began_us < self.store_us;
@@ -304,7 +305,7 @@ impl Stage {
         }
     }
 
-    /// The strategy or the guard was changed.
+    /// Records a change of strategy or guard.
     fn begin_era(&mut self, at_us: u64, setup: &Setup) {
         let at_of = |name: &StrategyName| strategy::info(&name.strategy).map(|info| info.lock_at);
         if self.setup.strategy != setup.strategy {
@@ -319,8 +320,8 @@ impl Stage {
         self.history.push(Era::new(at_us, setup));
     }
 
-    /// Whether the current strategy keeps its locks in this store. False for readings from before the locks moved
-    /// there.
+    /// Whether the current strategy keeps its locks in `endpoint`. Returns false if `at_us` predates the switch to that
+    /// store.
     fn is_lock_store(&self, endpoint: Endpoint, at_us: u64) -> bool {
         let at = self.strategy().map(|info| info.lock_at);
         at_us >= self.store_us

@@ -1,5 +1,5 @@
-//! A log in memory, for moving the playhead. Every 1,000 events it has a checkpoint of the stage. The stage at any
-//! event is computed from the checkpoint before that event and the events in between.
+//! An in-memory log that supports fast seeking. The run's state is checkpointed every 1,000 events. A seek replays
+//! events from the preceding checkpoint.
 
 use locks::event::{Event, Kind};
 use locks::judge::Job;
@@ -14,12 +14,12 @@ const EVERY: u64 = 1000;
 pub struct History {
     events: Vec<Event>,
     checkpoints: Vec<Stage>,
-    /// The stage at the last event.
+    /// The run's state after the last event.
     end: Stage,
 }
 
 impl History {
-    /// Append the next event. Any other event is ignored.
+    /// Append an event. Duplicate and out-of-order events are ignored.
     pub fn push(&mut self, event: Event) {
         if event.seq != self.len() + 1 {
             return;
@@ -44,7 +44,7 @@ impl History {
         &self.events
     }
 
-    /// The stage at an event.
+    /// Rebuild the run's state as of event `seq`.
     pub fn at(&self, seq: u64) -> Stage {
         let seq = seq.min(self.len());
         let mut stage = self.checkpoints.get((seq.saturating_sub(1) / EVERY) as usize).cloned().unwrap_or_default();
@@ -53,7 +53,7 @@ impl History {
         stage
     }
 
-    /// The schedule of the catalog that an event is about, if it is about one.
+    /// Returns the name of the schedule that event `seq` belongs to, if any.
     pub fn schedule_of(&self, seq: u64) -> Option<&str> {
         let schedule = match &self.events.get(seq.checked_sub(1)? as usize)?.kind {
             Kind::EffectSent { slot, .. } | Kind::EffectSettled { slot, .. } => &slot.schedule,

@@ -6,7 +6,7 @@ use locks::ids::{AttemptId, Endpoint, Token};
 use locks::log_model::LockReading;
 use locks::machine::LockState;
 
-/// How a hold ended.
+/// How a holder's ownership of a lock ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub enum HoldEnd {
     /// The holder released the lock, or another client took or removed it.
@@ -14,7 +14,7 @@ pub enum HoldEnd {
     Expired,
 }
 
-/// The hold before the present one.
+/// The lock's previous holder, and how its ownership ended.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct PreviousHold {
     pub owner: Option<AttemptId>,
@@ -40,13 +40,13 @@ pub struct Lock {
     pub read_us: u64,
     /// When the lock expires according to the latest reading, in microseconds. `None`: the lock has no expiry.
     pub expires_us: Option<u64>,
-    /// The longest time to live that was read during this hold, in milliseconds.
+    /// The longest TTL observed for the current holder, in milliseconds.
     pub lease_ms: Option<i64>,
     pub before: Option<PreviousHold>,
 }
 
 impl Lock {
-    /// Apply a reading. Returns false if the reading was ignored, because it is older than the latest one.
+    /// Apply a lock state read from the store. A reading older than the latest one is ignored, and returns false.
     pub(super) fn update(&mut self, reading: &LockReading) -> bool {
         let read_us = reading.at.at_us;
         if read_us < self.read_us {

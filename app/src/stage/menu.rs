@@ -1,6 +1,5 @@
-//! The entries of the menu of a replica, a link or a store. Each entry has the mechanism that it uses, such as a
-//! signal, and the action that it sends to the run. Only what is possible in the current state is offered. On shared
-//! stores, entries that need a store's process say that they are not applicable.
+//! Builds the action menu of a replica, link or store. A menu offers only actions that are currently possible. With
+//! shared stores, actions that need control of the store's process are disabled.
 
 use std::fmt;
 
@@ -18,7 +17,8 @@ use super::view::words;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Target {
     Replica(String),
-    /// A replica's name and an endpoint. The replication link of a Redis node has the node's name instead.
+    /// A link from the named replica to an endpoint. For a Redis replication link, the name is that of the primary
+    /// node.
     Link(String, Endpoint),
     Store(Endpoint),
 }
@@ -64,16 +64,16 @@ pub enum EntryKind {
     Action(Value),
     /// Opens a submenu.
     Submenu(Vec<Entry>),
-    /// Does nothing, because the stores are shared or have no such part.
+    /// A disabled entry. The action is impossible on a shared store, or needs a Redis replica that does not exist.
     Unavailable,
 }
 
 #[derive(Clone, Debug, PartialEq)]
 pub struct Entry {
     pub label: String,
-    /// The mechanism or the effect, in a few words: `SIGSTOP`.
+    /// A short note on how the action works, such as `SIGSTOP`.
     pub how: String,
-    /// The keyboard shortcut of the entry, if the replica is selected. Empty: no shortcut.
+    /// The key that triggers this action on the selected replica. Empty if there is no shortcut.
     pub key: &'static str,
     /// The icon's name, without `i-`.
     pub icon: &'static str,
@@ -92,7 +92,7 @@ pub fn entries(stage: &Stage, target: &Target) -> Vec<Entry> {
     }
 }
 
-/// The entry for an action that takes only a replica. Its texts come from the action's description.
+/// Builds the entry for an action whose only argument is a replica. The labels come from `Action::describe`.
 fn act_on_replica(action: fn(Vec<String>) -> Action, replica: &str) -> Option<Entry> {
     let action = action(vec![replica.to_owned()]);
     let about = action.describe();
@@ -154,7 +154,7 @@ fn replica_entries(stage: &Stage, name: &str) -> Vec<Entry> {
     list
 }
 
-/// An action on one link. `further` are the other keys of the action.
+/// Builds an action that targets one link. `further` holds additional JSON fields.
 fn on_link(verb: &str, replica: &str, endpoint: Endpoint, further: &[(&str, Value)]) -> EntryKind {
     let mut links = serde_json::Map::new();
     if !matches!(endpoint, Endpoint::RedisReplica(_)) {
@@ -236,7 +236,7 @@ fn link_entries(stage: &Stage, replica: &str, endpoint: Endpoint) -> Vec<Entry> 
     list
 }
 
-/// Disables an entry that needs the store's process if the stores are shared.
+/// Disables `entry` if the stores are shared, because the lab does not control their processes.
 fn needs_process(stage: &Stage, entry: Entry) -> Entry {
     if stage.topology.has_own_stores() {
         return entry;
@@ -249,7 +249,7 @@ fn store_entries(stage: &Stage, endpoint: Endpoint) -> Vec<Entry> {
     match endpoint {
         Endpoint::Postgres => postgres_entries(stage, process),
         Endpoint::Redis(_) => node_entries(stage, endpoint, process),
-        // The lab does not disturb the process of the node's replica, only its link.
+        // A Redis replica supports only failover and link faults, not process faults.
         Endpoint::RedisReplica(node) => {
             let link = link_entries(stage, &Endpoint::Redis(node).to_string(), endpoint);
             let failover = json!({ "failover": Endpoint::Redis(node).to_string() });

@@ -56,7 +56,7 @@ pub struct Stage {
     pub origin_us: u64,
     /// When the run began by the wall clock, in milliseconds since the Unix epoch.
     pub wall_ms: i64,
-    /// The number of the last event. 0: there was none.
+    /// The sequence number of the last applied event, or 0 before the first event.
     pub seq: u64,
     /// The latest time of any event.
     pub at_us: u64,
@@ -65,9 +65,9 @@ pub struct Stage {
     pub strategy_us: u64,
     /// When the strategy or the guard was last changed.
     pub guard_us: u64,
-    /// The event that last changed the strategy or the guard. 0: there was none.
+    /// The sequence number of the last strategy or guard change, or 0 if neither has changed.
     pub guard_seq: u64,
-    /// When the locks last moved to another place, because the strategy was changed.
+    /// When a strategy change last altered where locks are stored.
     pub store_us: u64,
     /// The strategies and guards so far, in order. The last entry is the current one.
     pub history: Vec<Era>,
@@ -88,16 +88,16 @@ pub struct Stage {
     /// Stale effects of the whole run, not only since the last change. Only updated by [`Stage::judge`].
     #[borsh(skip)]
     stale: Vec<Finding>,
-    /// The number of the latest step.
+    /// The number of the scenario step that began most recently.
     pub steps: u32,
     /// The latest problem, with the number of its event.
     pub trouble: Option<(u64, Problem)>,
-    /// Why the run ended. `None`: the run continues.
+    /// Why the run ended. `None` while it is in progress.
     pub ended: Option<EndReason>,
 }
 
 impl Stage {
-    /// The stage at the end of a log.
+    /// Compute a run's state from all of its events.
     pub fn of<'a>(events: impl IntoIterator<Item = &'a Event>) -> Stage {
         let mut stage = Stage::default();
         stage.extend(events);
@@ -121,8 +121,8 @@ impl Stage {
         self.judge.verdict()
     }
 
-    /// The event at which a finished run is first shown: the judge's first finding, or else the first critical section.
-    /// An overlap is shown just before its end. `None`: show the end of the run.
+    /// Picks the initial playhead position for a finished run: the first violation, or else the first critical section.
+    /// For an overlap, picks the last event before the overlap ends. `None` means the end of the run.
     pub fn opening<'a>(&self, events: impl IntoIterator<Item = &'a Event>) -> Option<u64> {
         let verdict = self.whole_verdict();
         let certain = |found: &&Finding| found.certain;
@@ -154,7 +154,7 @@ impl Stage {
         self.stale.iter().any(|found| found.certain && found.events.contains(&seq))
     }
 
-    /// The strategy that an attempt began under, if the strategy was changed since.
+    /// Returns the strategy that was active when `attempt` began, or `None` if the strategy has not changed since.
     pub fn begun_under(&self, attempt: &AttemptView) -> Option<&StrategyName> {
         if attempt.began_us >= self.strategy_us {
             return None;
@@ -163,8 +163,8 @@ impl Stage {
         era.map(|era| &era.strategy)
     }
 
-    /// Whether the stores' reports about locks apply to an attempt. False if the attempt began when locks were kept in
-    /// another place.
+    /// Whether the current lock readings apply to `attempt`. They do not if a strategy change has since altered where
+    /// locks are stored.
     pub fn concerns(&self, attempt: &AttemptView) -> bool {
         attempt.began_us >= self.store_us
     }

@@ -27,11 +27,11 @@ pub enum Process {
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Replica {
-    /// The number of the replica's process, from 1. Each start increases it.
+    /// Counts how many times the replica's process has been started.
     pub incarnation: u32,
     pub pid: u32,
     pub process: Process,
-    /// Since when the process is in this state, in microseconds.
+    /// When the process entered its current state, in microseconds.
     pub since_us: u64,
     /// Whether the replica's sessions are open and its timers are set.
     pub ready: bool,
@@ -47,7 +47,7 @@ impl Replica {
         self.since_us = at_us;
     }
 
-    /// The replica's process was killed, which ends its critical sections.
+    /// Ends all open critical sections. Called when the replica's process is killed.
     pub(super) fn end_attempts(&mut self, at_us: u64) {
         for attempt in self.attempts.values_mut() {
             if attempt.is_inside() {
@@ -58,20 +58,20 @@ impl Replica {
         }
     }
 
-    /// An attempt, if it is the latest of its schedule.
+    /// Looks up an attempt by id. Only the latest attempt of each schedule can be found.
     pub(super) fn attempt_mut(&mut self, id: &AttemptId) -> Option<&mut AttemptView> {
         self.attempts.values_mut().find(|attempt| attempt.id == *id)
     }
 }
 
-/// The grant that a replica believes to have.
+/// A lock grant that a replica believes it holds.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Grant {
-    /// When it was granted, in microseconds.
+    /// When the lock was granted, in microseconds.
     pub at_us: u64,
     pub token: Token,
     pub epoch: Option<u64>,
-    /// Until when the replica trusts the grant, in microseconds. `None`: the grant does not expire.
+    /// When the replica stops trusting the grant, in microseconds. `None` if the grant does not expire.
     pub trusted_until_us: Option<u64>,
 }
 
@@ -86,17 +86,17 @@ pub struct AttemptView {
     pub state: TaskState,
     /// All states so far, in order. The last one is the present state.
     pub path: Vec<TaskState>,
-    /// Since when the attempt is in this state.
+    /// When the attempt entered its current state.
     pub since_us: u64,
     /// The state of the strategy's machine. Empty before its first transition.
     pub machine: String,
     /// How many times the attempt tried to get the lock. Asking several nodes at once is one try.
     pub asked: u32,
-    /// How many of these tries failed because another attempt holds the lock.
+    /// How many tries to acquire the lock failed because another attempt held it.
     pub busy: u32,
-    /// Whether the attempt asked a store and has no answer yet. The next request then belongs to the same try.
+    /// Whether an acquire request is pending. Further requests sent meanwhile count as the same try.
     is_asking: bool,
-    /// Whether a store answered "busy" in the present try.
+    /// Whether any store replied "busy" during the current try to acquire the lock.
     is_busy: bool,
     pub gate: Option<Gate>,
     /// The command or effect that the attempt sends when it passes its gate.
@@ -141,14 +141,15 @@ impl AttemptView {
         }
     }
 
-    /// Whether the attempt had its grant when the store was read. An earlier reading does not contradict the grant.
-    /// Without a lock there is no grant, and the time of entering counts.
+    /// Whether the lock had been granted by `read_us`. An earlier store reading cannot contradict the grant. Strategies
+    /// without a lock use the start of the critical section instead.
     pub fn had_grant_at(&self, read_us: u64) -> bool {
         let granted_us = self.grant.as_ref().map(|grant| grant.at_us);
         read_us >= granted_us.or(self.entered_us).unwrap_or(self.since_us)
     }
 
-    /// Whether both attempts do the same job, even if their locks have different names. This is the judge's rule.
+    /// Whether both attempts work on the same job, even under different lock names. The judge uses the same rule to
+    /// detect overlaps.
     pub fn collides(&self, other: &AttemptView) -> bool {
         Job::of_lock(&self.lock).collides(Job::of_lock(&other.lock))
     }
@@ -161,7 +162,7 @@ impl AttemptView {
         self.grant.as_ref().and_then(|grant| grant.epoch)
     }
 
-    /// Record a request for the lock. Returns whether this is the first request of the attempt's first try.
+    /// Record an acquire request. Returns true for the attempt's very first request.
     pub(super) fn record_request(&mut self) -> bool {
         if std::mem::replace(&mut self.is_asking, true) {
             return false;
@@ -171,7 +172,7 @@ impl AttemptView {
         self.asked == 1
     }
 
-    /// Record a store's answer. Returns whether this is the first "busy" of the present try.
+    /// Record a store's reply to an acquire request. Returns true for the first "busy" reply of the current try.
     pub(super) fn record_reply(&mut self, reply: &Reply) -> bool {
         self.is_asking = false;
         let is_first = means_busy(reply) && !std::mem::replace(&mut self.is_busy, true);
@@ -179,8 +180,8 @@ impl AttemptView {
         is_first
     }
 
-    /// Called when the lock was granted, so the present try did not fail. Returns whether a store had answered "busy"
-    /// in this try, and was outvoted by the other stores.
+    /// Called on a grant, so that the current try no longer counts as failed. Returns true if a node had replied "busy"
+    /// but was outvoted by the quorum.
     pub(super) fn clear_busy(&mut self) -> bool {
         let outvoted = std::mem::take(&mut self.is_busy);
         self.busy -= u32::from(outvoted);

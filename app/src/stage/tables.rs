@@ -26,7 +26,7 @@ pub struct Row {
 pub struct Key {
     pub seq: u64,
     pub value: String,
-    /// Time to live in milliseconds, as Redis answers `PTTL`: -1 without expiry.
+    /// The time to live in milliseconds, as returned by `PTTL`. -1 means no expiry.
     pub pttl_ms: i64,
     /// When the key was read, in microseconds.
     pub at_us: u64,

@@ -1,4 +1,4 @@
-//! The state of the map: faults of links, processes of stores, and messages on their way.
+//! The state behind the network map: link faults, store processes and in-flight messages.
 //!
 //! Only what events report is kept, so a reply appears once its link has passed it on. [`super::view::topology`]
 //! computes from these times where a message is drawn.
@@ -19,18 +19,18 @@ const OLD_US: u64 = 3_000_000;
 /// The faults of a link. A link without faults has no entry. Times are in microseconds.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Link {
-    /// The replica that uses the link. For a replication link: its Redis node.
+    /// The name of the replica that uses the link. For a Redis replication link, the name of the primary node.
     pub replica: String,
     pub endpoint: Endpoint,
-    /// Since when the link is cut.
+    /// When the link was cut. `None` if it is not cut.
     pub cut_us: Option<u64>,
     /// The link's delay: the fixed part, and the maximum of the random part, in milliseconds.
     pub delay_ms: Option<(u64, u64)>,
-    /// Since when the link holds requests.
+    /// When the link started holding back requests.
     pub requests_us: Option<u64>,
-    /// Since when the link holds replies.
+    /// When the link started holding back replies.
     pub replies_us: Option<u64>,
-    /// When the link's connections were reset. `None` again after the next message has passed.
+    /// When the link's connections were reset. Cleared once the link forwards another message.
     pub reset_us: Option<u64>,
 }
 
@@ -55,27 +55,26 @@ impl Link {
     }
 }
 
-/// How a store came back after it was down.
+/// How a store recovered from an outage.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub enum Back {
-    /// A new process with nothing in its memory.
+    /// The store restarted and lost all data.
     Empty,
-    /// A new process with the data that was committed.
+    /// The store restarted with its committed data intact.
     Kept,
-    /// The node's replica took its place.
+    /// The Redis node failed over to its replica.
     Promoted,
 }
 
-/// The state of a store.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Store {
     pub endpoint: Endpoint,
     pub process: Process,
-    /// Whether the lab runs the store's process. The log has no process events of shared stores.
+    /// Whether the lab manages the store's process. False for shared stores, which log no process events.
     pub own: bool,
-    /// Since when the store's process is in this state, in microseconds.
+    /// When the store's process entered its current state, in microseconds.
     pub since_us: u64,
-    /// How the store last came back after it was down, and when, in microseconds.
+    /// How and when the store last recovered from an outage. The time is in microseconds.
     pub back: Option<(Back, u64)>,
     /// The sum of the jumps of the store's clock, in milliseconds.
     pub jumped_ms: i64,
@@ -83,10 +82,10 @@ pub struct Store {
     pub changing: bool,
 }
 
-/// A command or an effect on its way, and its answer. Times are in microseconds.
+/// A command or effect sent over a link, together with its reply. Times are in microseconds.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Packet {
-    /// The number of the event that reported the sending.
+    /// The sequence number of the `Sent` or `EffectSent` event.
     pub seq: u64,
     pub replica: String,
     pub incarnation: u32,
@@ -96,23 +95,23 @@ pub struct Packet {
     /// The command's id. `None` for an effect.
     pub command: Option<CommandId>,
     pub to: Endpoint,
-    /// A short name: mostly the first word of what was sent.
+    /// The message's label on the map. Usually the command's first word, such as `SET`.
     pub verb: String,
     /// The epoch that an effect carries.
     pub epoch: Option<u64>,
     pub sent_us: u64,
     /// The delay of the link when the message was sent, in milliseconds.
     pub delay_ms: u64,
-    /// When the link passed the message on.
+    /// When the link forwarded the request.
     pub passed_us: Option<u64>,
-    /// When the link passed the reply on.
+    /// When the link forwarded the reply.
     pub replied_us: Option<u64>,
     /// When the sender got the answer or timed out.
     pub answered_us: Option<u64>,
     pub answer: Option<Answer>,
 }
 
-/// The state of the map.
+/// The links, stores and messages that the network map draws.
 #[derive(Clone, Debug, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Topology {
     /// Links with faults.
@@ -180,8 +179,8 @@ impl Topology {
                 self.push_process(*endpoint, *state, at)
             }
             Kind::Process { process: ProcessName::Replica(name), state: ProcessState::Gone, .. } => {
-                // The dead replica reads no more answers, so drop its delivered messages. Keep messages on a link: they
-                // may still arrive.
+                // A dead replica reads no replies, so drop its delivered requests. Keep requests that are still in
+                // transit, because they may yet arrive.
                 self.packets.retain(|packet| packet.replica != *name || packet.passed_us.is_none());
             }
             Kind::FaultBegan { what, .. } => self.push_fault(what, true, at),
@@ -217,7 +216,7 @@ impl Topology {
                 _ => Back::Empty,
             };
             store.back = Some((back, at));
-            // The new process has a clock that has not jumped.
+            // A restart clears any injected clock jump.
             store.jumped_ms = 0;
         }
     }
@@ -248,7 +247,7 @@ impl Topology {
             Fault::Restart { process: ProcessName::Store(endpoint) } => {
                 let store = self.store_mut(*endpoint);
                 store.changing = begins;
-                // The log has no process events of shared stores.
+                // Shared stores log no process events, so infer the restart from the fault.
                 if begins && !store.own {
                     store.back = Some((Back::Kept, at));
                 }
@@ -265,7 +264,7 @@ impl Topology {
         }
     }
 
-    /// The connections of a link are reset. Messages on the link are lost.
+    /// Records a connection reset on a link, and drops the link's in-flight messages.
     fn reset(&mut self, replica: &str, endpoint: Endpoint, at: u64) {
         self.link_mut(replica, endpoint, |link| link.reset_us = Some(at));
         self.packets.retain(|packet| packet.replica != replica || packet.to != endpoint);
@@ -378,8 +377,8 @@ impl Topology {
     }
 }
 
-/// The first word of a statement, command or request. The first word of a script or a composed statement explains
-/// nothing, so the command's name is used instead.
+/// Returns a message's label, normally the first word of `text`. Lua scripts and `with` queries start with an
+/// uninformative keyword, so they use `name` instead.
 fn verb(text: &str, name: &str) -> String {
     match text.split_whitespace().next().unwrap_or_default() {
         "with" | "if" | "local" => name.to_owned(),

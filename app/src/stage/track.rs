@@ -1,5 +1,5 @@
-//! The marks of the timeline. A mark without an end has not ended yet. The oldest marks are dropped, so that a stage
-//! stays small enough to embed in a page and to keep as a checkpoint.
+//! The intervals and points ("marks") that the timeline draws. A mark without an end time is still in progress. The
+//! oldest marks are dropped, so that a stage stays small enough to embed in a page and to keep as a checkpoint.
 //!
 //! The `seq` of a mark is the number of the event that it shows.
 
@@ -15,10 +15,10 @@ use super::lock::HoldEnd;
 
 /// How many marks of each kind are kept at most.
 const MAX_MARKS: usize = 480;
-/// How many of the oldest marks are dropped when that limit is reached.
+/// How many of the oldest marks are dropped when a list reaches `MAX_MARKS`.
 const DROPPED: usize = 120;
 
-/// Start and end, in microseconds. `None`: not ended yet.
+/// A start and end time, in microseconds. The end is `None` while the interval is in progress.
 pub type Span = (u64, Option<u64>);
 
 /// A critical section. While an attempt is in it, its replica believes that it holds the lock.
@@ -32,12 +32,12 @@ pub struct Section {
     pub span: Span,
     /// The times during which the store reported another holder, or no holder.
     pub denied: Vec<Span>,
-    /// Whether the section began when locks were kept in another place. The present store's reports then do not apply
-    /// to it.
+    /// Whether a strategy change has altered where locks are stored since this attempt began. If so, current lock
+    /// readings do not apply to this section.
     pub elsewhere: bool,
 }
 
-/// A time during which the store reported the same holder.
+/// An interval during which the store reported the same lock holder.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Hold {
     pub lock: LockName,
@@ -46,7 +46,7 @@ pub struct Hold {
     pub span: Span,
     /// When the lock expires by the latest reading, in microseconds.
     pub expires_us: Option<u64>,
-    /// How the hold ended. `None`: not ended yet.
+    /// Whether the lock was released or expired. `None` until either happens.
     pub end: Option<HoldEnd>,
 }
 
@@ -55,13 +55,14 @@ pub struct Hold {
 pub struct Wait {
     pub attempt: AttemptId,
     pub schedule: String,
-    /// From the first request to the grant, the critical section or the outcome, whichever is first.
+    /// Starts at the first acquire request. Ends when the attempt gets the lock, enters its critical section or
+    /// finishes.
     pub span: Span,
     /// When a store answered "busy", in microseconds.
     pub busy: Vec<u64>,
 }
 
-/// An effect at its sink.
+/// An effect that has reached its sink, with the sink's decision.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Effect {
     pub seq: u64,
@@ -78,7 +79,7 @@ pub struct Effect {
     pub at_us: u64,
 }
 
-/// An effect that was sent and whose sender has no answer yet.
+/// An in-flight effect: the sender is still waiting for the sink's reply.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Flight {
     pub attempt: AttemptId,
@@ -90,7 +91,7 @@ pub struct Flight {
     pub settled: bool,
 }
 
-/// A time during which a replica's process did not run.
+/// An interval during which a replica's process was paused or dead.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Stop {
     pub replica: String,
@@ -108,7 +109,7 @@ pub struct Cause {
     /// The schedule that the action or slot concerns. `None`: all schedules.
     pub schedule: Option<String>,
     pub kind: CauseKind,
-    /// A few words for the user.
+    /// The mark's label on the timeline.
     pub text: String,
 }
 
@@ -151,7 +152,8 @@ impl Track {
         push(&mut self.sections, section);
     }
 
-    /// Called when locks move to another place. Ends the current holds, because the old place is no longer read.
+    /// Called when a strategy change alters where locks are stored. Ends every open `Hold`, because the old location is
+    /// no longer observed.
     pub(super) fn move_locks(&mut self, at_us: u64) {
         for section in self.sections.iter_mut().filter(|section| section.span.1.is_none()) {
             section.elsewhere = true;
@@ -166,7 +168,8 @@ impl Track {
         }
     }
 
-    /// Ends what a killed replica did: its sections, and its waiting for a lock or an answer.
+    /// Ends a killed replica's critical sections and lock waits. Also drops its pending effects that the sink has
+    /// already handled.
     pub(super) fn end_replica(&mut self, replica: &str, at_us: u64) {
         for section in self.sections.iter_mut().filter(|section| section.attempt.replica == replica) {
             close_section(section, at_us);
@@ -177,7 +180,7 @@ impl Track {
         self.flights.retain(|flight| flight.attempt.replica != replica || !flight.settled);
     }
 
-    /// Called when the run ended. Ends all sections, waits and stops.
+    /// Closes every open `Section`, `Wait` and `Stop`. Called when the run ends.
     pub(super) fn end_all(&mut self, at_us: u64) {
         self.sections.iter_mut().for_each(|section| close_section(section, at_us));
         self.waits.iter_mut().for_each(|wait| _ = wait.span.1.get_or_insert(at_us));
@@ -198,7 +201,7 @@ impl Track {
         }
     }
 
-    /// Remove the latest "busy" of a try that was granted by the other stores.
+    /// Remove the attempt's latest "busy" mark. Called when a quorum granted the lock despite that reply.
     pub(super) fn clear_last_busy(&mut self, id: &AttemptId) {
         if let Some(wait) = self.open_wait_mut(id) {
             wait.busy.pop();
@@ -277,7 +280,7 @@ impl Track {
                 continue;
             }
             let agrees = held && reading.owner.as_ref() == Some(&section.attempt);
-            // A reading from before the section began does not contradict the section.
+            // Ignore store readings taken before the critical section began.
             if read_us < section.span.0 {
                 continue;
             }
@@ -296,8 +299,8 @@ fn close_section(section: &mut Section, at_us: u64) {
 }
 
 fn close_denial(section: &mut Section, at_us: u64) {
-    // A reading that was taken after the section can arrive before the event that ends the section. Such a reading does
-    // not count.
+    // Discard store readings taken after the critical section ended. They can reach the log before the section's end
+    // event does.
     section.denied.retain(|denied| denied.0 < at_us);
     if let Some(denied) = section.denied.last_mut() {
         denied.1.get_or_insert(at_us);

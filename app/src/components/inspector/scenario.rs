@@ -1,4 +1,4 @@
-//! The tab with the run so far as a scenario file, to copy, save and run again.
+//! The Scenario tab. It shows the run so far as a scenario file that the user can copy, save and rerun.
 
 use leptos::prelude::*;
 

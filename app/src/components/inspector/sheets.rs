@@ -19,7 +19,7 @@ pub(super) fn Sheets() -> impl IntoView {
             <For each=move || sheets.get() key=Sheet::clone children=|sheet| view! { <SheetTable sheet /> } />
         </div>
         <p class="foot">
-            "The newest rows of each table. Rows that the event at the playhead wrote are coloured. Every value was read from the store, nothing is computed."
+            "The newest rows of each table. Rows written by the current event are highlighted. Every value was read from the store, nothing is computed."
         </p>
     }
     .into_any()

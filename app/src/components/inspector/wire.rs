@@ -11,8 +11,8 @@ use crate::stage::view::sql::{self, Piece};
 
 /// Maximum number of commands shown.
 const MAX_LINES: usize = 40;
-/// Number of commands shown until the reader scrolls: a few more than fit. The rest would be a quarter of the page's
-/// elements, which the browser lays out at the start and after each jump of the playhead.
+/// Number of commands rendered until the user scrolls, slightly more than fit on screen. The remaining rows would make
+/// up a quarter of the page's DOM, and slow down layout on load and after every seek.
 const FIRST_LINES: usize = 15;
 
 #[component]
@@ -78,7 +78,7 @@ fn WireRow(line: WireLine, tab: RwSignal<Tab>) -> impl IntoView {
     .into_any()
 }
 
-/// Opens the tab with the state machine, at the event at which a replica sent a command.
+/// A link that opens the Machine tab and seeks to the event where the replica sent the command.
 #[component]
 fn StateLink(seq: u64, replica: String, name: String, tab: RwSignal<Tab>) -> impl IntoView {
     let (state, selected) = (view_state(), replica.clone());

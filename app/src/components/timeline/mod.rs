@@ -80,7 +80,7 @@ pub(crate) fn TimelinePanel() -> impl IntoView {
     .into_any()
 }
 
-/// The buttons that choose the schedule to look at.
+/// The buttons that select which schedule is displayed.
 #[component]
 fn Schedules() -> impl IntoView {
     let state = view_state_of(Part::Timeline);

@@ -23,8 +23,8 @@ pub(super) fn Picture(view: View) -> impl IntoView {
         let (zoom, width) = (state.zoom.get(), view.width.get());
         state.with(|stage| timeline::scale(stage, &shown, now, zoom, width))
     });
-    // The range that is drawn: the visible part and a margin on both sides. It moves in steps of half a view, so that
-    // most frames only slide the picture.
+    // Draw the visible range plus a margin on each side. The range moves in steps of half the viewport, so most frames
+    // only translate the SVG.
     let window = Memo::new(move |_| {
         let width = view.width.get();
         let step = (width / 2.0).max(100.0);
@@ -140,7 +140,8 @@ pub(super) fn Picture(view: View) -> impl IntoView {
                     <g transform=shift inner_html=move || scheduled.get()></g>
                     <g transform=move || format!("translate({:.1} 0)", view.head())>
                         <path d=move || format!("M0 15V{}", height()) class="head"></path>
-                        // Fade out a tick that slides under the flag, so that its label is not cut off.
+                        // Fade out axis labels as they slide under the playhead's label, so that they do not look
+                        // clipped.
                         <path d="M-92 0h40v14h-40z" fill="url(#fade)"></path>
                         <path d="M52 0h40v14H52z" fill="url(#fade2)"></path>
                         <rect x="-52" y="0" width="104" height="16" rx="2" class="headf"></rect>
@@ -155,7 +156,7 @@ pub(super) fn Picture(view: View) -> impl IntoView {
     .into_any()
 }
 
-/// Explains the empty lane of the store if the strategy uses none.
+/// A note that explains why the store lane is empty when the strategy uses no store.
 #[component]
 fn NoStoreNote(lanes: Memo<Lanes>) -> impl IntoView {
     let state = view_state_of(Part::Timeline);

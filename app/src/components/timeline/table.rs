@@ -27,7 +27,7 @@ pub(super) fn Table() -> impl IntoView {
                     </tr>
                 </thead>
                 <tbody>
-                    // Two marks can have the same text, so the position is part of the key.
+                    // Two rows can have the same text, so the key includes the row index.
                     <For
                         each=move || rows.get().into_iter().enumerate()
                         key=Clone::clone

@@ -1,4 +1,4 @@
-//! Moves the playhead: to an event, to a time, to the end of the run, or on while the run is played.
+//! Playhead movement: seeking, stepping, playback, and following a live run.
 
 use leptos::prelude::*;
 
@@ -80,7 +80,7 @@ impl ViewState {
                 self.seek(1);
                 self.playing.set(true);
             } else {
-                // The run continues. Only the picture stops.
+                // Freeze the display. The run continues on the server.
                 self.seek(self.last_seq());
             }
         } else {
@@ -88,7 +88,7 @@ impl ViewState {
         }
     }
 
-    /// Move the playhead on to a time, applying the events until then. Returns false at the end of the run.
+    /// Advance the playhead to `to_us`, applying the events up to that time. Returns false at the end of the run.
     pub(crate) fn advance(self, to_us: u64) -> bool {
         let Head::At(seq) = self.head.get_untracked() else { return false };
         let mut at = seq;

@@ -1,4 +1,4 @@
-//! The figures agree with the caption after every event, and with the place that their links lead to.
+//! Checks that the judge's metrics match the caption after every event, and that each metric links to the right event.
 
 #[path = "../../../tests/sample/mod.rs"]
 mod sample;
@@ -12,12 +12,12 @@ use crate::stage::view::caption::{Caption, caption};
 use crate::stage::view::figures::{Figure, figures};
 use sample::{Log, SETTLE};
 
-// The positions of the figures.
+// Indices into the result of `figures`.
 const OVERLAPS: usize = 0;
 const EFFECTS: usize = 1;
 const STALE: usize = 2;
 
-/// The state of a page that was opened after these events.
+/// Returns the state of a page that has loaded `events`.
 fn open(events: &[Event]) -> ViewState {
     let state = ViewState::new(RunPage::new(String::new(), events.iter(), true, true));
     state.push_log_page(events.to_vec());
@@ -29,7 +29,8 @@ fn shown(state: ViewState) -> (Caption, Vec<Figure>) {
     state.peek(|stage| (caption(stage, &state.schedule.get_untracked(), stage.at_us), figures(stage)))
 }
 
-/// Follows the link of a figure, checks that the figure keeps its value, and returns the caption there.
+/// Seeks to the event that a metric links to, and asserts that the metric is unchanged. Returns the caption at that
+/// event.
 fn follow_link(log: &Log, figure: usize) -> Caption {
     Owner::new().with(|| {
         let state = open(&log.events);

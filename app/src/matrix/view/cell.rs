@@ -1,4 +1,5 @@
-//! One cell of the table, with its keys: arrows move to the next cell, `c` and `n` predict.
+//! Renders one matrix cell and handles its shortcuts. Arrow keys move between cells. `c` predicts "covered", and `n`
+//! predicts "not covered".
 
 use leptos::ev::KeyboardEvent;
 use leptos::prelude::*;
@@ -129,7 +130,7 @@ fn change_or_run(name: &CellName, label: &str, covered: bool) -> AnyView {
     .into_any()
 }
 
-/// Shows the result, and opens the cell's details.
+/// Renders the cell's result as a link that opens the details panel.
 fn result_link(state: MatrixState, cell: &Cell, result: &Measured, name: &CellName, label: &str) -> AnyView {
     let coverage = result.coverage;
     let (label, icon, note) = if result.outdated {
@@ -142,7 +143,7 @@ fn result_link(state: MatrixState, cell: &Cell, result: &Measured, name: &CellNa
         Some(agreement) => view! { <AgreementSign agreement /> }.into_any(),
         None => view! { <span class="joint none" aria-hidden="true"></span> }.into_any(),
     };
-    // The space separates the note from the result for voice control, which matches this text against the label.
+    // Keep the leading space: voice control matches the link's visible text against its `aria-label`.
     let note = note.map(|note| view! { <small>{format!(" {note}")}</small> });
     let (this, target) = (Some(name.clone()), Some(name.clone()));
     let class = move || if state.place.read().cell == this { "mx-b open" } else { "mx-b" };

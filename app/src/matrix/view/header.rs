@@ -96,7 +96,7 @@ fn MainButton(state: MatrixState) -> impl IntoView {
     content.into_any()
 }
 
-/// Chooses the strategy on a narrow screen, which shows only one column.
+/// Links that select the visible strategy on narrow screens, which fit only one column.
 #[component]
 pub(super) fn StrategyLinks(state: MatrixState) -> impl IntoView {
     let strategies = state.page.read_untracked().strategies.clone();

@@ -5,7 +5,8 @@ use leptos::{ev, html};
 use wasm_bindgen::JsCast;
 use web_sys::{Element, HtmlElement};
 
-/// The children are the `summary` and the links. Escape, a chosen link and a click outside close the menu.
+/// `children` must contain the `<summary>` and the links. The menu closes on Escape, on a link click, or on a click
+/// outside.
 #[component]
 pub(super) fn LinkMenu(children: Children) -> impl IntoView {
     let menu = NodeRef::<html::Details>::new();

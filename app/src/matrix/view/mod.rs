@@ -62,8 +62,8 @@ fn TableAndDetails(state: MatrixState) -> impl IntoView {
     .into_any()
 }
 
-/// Follows a link to another address of this page without loading a document. The browser handles all other links, and
-/// clicks that open a new tab or window.
+/// Handles clicks on `/matrix` links without a page reload. Other links, and clicks that open a new tab or window, are
+/// left to the browser.
 fn follow_link(state: MatrixState, event: &MouseEvent) {
     if event.button() != 0 || event.ctrl_key() || event.meta_key() || event.shift_key() || event.alt_key() {
         return;
@@ -71,12 +71,12 @@ fn follow_link(state: MatrixState, event: &MouseEvent) {
     let link = event_target::<web_sys::Element>(event).closest("a[href^='/matrix']").ok().flatten();
     let Some(href) = link.and_then(|link| link.get_attribute("href")) else { return };
     event.prevent_default();
-    // The fragment is needed only without scripts, where it scrolls the new document.
+    // Drop the URL fragment. It is needed only without JavaScript, to scroll after a full page load.
     state.navigate(href.split('#').next().unwrap_or_default());
 }
 
-/// One link of a group that chooses the guard, the strategy or the race. `target` returns the link's address, and
-/// whether the link is the current choice.
+/// Renders one option of the guard, strategy or race selector. `target` returns the option's URL and whether the option
+/// is selected.
 fn choice_link(
     state: MatrixState,
     text: String,

@@ -82,11 +82,12 @@ fn expected_fact(result: &Measured, expected: &Expected) -> AnyView {
 #[component]
 fn Fact(
     source: &'static str,
-    /// The comparison with the fact above.
+    /// Whether this row's value agrees with the row above.
     agreement: Option<Agreement>,
     value: Option<AnyView>,
     note: String,
-    /// Shows a difference as harm. A wrong prediction is no harm, but an unexpected result is.
+    /// Whether to style a mismatch as a violation. Set for the lab's expected result, but not for the learner's
+    /// prediction.
     #[prop(optional)]
     must_agree: bool,
 ) -> impl IntoView {

@@ -1,4 +1,5 @@
-//! The race: the same script under several strategies, one line each, on one time scale, with the verdict at the end.
+//! The race panel compares strategies on the same script. Each strategy gets a timeline and a verdict, and all
+//! timelines share one scale.
 
 use leptos::prelude::*;
 

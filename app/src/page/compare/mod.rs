@@ -47,7 +47,7 @@ fn run_link(ComparedRun { id, stage }: &ComparedRun) -> AnyView {
         .into_any()
 }
 
-/// One sentence that counts the differences.
+/// Returns a sentence that says how many settings and metrics differ between the two runs.
 fn summary(runs: &[ComparedRun; 2]) -> String {
     let figures = figure_pairs(runs).filter(|(a, b)| a.value != b.value).count();
     let setups = setup_differences(&runs[0].stage.setup, &runs[1].stage.setup).len();
@@ -70,8 +70,8 @@ fn figure_pairs(runs: &[ComparedRun; 2]) -> impl Iterator<Item = (Figure, Figure
     a.into_iter().zip(b)
 }
 
-/// The values of the set-up that differ, with their names in scenario files. Strategy and guard are left out: the table
-/// lists them in a row of their own, with all changes.
+/// Returns the settings that differ, named as in scenario files. Strategy and guard are omitted because they have their
+/// own table row.
 fn setup_differences(a: &Setup, b: &Setup) -> Vec<(String, [String; 2])> {
     let values = |setup: &Setup| match serde_json::to_value(setup) {
         Ok(Value::Object(values)) => values,
@@ -126,7 +126,7 @@ mod tests {
         events: Vec<Event>,
     }
 
-    /// The recorded run with another set-up.
+    /// Loads the start page's recorded run and applies `change` to its set-up.
     fn run(id: &str, change: impl FnOnce(&mut Setup)) -> ComparedRun {
         let mut recorded: Recorded = serde_json::from_str(include_str!("../start/collision.json")).unwrap();
         let Kind::Began { setup, .. } = &mut recorded.events[0].kind else { panic!("the first event is not `Began`") };
@@ -134,7 +134,7 @@ mod tests {
         ComparedRun { id: id.repeat(16), stage: Stage::of(&recorded.events) }
     }
 
-    /// An imported log can contain any times.
+    /// An imported log can contain arbitrary timestamps.
     #[test]
     fn run_of_a_century_gives_a_page_of_ordinary_size() {
         let mut recorded: Recorded = serde_json::from_str(include_str!("../start/collision.json")).unwrap();

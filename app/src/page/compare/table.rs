@@ -23,7 +23,7 @@ pub(super) fn table(runs: &[ComparedRun; 2]) -> AnyView {
         group_heading("Verdict of the whole run"),
     ]);
     rows.extend(figure_pairs(runs).map(|(a, b)| {
-        // If one name is the singular and the other the plural, use the plural.
+        // The two runs may label a metric in the singular and the plural. Use the plural, which is longer.
         let name = if a.name.len() >= b.name.len() { a.name } else { b.name };
         let agreement = Agreement::between(&a.value, &b.value);
         row(name, [figure_cell(&runs[0], a), figure_cell(&runs[1], b)], Some(agreement))
@@ -47,14 +47,14 @@ fn group_heading(text: &'static str) -> AnyView {
     view! { <tr class="grp"><th colspan="4" scope="rowgroup">{text}</th></tr> }.into_any()
 }
 
-/// A row that highlights a difference.
+/// Renders one setting of both runs, in bold if the values differ.
 fn setup_row(name: &str, values: [String; 2]) -> AnyView {
     let agreement = Agreement::between(&values[0], &values[1]);
     let class = if agreement == Agreement::Differs { "b" } else { "" };
     row(name, values.map(|value| view! { <td class=class>{value}</td> }.into_any()), Some(agreement))
 }
 
-/// A row in which a difference does not matter.
+/// Renders one value of both runs, without highlighting differences.
 fn plain_row(name: &str, values: [String; 2]) -> AnyView {
     row(name, values.map(|value| view! { <td>{value}</td> }.into_any()), None)
 }

@@ -17,7 +17,7 @@ const SPACE_BEFORE: f64 = 26.0;
 const SPACE_AFTER: f64 = 110.0;
 const MIN_PX_PER_S: f64 = 60.0;
 const MAX_PX_PER_S: f64 = 600.0;
-/// Periods without events that would be wider than this are shortened.
+/// Idle periods wider than this many pixels are compressed.
 const MAX_GAP: f64 = 140.0;
 /// The maximum width of a timeline. It has priority over the minimum scale, because an imported log may span a century.
 const MAX_WIDTH: f64 = 100_000.0;

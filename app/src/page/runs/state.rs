@@ -53,7 +53,7 @@ impl RunList {
     pub fn delete(self, id: String) {
         spawn_local(async move {
             let deleted = http::send("DELETE", &format!("/api/runs/{id}"), Body::Empty).await;
-            // Fetch the list after a refusal, too: another tab may have deleted the run already.
+            // Refetch the list even if the request failed: another tab may already have deleted the run.
             match http::json("GET", "/api/runs", Body::Empty).await {
                 Ok(runs) => self.runs.set(runs),
                 Err(_) if deleted.is_ok() => self.runs.write().retain(|run| run.id != id),
@@ -67,7 +67,7 @@ impl RunList {
                 }
                 _ => {
                     self.report(format!("Run {name} was deleted."));
-                    // The focused button disappears with its row.
+                    // Move the focus, because the Delete button is removed along with its row.
                     self.focus_status_line();
                 }
             }

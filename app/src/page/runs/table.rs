@@ -1,4 +1,4 @@
-//! The table of runs. It is inside the form that compares two of them.
+//! The table of stored runs. Its checkboxes select two runs to compare.
 
 use leptos::ev::{Event, SubmitEvent};
 use leptos::prelude::*;
@@ -12,7 +12,7 @@ use crate::stage::view::words;
 
 #[component]
 pub(super) fn RunTable(list: RunList) -> impl IntoView {
-    // A third selected run replaces the one that was selected first.
+    // Selecting a third run deselects the oldest selection.
     let mut click_order: Vec<String> = Vec::new();
     let keep_two = move |event: Event| {
         click_order.push(event_target_value(&event));
@@ -26,7 +26,7 @@ pub(super) fn RunTable(list: RunList) -> impl IntoView {
             list.report("To compare, select two runs in the list first.".to_owned());
         }
     };
-    // A row is drawn again when its run has got more events or a verdict.
+    // This key rerenders a row when its run gains events or a verdict.
     let key = |run: &RunLine| (run.id.clone(), run.events, run.judged);
     view! {
         <form
@@ -47,8 +47,8 @@ pub(super) fn RunTable(list: RunList) -> impl IntoView {
     .into_any()
 }
 
-/// The selection is read from the document, because boxes can be checked without an event: before hydration, and by the
-/// browser when the reader returns to the page.
+/// Reads the selection from the DOM. Tracking events would miss checkboxes that were ticked before hydration or
+/// restored by the browser.
 fn checked_boxes() -> Vec<HtmlInputElement> {
     let Ok(boxes) = document().query_selector_all("#compare :checked") else { return Vec::new() };
     (0..boxes.length()).filter_map(|index| boxes.get(index)?.dyn_into().ok()).collect()
@@ -101,7 +101,7 @@ fn checkbox_and_name(RunLine { id, title, .. }: &RunLine) -> AnyView {
     .into_any()
 }
 
-/// Marks a value above `allowed` as a violation. Without a value, the cell says why there is none.
+/// Renders a metric, styled as a violation if it exceeds `allowed`. If the value is missing, a tooltip explains why.
 #[component]
 fn FigureCell(value: Option<u32>, allowed: u32, is_judged: bool) -> impl IntoView {
     if let Some(value) = value {
@@ -109,14 +109,14 @@ fn FigureCell(value: Option<u32>, allowed: u32, is_judged: bool) -> impl IntoVie
         return view! { <td class=class>{value}</td> }.into_any();
     }
     let (text, reason) = if is_judged {
-        ("–", "A run of the homework, in which no critical section is entered.")
+        ("–", "Nothing to count: this homework run has no critical sections.")
     } else {
         ("not judged yet", "The judge has changed since this run, so the run is judged again. Reload in a moment.")
     };
     view! { <td class="r muted" title=reason>{text}</td> }.into_any()
 }
 
-/// Export and delete. Deleting takes a second click, and leaving the button cancels it.
+/// The Export and Delete buttons of a run. Delete needs a second click to confirm, and resets when it loses the focus.
 #[component]
 fn RunActions(list: RunList, id: String, title: String) -> impl IntoView {
     let export = format!("/api/runs/{id}/export");

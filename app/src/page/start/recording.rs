@@ -21,16 +21,16 @@ use crate::stage::view::words;
 /// Width of the picture on wide and on narrow screens, in pixels.
 const WIDE: f64 = 478.0;
 const NARROW: f64 = 300.0;
-/// Captions that were shown for a shorter time are left out, because nobody could read them.
+/// The minimum duration of a caption. Briefer captions are dropped, because nobody could read them.
 const READABLE_US: u64 = 50_000;
 
-/// The part of a recorded run's file that is read.
+/// A file written by `aegis run --record`. Only the events are deserialized.
 #[derive(Deserialize)]
 struct Recorded {
     events: Vec<Event>,
 }
 
-/// Computed once. The file is part of the program, and a test checks that it contains a run.
+/// The start page's replay, built on first use. `collision.json` is compiled in, and a test checks that it is valid.
 pub(super) static REPLAY: LazyLock<Option<Replay>> = LazyLock::new(|| {
     let recorded: Recorded = serde_json::from_str(include_str!("collision.json")).ok()?;
     let run = FinishedRun::of(&recorded.events);
@@ -54,7 +54,7 @@ pub(super) static REPLAY: LazyLock<Option<Replay>> = LazyLock::new(|| {
     })
 });
 
-/// The captions of a run, each with the time from which it was shown.
+/// Returns a run's captions, each with its start time.
 fn captions(events: &[Event]) -> Vec<(u64, Caption)> {
     let mut stage = Stage::default();
     let mut captions: Vec<(u64, Caption)> = Vec::new();

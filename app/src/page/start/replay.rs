@@ -15,7 +15,7 @@ use crate::root::Root;
 
 pub(crate) const ROOT: Root<Replay> = Root { id: "replay", view: replay };
 
-/// The replay starts when this part of it is on the screen.
+/// The replay starts once this fraction of its element is in the viewport.
 const VISIBLE_PART: f64 = 0.4;
 
 #[derive(Clone, Serialize, Deserialize)]
@@ -32,7 +32,7 @@ pub(crate) struct Replay {
 pub(crate) struct TimedCaption {
     /// When the caption appears, from the start of the replay.
     pub at_ms: f64,
-    /// The same moment as text, on the timeline's axis.
+    /// The caption's timestamp as text, measured on the timeline's axis.
     pub time: String,
     pub violation: Option<String>,
     pub what: String,
@@ -43,7 +43,7 @@ pub(crate) struct TimedCaption {
 struct Player {
     duration_ms: f64,
     position_ms: RwSignal<f64>,
-    /// The page's clock at the start. `None` while the replay stands still.
+    /// The value of `performance.now()` when playback started. `None` while stopped.
     started_ms: StoredValue<Option<f64>>,
 }
 
@@ -67,7 +67,7 @@ impl Player {
         }
     }
 
-    /// From 0 to 1.
+    /// The fraction of the replay that has played, from 0 to 1.
     fn progress(self) -> f64 {
         self.position_ms.get() / self.duration_ms
     }
@@ -82,7 +82,7 @@ fn replay(Replay { title, date, duration_ms, wide, narrow, captions }: Replay) -
             once_visible(&figure, move || player.play_from_start());
         }
     });
-    // The content security policy forbids style attributes in the server's HTML, so only the browser sets this one.
+    // The content security policy forbids style attributes in server-rendered HTML, so set `--progress` in the browser.
     Effect::new(move |_| {
         if let Some(figure) = figure.get() {
             _ = HtmlElement::style(&figure).set_property("--progress", &format!("{:.2}%", player.progress() * 100.0));

@@ -1,4 +1,4 @@
-//! The dock during an activity: the task, what it still lacks, and the button that keeps its result.
+//! The instruction panel for an activity. It shows the task with hints, and a save button once the task is solved.
 
 use leptos::prelude::*;
 
@@ -23,7 +23,7 @@ pub(super) fn activity(state: SceneState) -> AnyView {
     view! { {heading("Your turn", &title)} {prose(&html)} {quiz} <div role="status">{status}</div> }.into_any()
 }
 
-/// One question at a time. Questions that were skipped come again after the last one.
+/// Renders the quiz one question at a time. Skipped questions are asked again at the end.
 fn quiz(state: SceneState, questions: Vec<Question>) -> AnyView {
     let (count, questions) = (questions.len(), StoredValue::new(questions));
     let is_right = move |index: &usize| questions.with_value(|all| state.learned.read().is_right(&all[*index]));

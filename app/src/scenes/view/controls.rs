@@ -10,8 +10,8 @@ use crate::scenes::state::SceneState;
 pub(super) const MAIN: &str = "btn btn-main";
 pub(super) const QUIET: &str = "btn btn-quiet";
 
-/// Builds new elements whenever `key` changes, and only then. So a refresh keeps the focus and the selected answers,
-/// and a new question does not inherit them.
+/// Rebuilds the view only when `key` changes. The focus and selected answers survive a refresh, but do not carry over
+/// to a new question.
 pub(super) fn rebuilt<K>(
     key: impl Fn() -> K + Send + Sync + 'static,
     build: impl Fn(SceneState) -> AnyView + Clone + Send + 'static,
@@ -23,7 +23,7 @@ where
     view! { <For each=move || [key.get()] key=K::clone children=move |_| untrack(|| build(state)) /> }.into_any()
 }
 
-/// A row of buttons, as a form that is sent to the step's address.
+/// Wraps a row of buttons in a form that posts to the lesson step's URL.
 pub(super) fn actions(state: SceneState, buttons: Vec<AnyView>) -> AnyView {
     view! { <form class="acts" method="post" action=state.address()>{buttons}</form> }.into_any()
 }
@@ -39,7 +39,7 @@ pub(super) fn button(class: &'static str, text: &'static str, press: impl Fn() +
         .into_any()
 }
 
-/// A title, with the name of the moment above it.
+/// Renders a title below a small label for the scene's phase, such as "Your turn".
 pub(super) fn heading(moment: &str, title: &str) -> AnyView {
     view! {
         <p class="dock-k">{moment.to_owned()}</p>
@@ -48,7 +48,7 @@ pub(super) fn heading(moment: &str, title: &str) -> AnyView {
     .into_any()
 }
 
-/// HTML from the lesson's own texts.
+/// Renders trusted HTML from the lesson text, without escaping.
 pub(super) fn prose(html: &str) -> AnyView {
     view! { <div class="prose" inner_html=html.to_owned()></div> }.into_any()
 }

@@ -25,7 +25,7 @@ const COLUMNS: [Column; 3] = [
     },
     Column {
         name: "Commands",
-        description: "for one slot that two replicas want",
+        description: "sent when two replicas race for a slot",
         value: |cost| cost.commands,
         format: |count| count.to_string(),
     },

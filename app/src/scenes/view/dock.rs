@@ -53,7 +53,8 @@ fn content(state: SceneState) -> AnyView {
     }
 }
 
-/// Space pauses the picture, the arrow keys move it by one frame, and a digit presses the option with that number.
+/// Handles shortcuts. Space toggles playback, the arrow keys step by one frame, and a digit selects the option with
+/// that number.
 fn on_key(state: SceneState, event: &web_sys::KeyboardEvent) {
     let is_used = event.ctrl_key() || event.meta_key() || event.alt_key() || event.default_prevented();
     let target = event.target().and_then(|target| target.dyn_into::<web_sys::Element>().ok());
@@ -76,7 +77,7 @@ fn on_key(state: SceneState, event: &web_sys::KeyboardEvent) {
     event.prevent_default();
 }
 
-/// Pauses the picture and moves it by some frames. A move past the last frame lets it play again.
+/// Pauses playback and seeks by `frames`. Playback resumes if the seek reaches the last frame.
 fn move_by(state: SceneState, frames: isize) {
     let (to, last) = untrack(|| (state.at.get().saturating_add_signed(frames), state.last_frame()));
     state.is_skipping.set(false);
@@ -107,7 +108,8 @@ fn watch(state: SceneState) -> AnyView {
     .into_any()
 }
 
-/// Buttons for what the player otherwise does by itself. They are visible without scripts, and after an error.
+/// Fallback buttons that fetch new frames and save the result. Both normally happen automatically, so the buttons
+/// appear only without JavaScript or after an error.
 fn manual_progress(state: SceneState) -> AnyView {
     let buttons = move || match state.status() {
         Some(RunStatus::Ended) => vec![submit(MAIN, "seen", &state.run_id().unwrap_or_default(), "Keep this result")],

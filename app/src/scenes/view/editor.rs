@@ -100,7 +100,7 @@ fn expectation((name, expected, observed, holds): (String, String, String, bool)
     view! { <li><Icon name=icon small=true /> {text}</li> }.into_any()
 }
 
-/// `None` if the browser does not allow local storage. The draft is then lost with a reload.
+/// Returns `None` if the browser blocks local storage. In that case, a reload loses the draft.
 fn storage() -> Option<web_sys::Storage> {
     window().local_storage().ok()?
 }

@@ -1,4 +1,4 @@
-//! The step's explanation. It opens above the page, and warns first while the table is not full.
+//! The popover with a step's explanation. It shows a spoiler warning until the learner has completed the step.
 
 use leptos::prelude::*;
 

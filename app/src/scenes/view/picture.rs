@@ -11,7 +11,7 @@ use crate::stage::view::{hue, words};
 /// The legend: the first step that uses a mark, the mark's lane, its CSS classes, and its meaning.
 const LEGEND: [(u8, &str, &str, &str); 8] = [
     (2, "A", "asks a from", "A ring and dots: A asks for the lock."),
-    (1, "A", "works a from to", "A bar: A works, because it believes that it may."),
+    (1, "A", "works a from to", "A bar: A believes it may run the job, and is working."),
     (5, "A", "works a from to halt", "Lines below a bar: A is paused, and notices nothing."),
     (2, "store", "held a from to", "A block: the store says that A has the lock."),
     (5, "store", "expired from", "A cross: the lease has run out."),
@@ -66,7 +66,7 @@ fn lanes_view(state: SceneState) -> AnyView {
     let frames = learned.run.as_ref().map_or(&[][..], |run| &run.frames);
     let shown = frames.get(..=state.at.get()).unwrap_or(frames);
     let (detail, look, is_by_hand) = state.scene(|scene| (scene.detail, scene.look.clone(), scene.is_by_hand));
-    // In a run by hand, a pause between two frames is only the learner's thinking time.
+    // Do not mark pauses in a manually stepped run: they are only the learner's thinking time.
     let shown = &if is_by_hand { shown.to_vec() } else { lanes::stretched(shown) };
     let columns = lanes::columns(shown.len());
     let pauses = if is_by_hand { Vec::new() } else { lanes::pauses(shown) };
@@ -104,7 +104,7 @@ fn lane_view(lane: Lane, columns: usize, class: &'static str) -> AnyView {
     .into_any()
 }
 
-/// All columns of a lane. Those that have not been shown yet are empty.
+/// Renders a lane's marks, padded with empty cells up to `columns`.
 fn track(mut marks: Vec<Mark>, columns: usize) -> AnyView {
     marks.resize(columns, Mark::default());
     let marks = marks.into_iter().map(|Mark { class, label }| view! { <i class=class><b data-label=label></b></i> });

@@ -1,4 +1,4 @@
-//! The questions of a scene: the prediction before its first run, and the key question where the picture stops.
+//! A scene's questions: the prediction before the first run, and the key question that interrupts playback.
 
 use leptos::html;
 use leptos::prelude::*;
@@ -7,7 +7,8 @@ use super::controls::{MAIN, QUIET, actions, heading, hint, prose, submit};
 use crate::scenes::data::{Choice, Question, SceneData};
 use crate::scenes::state::SceneState;
 
-/// The situation, with the prediction if it is still open, and the button that starts the next run.
+/// Renders the scene's description and the button that starts the next run. Also asks for a prediction, unless the
+/// learner has already made one or seen a result.
 pub(super) fn predict(state: SceneState) -> AnyView {
     let (scene, learned) = (state.scene(SceneData::clone), state.learned.read());
     let run = learned.next_run(&scene).cloned().unwrap_or_default();
@@ -58,7 +59,8 @@ pub(super) fn stop(state: SceneState) -> AnyView {
     view! { <p class="dock-k">"Stopped for you"</p> {with_replies(state, key, Box::new(below))} }.into_any()
 }
 
-/// A question that replies to each try. `below` builds what follows the reply, given whether the answer is right.
+/// Renders a question that gives feedback on each answer. `below` renders the content under the feedback, and is told
+/// whether the answer was correct.
 pub(super) fn with_replies(
     state: SceneState,
     question: Question,
@@ -75,7 +77,7 @@ pub(super) fn with_replies(
         };
         Some(view! { <p class="reply" inner_html=html></p> })
     };
-    // On a phone, the reply can be below the edge of the screen.
+    // Scroll the feedback into view, because it may be off screen on a phone.
     let replied = NodeRef::<html::Div>::new();
     Effect::new(move |before: Option<()>| {
         chosen.track();

@@ -1,4 +1,4 @@
-//! The dock after a run or an activity: what it has shown, and what comes next.
+//! The panel shown after a run or activity. It presents the result and the buttons to continue.
 
 use leptos::prelude::*;
 use locks::lesson::RunResult;
@@ -46,7 +46,7 @@ fn headline(label: &str, result: RunResult) -> AnyView {
     .into_any()
 }
 
-/// What the whole row has shown, and how the learner's prediction compares.
+/// Renders the scene's conclusion, and tells the learner whether their prediction was right.
 fn conclusion(scene: &SceneData, learned: &Learned) -> AnyView {
     let predicted = scene.prediction.as_ref().filter(|question| learned.answers.contains_key(&question.id));
     let comparison = predicted.map(|question| {
@@ -64,7 +64,7 @@ fn conclusion(scene: &SceneData, learned: &Learned) -> AnyView {
     view! { <div class="conclusion">{prose(&scene.after)} {comparison}</div> }.into_any()
 }
 
-/// The main button, which leads to the next run, the next row, the next step or the decision.
+/// Renders the button to continue. It leads to the next run, scene or step, or to the lesson's final page.
 fn next(state: SceneState, scene: &SceneData, learned: &Learned) -> Vec<AnyView> {
     if let Some(run) = learned.next_run(scene) {
         return vec![submit(MAIN, "open", &run.stage, &format!("Run: {}", run.label))];
@@ -84,7 +84,7 @@ fn next(state: SceneState, scene: &SceneData, learned: &Learned) -> Vec<AnyView>
     vec![view! { <a class=MAIN href=href>{text}</a> }.into_any(), explanation::opener("btn", "Read the explanation")]
 }
 
-/// The words with a capital letter and a full stop. Empty text stays empty.
+/// Capitalizes `words` and appends a full stop. Empty text stays empty.
 fn sentence(words: &str) -> String {
     let mut letters = words.chars();
     letters.next().map(|first| format!("{}{}.", first.to_uppercase(), letters.as_str())).unwrap_or_default()

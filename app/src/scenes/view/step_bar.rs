@@ -5,7 +5,7 @@ use leptos::prelude::*;
 use crate::components::icons::Icon;
 use crate::scenes::data::StepProgress;
 
-/// `current`: the step that the page shows. `None` on the page of the decision.
+/// Renders the step navigation. `current` is the step to highlight, or `None` on the final "Your decision" page.
 pub(crate) fn step_bar(steps: &[StepProgress], current: Option<u8>) -> AnyView {
     let links = steps.iter().map(|step| {
         let (href, current) = (format!("/lesson/{}", step.number), (current == Some(step.number)).then_some("step"));

@@ -8,7 +8,7 @@ use crate::scenes::data::{Hints, RunStatus};
 use crate::scenes::state::SceneState;
 
 pub(super) fn step(state: SceneState) -> AnyView {
-    // The buttons stay in place while the picture moves on to a question or to the result.
+    // Once the replicas stop waiting, disable the step buttons instead of removing them, so the layout does not shift.
     let turns = Memo::new(move |before: Option<&Vec<Turn>>| match state.status() {
         Some(RunStatus::Waiting { turns, .. }) => turns,
         _ => before.into_iter().flatten().map(|turn| Turn { until: None, ..turn.clone() }).collect(),
@@ -59,7 +59,7 @@ fn focusable_submit(
 fn help(hints: Option<Hints>, can_step: bool) -> AnyView {
     match hints {
         _ if !can_step => ().into_any(),
-        None => view! { <p class="reply">"You did it. Now step on until both have finished, and watch the bank."</p> }
+        None => view! { <p class="reply">"You did it. Keep stepping until both replicas finish. Watch the bank."</p> }
             .into_any(),
         Some(hints) if hints.is_too_late => open_hints(&hints),
         Some(Hints { texts: [nudge, pointer, moves], .. }) => {
@@ -68,7 +68,7 @@ fn help(hints: Option<Hints>, can_step: bool) -> AnyView {
     }
 }
 
-/// The hints, of which the first is visible at once.
+/// Renders the three hints, with the first visible and the others collapsed.
 pub(super) fn open_hints(hints: &Hints) -> AnyView {
     let [nudge, pointer, moves] = &hints.texts;
     view! { <p class="reply" inner_html=nudge.clone()></p> {hint("A pointer", pointer)} {hint("The moves", moves)} }

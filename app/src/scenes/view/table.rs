@@ -1,4 +1,5 @@
-//! The step's table: one row for each scene, one cell for each run. A cell shows no result before its run was seen.
+//! A step's results table, with a row per scene and a cell per run. A result appears only after the learner has watched
+//! the run.
 
 use leptos::prelude::*;
 use locks::lesson::RunResult;
@@ -47,7 +48,8 @@ fn row(state: SceneState, scene: SceneData) -> AnyView {
     .into_any()
 }
 
-/// The learner's guess and answer in a scene, or the state of an activity, as HTML.
+/// Returns a row's summary as HTML. For a scene, it lists the learner's prediction and answer. For an activity, it says
+/// "done" or "not done".
 fn answers(scene: &SceneData, learned: &Learned) -> String {
     if scene.activity.is_some() {
         return if learned.is_complete(scene) { "<b>✓ done</b>" } else { "not done" }.to_owned();
@@ -63,7 +65,7 @@ fn answers(scene: &SceneData, learned: &Learned) -> String {
     given(label, scene.prediction.as_ref()).into_iter().chain(answer).collect::<Vec<_>>().join(" · ")
 }
 
-/// Pressing a cell with a result shows its run again. Pressing another cell selects the row.
+/// Renders a run's table cell. A click replays the run if it has a result, and otherwise selects the scene.
 fn cell(state: SceneState, scene: &str, run: RunData) -> AnyView {
     let (scene, stage) = (scene.to_owned(), StoredValue::new(run.stage));
     let result = Memo::new(move |_| Some(state.learned.read().results.get(&stage.get_value())?.result.clone()));

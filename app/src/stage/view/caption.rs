@@ -10,7 +10,7 @@ use crate::stage::lock::HoldEnd;
 use crate::stage::replica::{AttemptView, Process};
 use crate::stage::track::Effect;
 
-/// For this time, in microseconds, harm that a late effect did to an earlier slot is shown before anything else.
+/// How long the caption keeps reporting a stale or duplicate effect on an earlier slot, in microseconds.
 const LATE_HARM_US: u64 = 8_000_000;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -19,7 +19,7 @@ pub struct Caption {
     pub chip: Option<&'static str>,
     /// The first part of the sentence, printed bold: the current situation.
     pub what: String,
-    /// The second part: the reason or details.
+    /// The text after the bold part of the caption. It gives the reason or details.
     pub why: String,
 }
 
@@ -69,8 +69,8 @@ pub fn caption(stage: &Stage, schedule: &str, now_us: u64) -> Caption {
     let harmed = accepted().rev().filter(recent).find(harmful).map(|effect| &effect.slot).or(slot);
     let harmed_words = harmed.map(|slot| words::clock(slot.fire_ms)).unwrap_or_default();
     let posted = settled_of(harmed);
-    // Effects from before the last change of strategy or guard say nothing about the current ones, and the judge's
-    // figures do not count them.
+    // Ignore effects from before the last strategy or guard change, as the judge does. They say nothing about the
+    // current set-up.
     let is_past = |effects: &[&Effect]| effects.iter().all(|effect| effect.at_us < stage.guard_us);
     // If an attempt began under an earlier strategy, say so.
     let left_by = |effects: &[&Effect]| {
@@ -158,7 +158,7 @@ pub fn caption(stage: &Stage, schedule: &str, now_us: u64) -> Caption {
         }
         (Some(slot), Some(effect)) => {
             let name = &effect.attempt.replica;
-            // A replica that still handles the slot may settle it again.
+            // Another replica that is still working on this slot may yet send a duplicate effect.
             let handles_slot =
                 |other: &&&str| attempts.iter().any(|(name, own, _)| name == *other && own.slot == *slot);
             let others: Vec<&str> =
@@ -200,8 +200,8 @@ fn plain(what: impl Into<String>, why: impl Into<String>) -> Caption {
     Caption { chip: None, what: what.into(), why: why.into() }
 }
 
-/// Names a replica that is in its critical section and began under an earlier strategy. The current strategy does not
-/// cover it.
+/// Returns an explanation if a replica in its critical section began under an earlier strategy. The current strategy's
+/// lock cannot exclude such a replica.
 fn begun_under(stage: &Stage, inside: &[&(&str, &AttemptView, Process)]) -> Option<String> {
     inside.iter().find_map(|(name, attempt, _)| {
         let under = stage.begun_under(attempt)?;
@@ -209,7 +209,7 @@ fn begun_under(stage: &Stage, inside: &[&(&str, &AttemptView, Process)]) -> Opti
     })
 }
 
-/// If the replicas in their critical sections use different strategies, say which.
+/// Returns an explanation if the overlapping replicas use different strategies.
 fn two_locks(stage: &Stage, names: &[&str]) -> Option<String> {
     let by: Vec<String> = names.iter().map(|name| stage.setup.of_replica(name).strategy.to_string()).collect();
     if by.iter().all(|strategy| by.first() == Some(strategy)) {
@@ -220,7 +220,7 @@ fn two_locks(stage: &Stage, names: &[&str]) -> Option<String> {
     Some(format!("They lock the same job differently, {}: neither lock knows of the other.", listed(&each)))
 }
 
-/// Names a replica that is in its critical section although the store does not name it as the holder, and says why.
+/// Returns an explanation if a replica is in its critical section but, according to the store, does not hold the lock.
 fn denied(stage: &Stage, inside: &[&(&str, &AttemptView, Process)], now_us: u64) -> Option<String> {
     inside.iter().find_map(|(name, attempt, process)| {
         let lock = stage.locks.get(&attempt.lock)?;
@@ -243,15 +243,15 @@ fn denied(stage: &Stage, inside: &[&(&str, &AttemptView, Process)], now_us: u64)
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StrategyNote {
     pub name: String,
-    /// How the strategy works. For a variant: what differs.
+    /// How the strategy works, or how this variant differs from its base strategy.
     pub text: &'static str,
     /// Whether the variant is broken on purpose.
     pub is_broken: bool,
-    /// Whether the work takes longer than the lease, which is not renewed.
+    /// Whether the lease will expire during the work: renewal is off, and the work takes at least as long as the lease.
     pub outlasts_lease: bool,
 }
 
-/// `None` if this build does not contain the strategy.
+/// Describes the run's current strategy. Returns `None` if this build does not contain the strategy.
 pub fn strategy_note(stage: &Stage) -> Option<StrategyNote> {
     let setup = &stage.setup;
     let (info, mutant) = strategy::find(&setup.strategy).ok()?;
