@@ -16,7 +16,7 @@ pub struct Shutdown {
 }
 
 impl Shutdown {
-    /// Start to listen. Until then, a signal ends the process at once.
+    /// Installs the signal handlers. Before this call, a signal terminates the process immediately.
     pub fn listen() -> io::Result<Shutdown> {
         let hang_up = SignalKind::hangup();
         let hang_up = if processes::ignores(hang_up.as_raw_value()) { None } else { Some(signal(hang_up)?) };
@@ -27,7 +27,7 @@ impl Shutdown {
         })
     }
 
-    /// Wait for the first signal.
+    /// Waits for a signal that requests a graceful shutdown.
     pub async fn requested(&mut self) {
         tokio::select! {
             _ = self.interrupt.recv() => {}
@@ -36,8 +36,8 @@ impl Shutdown {
         }
     }
 
-    /// Wait for a second signal: the user does not want to wait any longer. SIGHUP does not count, because both the
-    /// kernel and the shell send it when a terminal is closed.
+    /// Waits for a second signal, which forces an immediate exit. Ignores SIGHUP, because closing a terminal sends it
+    /// twice: from the kernel and from the shell.
     pub async fn forced(&mut self) {
         tokio::select! {
             _ = self.interrupt.recv() => {}

@@ -1,5 +1,5 @@
-//! The files that the browser loads: wasm, scripts, the stylesheet and pictures. They come from the folder in
-//! `AEGIS_SITE`, or are part of the program (see `build.rs`), or were built in the checkout.
+//! Locates the static assets: wasm, scripts, the stylesheet and images. Tries the folder in `AEGIS_SITE`, then the
+//! assets embedded in the binary (see `build.rs`), then the build output in the checkout.
 
 use std::fmt;
 use std::io;
@@ -10,13 +10,13 @@ use include_dir::Dir;
 
 static EMBEDDED: OnceLock<&Dir<'_>> = OnceLock::new();
 
-/// Where the scripts build the page, relative to the checkout.
+/// The output folder of the frontend build, relative to the checkout.
 const BUILT: &str = "target/site";
 
 /// The files that every page needs.
 const REQUIRED: [&str; 3] = ["pkg/aegis.js", "pkg/aegis.wasm", "pkg/aegis.css"];
 
-/// Registers the files that are part of the program. A debug build has none.
+/// Registers the assets that are embedded in the binary. A debug build has none.
 pub fn set_embedded(files: &'static Dir<'static>) {
     EMBEDDED.get_or_init(|| files);
 }
@@ -28,7 +28,7 @@ pub enum Site {
 }
 
 impl Site {
-    /// `folder` is the value of `AEGIS_SITE`.
+    /// Chooses where to load the assets from. `folder` is the value of `AEGIS_SITE`, which takes precedence.
     pub fn find(folder: Option<&Path>) -> Site {
         match (folder, EMBEDDED.get()) {
             (Some(folder), _) => Site::Folder(folder.to_owned()),
@@ -37,7 +37,7 @@ impl Site {
         }
     }
 
-    /// What is missing, and how to get it. `None` if pages will work.
+    /// Returns an error message with a suggested fix if a required asset is missing.
     pub fn problem(&self) -> Option<String> {
         let Site::Folder(folder) = self else { return None };
         let missing = REQUIRED.iter().find(|file| !folder.join(file).is_file())?;
@@ -48,7 +48,7 @@ impl Site {
         ))
     }
 
-    /// Returns the folder with the files. Files that are part of the program are first written to `new_folder`.
+    /// Returns the folder to serve the assets from. Embedded assets are first extracted to `new_folder`.
     pub fn open(self, new_folder: PathBuf) -> io::Result<PathBuf> {
         match self {
             Site::Folder(folder) => Ok(folder),

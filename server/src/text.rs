@@ -3,7 +3,7 @@
 
 use std::borrow::Cow;
 
-/// Decode a file. The error says what to do, and for UTF-8 also which line is invalid.
+/// Decodes a UTF-8 or UTF-16 file. The error message suggests a fix and, for UTF-8, names the invalid line.
 pub(crate) fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, String> {
     let utf16 = |bytes: &[u8], order: fn([u8; 2]) -> u16| {
         let (pairs, rest) = bytes.as_chunks::<2>();
@@ -14,7 +14,7 @@ pub(crate) fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, String> {
     match bytes {
         [0xff, 0xfe, rest @ ..] => utf16(rest, u16::from_le_bytes),
         [0xfe, 0xff, rest @ ..] => utf16(rest, u16::from_be_bytes),
-        // UTF-16 without a byte order mark: the first character of our files is always ASCII.
+        // Detect UTF-16 without a byte order mark by its zero byte. Valid input always starts with an ASCII character.
         [1..=0x7f, 0, ..] => utf16(bytes, u16::from_le_bytes),
         [0, 1..=0x7f, ..] => utf16(bytes, u16::from_be_bytes),
         [0xef, 0xbb, 0xbf, rest @ ..] => utf8(rest),

@@ -1,4 +1,4 @@
-//! Arenas on real stores.
+//! Tests of arenas against real Postgres and Redis processes.
 
 use crate::common;
 
@@ -261,7 +261,7 @@ async fn a_reader_can_neither_change_data_nor_read_files() {
         let error = sqlx::query(sql).execute(&mut *transaction).await.expect_err(sql);
         assert_eq!(error.as_database_error().and_then(|error| error.code()).as_deref(), Some(code), "{sql}: {error}");
     }
-    // The reader may not write either after turning off its read-only default.
+    // The read-only role cannot write even after it turns off `default_transaction_read_only`.
     sqlx::query("set default_transaction_read_only = off").execute(&mut reader).await.unwrap();
     let denied = sqlx::query("delete from schedules").execute(&mut reader).await.unwrap_err();
     assert!(denied.to_string().contains("permission denied"), "{denied}");

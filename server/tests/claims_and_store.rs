@@ -67,7 +67,7 @@ fn values(row: &PgRow) -> Vec<Param> {
     (0..row.columns().len()).map(value).collect()
 }
 
-/// Run the test on random series, with a real Postgres.
+/// Runs a property test with random statement sequences against a real Postgres.
 fn check<T: std::fmt::Debug, F: Future<Output = Result<(), TestCaseError>>>(
     series: impl Strategy<Value = Vec<T>>,
     run: impl Fn(Shared, Vec<T>) -> F,
@@ -90,7 +90,7 @@ fn check<T: std::fmt::Debug, F: Future<Output = Result<(), TestCaseError>>>(
     }
 }
 
-/// The arena that all series share.
+/// The arena that all cases of a property test share.
 #[derive(Clone)]
 struct Shared(std::rc::Rc<RefCell<Option<Arena>>>);
 

@@ -1,4 +1,4 @@
-//! Tests of the control plane: stored data survives, and only one server uses it.
+//! Tests of the control plane: its data survives a restart, and only one server can open it at a time.
 
 use crate::common;
 

@@ -1,5 +1,6 @@
-//! Grades known answers to the exercises that run on a store: right ones must pass, and wrong ones must fail in the
-//! expected schedule and for the expected reason. The answers are in `locks/src/homework/{exercise}/answers.toml`.
+//! Grades sample submissions for the exercises that run on Postgres or Redis. Correct submissions must pass. Wrong ones
+//! must fail the expected test schedule for the expected reason. The samples are in
+//! `locks/src/homework/{exercise}/answers.toml`.
 
 use crate::common;
 
@@ -40,14 +41,14 @@ pub(crate) use test_store_exercises;
 
 test_store_exercises!(check_answers);
 
-/// The number of answers that are graded at the same time. A lab grades no more.
+/// The number of submissions to grade concurrently. This matches the lab's own limit.
 const CONCURRENT: usize = 2;
 
 /// The content of `answers.toml`.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Answers {
-    /// The result of the exercise's starter.
+    /// The expected grading result of the exercise's starter code.
     starter: String,
     right: Vec<Right>,
     wrong: Vec<Wrong>,
@@ -58,7 +59,7 @@ struct Answers {
 struct Right {
     name: String,
     text: String,
-    /// The oldest major version of Redis that has the commands of this answer.
+    /// The oldest major version of Redis that supports the commands in this submission.
     redis: Option<u32>,
 }
 
@@ -67,14 +68,14 @@ struct Right {
 struct Wrong {
     name: String,
     text: String,
-    /// The first schedule in which the answer fails.
+    /// The first test schedule that the submission fails.
     schedule: String,
     reason: Option<String>,
-    /// The store's error code, for answers that the store refuses.
+    /// The expected error code, if Postgres or Redis rejects the submission.
     code: Option<String>,
 }
 
-/// An answer with its expected result, as [`summary`] writes it.
+/// A submission and its expected result, in the format of [`summary`].
 struct Case {
     name: String,
     text: String,
@@ -113,7 +114,7 @@ async fn check_answers(exercise: &'static Exercise, answers: &str) {
     assert!(differences.is_empty(), "{}", differences.join("\n"));
 }
 
-/// Grades an answer. Returns a description if the result is not the expected one.
+/// Grades a submission. Returns a description of the mismatch if the result is unexpected.
 async fn difference(lab: &Arc<Lab>, exercise: &'static Exercise, case: Case) -> Option<String> {
     let Case { name, text, expected } = case;
     let graded = grade(lab, exercise, text.as_bytes()).await;
@@ -123,7 +124,7 @@ async fn difference(lab: &Arc<Lab>, exercise: &'static Exercise, case: Case) -> 
         assert!(failure.steps.contains("[[step]]"), "{}", failure.steps);
         let message = format!("{} {} {}", failure.why, failure.expected, failure.observed);
         assert!(!["Some(", "None", "Entry {"].iter().any(|word| message.contains(word)), "{name}: {message}");
-        // The explanation must not talk about something that the answer does not contain.
+        // The feedback may mention `now()` only if the submission uses it.
         assert!(text.contains("now()") || !message.contains("now()"), "{name}: {message}");
     }
     let details = match &graded {
@@ -134,7 +135,7 @@ async fn difference(lab: &Arc<Lab>, exercise: &'static Exercise, case: Case) -> 
     (found != expected).then(|| format!("{name}: {found} instead of {expected} ({details})"))
 }
 
-/// The result in a few words, such as `passed` or `waited in 3`.
+/// Summarizes a grading result, for example as `passed` or `<reason> in <schedule>`.
 fn summary(graded: &Graded) -> String {
     match graded {
         Graded::Passed { .. } => "passed".to_owned(),

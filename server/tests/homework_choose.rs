@@ -1,4 +1,4 @@
-//! Grades known answers to exercise `choose`, whose scenarios run in a real lab, and exercise `redlock` on real nodes.
+//! Grades sample submissions for the exercises `choose` and `redlock` against real stores.
 
 use crate::common;
 
@@ -6,7 +6,7 @@ use common::{data_dir, lab};
 use futures_util::{StreamExt, stream};
 use locks::homework::{Graded, choose, exercise};
 
-/// The model answer with another choice for one story.
+/// Returns the reference solution of `choose`, with the settings in section `[story<N>]` replaced.
 fn with(story: usize, strategy: &str, guard: &str, lease_ms: u64, renew: bool) -> String {
     let head = format!("[story{story}]\n");
     let (before, rest) = choose::EXERCISE.model.split_once(&head).unwrap();

@@ -1,5 +1,6 @@
-//! `aegis grade` prints a failure as a scenario file. Playing that file with `aegis run` must find the same violation.
-//! This is checked for all known wrong answers, also with the file that is exported from the stored run.
+//! `aegis grade` prints a failure as a scenario file. Replaying that file with `aegis run` must find the same
+//! violation. These tests check this for every wrong sample submission, and also for the scenario exported from its
+//! stored run.
 
 use crate::common;
 use crate::homework::test_store_exercises;
@@ -24,7 +25,7 @@ async fn run(lab: &Lab, scenario: &Scenario) -> Finished {
     run_scenario(lab, scenario, None, &CancellationToken::new()).await
 }
 
-/// The number of answers that are checked at the same time.
+/// The number of submissions to check concurrently.
 const CONCURRENT: usize = 3;
 
 #[derive(Deserialize)]
@@ -32,7 +33,7 @@ struct Answers {
     wrong: Vec<Wrong>,
 }
 
-/// Answers without a reason are refused by the store. There is no schedule to print for them.
+/// A wrong sample submission. `reason` is `None` if the store rejects the code, which leaves no scenario to replay.
 #[derive(Deserialize)]
 struct Wrong {
     name: String,
@@ -51,7 +52,7 @@ async fn failure(lab: &Arc<Lab>, exercise: &'static Exercise, text: &str) -> Fai
     }
 }
 
-/// Returns a description if the file does not find the same violation.
+/// Grades a wrong submission and replays its failure. Describes the mismatch if the violation is not reproduced.
 async fn difference(lab: &Arc<Lab>, exercise: &'static Exercise, wrong: &Wrong) -> Option<String> {
     let failure = failure(lab, exercise, &wrong.text).await;
     let printed = read(&failure.steps);

@@ -1,4 +1,4 @@
-//! Submissions that misbehave: endless loops, huge answers, forbidden functions. Each must end soon with a clear
+//! Tests of hostile submissions: endless loops, huge outputs, forbidden functions. Each must end quickly with a clear
 //! result, leave no process, file or folder behind, and not affect the next submission.
 
 use crate::common;

@@ -21,7 +21,7 @@ async fn a_failure_is_stored_as_a_run() {
     assert!(failure.evidence.is_empty());
     let log = run_store.log(&run).await.unwrap();
     assert!(log.is_ended() && failure.at < log.newest());
-    // The run of the failure can be displayed like every other run.
+    // The run of a failed submission can be displayed like any other run.
     let stage = Stage::of(log.after(0).iter().map(|event| &**event));
     assert_eq!((stage.trouble.map(|(seq, _)| seq), stage.replicas.len()), (Some(failure.at), 3));
     assert_eq!(stage.wire.rows.len(), 1, "the command that A sent");
@@ -37,7 +37,7 @@ async fn a_failure_is_stored_as_a_run() {
     let control = lab.control().await.unwrap();
     assert_eq!(control.submission("ann", id).await.unwrap().unwrap().graded, stored_result);
     assert!(control.submission("bob", id).await.unwrap().is_none(), "the submission belongs to another learner");
-    // The result stays when the run is deleted.
+    // Deleting the run keeps the submission's grade.
     run_store.delete("ann", &run).await.unwrap();
     let Graded::Failed(failure) = control.submission("ann", id).await.unwrap().unwrap().graded else { panic!() };
     assert_eq!((failure.run, failure.schedule.as_str()), (None, "3"));

@@ -1,4 +1,4 @@
-//! Grades known answers to exercise `break`, whose moves run in a real lab.
+//! Grades sample submissions for the exercise `break`. Each lists moves that are played against real replicas.
 
 use crate::common;
 
@@ -6,7 +6,7 @@ use common::{data_dir, lab};
 use futures_util::{StreamExt, stream};
 use locks::homework::{Graded, break_it, exercise};
 
-/// The model answer with other moves for some parts.
+/// Returns the reference solution of `break`, optionally with different moves for part 1 or part 2.
 fn with(part1: Option<&str>, part2: Option<&str>) -> String {
     let part1 = part1.unwrap_or(r#""A until effect", "elapse", "B done", "A done""#);
     let part2 = part2.unwrap_or(r#""hold A 1 2", "A until effect", "jump 3", "B done", "A done""#);

@@ -1,4 +1,5 @@
-//! Right answers to `choose` that differ from the model, and answers to `redlock` that are confirmed on real nodes.
+//! Tests that `choose` accepts correct submissions that differ from the reference solution. Also checks submissions for
+//! `redlock` against real Redis nodes.
 
 use crate::common;
 
@@ -6,7 +7,7 @@ use common::{data_dir, lab};
 use locks::homework::{Graded, choose, exercise, redlock};
 use server::homework::grade;
 
-/// A choice for one story: strategy, guard, lease in milliseconds, and whether it is renewed.
+/// The settings for one case of the exercise: strategy, guard, lease in milliseconds, and whether to renew the lease.
 type Choice = (&'static str, &'static str, u64, bool);
 
 fn answer(choices: [Choice; 6]) -> String {

@@ -48,7 +48,7 @@ async fn lab_works_from_the_deb() {
     assert!(depends.contains("postgresql") && depends.contains("redis-server"), "{depends}");
     output_of(Command::new("dpkg-deb").arg("--raw-extract").arg(&deb).arg(root.path()));
 
-    // The package's script finds only fake programs, so it creates no real user.
+    // Put only fake programs in `PATH`, so that the package's install script creates no real user.
     let fakes = empty_folder();
     for (name, script) in [("getent", "exit 2"), ("adduser", "echo adduser \"$@\""), ("systemctl", "")] {
         let path = fakes.path().join(name);
@@ -93,7 +93,7 @@ fn check_unit(path: &Path) {
     assert!(unit.contains("\nUser=aegis\n") && unit.contains("\nExecStart=aegis serve\n"), "{unit}");
 }
 
-/// A command as a new user runs it: in the home folder, without settings, and not as root.
+/// Builds a command that mimics a first-time user: run from the home folder, without settings, and not as root.
 fn as_new_user(program: &Path, subcommand: &str, home: &Path) -> Command {
     let mut command = Command::new(program);
     command.args([subcommand, "--port", "0"]).current_dir(home).env_clear().env("HOME", home);
@@ -130,7 +130,7 @@ async fn check_program(program: &Path) {
     assert!(learner.page("/homework").contains(&format!("1 of {} passed", EXERCISES.len())));
 }
 
-/// Starts the first scene without a prediction. The page plays it, and then reports the run as seen.
+/// Completes the first lesson task by skipping the prediction and letting the scene play to its end.
 async fn complete_first_task(chrome: &Chrome, learner: &Learner<'_>) {
     let is_done = || learner.page("/api/lesson/progress").contains("1/a/done");
     chrome.client.goto(&format!("{}/lesson/1", learner.lab.url)).await.unwrap();

@@ -1,4 +1,4 @@
-//! Errors on the user's machine are reported with helpful messages.
+//! Tests that problems with the local installation or configuration produce helpful error messages.
 
 use crate::common;
 
@@ -55,7 +55,7 @@ fn old_redis() -> String {
     std::thread::spawn(move || {
         let (mut connection, _) = listener.accept().unwrap();
         let mut lines = BufReader::new(connection.try_clone().unwrap()).lines().map_while(Result::ok);
-        // A command begins with its number of words. Each word has two lines: its length and its text.
+        // A RESP command starts with its argument count. Each argument then takes two lines: its length and its text.
         while let Some(words) = lines.next() {
             let words: usize = words.strip_prefix('*').unwrap().parse().unwrap();
             lines.by_ref().take(2 * words).for_each(drop);

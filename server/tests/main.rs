@@ -1,5 +1,5 @@
-//! The integration tests on the real stores of this machine, in one program, so that it is linked once. Add each new
-//! file to the list below. The browser tests are a separate program, because they need the built page.
+//! Integration tests against the locally installed stores. They form one binary to save link time, so add each new file
+//! to the list below. The browser tests are a separate binary, because they need the built frontend.
 
 mod common;
 

@@ -34,7 +34,7 @@ fn every_cell_has_the_expected_result() {
     }
     let json: Value = serde_json::from_slice(&output.stdout).unwrap();
     let cells = json["cells"].as_array().unwrap();
-    // With this exit status, other cells may differ or be missing because the lab failed.
+    // The exit status for inconclusive cells can hide wrong or missing cells, so check for both.
     assert_eq!(cells.len(), faults::ALL.len() * strategy::ALL.len(), "{}", output_text(&output));
     let differing: Vec<&Value> = cells.iter().filter(|cell| cell["differs"] == true).collect();
     assert!(differing.is_empty(), "{differing:?}");
@@ -45,7 +45,7 @@ fn every_cell_has_the_expected_result() {
     }
 }
 
-/// Postgres ends an idle transaction after three leases.
+/// A row lock protects a paused holder only for three lease durations. Then Postgres ends the idle transaction.
 #[test]
 fn lock_that_holds_for_a_limited_time_has_a_limit() {
     let output = matrix(&["--strategies", "pg-row-lock", "--faults", "pause-past-lease", "--json"]);

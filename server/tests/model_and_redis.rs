@@ -154,7 +154,7 @@ fn keys_in_model(store: &KeyLockModel, now: At) -> Keys {
     all
 }
 
-/// The text of an error depends on the version of Redis.
+/// Strips the message from an error reply, because the wording depends on the Redis version.
 fn without_message(reply: Reply) -> Reply {
     match reply {
         Reply::Refused { code, .. } => Reply::Refused { code, message: String::new() },

@@ -1,5 +1,5 @@
-//! Tests of the scenario files in `server/scenarios`: every file is valid and holds, every broken mutant is caught, and
-//! every helpful variant is needed by a file.
+//! Tests of the scenario files in `server/scenarios`. Every file must parse and meet its expectations. Every broken
+//! strategy variant must fail a scenario, and every other variant must be required by one.
 
 use crate::common;
 
@@ -94,7 +94,7 @@ fn every_broken_mutant_is_caught() {
     }
 }
 
-/// Every variant that is not broken is needed: at least one file fails without the variant.
+/// For each variant that improves a strategy, at least one scenario must fail without that variant.
 #[test]
 fn every_helpful_variant_is_needed_by_a_file() {
     let files = files();
@@ -110,7 +110,7 @@ fn every_helpful_variant_is_needed_by_a_file() {
         .map(|(path, name)| Changed { path, strategy: StrategyName { mutant: None, ..name }, parts: Vec::new() })
         .collect();
     for (changed, outcome, report) in run_changed(&without) {
-        // Without its variant, a file may wait for something that never happens. Its run is then inconclusive.
+        // Under the base strategy, a scenario may wait for an event that never happens. The run is then inconclusive.
         assert!(matches!(&outcome[..], "held" | "failed" | "inconclusive"), "{changed:?}:\n{report:#}");
         if outcome == "failed" {
             let with = read(changed.path).setup.strategy.to_string();
@@ -120,7 +120,7 @@ fn every_helpful_variant_is_needed_by_a_file() {
     assert_eq!(not_needed, [""; 0], "no file needs these variants");
 }
 
-/// A file to run with another strategy and with these broken parts.
+/// A scenario file, and the strategy and deliberately broken components to substitute when running it.
 #[derive(Debug)]
 struct Changed<'a> {
     path: &'a PathBuf,
@@ -128,7 +128,7 @@ struct Changed<'a> {
     parts: Vec<String>,
 }
 
-/// Runs the changed files. Returns the outcome of each, and its whole report.
+/// Runs each scenario with its overrides. Returns the outcome and the JSON report of each run.
 fn run_changed<'a>(all: &'a [Changed<'a>]) -> Vec<(&'a Changed<'a>, String, Value)> {
     assert!(!all.is_empty());
     let folder = common::data_dir();

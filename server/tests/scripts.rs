@@ -11,7 +11,7 @@ const BASIC_PROGRAMS: [&str; 19] = [
     "realpath", "rm", "sed", "sort", "tail",
 ];
 
-/// A folder with the basic programs and the fake ones of a test.
+/// A simulated system: a folder to use as `PATH`, with basic Unix tools and a test's fake programs.
 struct System(tempfile::TempDir);
 
 impl System {
@@ -59,7 +59,7 @@ fn ubuntu_2204_gets_instructions_for_a_newer_redis_and_a_browser() {
     let said = System::with(&common).error_of("run");
     assert!(said.contains("Redis 6.2 or newer.") && said.contains("packages.redis.io"), "{said}");
 
-    // The old version is installed, and the browser is a snap.
+    // An outdated Redis is installed, and Chromium is a snap package.
     let snap = "exec /snap/bin/chromium \"$@\"";
     let old = [("redis-server", "echo 'Redis server v=6.0.16 sha=00000000:0'"), ("chromium-browser", snap)];
     let system = System::with(&[&common[..], &old].concat());
@@ -81,7 +81,8 @@ fn system_without_a_package_manager_gets_the_required_version() {
 fn redis_62_is_accepted() {
     let good = [CARGO, POSTGRES, ("initdb", ""), ("cc", ""), ("redis-server", "echo 'Redis server v=6.2.5'")];
     let said = System::with(&good).error_of("run");
-    // The build began: with the page or, if that is built already, with the program.
+    // The script must have reached the build. It builds the frontend first, or the server if the frontend is up to
+    // date.
     let has_begun = said.contains("compiler for wasm32") || said.contains("cargo was called");
     assert!(has_begun && !said.contains("Redis"), "{said}");
 }

@@ -1,4 +1,4 @@
-//! Tests of arenas on shared stores (`AEGIS_POSTGRES_URL`, `AEGIS_REDIS_URLS`). The shared stores are those of another lab.
+//! Tests of arenas on shared stores (`AEGIS_POSTGRES_URL`, `AEGIS_REDIS_URLS`). A second lab provides those stores.
 
 use crate::common;
 
@@ -66,7 +66,7 @@ async fn arenas_are_isolated_and_cleaned_up_even_after_a_crash() {
     assert_eq!(rows, 0);
     let mut node = one.connect_redis(1).await.unwrap();
     redis::cmd("SET").arg(format!("{}lock", one.key_prefix())).arg("t").query_async::<()>(&mut node).await.unwrap();
-    // A reader can read its own arena, but not the other's.
+    // The read-only role can read its own arena, but no other arena.
     let mut reader = one.reader_options().connect().await.unwrap();
     let rows: i64 = sqlx::query_scalar("select count(*) from lock_epochs").fetch_one(&mut reader).await.unwrap();
     assert_eq!(rows, 1);
@@ -100,7 +100,7 @@ async fn arenas_are_isolated_and_cleaned_up_even_after_a_crash() {
     host_lab.close().await;
 }
 
-/// Postgres refuses to drop a template database. Here this stands for a store that is too busy to answer.
+/// Simulates a busy store by marking the arena's database as a template, which Postgres refuses to drop.
 #[tokio::test]
 async fn arena_that_cannot_be_dropped_is_dropped_later() {
     let data = data_dir();
@@ -115,7 +115,7 @@ async fn arena_that_cannot_be_dropped_is_dropped_later() {
         sqlx::query(statement).execute(&mut postgres).await.unwrap();
     };
 
-    // The lab tries again when it closes.
+    // The lab retries dropping the database when it shuts down.
     let guest = Lab::open(shared.clone()).await.unwrap();
     let arena = guest.arena(&BTreeMap::new()).await.unwrap();
     let name = arena.postgres_login().database;
@@ -126,14 +126,14 @@ async fn arena_that_cannot_be_dropped_is_dropped_later() {
     guest.close().await;
     assert_eq!(names(&host).await, (vec![], vec![], vec![]));
 
-    // If that fails, the next lab does it.
+    // If the retry at shutdown fails too, the next lab drops the database at start-up.
     let guest = Lab::open(shared.clone()).await.unwrap();
     let arena = guest.arena(&BTreeMap::new()).await.unwrap();
     let name = arena.postgres_login().database;
     refuse(&name, true).await;
     arena.close().await;
     guest.close().await;
-    // The lock on the lab's folder ends with the lab, as at the end of its process.
+    // Dropping the lab releases the lock on its folder, as a process exit would.
     drop(guest);
     assert_eq!(names(&host).await.0, [name.as_str()]);
     refuse(&name, false).await;
@@ -179,7 +179,7 @@ async fn faults_on_store_processes_are_not_applicable() {
     host_lab.close().await;
 }
 
-/// The server is made to report an old version, by a function that Postgres finds before its own.
+/// Fakes an old Postgres by shadowing the built-in function that reports the version.
 #[tokio::test]
 async fn postgres_that_is_too_old_is_refused() {
     let data = data_dir();
@@ -201,7 +201,7 @@ async fn postgres_that_is_too_old_is_refused() {
     host_lab.close().await;
 }
 
-/// By default Redis sends no keyspace notifications. Some servers are set to evict keys.
+/// Covers two unsuitable Redis settings: disabled keyspace notifications (the default), and key eviction.
 #[tokio::test]
 async fn unsuitable_settings_of_nodes_are_reported_with_the_fix_and_not_changed() {
     let data = data_dir();

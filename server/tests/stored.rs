@@ -55,7 +55,7 @@ async fn data_of_the_first_release_is_complete() {
     let served = Served::spawn(serve(data.path(), 0).env("DATABASE_URL", &url), data);
     let learner = Learner { lab: &served, cookie: format!("aegis_learner={LEARNER}") };
 
-    // Check the answers and proofs of the lesson.
+    // Check that the learner's lesson progress is unchanged.
     assert_eq!(json(&learner.page("/api/lesson/progress")), json(&stored("progress.json")));
 
     // Check that the run has all its events, and a verdict of the current judge.

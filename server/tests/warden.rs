@@ -1,4 +1,4 @@
-//! Tests that no process of the lab outlives the lab, whichever process dies first, and even if others are stopped.
+//! Tests that no store or replica outlives the lab, even if paused, whether the server or the warden dies first.
 
 use crate::common;
 
@@ -124,11 +124,11 @@ async fn starting_another_program_as_warden_is_an_error() {
     assert_eq!(error, "the warden (/bin/true) could not be started: it did not report that it is ready");
 }
 
-/// Printed by the server below when everything is running.
+/// [`server_to_kill`] prints this prefix once all its processes are running.
 const READY: &str = "ready, warden ";
 const BROKEN: &str = "broken";
 
-/// Prints a line for the test that has started this process.
+/// Prints a line to standard error, where the parent test process reads it.
 fn print_line(text: &str) {
     use std::io::Write;
     writeln!(std::io::stderr().lock(), "\n{text}").unwrap();

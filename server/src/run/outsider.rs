@@ -1,5 +1,5 @@
-//! Sends statements and commands to the stores as a client that is not a replica: those of a script, and those that
-//! cause a fault. Each is logged word for word, with the store's answer.
+//! Sends SQL and Redis commands directly to the stores, bypassing the replicas. Scenario steps and fault injection use
+//! this module. Each command is logged verbatim with its reply.
 
 use std::time::Duration;
 
@@ -15,12 +15,12 @@ use crate::stores::{reader, redis_node};
 /// How long a statement may take.
 pub const TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Logs a statement and its answer.
+/// Records a command and the store's reply in the event log.
 pub fn note(env: &Environment, to: Endpoint, text: impl Into<String>, answer: impl Into<String>) {
     env.recorder.note(Kind::Outsider { to, text: text.into(), answer: answer.into() });
 }
 
-/// Connects to a Redis node or to its replica directly, without a link that faults could disturb.
+/// Connects directly to a Redis node or to its replica, so link faults do not affect the connection.
 pub async fn connect(env: &Environment, to: Endpoint) -> Result<MultiplexedConnection, ActError> {
     env.stores.check_runs(to)?;
     match to {
@@ -62,7 +62,8 @@ pub async fn redis(env: &Environment, to: Endpoint, words: &[&str]) -> Result<Va
     }
 }
 
-/// If the node refused the command, the command is wrong. If the node did not answer, the run is inconclusive.
+/// Classifies a Redis error. A timeout or connection error makes the run inconclusive. Any other error means that the
+/// command is invalid.
 pub fn refused(command: &str, error: &redis::RedisError) -> ActError {
     let text = format!("{command:?}: {error}");
     let is_temporary = error.is_timeout() || error.is_io_error() || error.is_connection_dropped();

@@ -13,15 +13,15 @@ use super::error::ActError;
 use super::outsider;
 use crate::clock::now_us;
 
-/// How long the first replication may take.
+/// The timeout for a Redis replica's initial sync.
 const COPY_LIMIT: Duration = Duration::from_secs(10);
 /// How long one `WAIT` command waits for the replica's acknowledgement.
 const ACKNOWLEDGE_LIMIT: Duration = Duration::from_millis(100);
-/// How often the state is checked, because Redis sends no notification when the copy is complete.
+/// How often to poll the initial sync. Redis sends no notification when the sync completes.
 const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
-/// Gives a node a replica, if it has none, and waits until the node counts it as connected. That can be a second after
-/// the copy is complete, and a `WAIT` command before that would not be acknowledged.
+/// Starts a replica for a Redis node that has none, and waits until the primary reports the replica as connected. This
+/// can take a second longer than the initial sync. Until then, `WAIT` would get no acknowledgement.
 pub async fn ready(env: &Environment, node: u8) -> Result<(), ActError> {
     if env.arena.store(Endpoint::RedisReplica(node)).is_some() {
         return Ok(());
@@ -42,7 +42,7 @@ pub async fn ready(env: &Environment, node: u8) -> Result<(), ActError> {
     Ok(())
 }
 
-/// Makes the process at the replica's endpoint replicate the process at the primary's endpoint.
+/// Sends `REPLICAOF` to the node's Redis replica, so that it follows the current primary over a link.
 async fn follow(env: &Environment, node: u8) -> Result<(), ActError> {
     let primary =
         env.arena.upstream(Endpoint::Redis(node)).ok_or(ActError::NotApplicable("replicas of shared Redis nodes"))?;
@@ -67,7 +67,8 @@ async fn is_counted(env: &Environment, node: u8) -> Result<bool, ActError> {
     Ok(replicas > 0)
 }
 
-/// Promotes the replica of a node. Returns when all lab replicas that can reach the new primary have reconnected.
+/// Promotes the Redis replica of a node to primary. Waits until every scheduler replica that can reach the new primary
+/// has reconnected.
 pub async fn fail_over(env: &Environment, node: u8) -> Result<(), ActError> {
     let (old, new) = (Endpoint::Redis(node), Endpoint::RedisReplica(node));
     let name = old.to_string();
@@ -100,7 +101,7 @@ pub async fn fail_over(env: &Environment, node: u8) -> Result<(), ActError> {
     Ok(())
 }
 
-/// Disconnects clients that are connected directly and not through a link. They then reconnect to the right process.
+/// Disconnects the clients that bypass the links, so that they reconnect to the new primary.
 async fn disconnect(env: &Environment, endpoint: Endpoint) -> Result<(), ActError> {
     let mut connection = outsider::connect(env, endpoint).await?;
     for kind in ["pubsub", "normal"] {

@@ -31,12 +31,11 @@ use crate::warden::{Exit, Process};
 const READY_LIMIT: Duration = Duration::from_secs(30);
 /// How long a replica may take to shut down before it is killed.
 const SHUTDOWN_LIMIT: Duration = Duration::from_secs(2);
-/// How long the last messages of an ended replica may take to arrive.
+/// How long to wait for in-flight network messages after a replica has exited.
 const DELIVERY_LIMIT: Duration = Duration::from_secs(2);
-/// How long reading the remaining output of an ended process may take.
+/// The timeout for draining a replica's standard output after it has exited.
 const DRAIN_LIMIT: Duration = Duration::from_secs(5);
 
-/// The replicas of one run.
 pub struct Replicas {
     arena: Arc<Arena>,
     links: Links,
@@ -55,7 +54,7 @@ struct Handle {
     incarnation: u32,
     process: Process,
     control: mpsc::UnboundedSender<Control>,
-    /// Set before the process is ended on purpose, so that its end does not count as a crash.
+    /// Set before a deliberate kill or shutdown, so that the exit is not reported as a crash.
     ending: Arc<AtomicBool>,
     /// Becomes true when the process is gone and all its output is in the log.
     over: watch::Receiver<bool>,
@@ -74,8 +73,8 @@ impl Replicas {
         Replicas { arena, links, stores, recorder, state_watch, traffic, handles, incarnations }
     }
 
-    /// Starts a replica and waits until it is ready. Does not wait if a store is down or its link is cut or held,
-    /// because the replica cannot become ready then.
+    /// Starts a replica and waits until it is ready. Skips the wait if a store is down or unreachable, because the
+    /// replica cannot become ready then.
     pub async fn start(&self, name: &str, setup: &Setup) -> Result<(), ActError> {
         let incarnation = self.next_incarnation(name);
         let ports = self.links.add(name).map_err(ActError::lab)?;
@@ -151,7 +150,7 @@ impl Replicas {
         Err(ActError::Inconclusive(format!("{names} did not apply the new set-up within {READY_LIMIT:?}")))
     }
 
-    /// Did the replica end because it refused its set-up? Its reason is in the log.
+    /// Whether the replica exited because it rejected its set-up. If so, the replica has already logged the reason.
     fn has_refused(&self, name: &str) -> bool {
         let exit = self.lock().get(name).and_then(|handle| handle.process.exit());
         exit == Some(Exit::Status(i32::from(REFUSED)))
@@ -170,8 +169,8 @@ impl Replicas {
         }
     }
 
-    /// Pauses a replica and waits until all its threads are stopped. Returns the times of the request and of the
-    /// confirmation.
+    /// Pauses a replica and waits until all its threads are stopped. Returns two timestamps: when the pause was
+    /// requested, and when it was confirmed.
     pub async fn pause(&self, name: &str) -> Result<(u64, u64), ActError> {
         let handle = self.handle(name)?;
         let asked_us = clock::now_us();
@@ -181,15 +180,14 @@ impl Replicas {
         Ok((asked_us, seen_us))
     }
 
-    /// Continues a paused replica.
     pub async fn resume(&self, name: &str) -> Result<(), ActError> {
         let handle = self.handle(name)?;
-        // Record this first, so that everything that the replica writes afterwards has a later time.
+        // Log the resume before sending `SIGCONT`, so that the replica's next events have later timestamps.
         self.note(name, &handle.process, handle.incarnation, ProcessState::Continued);
         handle.process.cont().await.map_err(ActError::lab)
     }
 
-    /// Kills a replica and waits until all its output is in the log. Returns the time of the request.
+    /// Kills a replica and waits until all its output is in the log. Returns the time at which the kill was requested.
     pub async fn kill(&self, name: &str) -> Result<u64, ActError> {
         let handle = self.handle(name)?;
         handle.ending.store(true, Ordering::Release);
@@ -199,7 +197,7 @@ impl Replicas {
         Ok(asked_us)
     }
 
-    /// Shuts a replica down, so that it can release its locks, and removes it with its links.
+    /// Shuts a replica down gracefully, so that it can release its locks. Then removes the replica and its links.
     pub async fn remove(&self, name: &str) -> Result<(), ActError> {
         let handle = self.handle(name)?;
         handle.ending.store(true, Ordering::Release);
@@ -217,7 +215,7 @@ impl Replicas {
         Ok(())
     }
 
-    /// Waits until the last messages of ended replicas have arrived, unless their links hold them back.
+    /// Waits until the in-flight messages of exited replicas are delivered. Ignores messages that a link fault blocks.
     async fn wait_delivered(&self, names: &[String]) {
         let all = names.iter().map(|name| self.links.wait_until_delivered(name));
         if timeout(DELIVERY_LIMIT, join_all(all)).await.is_err() {
@@ -293,7 +291,7 @@ impl Replicas {
     }
 }
 
-/// Writes control messages to a replica's standard input until it is gone or removed.
+/// Writes control messages to a replica's standard input until the replica exits or is removed.
 async fn write_controls(mut input: pipe::Sender, mut messages: mpsc::UnboundedReceiver<Control>) {
     while let Some(control) = messages.recv().await {
         let mut line = match serde_json::to_vec(&control) {
@@ -321,7 +319,7 @@ struct Listener {
 }
 
 impl Listener {
-    /// Records all output of the process, and then that it is gone.
+    /// Logs each event that the replica writes, and finally the replica's exit.
     async fn listen(&self, output: pipe::Receiver) {
         let gone = async {
             let exit = self.process.exited().await;

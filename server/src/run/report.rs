@@ -1,5 +1,5 @@
-//! The output of `aegis run`, as text and as JSON: the result of a run, the figures of its verdict, and each
-//! expectation with the observed value and the first event that broke it.
+//! Renders the report of `aegis run` as text or JSON. A report shows the run's outcome and the judge's counts. For each
+//! expectation, it shows the observed value and the first event that violated the expectation.
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Display, Write};
@@ -41,8 +41,8 @@ fn write_text(out: &mut String, file: &str, run: &Finished) -> fmt::Result {
     Ok(())
 }
 
-/// The strategies and guards of a run, as the text after its name. Empty for a schedule of homework, which runs the
-/// learner's answer.
+/// Formats the suffix of a run's heading, such as ` under pg-lease, guard none`. Empty for homework, which runs the
+/// learner's submission instead of a strategy.
 pub fn conditions(scenario: &Scenario) -> String {
     if scenario.homework.is_some() {
         return String::new();
@@ -74,11 +74,11 @@ pub fn json(file: &str, run: &Finished) -> Value {
     })
 }
 
-/// Why a run without expectations has no result.
+/// The note printed for a run whose scenario has no expectations.
 const NO_EXPECTATIONS: &str =
     "the scenario has no expectations, so this run proves nothing; add them under [expect] (see aegis format)";
 
-/// Why a run without gates has no result.
+/// The note printed for a run that has no expectations and does not use gates to force the order of events.
 const NO_GATES: &str = "without gates the timing is random, so this run proves nothing";
 
 /// If a replica has more outcomes than this, they are counted instead of listed.
@@ -125,7 +125,7 @@ fn figures(verdict: &Verdict) -> impl Display {
     text
 }
 
-/// The outcomes in order, or the number of each if there are many.
+/// Lists the outcomes of a replica's attempts. A long list is summarized as one count per outcome.
 fn outcomes_in_words(outcomes: &[LockOutcome]) -> String {
     if outcomes.len() <= MAX_LISTED_OUTCOMES {
         return outcomes.iter().map(|outcome| outcome.name()).collect::<Vec<_>>().join(", ");

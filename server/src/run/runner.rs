@@ -35,7 +35,7 @@ pub enum Outcome {
     BadScenario(String),
     /// A time limit ran out or a precondition was not met, so the run proves nothing.
     Inconclusive(String),
-    /// The scenario needs something that shared stores cannot do.
+    /// The scenario needs a feature that shared stores do not support, such as killing a store.
     NotApplicable(String),
     /// The lab itself failed.
     LabFailed(String),
@@ -43,7 +43,6 @@ pub enum Outcome {
     Interrupted,
 }
 
-/// A finished run.
 #[derive(Clone, Debug)]
 pub struct Finished {
     pub scenario: Scenario,
@@ -55,7 +54,7 @@ pub struct Finished {
     pub events: Vec<Arc<Event>>,
 }
 
-/// A function that runs a scenario: [`run_cancellable`], or one that supports further kinds of scenarios.
+/// The signature of [`run_cancellable`]. Lets callers substitute a runner for other scenarios, such as homework.
 pub type RunScenario =
     for<'a> fn(&'a Lab, &'a Scenario, Option<String>, &'a CancellationToken) -> BoxFuture<'a, Finished>;
 
@@ -81,7 +80,7 @@ pub async fn run_cancellable(
         return not_started(scenario, Outcome::Interrupted);
     }
     if scenario.homework.is_some() {
-        // The steps of homework are not actions of a run. See `homework::run_scenario`.
+        // Homework scenarios have their own kinds of steps, which only `homework::run_scenario` can execute.
         let text = "this is a homework schedule, which only `aegis run` can play";
         return not_started(scenario, Outcome::BadScenario(text.to_owned()));
     }
@@ -126,7 +125,7 @@ pub async fn run_cancellable(
     Finished { scenario: scenario.clone(), outcome, verdict, checks, events }
 }
 
-/// An error if a replica has an unknown time zone: Postgres would refuse its sessions.
+/// Returns an error message if a replica has an unknown time zone. Postgres would refuse that replica's connections.
 fn unknown_zone(scenario: &Scenario) -> Option<String> {
     scenario.setup.replica.iter().find_map(|(name, own)| {
         let zone = own.time_zone.as_ref()?;
@@ -136,7 +135,7 @@ fn unknown_zone(scenario: &Scenario) -> Option<String> {
     })
 }
 
-/// The Redis nodes that need a replica, because a step fails over to it or disturbs its link.
+/// The Redis nodes that need a Redis replica, because the scenario has a failover or a fault on the replication link.
 fn nodes_with_replica(scenario: &Scenario) -> BTreeSet<u8> {
     let of = |action: &Action| match action {
         Action::Failover(Endpoint::Redis(node)) => vec![*node],
@@ -145,8 +144,8 @@ fn nodes_with_replica(scenario: &Scenario) -> BTreeSet<u8> {
     scenario.steps.iter().flat_map(|step| of(&step.action)).collect()
 }
 
-/// Executes all steps and waits for the end of the run. Returns the error that stopped it, if any, and the assertions
-/// that did not hold.
+/// Executes all steps and waits for the run to end. Returns the error that aborted the run, if any, and the failed
+/// assertions.
 async fn play(env: &Environment, scenario: &Scenario) -> (Option<ActError>, Vec<Checked>) {
     let mut failed_asserts = Vec::new();
     for (number, step) in (1..).zip(&scenario.steps) {
@@ -161,7 +160,7 @@ async fn play(env: &Environment, scenario: &Scenario) -> (Option<ActError>, Vec<
                 observed,
                 holds: false,
                 undecided: false,
-                // The event that ends this step contains the difference.
+                // Point to the `step_ended` event, which describes the failed assertion.
                 first_event: Some(env.recorder.log().newest()),
             }),
             Err(error) => return (Some(error), failed_asserts),

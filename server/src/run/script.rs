@@ -1,5 +1,5 @@
-//! Turns the event log of a run into a scenario that repeats it. This is how a live session is saved as a file, and how
-//! it is raced under other strategies. The scenario has no expectations.
+//! Turns the event log of a run into a scenario that replays the run. Used to save a live session as a file, and to
+//! replay a session under other strategies. The scenario has no expectations.
 
 mod replay;
 
@@ -12,7 +12,7 @@ use locks::homework::exercise;
 use locks::scenario::{Expect, Homework, Scenario, Step};
 use locks::setup::Setup;
 
-/// The scenario that repeats the run of this log.
+/// Builds a scenario that replays the logged run.
 pub fn of_log(events: &[Arc<Event>]) -> Scenario {
     let mut scenario = Scenario {
         name: "live".to_owned(),
@@ -44,8 +44,8 @@ pub fn of_log(events: &[Arc<Event>]) -> Scenario {
     scenario
 }
 
-/// The index of the first event after the last reset, or 0. Earlier events do not matter, because a reset empties the
-/// stores. Taking a move back resets the run too. Changes `setup` to the set-up at the time of the reset.
+/// Returns the index of the first event after the last reset, or 0. Earlier events do not matter, because a reset
+/// empties the stores. An undo also resets the run. Updates `setup` to its value at the time of the reset.
 fn start_after_reset(events: &[&Event], skipped: &BTreeSet<u32>, setup: &mut Setup) -> usize {
     let is_reset = |event: &&Event| matches!(&event.kind, Kind::StepBegan { step, action: Action::Reset } if !skipped.contains(step));
     let Some(reset) = events.iter().rposition(is_reset) else { return 0 };
@@ -66,7 +66,7 @@ fn start_after_reset(events: &[&Event], skipped: &BTreeSet<u32>, setup: &mut Set
     reset + 1
 }
 
-/// Steps to leave out: refused actions, waits that ran out of time, and step 0, which no user asked for.
+/// The steps to omit from a replay: refused actions, waits that timed out, and internal steps (number 0).
 fn steps_without_effect(events: &[Arc<Event>]) -> BTreeSet<u32> {
     let mut skipped = BTreeSet::from([0]);
     let mut waiting = BTreeSet::new();
@@ -96,7 +96,8 @@ fn homework_steps(events: &[Arc<Event>]) -> Vec<Action> {
     steps.collect()
 }
 
-/// For a homework run: the exercise, its schedule, and the part of the answer that was executed.
+/// Recovers the exercise, the test schedule and the submitted code from the log of a homework run. Only code that was
+/// executed can be recovered.
 fn homework(events: &[Arc<Event>]) -> Option<Homework> {
     let Kind::Began { tag: Some(tag), .. } = &events.first()?.kind else { return None };
     let (name, schedule) = tag.strip_prefix("homework/")?.split_once('/')?;
@@ -104,7 +105,7 @@ fn homework(events: &[Arc<Event>]) -> Option<Homework> {
         return None;
     }
     let mut runs_the_answer = false;
-    // Sorting by name puts the parts of the answer in their original order.
+    // Sorting by command name restores the original order of the submission's scripts.
     let mut scripts = BTreeMap::new();
     for event in events {
         match &event.kind {

@@ -2,10 +2,9 @@
 //! the store last reported about each lock. The runner, the actions and the observer read this state instead of keeping
 //! their own.
 //!
-//! [`RunState`] is not built on [`locks::log_model`], which collects the history of every attempt. `RunState` follows
-//! the events in the order of their arrival, and keeps only what exists now: processes, and attempts that have not
-//! passed their last gate. It also numbers the gates, and remembers for each attempt the work time that was set when
-//! its slot was fired.
+//! [`RunState`] does not use [`locks::log_model`], which keeps the full history of every attempt. `RunState` applies
+//! events in arrival order, and tracks only processes and active attempts. It also numbers each stop at a gate, and
+//! remembers the work duration that was configured when each slot fired.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 
@@ -18,42 +17,39 @@ use locks::strategy::{self, LockAt};
 
 use crate::protocol::session::NOT_NEEDED;
 
-/// The current state of a run.
 #[derive(Clone, Debug, Default)]
 pub struct RunState {
     /// Every replica that was ever started, by name. Killed and removed replicas have [`ProcessState::Gone`].
     pub replicas: BTreeMap<String, ReplicaState>,
-    /// What the store last reported about each lock that was ever asked for.
+    /// The last observed state of each lock that a replica has requested.
     pub locks: BTreeMap<LockName, ObservedLock>,
     /// The attempt that each token belongs to.
     pub owners: HashMap<Token, AttemptId>,
-    /// The processes of stores. Shared stores have none.
+    /// The process state of each store. Shared stores have no entry.
     pub stores: BTreeMap<Endpoint, ProcessState>,
     /// Where the current strategy keeps its locks.
     pub lock_at: LockAt,
-    /// The current strategy's locks have epochs.
+    /// Whether the current strategy issues epochs (fencing tokens).
     pub has_epochs: bool,
-    /// The lock of the latest `fire`.
+    /// The lock that protects the most recently fired slot.
     pub latest_lock: Option<LockName>,
     setup: Setup,
-    /// How many gates were reached so far. Each stop at a gate gets the next number, because an attempt may reach the
-    /// same gate again.
+    /// Counts the stops at gates. The count gives each stop a unique id, because an attempt may reach a gate twice.
     gates: u64,
 }
 
 #[derive(Clone, Debug, Default)]
 pub struct ReplicaState {
-    /// The number of the replica's process, from 1. Each start gets the next number.
+    /// Counts how often this replica has been started. The first process has number 1.
     pub incarnation: u32,
     pub process: Option<ProcessState>,
-    /// How many `ready` events are still to come: one after the start, and one after each change of the set-up.
+    /// The number of pending `ready` events. A replica sends one after it starts, and one after each set-up change.
     unready: u32,
-    /// The replica's sessions by store and name, including lost ones that it will open again.
+    /// The replica's connections, keyed by store and session name. Includes lost connections that will be reopened.
     pub sessions: BTreeMap<(Endpoint, String), SessionState>,
-    /// The clocks as the replica last reported them, in milliseconds: the offset of the wall clock, and how far the
-    /// lease clock was moved ahead.
+    /// The offsets that the replica last reported, in milliseconds: first of its wall clock, then of its lease clock.
     pub clocks: (i64, u64),
-    /// Slots that were fired to the replica and have not become due.
+    /// Slots that a `fire` action sent to the replica, and that the replica has not yet reported as due.
     pub fired: Vec<Fired>,
     /// The replica's attempts that have no outcome yet or wait at gate `done`.
     pub attempts: BTreeMap<AttemptId, AttemptState>,
@@ -61,17 +57,17 @@ pub struct ReplicaState {
     pub ended: Option<(AttemptId, Outcome)>,
 }
 
-/// A slot that was fired to a replica.
+/// A slot that a `fire` action sent to a replica.
 #[derive(Clone, Debug)]
 pub struct Fired {
     slot: Slot,
-    /// How long the slot's work takes, in microseconds, by the set-up when the slot was fired.
+    /// The work duration that was configured when the slot fired, in microseconds.
     work_us: u64,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
 pub struct SessionState {
-    /// How many sessions of that name are open. There can be two while the set-up is changed.
+    /// The number of open connections with this session name. There can be two during a set-up change.
     pub open: u32,
     /// When the newest session was opened, in microseconds.
     pub opened_us: u64,
@@ -82,13 +78,12 @@ pub struct AttemptState {
     pub slot: Slot,
     /// The lock that the attempt competes for.
     pub lock: LockName,
-    /// The gates at which the attempt waits with their numbers, the earliest first. There can be two, because a renewal
-    /// waits at a gate of its own.
+    /// The gates at which the attempt is waiting, oldest first, each with the id of that stop. There can be two,
+    /// because a lease renewal waits at its own gate.
     pub at: VecDeque<(Gate, u64)>,
     /// How long the attempt's work takes, in microseconds.
     work_us: u64,
-    /// When the attempt's work will end if nothing stops it earlier, in microseconds of the log's clock. `None`: the
-    /// attempt is not at work.
+    /// When the handler is due to finish, in microseconds on the log's clock. `None` if the handler is not running.
     pub works_until_us: Option<u64>,
     pub outcome: Option<Outcome>,
 }
@@ -97,12 +92,12 @@ pub struct AttemptState {
 #[derive(Clone, Debug, Default)]
 pub struct ObservedLock {
     pub state: LockState,
-    /// The holder. `None`: nobody holds it, or the log does not tell who does.
+    /// The attempt that holds the lock. `None` if there is no holder, or the holder is unknown.
     pub owner: Option<AttemptId>,
 }
 
 impl ReplicaState {
-    /// Does the replica's process run? A paused process does not.
+    /// Whether the replica's process is alive and not paused.
     pub fn runs(&self) -> bool {
         matches!(self.process, Some(ProcessState::Started | ProcessState::Continued))
     }
@@ -116,7 +111,7 @@ impl ReplicaState {
         self.process == Some(ProcessState::Stopped)
     }
 
-    /// Are all the replica's sessions with a store open, and were they opened at `since_us` or later?
+    /// Whether all of the replica's sessions with a store are open and no older than `since_us`.
     pub fn has_sessions(&self, endpoint: Endpoint, since_us: u64) -> bool {
         let mut at_store = self.sessions.iter().filter(|((to, _), _)| *to == endpoint);
         at_store.all(|(_, session)| session.open > 0 && session.opened_us >= since_us)
@@ -128,14 +123,14 @@ impl ReplicaState {
             && self.attempts.values().all(|attempt| attempt.outcome.is_some() || !attempt.at.is_empty())
     }
 
-    /// Does the replica have work left, apart from attempts that have an outcome?
+    /// Whether the replica has a pending slot or an unfinished attempt.
     pub fn has_next(&self) -> bool {
         !self.fired.is_empty() || self.attempts.values().any(|attempt| attempt.outcome.is_none())
     }
 }
 
 impl RunState {
-    /// Take the next event, in order of arrival.
+    /// Applies an event to the state. Events must be pushed in arrival order.
     pub fn push(&mut self, event: &Event) {
         match &event.kind {
             Kind::Process { process: ProcessName::Replica(name), incarnation, state, .. } => {
@@ -215,12 +210,12 @@ impl RunState {
                 }
             }
             Kind::SlotDue { attempt, slot, lock, .. } => {
-                // The work time is the one that was set when the slot was fired.
+                // Use the work duration that was configured when the slot fired.
                 let work_us = match replica.fired.iter().position(|fired| fired.slot == *slot) {
                     Some(at) => replica.fired.remove(at).work_us,
                     None => work_us(&self.setup, name),
                 };
-                // Forget finished attempts of that schedule: they have passed gate `done`.
+                // Drop the finished attempts of the same schedule. The new slot has released them from gate `done`.
                 replica.attempts.retain(|_, old| old.outcome.is_none() || old.slot.schedule != slot.schedule);
                 let new = AttemptState {
                     slot: slot.clone(),
@@ -268,12 +263,12 @@ impl RunState {
         }
     }
 
-    /// The state of a store's process. `None`: the store is shared, and its process is not the lab's.
+    /// The state of a store's process. `None` for a shared store, which the lab does not manage.
     pub fn store(&self, endpoint: Endpoint) -> Option<ProcessState> {
         self.stores.get(&endpoint).copied()
     }
 
-    /// Does a store's process run? Always true for shared stores, whose processes the lab does not know.
+    /// Whether a store is alive and not paused. Always true for a shared store, which the lab does not manage.
     pub fn store_runs(&self, endpoint: Endpoint) -> bool {
         !matches!(self.store(endpoint), Some(ProcessState::Stopped | ProcessState::Gone))
     }
@@ -283,7 +278,8 @@ impl RunState {
         stopped.map(|(endpoint, _)| *endpoint).collect()
     }
 
-    /// Whether no running replica waits for a reply: each attempt has finished, waits at a gate, or is working.
+    /// Whether all running replicas have received their replies. This is true if every attempt has finished, is waiting
+    /// at a gate, or is running its handler.
     pub fn has_heard(&self) -> bool {
         let has_reply = |attempt: &AttemptState| {
             attempt.outcome.is_some() || !attempt.at.is_empty() || attempt.works_until_us.is_some()

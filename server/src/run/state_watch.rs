@@ -1,5 +1,5 @@
-//! Waiting until a run reaches a state. All waiters share one [`RunState`], which is brought up to date from the log
-//! when it is read. Waiters check again after each new event, without polling, and every wait has a time limit.
+//! Waits for conditions on the state of a run. All waiters share one [`RunState`], which catches up with the event log
+//! on each read. Each new event wakes the waiters, and every wait has a timeout.
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -16,17 +16,17 @@ pub struct StateWatch {
     current: Mutex<Current>,
 }
 
-/// The state up to an event of a log.
+/// A cached run state and its position in the event log.
 #[derive(Debug)]
 struct Current {
     log: Arc<Log>,
-    /// The last event that the state includes.
+    /// The sequence number of the last applied event.
     seq: u64,
     state: RunState,
 }
 
 impl Current {
-    /// Apply all new events. If the run goes on in a new log, finish the old one first.
+    /// Applies all new events. If the run has rolled over to a new log, drains the old log first.
     fn catch_up(&mut self, log: &Arc<Log>) {
         self.apply_new();
         if !Arc::ptr_eq(&self.log, log) {
@@ -45,13 +45,12 @@ impl Current {
 }
 
 impl StateWatch {
-    /// Follow the log that the recorder writes.
     pub fn new(recorder: Recorder) -> StateWatch {
         let current = Current { log: recorder.log(), seq: 0, state: RunState::default() };
         StateWatch { recorder, current: Mutex::new(current) }
     }
 
-    /// Read the current state.
+    /// Applies all new events, then calls `read` with the run's state.
     pub fn look<T>(&self, read: impl FnOnce(&RunState) -> T) -> T {
         let log = self.recorder.log();
         let mut current = self.current.lock().unwrap_or_else(PoisonError::into_inner);
@@ -59,7 +58,7 @@ impl StateWatch {
         read(&current.state)
     }
 
-    /// Wait until `find` returns a value, and call it again after each event. `None`: the time limit has passed.
+    /// Calls `find` now and after each new event, until it returns a value. Returns `None` on timeout.
     pub async fn until<T>(&self, limit: Duration, mut find: impl FnMut(&RunState) -> Option<T>) -> Option<T> {
         let deadline = Instant::now() + limit;
         loop {

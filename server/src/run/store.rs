@@ -1,6 +1,5 @@
-//! Stores finished runs in the database of the control plane: the log, a scenario that repeats the run, and the
-//! verdict. Logs never change. A verdict is computed again if the judge has changed since, and learners can delete
-//! their own runs.
+//! Stores finished runs in the control plane's database: the log, a scenario that replays the run, and the verdict.
+//! Logs never change. Verdicts from an older version of the judge are recomputed. Learners can delete their own runs.
 //!
 //! Recently read logs stay in memory, because a page loads the log that it shows in many small requests.
 
@@ -26,10 +25,10 @@ use crate::lab::Lab;
 /// The maximum number of runs in a list.
 const MAX_LISTED: u32 = 200;
 
-/// The maximum number of events in all cached logs together. The log that was read last always stays.
+/// The capacity of the log cache, in events. The most recently read log is never evicted.
 const MAX_CACHED_EVENTS: u64 = 100_000;
 
-/// How long a list waits for outdated verdicts to be computed again. After that, computing continues in the background.
+/// How long [`RunStore::list`] waits for outdated verdicts to be recomputed. The rest finish in the background.
 const JUDGING_LIMIT: Time = Time::from_secs(2);
 
 #[derive(Clone)]
@@ -40,13 +39,13 @@ pub struct RunStore {
     judging: Arc<tokio::sync::Mutex<()>>,
 }
 
-/// The logs that were read last.
+/// A cache of recently read event logs.
 #[derive(Default)]
 struct LogCache {
-    /// The most recently read log is the last one.
+    /// The cached logs, with the newest entry at the back.
     logs: VecDeque<(RunId, Arc<Log>)>,
-    /// Counts deleted runs. A log is not cached if this count changed while it was loading, because its run may be
-    /// gone.
+    /// Counts run deletions. If the count changes while a log is loading, that log is not cached, because its run may
+    /// have been deleted.
     deleted: u64,
 }
 
@@ -87,7 +86,7 @@ impl RunStore {
         self.cache.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Fails if the database does not answer soon.
+    /// Checks that the control plane's database replies within a timeout.
     pub async fn ping(&self) -> Result<(), RunStoreError> {
         Ok(self.lab.control().await?.ping().await?)
     }
@@ -107,7 +106,7 @@ impl RunStore {
         Ok(run.id)
     }
 
-    /// The log of a stored run.
+    /// Loads the event log of a stored run, from the cache if possible.
     pub async fn log(&self, id: &str) -> Result<Arc<Log>, RunStoreError> {
         if id.len() != 32 || !id.bytes().all(|byte| byte.is_ascii_hexdigit()) {
             return Err(RunStoreError::NotFound);
@@ -140,8 +139,8 @@ impl RunStore {
         }
     }
 
-    /// The learner's runs, newest first. Outdated verdicts are first computed again. Runs that are not judged in time
-    /// are listed without figures.
+    /// Lists the learner's runs, newest first, after recomputing outdated verdicts. A run whose verdict is not ready in
+    /// time is listed without its overlap and effect counts.
     pub async fn list(&self, owner: &str) -> Result<Vec<RunLine>, RunStoreError> {
         let control = self.lab.control().await?;
         let mut runs = control.list_runs(owner, MAX_LISTED).await?;
@@ -159,7 +158,7 @@ impl RunStore {
         runs.into_iter().map(to_run_line).collect()
     }
 
-    /// Judges the learner's runs whose verdicts an earlier version of the judge has computed.
+    /// Recomputes the verdicts of the learner's runs that were judged by an older version of the judge.
     async fn judge_again(&self, owner: &str) -> Result<(), RunStoreError> {
         let _alone = self.judging.lock().await;
         let control = self.lab.control().await?;
@@ -218,7 +217,7 @@ fn to_row(owner: Option<&str>, events: &[Arc<Event>]) -> Option<StoredRun> {
     })
 }
 
-/// The run as an entry of the list.
+/// Converts a database row into an entry of the run list.
 fn to_run_line(run: StoredRun) -> Result<RunLine, RunStoreError> {
     let judged = !is_outdated(&run);
     let broken = |error: serde_json::Error| RunStoreError::Broken(error.to_string());
@@ -250,7 +249,7 @@ fn setup_at_end(begun: &Setup, events: &[Arc<Event>]) -> Setup {
     changed.unwrap_or_else(|| begun.clone())
 }
 
-/// The reason as the event log spells it.
+/// Returns the serialized name of an [`EndReason`], as used in the event log.
 fn reason(why: EndReason) -> Option<String> {
     serde_json::to_value(why).ok()?.as_str().map(str::to_owned)
 }

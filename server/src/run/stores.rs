@@ -1,6 +1,6 @@
-//! Pauses, kills and starts the processes of the stores (Postgres and Redis) for faults. Each change is written to the
-//! event log when it has really happened. If a store crashes without a fault, the log says so, and actions that need
-//! the store fail with the reason. Shared stores have no processes here, so process faults are refused for them.
+//! Injects process faults into Postgres and Redis: pause, kill and restart. Each change is logged once it has taken
+//! effect. An unexpected crash is logged too, and actions that need the crashed store fail. The lab does not manage the
+//! processes of shared stores, so it refuses process faults for them.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -31,9 +31,9 @@ pub struct Stores {
     state_watch: Arc<StateWatch>,
     /// For each watched process: whether its exit is expected, because of a fault or a restart.
     exit_expected: Mutex<BTreeMap<Endpoint, Arc<AtomicBool>>>,
-    /// Stores that crashed and were not started again, each with a message.
+    /// The error message of each store that has crashed and has not been restarted.
     crashed: Arc<watch::Sender<BTreeMap<Endpoint, String>>>,
-    /// Cancelled when the run ends. After that, the end of a process does not count as a crash.
+    /// Cancelled when the run ends. A store that exits later is not reported as crashed.
     ending: CancellationToken,
 }
 
@@ -72,7 +72,7 @@ impl Stores {
         };
         let exit_expected = Arc::new(AtomicBool::new(false));
         let previous = self.lock().insert(endpoint, exit_expected.clone());
-        // From now on, ignore the end of the previous process.
+        // Do not report the exit of the store's previous process as a crash.
         previous.inspect(|previous| previous.store(true, Ordering::Release));
         let (recorder, crashed, ending) = (self.recorder.clone(), self.crashed.clone(), self.ending.clone());
         tokio::spawn(async move {
@@ -101,12 +101,12 @@ impl Stores {
         }
     }
 
-    /// Call this when the run ends: stores that stop afterwards have not crashed.
+    /// Stops reporting store exits as crashes. Call this when the run ends.
     pub fn end(&self) {
         self.ending.cancel();
     }
 
-    /// Waits until a store crashes, and returns the message.
+    /// Waits until a store crashes, and returns a description of the crash.
     pub async fn wait_for_crash(&self) -> String {
         let mut crashed = self.crashed.subscribe();
         // This cannot fail: `self` keeps the sender alive.
@@ -123,7 +123,7 @@ impl Stores {
         }
     }
 
-    /// The state of every store process as events, for the beginning of a new log segment.
+    /// Builds one event per store with its current process state. A new log segment starts with these events.
     pub fn process_events(&self) -> Vec<Kind> {
         let states = self.state_watch.look(|run| run.stores.clone());
         states.into_iter().filter_map(|(endpoint, state)| self.kind(endpoint, state)).collect()
@@ -152,8 +152,8 @@ impl Stores {
         self.state_watch.look(|run| run.store(endpoint))
     }
 
-    /// Pauses a store and waits until all its threads are stopped. Returns the times of the request and of the
-    /// confirmation.
+    /// Pauses a store and waits until all its threads are stopped. Returns two timestamps: when the pause was
+    /// requested, and when it was confirmed.
     pub async fn pause(&self, endpoint: Endpoint) -> Result<(u64, u64), ActError> {
         let store = self.private(endpoint)?;
         self.check_runs(endpoint)?;
@@ -164,19 +164,18 @@ impl Stores {
         Ok((asked_us, seen_us))
     }
 
-    /// Continues a paused store.
     pub async fn resume(&self, endpoint: Endpoint) -> Result<(), ActError> {
         let store = self.private(endpoint)?;
         if self.state(endpoint) != Some(ProcessState::Stopped) {
             return Err(ActError::WrongStoreState { store: endpoint, what: "is not paused" });
         }
-        // Record this first, so that everything that the store does afterwards has a later time.
+        // Log the resume before sending `SIGCONT`, so that the store's next events have later timestamps.
         self.note(endpoint, ProcessState::Continued, (clock::now_us(), None));
         store.cont().await.map_err(ActError::lab)
     }
 
-    /// Kills a store and waits until all its processes are gone. Returns the times of the request and of the
-    /// confirmation.
+    /// Kills a store and waits until all its processes have exited. Returns two timestamps: when the kill was
+    /// requested, and when it was confirmed.
     pub async fn kill(&self, endpoint: Endpoint) -> Result<(u64, u64), ActError> {
         let store = self.private(endpoint)?;
         if self.state(endpoint) == Some(ProcessState::Gone) {
@@ -190,7 +189,7 @@ impl Stores {
         Ok((asked_us, gone_us))
     }
 
-    /// Starts a killed store and returns when it answers.
+    /// Starts a killed store and waits until it accepts connections.
     pub async fn start(&self, endpoint: Endpoint) -> Result<(), ActError> {
         let store = self.private(endpoint)?;
         if self.state(endpoint) != Some(ProcessState::Gone) {
@@ -202,7 +201,7 @@ impl Stores {
         Ok(())
     }
 
-    /// Restarts a store and waits until it answers. Returns the time of the request.
+    /// Restarts a store and waits until it accepts connections. Returns the time at which the restart was requested.
     pub async fn restart(&self, endpoint: Endpoint) -> Result<u64, ActError> {
         let store = self.private(endpoint)?;
         self.check_runs(endpoint)?;
@@ -238,7 +237,7 @@ impl Stores {
         Endpoint::of_replicas().all(|endpoint| run.store_runs(endpoint) && self.links.passes(name, endpoint))
     }
 
-    /// Call this before a fault ends the process, so that the end does not count as a crash.
+    /// Marks the store's next exit as deliberate, so that it is not reported as a crash.
     fn expect_exit(&self, endpoint: Endpoint) {
         self.lock().get(&endpoint).inspect(|expected| expected.store(true, Ordering::Release));
     }

@@ -1,5 +1,5 @@
-//! Writes the events of replicas and the messages that pass their links to the event log. Events of a replica are
-//! written at once. A link message waits until [`Correlator`] knows which command it carries.
+//! Writes replica events and network messages to the event log. Replica events are written immediately. A network
+//! message is buffered until [`Correlator`] has matched it to a command.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -17,7 +17,7 @@ use crate::protocol::session::SessionName;
 pub struct Traffic {
     recorder: Recorder,
     correlator: Mutex<Correlator>,
-    /// Wakes [`Traffic::run`] when a link message has to wait.
+    /// Wakes [`Traffic::run`] when a message is buffered because it matches no command yet.
     waiting: Notify,
 }
 
@@ -35,7 +35,7 @@ impl Traffic {
         self.record(correlator.take_ready(clock::now_us()));
     }
 
-    /// Records a message that a link has passed on. If its command is not known yet, it is recorded as soon as it is.
+    /// Logs a message that a link has forwarded. The message is buffered until it can be matched to a command.
     pub fn record_passed(&self, passed: Passed) {
         let mut correlator = self.lock();
         let now_us = clock::now_us();
@@ -51,7 +51,7 @@ impl Traffic {
         self.lock().remove_process(name, incarnation);
     }
 
-    /// Records messages whose command is still unknown when their time runs out. Runs until it is dropped.
+    /// Logs buffered messages that could not be matched to a command in time. Runs until the future is dropped.
     pub async fn run(&self) {
         loop {
             self.waiting.notified().await;
@@ -63,7 +63,7 @@ impl Traffic {
         }
     }
 
-    /// Records all waiting messages. Call this at the end of the run.
+    /// Logs all buffered messages. Call this at the end of the run.
     pub fn flush(&self) {
         let mut correlator = self.lock();
         self.record(correlator.take_ready(u64::MAX));

@@ -1,8 +1,8 @@
-//! Takes the last move of a live session back: empties the stores, starts new replicas, and repeats all earlier moves.
+//! Undoes the last move of a live session: empties the stores, starts new replicas, and replays all earlier moves.
 //!
-//! Repeating is quick. Work that had ended is ended at once, and time that had passed is skipped with `elapse`. Only a
-//! wait that no clock of the run measures, such as the timeout of a command, takes its full time. The event log
-//! continues, and the repeated moves are written to it as ordinary steps.
+//! The replay is fast, because it ends handlers early and skips idle time with `elapse`. Only waits that `elapse`
+//! cannot shorten, such as a command timeout, take their full time. The replayed moves are appended to the same event
+//! log as ordinary steps.
 
 use std::time::Duration;
 
@@ -19,14 +19,14 @@ use super::environment::Environment;
 use super::error::ActError;
 use crate::protocol::control::Control;
 
-/// How long replicas may take to reach their earlier position before time is skipped.
+/// How long an undo waits for the replicas to reach a recorded state before it fast-forwards the clocks.
 const PATIENCE: Duration = Duration::from_millis(60);
-/// How often the position is checked, because not every change causes an event.
+/// How often an undo polls the replicas' state. Polling is needed because some changes emit no event.
 const POLL_INTERVAL: Duration = Duration::from_millis(5);
-/// The time limit for reaching an earlier position.
+/// An undo fails if the replicas do not reach a recorded state within this time.
 const LIMIT: Duration = Duration::from_secs(5);
 
-/// Executes and numbers steps.
+/// Executes actions as consecutively numbered steps of a run.
 pub struct StepRunner<'a> {
     pub env: &'a Environment,
     /// The number of the latest step.
@@ -39,8 +39,8 @@ impl StepRunner<'_> {
         actions::step(self.env, *self.step, action).await
     }
 
-    /// Repeats all decisions except the last one, and returns the last one. Afterwards `decisions` contains the
-    /// repeated ones, also after an error.
+    /// Replays all of the learner's moves except the last, and returns the undone move. Afterwards `decisions` holds
+    /// the moves that were replayed, even if the replay failed partway.
     pub async fn undo_last(&mut self, decisions: &mut Decisions) -> Result<Decision, ActError> {
         let Some(last) = decisions.made.pop() else { return Err(ActError::NothingToTakeBack) };
         let earlier = std::mem::take(&mut decisions.made);
@@ -54,7 +54,7 @@ impl StepRunner<'_> {
         Ok(last)
     }
 
-    /// Restores the set-up and the replicas from before the first decision, with empty stores.
+    /// Empties the stores, and restores the set-up and the replicas to their state before the learner's first move.
     async fn restore_start(&mut self, decisions: &Decisions) -> Result<(), ActError> {
         let now = self.env.state().setup.clone();
         let change = now.change_to(&decisions.from);
@@ -75,7 +75,7 @@ impl StepRunner<'_> {
         Ok(())
     }
 
-    /// Brings the run to the position in which the next decision was made. `after`: how long this took the first time.
+    /// Drives the replicas to the recorded `position`. `after` is how long the original run took to get there.
     async fn reach(&mut self, position: &Position, after: Duration) -> Result<(), ActError> {
         let began = Instant::now();
         let mut waited = false;
@@ -85,7 +85,7 @@ impl StepRunner<'_> {
                 return Ok(());
             }
             for name in position.lagging(&at) {
-                // In the recorded position the work was already done, so finish it now.
+                // The handler had already finished at this point of the original run, so end it now.
                 self.env.replicas.tell(name, Control::EndWork)?;
             }
             if !waited && began.elapsed() >= PATIENCE {
@@ -107,7 +107,7 @@ impl StepRunner<'_> {
     /// Moves all clocks of the run forward.
     async fn skip_time(&mut self, time: Duration) -> Result<(), ActError> {
         match u64::try_from(time.as_millis()) {
-            // Step 0 means that no user asked for it. Such steps are left out when the session is saved or raced.
+            // Number 0 marks an internal step. Such steps are omitted when the session is exported or replayed.
             Ok(ms) if ms > 0 => actions::step(self.env, 0, &Action::Elapse { ms }).await,
             _ => Ok(()),
         }
@@ -130,7 +130,7 @@ impl StepRunner<'_> {
                 *self.step += 1;
                 let doing = actions::step(&env, *self.step, &decision.action);
                 tokio::pin!(doing);
-                // A gate after the work is reached only when the work has ended, so end the work now.
+                // If the target gate comes after the handler, end the handler early instead of waiting for it.
                 let is_after_work =
                     advance.until.as_ref().is_some_and(|gate| !matches!(gate, Gate::Send(_) | Gate::Enter));
                 let began = Instant::now();

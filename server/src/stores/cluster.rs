@@ -16,9 +16,9 @@ use crate::warden::{Io, Process, Spawn, User, Warden};
 
 /// The superuser of every cluster of the lab.
 pub const SUPERUSER: &str = "aegis";
-/// The role of replicas.
+/// The Postgres role that replicas log in as.
 pub const REPLICA_ROLE: &str = "aegis_replica";
-/// The database of an arena and of the control plane.
+/// The database name that both arenas and the control plane use.
 pub const DATABASE: &str = "aegis";
 /// Postgres uses this number only in the name of its socket, and opens no TCP port.
 pub const PORT: u16 = 5432;
@@ -30,7 +30,7 @@ pub const LAB_LOGINS: &str = "local all aegis_replica,aegis_reader trust\nlocal 
 const INITDB_LIMIT: Duration = Duration::from_secs(60);
 /// Time limit for an immediate shutdown.
 const QUIT_LIMIT: Duration = Duration::from_secs(5);
-/// How often a starting server is checked.
+/// How often to poll Postgres for readiness during start-up.
 const CHECK_INTERVAL: Duration = Duration::from_millis(2);
 
 #[derive(Clone, Debug)]
@@ -47,7 +47,7 @@ pub struct PostgresLauncher {
 pub struct Cluster {
     /// The data directory.
     pub data: PathBuf,
-    /// The folder of its socket.
+    /// The folder that contains the cluster's Unix socket.
     pub sockets: PathBuf,
     pub log: PathBuf,
     /// The superuser's password.
@@ -118,8 +118,8 @@ impl Cluster {
         write_private(&self.data.join("postgresql.conf"), settings, launcher.user.as_ref())
     }
 
-    /// Removes the lock files that a killed Postgres leaves behind. Only call this if none of its processes is running.
-    /// With these files, Postgres may refuse to start: a dead process that was not reaped yet looks alive.
+    /// Removes the lock files that a killed Postgres leaves behind. Call this only if no process of the cluster is
+    /// running. Stale lock files can block a restart, because Postgres mistakes a zombie process for a live server.
     pub fn forget_dead(&self) -> Result<(), StoreError> {
         for file in [self.data.join("postmaster.pid"), self.sockets.join(format!(".s.PGSQL.{PORT}.lock"))] {
             if file.exists() {
@@ -173,7 +173,7 @@ impl Cluster {
     }
 }
 
-/// Whether the cluster's pid file says that this process accepts connections.
+/// Whether `postmaster.pid` belongs to process `pid` and reports that Postgres is ready.
 fn is_ready(pid_file: &Path, pid: u32) -> bool {
     let Ok(text) = fs::read_to_string(pid_file) else { return false };
     let mut lines = text.lines();

@@ -5,9 +5,9 @@ use std::fs;
 const NEWER_POSTGRES: &str = include_str!("install/newer-postgres.txt");
 const NEWER_REDIS: &str = include_str!("install/newer-redis.txt");
 
-/// Releases of Debian and Ubuntu whose own Postgres is older than 14.
+/// Debian and Ubuntu releases that ship a Postgres older than 14.
 const OLD_POSTGRES: [&str; 4] = ["buster", "bullseye", "bionic", "focal"];
-/// Releases of Debian and Ubuntu whose own Redis is older than 6.2.
+/// Debian and Ubuntu releases that ship a Redis older than 6.2.
 const OLD_REDIS: [&str; 5] = ["buster", "bullseye", "bionic", "focal", "jammy"];
 
 /// Instructions for a machine without Postgres.

@@ -8,7 +8,7 @@ use std::process::{Command, Stdio};
 
 use crate::warden::processes;
 
-/// Frees the segment of the cluster in `data`. Only call this if none of its processes is running.
+/// Frees the shared memory segment of the Postgres cluster in `data`. No process of the cluster may be running.
 pub(crate) fn give_back(data: &Path) {
     let Ok(text) = fs::read_to_string(data.join("postmaster.pid")) else { return };
     let Some((id, started)) = parse(&text) else { return };
@@ -20,7 +20,7 @@ pub(crate) fn give_back(data: &Path) {
     let _ = Command::new("ipcrm").args(["-m", &id.to_string()]).stdout(Stdio::null()).stderr(Stdio::null()).status();
 }
 
-/// Returns the segment's id and the start time of that Postgres, in seconds since the Unix epoch.
+/// Parses `postmaster.pid`. Returns the shared memory id, and the server's start time as a Unix timestamp.
 fn parse(text: &str) -> Option<(u64, u64)> {
     let lines: Vec<&str> = text.lines().collect();
     let started = lines.get(2)?.trim().parse().ok()?;

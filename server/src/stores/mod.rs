@@ -1,5 +1,5 @@
-//! Runs the Postgres and Redis programs of this machine. Stores listen only on Unix sockets in private folders. The
-//! only TCP ports of the lab are those of its links and pages.
+//! Runs the locally installed Postgres and Redis. Stores listen only on Unix sockets in private folders. Only the link
+//! proxies and the web server open TCP ports.
 //!
 //! | module | responsibility |
 //! |---|---|
@@ -30,7 +30,7 @@ use std::time::Duration;
 
 use crate::warden::{User, WardenError};
 
-/// How long a store may take to answer after its start.
+/// The timeout for a store to accept connections after it is started.
 pub const START_LIMIT: Duration = Duration::from_secs(20);
 
 /// Maximum length of a Unix socket's path, in bytes, that works on all supported systems.
@@ -134,7 +134,7 @@ pub(crate) fn last_words(log: &Path) -> String {
     lines[lines.len().saturating_sub(6)..].join("\n")
 }
 
-/// The environment of a store. Only the search path is inherited from the server.
+/// The environment variables of a store process. Only `PATH` is inherited from the server.
 pub(crate) fn environment() -> Vec<(String, String)> {
     let path = std::env::var("PATH").unwrap_or_else(|_| "/usr/local/bin:/usr/bin:/bin".to_owned());
     [("PATH", path.as_str()), ("LC_ALL", "C"), ("TZ", "UTC")]

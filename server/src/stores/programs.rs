@@ -1,5 +1,5 @@
-//! Finds the installed store programs. Looks in the search path and where packages install them, and takes the newest.
-//! A missing or outdated program is an error that says what to install.
+//! Finds the newest installed Postgres and Redis. Searches `PATH` and the usual package folders. If a program is
+//! missing or too old, the error says what to install.
 
 use std::collections::HashSet;
 use std::fmt;
@@ -10,8 +10,9 @@ use std::process::Command;
 use super::StoreError;
 use super::install;
 
-/// The oldest version for runs. Postgres 13 lacks `client_connection_check_interval`, and its `pg_terminate_backend`
-/// cannot wait for the backend to end. Learners' data is opened with the version that created it.
+/// The oldest Postgres that arenas support. Postgres 13 lacks `client_connection_check_interval`, and its
+/// `pg_terminate_backend` cannot wait for the backend to exit. Existing learner data is exempt: it is opened with the
+/// version that created it.
 pub const OLDEST_POSTGRES: (u32, u32) = (14, 0);
 /// The oldest Redis that is supported. Every Valkey is new enough.
 pub const OLDEST_REDIS: (u32, u32) = (6, 2);
@@ -53,7 +54,7 @@ impl Postgres {
         Postgres::newest(all_postgres())
     }
 
-    /// Finds a Postgres of exactly this major version, as an existing cluster needs.
+    /// Finds a Postgres of exactly this major version. A cluster only opens with the version that created it.
     pub fn find_major(major: u32) -> Result<Postgres, StoreError> {
         let mut all = all_postgres();
         all.retain(|one| one.postgres.version.0 == major);
@@ -77,7 +78,7 @@ impl Postgres {
     }
 }
 
-/// Parent folders in which packages install versions of Postgres, with the prefix of the subfolder's name.
+/// Where packages install Postgres. Each entry is a parent folder and the name prefix of its versioned subfolders.
 const PACKAGE_FOLDERS: [(&str, &str); 5] = [
     ("/usr/lib/postgresql", ""),
     ("/usr", "pgsql-"),
@@ -86,7 +87,7 @@ const PACKAGE_FOLDERS: [(&str, &str); 5] = [
     ("/Applications/Postgres.app/Contents/Versions", ""),
 ];
 
-/// All installed versions of Postgres, newest first. Among equal versions, the search path comes first.
+/// All Postgres installations, newest first. For equal versions, the one in `PATH` comes first.
 fn all_postgres() -> Vec<Postgres> {
     let packaged = PACKAGE_FOLDERS
         .iter()
@@ -109,13 +110,13 @@ fn postgres_among(folders: impl Iterator<Item = PathBuf>) -> Vec<Postgres> {
     all
 }
 
-/// Whether the file exists and was not found before, for example through a symbolic link.
+/// Whether the file exists and is not yet in `seen`. Resolves symbolic links, so each file counts once.
 fn is_new(path: &Path, seen: &mut HashSet<PathBuf>) -> bool {
     fs::canonicalize(path).is_ok_and(|real| seen.insert(real))
 }
 
-/// Finds `postgres` in a folder and `initdb` next to it. Follows symbolic links, because Debian's search path contains
-/// links to single programs.
+/// Finds `postgres` in a folder, and the matching `initdb`. Resolves symbolic links, because on Debian `PATH` may
+/// contain a link to only one of the two programs.
 fn postgres_in(folder: &Path) -> Option<Postgres> {
     let postgres = version_of(&folder.join("postgres"))?;
     let real = fs::canonicalize(&postgres.path).ok()?;
@@ -164,7 +165,7 @@ fn version_of(path: &Path) -> Option<Program> {
     Some(Program { path: path.to_owned(), version: version_in(&text)?, text: short(&text) })
 }
 
-/// Parses the first word that begins with a number, as in `Redis server v=7.0.15 sha=...`.
+/// Extracts the major and minor version from output such as `Redis server v=7.0.15 sha=...`.
 pub(crate) fn version_in(text: &str) -> Option<(u32, u32)> {
     text.split_whitespace().find_map(|word| {
         let word = word.trim_start_matches("v=");
@@ -175,7 +176,7 @@ pub(crate) fn version_in(text: &str) -> Option<(u32, u32)> {
     })
 }
 
-/// Removes details such as `sha=00000000:0 malloc=...`.
+/// Shortens `--version` output by removing build details such as `sha=00000000:0 malloc=...`.
 fn short(text: &str) -> String {
     text.split(" sha=")
         .next()

@@ -1,5 +1,5 @@
-//! Read-only access to the stores, for the statements of assertions. Whatever a statement contains, it cannot change
-//! data or read files, and it ends within a time limit.
+//! Read-only connections for the queries in a scenario's assertions. Such a query cannot change data or read files, and
+//! always has a timeout.
 
 use redis::aio::MultiplexedConnection;
 use redis::{IntoConnectionInfo, RedisConnectionInfo};
@@ -8,11 +8,11 @@ use sqlx::postgres::PgConnectOptions;
 use super::StoreError;
 use super::redis_node::connect;
 
-/// The role and Redis user of readers.
+/// The name of the read-only account in both Postgres and Redis.
 pub const READER_ROLE: &str = "aegis_reader";
 const STATEMENT_LIMIT_MS: &str = "2000";
 
-/// Connects to the same database with a read-only role. The caller must roll back its transactions.
+/// Changes `options` to log in as a read-only role. The caller must roll back its transactions.
 pub fn postgres(options: PgConnectOptions, role: &str) -> PgConnectOptions {
     options.username(role).options([("default_transaction_read_only", "on"), ("statement_timeout", STATEMENT_LIMIT_MS)])
 }
@@ -31,7 +31,7 @@ pub async fn redis(
     rights.arg("SETUSER").arg(user).arg("reset").arg("on").arg(format!(">{password}")).arg(format!("~{prefix}*"));
     rights.arg(&["+@read", "-@blocking", "+ping", "+select", "+script|exists"]);
     if !prefix.is_empty() {
-        // These commands reveal keys without the prefix.
+        // Deny the commands that would reveal keys outside `prefix`.
         rights.arg(&["-keys", "-scan", "-randomkey", "-dbsize"]);
     }
     rights.query_async::<()>(&mut owner).await?;

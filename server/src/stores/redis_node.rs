@@ -13,9 +13,9 @@ use super::{START_LIMIT, StoreError, environment, last_words, log_file};
 use crate::warden::limits::Limits;
 use crate::warden::{Io, Process, Spawn, User, Warden};
 
-/// How often a starting node is checked.
+/// How often to poll Redis for readiness during start-up.
 const CHECK_INTERVAL: Duration = Duration::from_millis(2);
-/// Timeout for the lab's own connections.
+/// The connect and reply timeout for the server's direct connections to Redis.
 const ANSWER_LIMIT: Duration = Duration::from_secs(2);
 
 /// The first Redis version that has the setting `cluster-port`.
@@ -32,9 +32,9 @@ pub struct RedisLauncher {
 /// The paths and settings of a node.
 #[derive(Clone, Debug)]
 pub struct Node {
-    /// `redis-1` to `redis-5`.
+    /// The node's name, from `redis-1` to `redis-5`.
     pub name: String,
-    /// The folder of its socket.
+    /// The folder that contains the node's Unix socket.
     pub folder: PathBuf,
     pub log: PathBuf,
     pub setup: NodeSetup,
@@ -45,7 +45,7 @@ impl Node {
         self.folder.join(format!("{}.sock", self.name))
     }
 
-    /// Starts the node. Returns when it answers.
+    /// Starts the Redis node and waits until it accepts commands.
     pub async fn start(&self, launcher: &RedisLauncher) -> Result<Process, StoreError> {
         // A killed node leaves its socket behind, and Redis does not replace an existing one.
         let socket = self.socket();
@@ -116,7 +116,7 @@ impl Node {
         if let Some(most) = &self.setup.maxmemory {
             args.push(("--maxmemory", most));
         }
-        // In cluster mode a node needs a port for other nodes, even if there are none.
+        // Cluster mode requires a cluster bus port, even for a single node.
         let port;
         if self.setup.cluster {
             args.push(("--cluster-enabled", "yes"));
@@ -134,8 +134,8 @@ fn free_port() -> std::io::Result<u16> {
     Ok(std::net::TcpListener::bind(("127.0.0.1", 0))?.local_addr()?.port())
 }
 
-/// Finds a port for clients. Redis before 7.0 uses the port that is 10,000 higher for other cluster nodes, so that one
-/// must be free too.
+/// Finds a free client port whose cluster bus port is free too. Before Redis 7.0, the bus port is always the client
+/// port plus 10,000.
 fn port_below_a_free_one() -> std::io::Result<u16> {
     let is_free = |port: u16| std::net::TcpListener::bind(("127.0.0.1", port)).is_ok();
     for _ in 0..100 {
@@ -146,13 +146,13 @@ fn port_below_a_free_one() -> std::io::Result<u16> {
     Err(std::io::Error::other("could not find two free ports for a Redis cluster node"))
 }
 
-/// Makes the node a cluster of one that owns all keys.
+/// Assigns all hash slots to the node, which makes it a single-node Redis Cluster.
 async fn take_all_slots(node: &mut MultiplexedConnection) -> Result<(), StoreError> {
     let slots: Vec<u16> = (0..16_384).collect();
     Ok(redis::cmd("CLUSTER").arg("ADDSLOTS").arg(slots).query_async(node).await?)
 }
 
-/// A cluster node accepts commands only some time after it was given its slots.
+/// Whether the Redis Cluster node is ready. It rejects commands for a while after its hash slots are assigned.
 async fn serves_all_slots(node: &mut MultiplexedConnection) -> Result<bool, StoreError> {
     let info: String = redis::cmd("CLUSTER").arg("INFO").query_async(node).await?;
     Ok(info.contains("cluster_state:ok"))
@@ -163,7 +163,7 @@ pub fn unix(socket: &std::path::Path) -> ConnectionAddr {
     ConnectionAddr::Unix(socket.to_owned())
 }
 
-/// Connects and checks that the node answers. All waits have a timeout.
+/// Connects to a Redis node and sends `PING`. Both connecting and later commands have a timeout.
 pub async fn connect(to: impl IntoConnectionInfo) -> Result<MultiplexedConnection, StoreError> {
     let config = AsyncConnectionConfig::new()
         .set_connection_timeout(Some(ANSWER_LIMIT))

@@ -7,10 +7,10 @@ use std::path::{Path, PathBuf};
 use super::{LONGEST_SOCKET, StoreError, at, private_folder};
 use crate::warden::User;
 
-/// Length of the longest socket name. Postgres adds a file with the suffix `.lock`, but that is not a socket.
+/// The length of the longest socket file name. Postgres's `.lock` file has a longer name, but is not a socket.
 const LONGEST_NAME: usize = ".s.PGSQL.5432".len();
 
-/// A private folder for sockets. If the folder was created only for them, it is removed when this value is dropped.
+/// A private folder for Unix sockets. A temporary folder is removed on drop. An existing folder is kept.
 #[derive(Debug)]
 pub struct Sockets {
     folder: PathBuf,
@@ -35,7 +35,7 @@ impl Sockets {
         }
         private_folder(&folder, user)?;
         let sockets = Sockets { folder, is_separate: true };
-        // If the lab crashes, the next lab finds the folder through this file and removes it.
+        // Record the temporary folder's path, so that the next start can remove the folder after a crash.
         let note = beside.join(NOTE);
         at(&note, fs::write(&note, sockets.folder.as_os_str().as_encoded_bytes()))?;
         Ok(sockets)
@@ -49,16 +49,16 @@ impl Sockets {
 impl Drop for Sockets {
     fn drop(&mut self) {
         if self.is_separate {
-            // If this fails, an empty folder stays in the temporary folder.
+            // Ignore errors: at worst, an empty temporary folder is left behind.
             let _ = fs::remove_dir_all(&self.folder);
         }
     }
 }
 
-/// File in `beside` that contains the path of the separate folder.
+/// The name of the file that records the path of a temporary socket folder.
 const NOTE: &str = "sockets";
 
-/// Removes the separate folder that a crashed lab has noted in `beside`.
+/// Removes the temporary socket folder that a crashed lab left behind. Its path is read from a file in `beside`.
 pub(crate) fn remove_left_over(beside: &Path) {
     let Ok(text) = fs::read_to_string(beside.join(NOTE)) else { return };
     let folder = PathBuf::from(text);

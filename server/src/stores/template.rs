@@ -1,7 +1,7 @@
-//! Templates: clusters that are created once and then copied, for example for every arena. Copying takes a tenth of a
-//! second, `initdb` and migrations take seconds. Templates are kept in the data folder under a hash of everything that
-//! they are made from. Every user of a template holds a shared lock on it. Templates with another hash that nobody has
-//! locked are removed.
+//! A template is a Postgres cluster that is created once and then copied, for example for every arena. Copying takes a
+//! tenth of a second, while `initdb` and migrations take seconds. Each template is stored in the data folder under a
+//! hash of its inputs. A process holds a shared file lock while it uses a template. Outdated templates are removed
+//! unless they are locked.
 
 use std::fs::{self, File};
 use std::io;
@@ -46,7 +46,7 @@ log_timezone = 'UTC'
 datestyle = 'iso, mdy'
 ";
 
-/// Increase this when templates are created in a different way.
+/// Bump this version when the code that builds the arena template changes, to force a rebuild.
 const FORMAT: &str = "4";
 
 const SHUT_LIMIT: Duration = Duration::from_secs(20);
@@ -60,11 +60,11 @@ pub struct Recipe {
     pub settings: String,
     /// Entries of `pg_hba.conf`, besides the superuser's.
     pub logins: &'static str,
-    /// Increase this when the template is created in a different way.
+    /// A version that is part of the template's hash. Bump it when the code that builds the template changes.
     pub format: &'static str,
     /// Further inputs of the template's hash. If one changes, the template is created again.
     pub sources: Vec<Vec<u8>>,
-    /// Fills the running cluster.
+    /// Creates the template's databases and schema. Called while the new cluster is running.
     pub fill: for<'a> fn(&'a Cluster) -> BoxFuture<'a, Result<(), StoreError>>,
 }
 
@@ -80,7 +80,7 @@ pub fn arena() -> Recipe {
     }
 }
 
-/// A finished template. It stays locked while this value exists.
+/// A template cluster that is ready to copy. Holds a shared file lock, so that no other process removes the template.
 #[derive(Clone, Debug)]
 pub struct Template {
     folder: PathBuf,
@@ -117,7 +117,7 @@ impl Template {
         launcher: &PostgresLauncher,
     ) -> Result<String, StoreError> {
         let password = format!("{:032x}", rand::random::<u128>());
-        // Created under a temporary name and renamed when it is finished, so an incomplete template is never used.
+        // Build the template under a temporary name and rename it at the end, so an incomplete one is never used.
         let unfinished = folder.join(format!("{key}.new"));
         if unfinished.exists() {
             at(&unfinished, fs::remove_dir_all(&unfinished))?;
@@ -155,8 +155,8 @@ fn open_lock(template: &Path) -> io::Result<File> {
     File::options().create(true).truncate(false).write(true).open(template.join("lock"))
 }
 
-/// Removes unused and incomplete templates of the same kind with other hashes. Incomplete ones can be removed because
-/// the caller holds the folder's lock, which is needed to create one. Failures are only logged.
+/// Removes the templates of this `kind` that are not in use, except for `key`. The caller must hold the lock on
+/// `folder`, which guarantees that no template is being built. Failures are only logged.
 fn remove_unused(folder: &Path, kind: &str, key: &str) {
     let of_kind = |path: &PathBuf| {
         let name = path.file_name().and_then(|name| name.to_str());
@@ -174,15 +174,14 @@ fn remove_unused(folder: &Path, kind: &str, key: &str) {
     }
 }
 
-/// Applies migrations and returns the pool with the one connection that was used.
+/// Applies the migrations over a single-connection pool, and returns that pool.
 pub(crate) async fn migrate(migrations: &Migrator, options: PgConnectOptions) -> Result<PgPool, StoreError> {
     let pool = PgPoolOptions::new().max_connections(1).acquire_timeout(CONNECT_LIMIT).connect_with(options).await?;
     migrations.run(&pool).await?;
     Ok(pool)
 }
 
-/// Creates the arena's database and the bank's, and removes those that arenas do not need. Each database is about 300
-/// files to copy.
+/// Creates the arena and bank databases. Drops unneeded default databases, because each adds about 300 files to copy.
 async fn fill(cluster: &Cluster) -> Result<(), StoreError> {
     let arena = cluster.superuser(DATABASE);
     let bank = bank::database_of(&arena);
@@ -198,11 +197,11 @@ async fn fill(cluster: &Cluster) -> Result<(), StoreError> {
     admin.close().await?;
     for (options, migrations) in [(arena, &ARENA), (bank, &bank::MIGRATIONS)] {
         let pool = migrate(migrations, options).await?;
-        // Collect statistics now, so that plans do not change in the middle of a run.
+        // Collect statistics now, so that query plans do not change in the middle of a run.
         sqlx::query("vacuum analyze").execute(&pool).await?;
         pool.close().await;
     }
-    // The second checkpoint removes the WAL segments from before the first one.
+    // Run two checkpoints, so that Postgres removes its old WAL segments.
     let mut admin = cluster.superuser("template1").connect().await?;
     for _ in 0..2 {
         sqlx::query("checkpoint").execute(&mut admin).await?;

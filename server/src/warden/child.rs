@@ -19,16 +19,16 @@ use tokio::signal::unix::{SignalKind, signal};
 use super::processes;
 use super::protocol::{self, Exit, Id, Operation, Request, User, WardenMessage};
 
-/// How often a process that is being stopped is checked.
+/// How often to poll whether a process has stopped after `SIGSTOP`.
 const CHECK_INTERVAL: Duration = Duration::from_millis(1);
 const STOP_LIMIT: Duration = Duration::from_secs(5);
 
-/// `aegis warden`: executes the requests of the server at the other end of standard input until the server is gone.
+/// Runs `aegis warden`. Handles the server's requests from the socket on standard input until the server disconnects.
 pub fn main() -> ExitCode {
     match run() {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
-            tracing::error!(%error, "the connection to the server broke");
+            tracing::error!(%error, "the warden (process supervisor) lost its connection to the server");
             ExitCode::FAILURE
         }
     }
@@ -86,14 +86,14 @@ fn kill_everything() {
     }
 }
 
-/// A process that the server has started.
+/// A process that the warden started at the server's request.
 struct ManagedProcess {
     pid: Pid,
-    /// How the process ended. The entry stays until its orphans are gone too.
+    /// Set once the process has exited. The warden keeps tracking the process until its orphans are gone too.
     exit: Option<Exit>,
 }
 
-/// A process that is being stopped.
+/// A pending request to pause a process.
 struct Stopping {
     request: Id,
     process: Id,
@@ -106,7 +106,7 @@ struct Processes {
     /// Processes that lost their parent. The lab did not start them directly, so they are killed.
     orphans: BTreeSet<Pid>,
     stopping: Vec<Stopping>,
-    /// Kill requests that wait for the end of a process: (request, process).
+    /// Pending kill requests as (request id, process id). Each gets its reply when the process has exited.
     killing: Vec<(Id, Id)>,
     outbox: Vec<WardenMessage>,
 }
@@ -150,7 +150,7 @@ impl Processes {
             }
             Operation::Kill { process } => {
                 if self.managed.contains_key(&process) {
-                    // An error means that the process is gone. Then only its orphans are waited for.
+                    // Signalling fails if the process has already exited. The reply must still wait for its orphans.
                     let _ = self.signal(process, Signal::SIGKILL);
                     self.killing.push((request, process));
                     return;
@@ -175,7 +175,7 @@ impl Processes {
         }
     }
 
-    /// Reaps children, kills orphans, checks processes that are being stopped, and reports what is finished.
+    /// Reaps children, kills orphans and polls pending pauses. Queues a reply for each completed request.
     fn update(&mut self) {
         if self.reap() {
             self.kill_orphans();
@@ -200,7 +200,7 @@ impl Processes {
         }
     }
 
-    /// Records all children that have ended. Returns whether there were any.
+    /// Reaps all exited children and records their exit status. Returns whether there were any.
     fn reap(&mut self) -> bool {
         let mut any = false;
         loop {
@@ -220,7 +220,8 @@ impl Processes {
         }
     }
 
-    /// Kills orphans. A dead process's children become the warden's children before the process can be reaped.
+    /// Kills the orphans that the warden has adopted. The kernel reparents them before their dead parent can be reaped,
+    /// so a call after reaping finds them all.
     fn kill_orphans(&mut self) {
         for pid in processes::children_of(std::process::id()).into_iter().map(|pid| Pid::from_raw(pid as i32)) {
             if !self.managed.values().any(|managed| managed.pid == pid && managed.exit.is_none())
@@ -231,7 +232,7 @@ impl Processes {
         }
     }
 
-    /// Checks a process that is being stopped. Returns `None` when the request is finished.
+    /// Polls a request to pause a process. Returns the request if it is still pending.
     fn check_stop(&mut self, stop: Stopping) -> Option<Stopping> {
         let request = stop.request;
         let Some(ManagedProcess { pid, exit: None }) = self.managed.get(&stop.process) else {

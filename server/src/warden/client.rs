@@ -1,6 +1,6 @@
-//! The server's side of the warden. [`Warden`] starts processes and [`Process`] is a handle to one of them. Signals
-//! always go through the warden, because it knows which pids have been reaped. When the warden dies, this side kills
-//! its orphans, and all processes count as ended.
+//! The server's client for the warden. [`Warden`] starts processes, and [`Process`] is a handle to one of them. Signals
+//! always go through the warden, because only the warden knows which pids have been reaped. If the warden dies, the
+//! client kills the orphaned processes and reports them as exited.
 
 use std::collections::HashMap;
 use std::fs::File;
@@ -25,7 +25,7 @@ use super::protocol::{self, Exit, Id, Operation, Receiver, Request, Sender, User
 const ANSWER_LIMIT: Duration = Duration::from_secs(10);
 /// How long a new warden may take to report that it is ready.
 const START_LIMIT: Duration = Duration::from_secs(10);
-/// How long the warden may take to end all its processes. After that it is killed.
+/// The timeout for the warden's shutdown. A warden that takes longer is killed.
 const END_LIMIT: Duration = Duration::from_secs(5);
 
 #[derive(Debug, thiserror::Error)]
@@ -46,19 +46,19 @@ pub enum WardenError {
 /// A process to start.
 #[derive(Debug)]
 pub struct Spawn {
-    /// An absolute path.
+    /// The absolute path of the executable.
     pub program: PathBuf,
     pub args: Vec<String>,
     /// The complete environment: nothing is inherited.
     pub env: Vec<(String, String)>,
-    /// Working directory. It must be inside the lab's folder, because leftovers of a crash are found by their working
-    /// directory.
+    /// The working directory. It must be inside the lab's folder, because the clean-up after a crash finds leftover
+    /// processes by their working directory.
     pub folder: PathBuf,
     /// The user to run as. `None` keeps the server's user.
     pub user: Option<User>,
     pub limits: Limits,
     pub io: Io,
-    /// Standard error.
+    /// The file that receives the process's standard error.
     pub errors: File,
 }
 
@@ -67,7 +67,7 @@ pub struct Spawn {
 pub enum Io {
     /// Pipes to the caller, registered with the tokio runtime that calls `spawn`.
     Pipes,
-    /// No input, and output goes to the same file as errors.
+    /// The process gets no standard input. Its standard output goes to the same file as its standard error.
     Nothing,
 }
 
@@ -107,7 +107,7 @@ impl Drop for Inner {
     }
 }
 
-/// Replies and exits that are being waited for.
+/// The channels of callers that await a reply from the warden or the exit of a process.
 #[derive(Default)]
 struct Pending {
     answers: HashMap<Id, oneshot::Sender<Result<u32, String>>>,
@@ -119,7 +119,7 @@ impl Inner {
         self.pending.lock().unwrap_or_else(|poisoned| poisoned.into_inner())
     }
 
-    /// Records a process for a later cleanup. A process that has already ended needs no record.
+    /// Writes the pid to disk, so that the next start can kill the process after a crash. Skips exited processes.
     fn record(&self, pid: u32, program: &Path) -> io::Result<()> {
         let Some(started) = processes::started(pid) else { return Ok(()) };
         let line = format!("{pid} {started} {}\n", program.display());
@@ -199,7 +199,7 @@ impl Warden {
         let id = self.inner.last_id.fetch_add(1, Ordering::Relaxed) + 1;
         let (sender, exit) = watch::channel(None);
         let operation = Operation::Spawn { program: command, args, env, folder, user };
-        // Register the process before sending the request, because it may have ended before the reply is read.
+        // Register for the exit before sending the request, because the process may exit before the reply is read.
         self.inner.pending().exits.insert(id, sender);
         let spawned = match io {
             Io::Pipes => {
@@ -260,7 +260,7 @@ impl Warden {
     }
 }
 
-/// Handles the warden's messages until it is gone, then cleans up after it.
+/// Dispatches the warden's messages until the connection closes. Then reaps the warden and kills its orphans.
 async fn handle_messages(
     mut receiver: Receiver,
     mut child: tokio::process::Child,
@@ -269,7 +269,7 @@ async fn handle_messages(
     killed: CancellationToken,
     gone: CancellationToken,
 ) {
-    // If the last handle is dropped while nothing arrives, `Drop` shuts down the channel, which ends this loop.
+    // Dropping the last `Warden` handle shuts down the socket, so this loop ends even if no message arrives.
     while let Some(Ok(Some(message))) = killed.run_until_cancelled(receiver.receive::<WardenMessage>()).await {
         let Some(inner) = inner.upgrade() else { continue };
         let mut pending = inner.pending();
@@ -289,7 +289,7 @@ async fn handle_messages(
         let was_received = pending.answers.remove(&request).is_some_and(|sender| sender.send(answer).is_ok());
         drop(pending);
         if is_spawn && !was_received {
-            // The caller no longer waits for the new process, so nobody else would ever end it.
+            // The `spawn` call was cancelled, so nobody owns the new process. Kill it to avoid a leak.
             let warden = Warden { inner };
             tokio::spawn(async move { warden.request(Operation::Kill { process: request }).await });
         }
@@ -298,7 +298,7 @@ async fn handle_messages(
         inner.channel.shut();
     }
     drop(receiver);
-    // Reap the warden only now: by then its orphans have become children of this process.
+    // Wait for the warden to exit first. Only then are its orphans reparented to the server.
     let ended = killed.run_until_cancelled(timeout(END_LIMIT, child.wait())).await;
     if !matches!(ended, Some(Ok(_))) {
         tracing::error!(pid, "the warden (process supervisor) did not exit; killing it");
@@ -337,7 +337,7 @@ pub struct Process {
 }
 
 impl Process {
-    /// For display only. To send a signal, use the methods of this type.
+    /// Returns the pid, for display only. Send signals through this handle, because a pid can be reused.
     pub fn pid(&self) -> u32 {
         self.pid
     }
@@ -355,7 +355,7 @@ impl Process {
     /// Kills the process and its descendants. Returns when all are gone.
     pub async fn kill(&self) -> Result<(), WardenError> {
         match self.warden.request(Operation::Kill { process: self.id }).await {
-            // When the warden ended, it killed the process.
+            // The process has already been killed together with the warden.
             Err(WardenError::Gone) if self.exit.borrow().is_some() => Ok(()),
             other => other.map(|_| ()),
         }
@@ -378,9 +378,9 @@ impl Process {
         *self.exit.borrow()
     }
 
-    /// Asks the process to end by a signal, and kills it if it is still there after `limit`.
+    /// Sends `signal` to request a shutdown. Kills the process if it has not exited within `limit`.
     pub async fn end(&self, signal: nix::sys::signal::Signal, limit: Duration) -> Result<Exit, WardenError> {
-        // A stopped process does not handle the signal until it is continued. Both calls fail if it is already gone.
+        // Also resume the process, because it cannot handle signals while stopped. Ignore errors: it may have exited.
         let _ = self.signal(signal).await;
         let _ = self.cont().await;
         if timeout(limit, self.exited()).await.is_err() {

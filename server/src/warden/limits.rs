@@ -3,12 +3,12 @@
 
 use std::path::{Path, PathBuf};
 
-/// Limits of a process and, separately, of each of its descendants. The default is no limits.
+/// Resource limits for a process. Each descendant inherits its own copy of the limits. The default is unlimited.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Limits {
-    /// Address space in kilobytes.
+    /// The maximum address space, in kilobytes.
     pub memory_kb: Option<u64>,
-    /// Maximum size of a file that it writes, in blocks of 512 bytes. A longer file ends the process.
+    /// The maximum file size, in blocks of 512 bytes. A process that writes past this limit is killed.
     pub file_blocks: Option<u64>,
 }
 

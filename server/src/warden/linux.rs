@@ -7,12 +7,12 @@ use std::path::{Path, PathBuf};
 
 use super::processes::Stat;
 
-/// From now on, descendants that lose their parent become children of this process.
+/// Makes the calling process adopt its orphaned descendants.
 pub(crate) fn become_subreaper() -> io::Result<()> {
     Ok(nix::sys::prctl::set_child_subreaper(true)?)
 }
 
-/// Whether this process ignores a signal. The parent process may have arranged that, as `nohup` does.
+/// Whether the calling process ignores `signal`. The setting can be inherited, for example from `nohup`.
 pub(crate) fn ignores(signal: i32) -> bool {
     let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
     let mask = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));
@@ -45,8 +45,8 @@ pub(crate) fn all_processes() -> BTreeMap<u32, Stat> {
         .collect()
 }
 
-/// Whether all threads of a process are stopped or gone. The kernel already reports a process as stopped before its
-/// last thread is.
+/// Whether all threads of a process have stopped or exited. Checks each thread, because the kernel can report a process
+/// as stopped while one of its threads still runs.
 pub(crate) fn all_threads_stopped(pid: u32) -> bool {
     let Ok(threads) = fs::read_dir(format!("/proc/{pid}/task")) else { return true };
     threads.filter_map(Result::ok).all(|thread| {
@@ -61,7 +61,7 @@ pub(crate) fn boot_time() -> Option<u64> {
     text.lines().find_map(|line| line.strip_prefix("btime "))?.trim().parse().ok()
 }
 
-/// Processes whose working directory is inside a folder, with their programs.
+/// Returns the pid and executable of each process whose working directory is inside `folder`.
 pub(crate) fn working_in(folder: &Path) -> Vec<(u32, PathBuf)> {
     all_processes()
         .into_keys()

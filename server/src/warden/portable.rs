@@ -1,8 +1,8 @@
-//! Reads information about processes from the programs `ps`, `sysctl` and `lsof`, for systems without `/proc` such as
-//! macOS. Nobody has run the lab there yet. Tests compare this module with `linux`.
+//! Reads information about processes from `ps`, `sysctl` and `lsof`, for systems without `/proc` such as macOS. The lab
+//! is untested on those systems. Tests compare this module with `linux`.
 //!
-//! Other systems have no subreaper: processes of a warden that was killed keep running until the next start of the lab,
-//! which finds them by their working directory.
+//! Only Linux has subreapers. Elsewhere, the children of a killed warden keep running. The next start of the lab finds
+//! them by their working directory and kills them.
 
 // The tests on Linux use only a part of this module.
 #![cfg_attr(target_os = "linux", allow(dead_code))]
@@ -21,7 +21,7 @@ pub(crate) fn become_subreaper() -> io::Result<()> {
     Ok(())
 }
 
-/// Whether this process ignores a signal. Always false, because none of these programs reports it.
+/// Always returns false, because there is no portable command that lists the signals a process ignores.
 pub(crate) fn ignores(_signal: i32) -> bool {
     false
 }
@@ -46,14 +46,14 @@ pub(crate) fn boot_time() -> Option<u64> {
     parse_boot_time(&output("sysctl", &["-n", "kern.boottime"]))
 }
 
-/// Processes whose working directory is inside a folder, with their programs.
+/// Returns the pid and executable of each process whose working directory is inside `folder`.
 pub(crate) fn working_in(folder: &Path) -> Vec<(u32, PathBuf)> {
     let found = parse_lsof(&output("lsof", &["-a", "-d", "cwd", "-F", "pn"]));
     let inside = found.into_iter().filter(|(_, cwd)| cwd.starts_with(folder)).map(|(pid, _)| pid);
     inside.map(|pid| (pid, output("ps", &["-o", "comm=", "-p", &pid.to_string()]).trim().into())).collect()
 }
 
-/// The columns of [`parse_ps`], without headings. The start time is last, because it contains spaces.
+/// The `ps` columns that [`parse_ps`] expects, without headings. The start time is last, because it contains spaces.
 const PS_COLUMNS: &str = "pid=,ppid=,pgid=,state=,lstart=";
 
 fn parse_ps(text: &str) -> BTreeMap<u32, Stat> {
@@ -75,7 +75,7 @@ fn parse_boot_time(text: &str) -> Option<u64> {
     text.split_once("sec = ")?.1.split(',').next()?.trim().parse().ok()
 }
 
-/// Parses lines that begin with `p` for a pid and with `n` for the folder of this process.
+/// Parses `lsof -F pn` output into pids and working directories. Each `p<pid>` line is followed by an `n<path>` line.
 fn parse_lsof(text: &str) -> Vec<(u32, PathBuf)> {
     let (mut pid, mut found) = (None, Vec::new());
     for line in text.lines() {
@@ -88,7 +88,7 @@ fn parse_lsof(text: &str) -> Vec<(u32, PathBuf)> {
     found
 }
 
-/// The output of a program, in English. Empty if the program is missing or fails.
+/// Runs a program in the C locale and returns its standard output. Empty if the program cannot be started.
 fn output(program: &str, args: &[&str]) -> String {
     let output = Command::new(program).args(args).env("LC_ALL", "C").output();
     output.map(|output| String::from_utf8_lossy(&output.stdout).into_owned()).unwrap_or_default()

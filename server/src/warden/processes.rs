@@ -1,4 +1,4 @@
-//! Finds and kills processes. What depends on the operating system is in `linux` and, for all others, in `portable`.
+//! Finds and kills processes. The platform-specific code is in the modules `linux` and `portable`.
 
 use std::collections::BTreeSet;
 use std::sync::Mutex;
@@ -18,7 +18,7 @@ pub(crate) use super::portable::{
     all_processes, all_threads_stopped, become_subreaper, boot_time, ignores, stat, working_in,
 };
 
-/// Pids of this process's live wardens. They must not be killed as orphans.
+/// The pids of the running wardens that the server has started. They must not be mistaken for orphans and killed.
 static WARDENS: Mutex<BTreeSet<u32>> = Mutex::new(BTreeSet::new());
 
 /// What the operating system reports about a process.
@@ -29,12 +29,11 @@ pub(crate) struct Stat {
     pub(crate) parent: u32,
     /// The session on Linux, the process group elsewhere.
     pub(crate) session: u32,
-    /// Start time, in a unit of the operating system. Together with the pid it identifies a process, even if the pid is
-    /// reused later.
+    /// The start time, in a platform-specific unit. Distinguishes processes that had the same pid.
     pub(crate) started: u64,
 }
 
-/// Records that a warden of this process has started or ended.
+/// Adds a started warden to [`WARDENS`], or removes one that has exited.
 pub(crate) fn note_warden(pid: u32, lives: bool) {
     let mut wardens = WARDENS.lock().unwrap_or_else(|poisoned| poisoned.into_inner());
     if lives {
@@ -61,9 +60,8 @@ pub(crate) fn descendants_of(root: u32) -> Vec<u32> {
     found
 }
 
-/// Kills the processes that this process adopted when a warden died. Returns the number of killed processes when none
-/// is left or `limit` is over. Children that this process has started itself share its session and are not killed.
-/// Processes from a warden always have another session.
+/// Kills the orphans that the server adopted from a dead warden, and returns their number. Gives up after `limit`.
+/// Orphans are recognized by their session id, which always differs from that of the server and its own children.
 pub(crate) fn kill_adopted(limit: Duration) -> usize {
     let me = std::process::id();
     let Some(my_session) = stat(me).map(|stat| stat.session) else { return 0 };
@@ -94,7 +92,7 @@ pub(crate) fn started(pid: u32) -> Option<u64> {
     stat(pid).map(|stat| stat.started)
 }
 
-/// Kills a process that is not a child of this one, and waits until it is gone. Returns whether that succeeded.
+/// Kills a process that is not the caller's child. Returns whether the process exited before the deadline `until`.
 pub(crate) fn kill_stranger(pid: u32, started_at: u64, until: Instant) -> bool {
     while started(pid) == Some(started_at) && stat(pid).is_some_and(|stat| stat.state != 'Z') {
         match kill(Pid::from_raw(pid as i32), Signal::SIGKILL) {

@@ -1,6 +1,6 @@
-//! The messages between server and warden: one JSON object per line over a Unix socket pair. The socket also shows each
-//! side when the other is gone. The standard file descriptors of a new process are passed with the request, so the
-//! server talks to its processes directly.
+//! The protocol between server and warden: one JSON object per line over a Unix socket pair. Each side detects the
+//! other's exit when the socket closes. A spawn request carries the new process's standard file descriptors, so the
+//! server can talk to that process directly.
 
 use std::collections::VecDeque;
 use std::fmt;
@@ -18,13 +18,12 @@ use rustix::net::{
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use tokio::io::Interest;
 
-/// Identifies a process: the id of the request that started it. Pids are not used because they are reused.
+/// A request id. A process is identified by the id of its spawn request, because pids can be reused.
 pub(super) type Id = u64;
 
-/// Standard input, output and error.
+/// The number of file descriptors in a spawn request: standard input, output and error.
 const DESCRIPTORS: usize = 3;
-/// Maximum size of a message in bytes. Environment and arguments of a process need much less, and a socket buffers
-/// several messages.
+/// The maximum message size in bytes. It is ample for a spawn request, and several messages fit in the socket buffer.
 const MAX_MESSAGE_BYTES: usize = 32 * 1024;
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -68,7 +67,7 @@ pub(super) enum WardenMessage {
         request: Id,
         pid: u32,
     },
-    /// Reply to all other requests.
+    /// The success reply to any request other than `Spawn`.
     Done {
         request: Id,
     },
@@ -95,7 +94,7 @@ pub enum Exit {
 }
 
 impl Exit {
-    /// Whether it exited with status 0.
+    /// Whether the process exited with status 0.
     pub fn success(self) -> bool {
         self == Exit::Status(0)
     }
@@ -170,8 +169,8 @@ impl Sender {
     }
 }
 
-/// Receives messages. File descriptors are queued: they arrive in the order of their messages, and never later than
-/// these.
+/// Receives messages and queues the attached file descriptors. Descriptors arrive in order, and never later than the
+/// message that they belong to.
 pub(super) struct Receiver {
     socket: Arc<tokio::net::UnixStream>,
     bytes: Vec<u8>,

@@ -1,5 +1,5 @@
-//! Clients that are gone when their requests arrive, or before they get a reply. A link holds the requests until the
-//! clients have closed their connections, then delivers the requests together with the end of the connection.
+//! Tests that the bank settles requests from clients that have already disconnected. A link holds each request until
+//! the client has closed its connection, then delivers the request and the close together.
 
 use locks::action::Direction;
 use locks::ids::Endpoint;
@@ -11,10 +11,10 @@ use tokio::sync::mpsc;
 
 use crate::bank::harness::{Harness, effect};
 
-/// The number of clients. It is large enough to notice a loss that happens only sometimes.
+/// Enough clients to detect requests that are lost only occasionally.
 const CLIENTS: i64 = 20;
 
-/// A request as a replica sends it, which keeps the connection open.
+/// Formats a keep-alive HTTP request like the one that a replica sends.
 fn request(settlement: &Settlement) -> String {
     let body = serde_json::to_string(settlement).unwrap();
     let length = body.len();
@@ -36,9 +36,9 @@ async fn settled_slots(harness: &mut Harness, count: i64) -> Vec<i64> {
 
 #[derive(Clone, Copy, Debug)]
 enum End {
-    /// The client's process has ended.
+    /// The client closes its connection normally, as when its process exits.
     Closed,
-    /// The client's process has ended with a reply unread.
+    /// The connection is reset, as when the client exits with an unread reply.
     Reset,
 }
 
@@ -77,8 +77,8 @@ async fn requests_that_arrive_before_a_reset_are_settled() {
     settles_requests_of_clients_that_are_gone(End::Reset, 2).await;
 }
 
-/// Nothing else runs on this thread between sending the last byte and closing the bank, so the bank has read nothing
-/// yet.
+/// The test does not yield between sending the requests and closing the bank, so the requests are still unread when the
+/// shutdown starts.
 #[tokio::test]
 async fn closing_settles_arrived_requests_and_ignores_idle_connections() {
     let mut harness = Harness::open(&[]).await;

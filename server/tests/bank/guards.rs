@@ -36,8 +36,8 @@ async fn settle(harness: &mut Harness, settlement: &server::protocol::bank::Sett
 #[tokio::test]
 async fn each_guard_catches_other_stale_effects() {
     let mut harness = Harness::open(&[]).await;
-    // Each case: the guards, the stale effect's result if it arrives after the current holder's effect, and its result
-    // if it arrives first.
+    // Each case lists the active guards and two expected results for the stale effect: when it arrives after the
+    // current holder's effect, and when it arrives before.
     let cases: [(&[Guard], Option<Guard>, Option<Guard>); 5] = [
         (&[], ACCEPTED, ACCEPTED),
         (&[MaxSeen], Some(MaxSeen), ACCEPTED),

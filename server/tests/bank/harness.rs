@@ -85,7 +85,7 @@ impl Harness {
     }
 }
 
-/// An effect for a slot of a lock. `who` is the replica.
+/// Builds the settlement that replica `who` would send for the slot at `fire_ms`.
 pub fn effect(who: &str, lock: &str, fire_ms: i64, epoch: Option<u64>) -> Settlement {
     Settlement {
         attempt: AttemptId { replica: who.to_owned(), incarnation: 1, n: 1 },
@@ -105,7 +105,7 @@ pub async fn post(port: u16, settlement: &Settlement) -> Option<BankReply> {
 pub async fn request(port: u16, method: &str, path: &str, body: &str) -> (u16, Vec<u8>) {
     let mut stream = TcpStream::connect(("127.0.0.1", port)).await.unwrap();
     stream.write_all(request_head(method, path, body.len()).as_bytes()).await.unwrap();
-    // The bank rejects a body that is too long before reading it all, so this may fail.
+    // Ignore write errors: the bank rejects an oversized body before it has read all of it.
     stream.write_all(body.as_bytes()).await.unwrap_or_default();
     let mut answer = Vec::new();
     timeout(LIMIT, stream.read_to_end(&mut answer)).await.expect("the bank should answer in time").unwrap();

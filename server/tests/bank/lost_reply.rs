@@ -1,5 +1,5 @@
-//! The bank commits, but the reply to the commit is lost. The effect is stored, so it must be reported and answered as
-//! accepted.
+//! Postgres commits a settlement, but its reply to `COMMIT` is lost. The effect is stored, so the bank must still
+//! report it as accepted.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

@@ -1,5 +1,5 @@
-//! The bank on real stores: what its guards check, how they fail, and what happens to settlements that arrive together,
-//! are held by a link, or lose their client.
+//! Tests of the bank against a real Postgres: guards, database failures, concurrent or delayed settlements, and client
+//! disconnects.
 
 mod disconnects;
 mod guards;

@@ -1,5 +1,5 @@
-//! Settlements that arrive at the same time as another one or as a new grant. Each test locks a row that all of them
-//! need, and releases it when all of them wait for it.
+//! Tests of settlements that race with each other or with a new grant. Each test forces the race by holding a database
+//! lock until all competing transactions are blocked.
 
 use locks::event::EffectAnswer;
 use locks::guard::Guard::{CurrentEpoch, UniqueSlot};
@@ -9,8 +9,7 @@ use tokio::time::timeout;
 
 use crate::bank::harness::{Harness, LIMIT, effect, execute, post, wait_until_blocked};
 
-/// Sends two effects of one slot so that neither is settled before the other has arrived. Returns `nth` of the accepted
-/// ones.
+/// Sends two concurrent effects for one slot. Returns the ordinal (`nth`) that the bank gave each accepted effect.
 async fn settle_two_at_once(harness: &mut Harness, slot: i64) -> Vec<u32> {
     let mut blocker = harness.connect_bank().await;
     execute(&mut blocker, "begin").await;
@@ -44,7 +43,7 @@ async fn unique_slot_accepts_one_of_two_simultaneous_effects() {
 async fn no_newer_grant_is_possible_between_check_and_commit() {
     let mut harness = Harness::open(&[CurrentEpoch]).await;
     harness.set_epoch("x", 7).await;
-    // The bank can check the guard, but it cannot record the settlement yet.
+    // Lock the table, so that the bank blocks between checking the guard and inserting the settlement.
     let mut blocker = harness.connect_bank().await;
     execute(&mut blocker, "begin").await;
     execute(&mut blocker, "lock table settlements in share mode").await;

@@ -1,4 +1,5 @@
-//! Guards that cannot read the epoch reject within a time limit. Settlements that were not committed are not reported.
+//! Tests of database outages. If a guard cannot read the epoch, the bank must reject the effect within a timeout. The
+//! bank must not report uncommitted settlements.
 
 use locks::event::EffectAnswer;
 use locks::guard::Guard::CurrentEpoch;

@@ -5,7 +5,7 @@ use serde_json::Value;
 
 use crate::chrome::Chrome;
 
-/// Returns the serious and critical findings.
+/// A script that runs axe-core and returns its serious and critical violations.
 const FINDINGS: &str = "const done = arguments[arguments.length - 1], only = arguments[0];
     axe.run(document, { resultTypes: ['violations'], ...(only && { runOnly: [only] }) }).then(({ violations }) => done(violations
       .filter(({ impact }) => impact === 'serious' || impact === 'critical')
@@ -14,7 +14,7 @@ const FINDINGS: &str = "const done = arguments[arguments.length - 1], only = arg
       error => done([String(error)]));";
 
 impl Chrome {
-    /// Serious and critical findings on the current page, by all rules or by one.
+    /// Returns the page's serious and critical accessibility violations. `only` restricts the check to one axe rule.
     pub async fn accessibility_problems(&self, only: Option<&str>) -> Vec<String> {
         let is_loaded = "return typeof window.axe === 'object'";
         if self.script(is_loaded).await != Value::Bool(true) {

@@ -17,7 +17,7 @@ use serde_json::{Value, json};
 /// Default time limit for a condition on a page.
 pub const PATIENCE: Duration = Duration::from_secs(60);
 
-/// Functions that all scripts of the tests can use.
+/// JavaScript helpers that are prepended to the scripts that tests run in a page.
 const HELPERS: &str = "
     const card = name => [...document.querySelectorAll('article.card')].find(c => c.ariaLabel === `Replica ${name}`);
     const state = name => card(name)?.querySelector('.state-w').textContent;
@@ -58,7 +58,7 @@ pub struct Chrome {
 }
 
 impl Chrome {
-    /// Open a window whose page has this size.
+    /// Opens a browser with a viewport of this size.
     pub async fn open(width: u32, height: u32) -> Chrome {
         Chrome::start(width, height, &[], "").await
     }
@@ -88,7 +88,7 @@ impl Chrome {
             "--hide-scrollbars".to_owned(),
             format!("--user-data-dir={}", profile.path().display()),
         ];
-        // Shared memory in files makes the tests a fifth slower, so it is used only if `/dev/shm` is small.
+        // `--disable-dev-shm-usage` slows the tests by a fifth, so pass it only if `/dev/shm` is too small.
         if !has_shared_memory() {
             arguments.push("--disable-dev-shm-usage".to_owned());
         }
@@ -114,19 +114,19 @@ impl Chrome {
         chrome
     }
 
-    /// Set the size of the *page*. A window has borders, and Chromium refuses narrow ones.
+    /// Sets the viewport size. Resizing the window would not work: it has borders and a minimum width.
     pub async fn resize(&self, width: u32, height: u32) {
         let narrow = width < 500;
         let metrics = json!({ "width": width, "height": height, "deviceScaleFactor": 1, "mobile": narrow });
         self.devtools("Emulation.setDeviceMetricsOverride", metrics).await;
     }
 
-    /// From now on, run a script in each new page, before the page's own.
+    /// Registers a script that runs on every page load, before the page's own scripts.
     pub async fn before_each_page(&self, source: &str) {
         self.devtools("Page.addScriptToEvaluateOnNewDocument", json!({ "source": source })).await;
     }
 
-    /// From now on, pages cannot run scripts.
+    /// Disables JavaScript for all pages.
     pub async fn forbid_scripts(&self) {
         self.devtools("Emulation.setScriptExecutionDisabled", json!({ "value": true })).await;
     }
@@ -158,7 +158,8 @@ impl Chrome {
         self.client.execute(&format!("{HELPERS} {body}"), Vec::new()).await.expect(body)
     }
 
-    /// Load the page again. The driver may return while the old page is still there, and input to it would be lost.
+    /// Reloads the page and waits for the new document. WebDriver may return while the old document is still shown, and
+    /// input sent to the old document would be lost.
     pub async fn refresh(&self) {
         self.script("window.isOldPage = true").await;
         self.client.refresh().await.unwrap();
@@ -182,8 +183,8 @@ impl Chrome {
 
     /// Like [`Chrome::value`], with another time limit.
     pub async fn value_within(&self, limit: Duration, what: &str, script: &str) -> Value {
-        // The page itself polls, which takes only one WebDriver call. It does not poll in each frame, because then the
-        // browser would draw all the time.
+        // Poll inside the page, which needs only one WebDriver call. Use a timer, because polling on animation frames
+        // would keep the browser rendering.
         let script = format!(
             "const done = arguments[arguments.length - 1], end = performance.now() + {};
              const look = () => {{
@@ -202,7 +203,7 @@ impl Chrome {
         value
     }
 
-    /// By how many pixels the page is wider than the screen, after its parts have adapted to the width.
+    /// Returns the page's horizontal overflow in pixels. Waits up to two seconds for the layout to settle.
     pub async fn overflow(&self, width: u32) -> i64 {
         // Do not compare with `innerWidth`: a phone zooms out until a page that is too wide fits.
         let script = "const [width, done] = arguments, end = performance.now() + 2000;
@@ -232,7 +233,7 @@ impl Chrome {
         ours.map(|line| format!("{} {}", line["level"], line["message"])).collect()
     }
 
-    /// Fail if the console has an error, then close.
+    /// Closes the browser. Fails the test if the console contains an error.
     pub async fn close(self) {
         let errors: Vec<String> = self
             .console()
@@ -273,8 +274,7 @@ fn processes_using(profile: &Path) -> Vec<i32> {
     pids.filter(|pid| String::from_utf8_lossy(&arguments(pid)).contains(profile)).collect()
 }
 
-/// Start chromedriver and return its port. It exits if another program has taken the port that it chose; then it is
-/// started again.
+/// Starts chromedriver and returns the process and its port. Retries if chromedriver exits because the port is taken.
 fn start_driver() -> (Child, u16) {
     for _ in 0..5 {
         let mut driver = Command::new("chromedriver")
@@ -293,7 +293,7 @@ fn start_driver() -> (Child, u16) {
     panic!("chromedriver ended five times");
 }
 
-/// The port that chromedriver reports. `None` if it has exited.
+/// Reads the port from chromedriver's output. Returns `None` if chromedriver has exited.
 fn port_of(driver: &mut Child) -> Option<u16> {
     let began = Instant::now();
     let lines = BufReader::new(driver.stdout.take().unwrap()).lines();

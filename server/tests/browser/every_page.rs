@@ -4,7 +4,7 @@ use crate::chrome::Chrome;
 use crate::common::served::Served;
 use crate::places::places;
 
-/// Table cells that are not laid out as cells.
+/// A script that lists the table cells whose CSS `display` is neither `table-cell` nor `none`.
 const BROKEN_CELLS: &str = "return [...document.querySelectorAll('td, th')]
     .filter(cell => !['table-cell', 'none'].includes(getComputedStyle(cell).display))
     .map(cell => cell.className || cell.textContent.slice(0, 20)).join(', ')";
@@ -32,7 +32,7 @@ async fn every_page_fits_the_screen_and_is_accessible() {
             if !matches!(width, 390 | 1440) {
                 continue;
             }
-            // The theme matters only for the rule about contrast.
+            // The theme only affects contrast, so run just that axe rule for the dark theme.
             for (theme, only) in [("light", None), ("dark", Some("color-contrast"))] {
                 chrome.theme(theme).await;
                 let found = chrome.accessibility_problems(only).await;

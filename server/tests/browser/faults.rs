@@ -1,5 +1,5 @@
-//! Sets every kind of fault through the menus, by mouse or by keyboard, and checks that it appears on the stage and in
-//! the log.
+//! Injects every kind of fault through the menus, by mouse or by keyboard. Checks that each fault appears on the page
+//! and in the event log.
 
 use std::time::{Duration, Instant};
 
@@ -24,8 +24,8 @@ enum Input {
     Keys,
 }
 
-/// One fault: its target, the menu entries that set it, the condition that is true while the stage shows it, and its
-/// name in the log.
+/// A test case for one fault. `path` lists the menu entries that inject the fault. `shown` is a script that returns
+/// true while the page displays the fault.
 struct Case {
     target: &'static str,
     input: Input,
@@ -82,7 +82,7 @@ const CASES: [Case; 15] = [
     case("replica B", Input::Keys, &["Shift its clock", "+ 5,000 ms"], "return caused('clock of B')", "clock"),
 ];
 
-/// Possible only with a failover pair.
+/// The failover case, which needs a Redis node with a replica.
 const FAILOVER: Case = case(
     "store redis-1",
     Input::Mouse,
@@ -125,7 +125,7 @@ async fn every_fault_can_be_set_by_menu_and_is_shown() {
         }
     }
 
-    // Escape closes one list at a time, and gives the focus back to the element that opened the menu.
+    // Escape closes one menu level at a time, and finally returns the focus to the element that opened the menu.
     chrome.by_keys("link A postgres", &["Delay"]).await;
     chrome.press_key(ESCAPE).await;
     chrome.until("the previous list", "return document.querySelector('.pop').textContent.includes('Cut')").await;
@@ -134,7 +134,7 @@ async fn every_fault_can_be_set_by_menu_and_is_shown() {
     let focused = "return document.activeElement.getAttribute('data-to') === 'link A postgres'";
     chrome.until("the focus is back", focused).await;
 
-    // If the playhead is not at the end, the menu says that it acts on the live run.
+    // While the timeline is rewound, the menu warns that its actions apply to the live run.
     chrome
         .client
         .wait()
@@ -157,7 +157,7 @@ async fn every_fault_can_be_set_by_menu_and_is_shown() {
 }
 
 impl Chrome {
-    /// Wait until the log has a fault of this kind. The stage may show a fault before the step has ended.
+    /// Waits until the log has a fault of this kind. The page may show a fault before `fault_began` is logged.
     async fn until_logged(&self, what: &str) {
         let end = Instant::now() + LOG_LIMIT;
         let began = |event: &Value| event["kind"] == "fault_began" && event["what"]["fault_kind"] == what;
@@ -180,7 +180,7 @@ impl Chrome {
         }
     }
 
-    /// Click on a target of the map, or on the menu button of a card, at a point where nothing covers it.
+    /// Opens the menu of a map element or a replica card, by clicking a point that no other element covers.
     async fn open_menu(&self, to: &str) {
         let point = self.value(&format!("{to} can be clicked"), &format!("return point('{to}')")).await;
         let (x, y) = (point[0].as_f64().unwrap() as i64, point[1].as_f64().unwrap() as i64);
@@ -192,8 +192,7 @@ impl Chrome {
         self.until("the menu", "return document.querySelector('.pop [role=menuitem]') !== null").await;
     }
 
-    /// Press a key on the focused element. The element is not looked up first: the map replaces its targets whenever
-    /// something changes.
+    /// Presses a key on the focused element. Uses no element handle, because a redraw of the map would make it stale.
     async fn press_key(&self, key: char) {
         let press = KeyActions::new("keyboard".to_owned())
             .then(KeyAction::Down { value: key })

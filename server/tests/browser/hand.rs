@@ -13,15 +13,15 @@ const CONTROL: char = '\u{e009}';
 const DOWN: char = '\u{e015}';
 const UP: char = '\u{e013}';
 
-/// Upper limit for the answers of a question.
+/// The maximum number of choices that a question can have.
 const ANSWERS: usize = 12;
-/// The focus is moved by a computed number of Tab presses this many times. After that, Tab is pressed one at a time.
+/// How often `tab_to` tries a batch of Tab presses before it falls back to single presses.
 const JUMPS: usize = 12;
 /// Upper limit for the Tab stops of a page.
 const STOPS: usize = 600;
 
-/// Functions that find an element by its text, and the number of Tab presses from the focused element to another one. A
-/// negative number means Shift+Tab.
+/// JavaScript helpers. `saying` finds an element by its text. `way` counts the Tab presses needed to focus an element,
+/// and is negative for Shift+Tab.
 const NAVIGATION: &str = "
     const saying = text => [...document.querySelectorAll('a, button, summary')].find(element =>
       element.checkVisibility() && element.textContent.replace(/\\s+/g, ' ').includes(text));
@@ -37,7 +37,7 @@ const NAVIGATION: &str = "
     };
 ";
 
-/// How a page is used.
+/// The input device that a test uses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Hand {
     Mouse,
@@ -75,8 +75,7 @@ impl Hand {
             chrome.tab_to(&answer).await;
             return chrome.key(' ').await;
         }
-        // Tab stops at the checked answer, or at the first one. The arrow keys move between the answers and choose
-        // them.
+        // Tab focuses the checked radio button, or the first if none is checked. The arrow keys then change the choice.
         let stop = format!("{} ?? {}", by(&format!("{question} input:checked")), by(&format!("{question} input")));
         chrome.tab_to(&format!("({stop})")).await;
         chrome.key(' ').await;
@@ -89,7 +88,7 @@ impl Hand {
         panic!("the arrow keys do not reach {value}");
     }
 
-    /// Choose an option of a selection.
+    /// Chooses an option of a `<select>` element.
     pub async fn choose(self, chrome: &Chrome, list: &str, value: &str) {
         if self == Hand::Mouse {
             return chrome.element(list).await.select_by_value(value).await.expect(value);
@@ -154,7 +153,7 @@ impl Chrome {
         self.client.perform_actions(actions.into_iter().fold(keys, |all, one| all.then(one))).await.unwrap();
     }
 
-    /// Move the focus to an element with Tab or Shift+Tab, whichever is shorter. The focus must be visible there.
+    /// Focuses an element with Tab or Shift+Tab, whichever needs fewer presses. Checks that the focus is visible.
     pub async fn tab_to(&self, what: &str) {
         self.until(what, &format!("{NAVIGATION} return {what} != null")).await;
         for look in 0..JUMPS + STOPS {
@@ -164,9 +163,9 @@ impl Chrome {
                     assert_eq!(self.script(visible).await, true, "the focus is not visible on {what}");
                     return;
                 }
-                // The element is being replaced.
+                // The page is re-rendering the element, so wait for it to reappear.
                 None => self.until(what, &format!("{NAVIGATION} return {what} != null")).await,
-                // The computed number can be wrong. So after `JUMPS` tries, press Tab once at a time.
+                // The computed number of Tab presses can be wrong. After `JUMPS` tries, fall back to single presses.
                 Some(stops) => {
                     let times = if look < JUMPS { stops.unsigned_abs() as usize } else { 1 };
                     let tabs = TAB.to_string().repeat(times);

@@ -1,5 +1,5 @@
-//! The homework as a learner does it: a wrong answer, then the right one; by keyboard only; with a draft that survives
-//! a reload; and without scripts.
+//! Browser tests of the homework pages: wrong and correct submissions, keyboard-only use, drafts that survive a reload,
+//! and use without JavaScript.
 
 use std::time::Duration;
 
@@ -29,7 +29,7 @@ async fn table_exercise_fails_then_passes() {
     chrome.press("Keep it, or let go").await;
     chrome.until("the editor", LIVE).await;
 
-    // Submit the initial text unchanged. The page shows the shortest path to a violation, as a table and as a picture.
+    // Submit the starter code unchanged. The page shows the shortest path to a violation, as a table and as a diagram.
     chrome.press("Grade").await;
     chrome.until("the answer failed", "return document.querySelector('#h-result .viol-chip') !== null").await;
     chrome
@@ -49,8 +49,7 @@ async fn table_exercise_fails_then_passes() {
         }
     }
 
-    // Without a margin, A and B are in the critical section together. The failure links to a run, which opens at that
-    // event.
+    // Without a safety margin, A and B overlap in the critical section. The result links to that overlap in the run.
     chrome.write(&keep::EXERCISE.model.replace("margin = 1", "margin = 0")).await;
     chrome.press("Grade").await;
     chrome
@@ -173,7 +172,7 @@ async fn exercise_on_a_real_store_fails_then_passes() {
     chrome.close().await;
 }
 
-/// The other exercises, with the number of the schedule or part in which the starter fails.
+/// The remaining exercises, each with the number of the test case that its starter code fails.
 const OTHERS: [(&str, &str); 5] = [("lease", "5"), ("claim", "3"), ("fence", "3"), ("break", "1"), ("choose", "1")];
 
 #[tokio::test(flavor = "multi_thread")]
@@ -204,8 +203,8 @@ async fn all_other_exercises_fail_then_pass() {
     chrome.close().await;
 }
 
-/// Open the failure as a run. It has no replicas, so the page lists what each session did and which step broke the
-/// rule. The playhead is at that event.
+/// Opens the run of a failed submission. The run has store sessions instead of replicas, so the page must list each
+/// session's steps and mark the violation. The playhead must be at the violation.
 async fn check_run_of_sessions(chrome: &Chrome) {
     chrome.press("Open at event #").await;
     chrome.until("the run", SESSIONS).await;
@@ -239,7 +238,7 @@ async fn exercise_works_without_scripts() {
     let area = chrome.client.wait().for_element(Locator::Id("h-text")).await.unwrap();
     area.send_keys("# mine\n").await.unwrap();
     chrome.press("Save the draft").await;
-    // The page is loaded again, so wait for the text and not only for its element.
+    // The form reloads the page. Wait for the new text, because the old page has the same element.
     let kept = Locator::XPath("//*[@id='h-kept'][starts-with(normalize-space(.), 'Draft saved')]");
     chrome.client.wait().for_element(kept).await.unwrap();
     chrome.press("Grade").await;
@@ -251,7 +250,7 @@ async fn exercise_works_without_scripts() {
     chrome.close().await;
 }
 
-/// Condition: the page shows a run of sessions, and the commands that they have sent.
+/// A script that returns true once a run page lists its store sessions and their commands.
 const SESSIONS: &str = "return location.pathname.startsWith('/runs/') && document.getElementById('sessions') !== null
     && document.querySelector('#stage td.cmd') !== null";
 

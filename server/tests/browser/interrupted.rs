@@ -1,5 +1,5 @@
-//! Interruptions of a learner: reloading the page, leaving it and coming back, a restart of the server. A second
-//! learner on the same server must not notice the first.
+//! Tests that lesson progress survives a reload, navigation and a server restart. Also checks that two learners on one
+//! server are isolated.
 
 use crate::common::served::Served;
 use crate::hand::Hand;
@@ -28,7 +28,7 @@ async fn learner_continues_after_interruptions_and_is_isolated() {
     other.press("Run without an answer").await;
     other.step("AA").await;
 
-    // The page shows the same run after a reload, after a visit to another step, and after a look at another row.
+    // The page shows the same run after a reload, after visiting another step, and after viewing another result row.
     one.reload().await;
     has_looked().await;
     one.to_step(&lab, 4).await;

@@ -1,4 +1,4 @@
-//! What a learner does on the lesson's pages. Each action works by mouse and by keyboard, see [`Hand`].
+//! Helpers that drive the lesson pages as a learner would. Each works by mouse and by keyboard, see [`Hand`].
 
 use std::ops::Deref;
 use std::time::Duration;
@@ -10,7 +10,7 @@ use crate::chrome::Chrome;
 use crate::common::served::Served;
 use crate::hand::{Hand, by, saying};
 
-/// Time limit for the script of a scene.
+/// The timeout for the scripted run of a lesson scene.
 const SCRIPT: Duration = Duration::from_secs(120);
 
 /// A learner with their own browser.
@@ -58,7 +58,7 @@ impl Learner {
         self.sees(&format!(".dock[data-moment={moment}]")).await;
     }
 
-    /// Skip the frames of the run until the scene reaches this moment.
+    /// Clicks "Skip ahead" until playback stops. The scene must then be in the phase `moment`, such as `stop`.
     pub async fn skip_to(&self, moment: &str) {
         let skip = "[...document.querySelectorAll('.dock button')].find(b => b.textContent === 'Skip ahead')?.click();
             const dock = document.querySelector('.dock');
@@ -105,7 +105,7 @@ impl Learner {
         self.client.wait().for_element(fantoccini::Locator::Css("body:not(#old) #help")).await.expect(css);
     }
 
-    /// Press a link that opens a new tab, do something there, and close that tab.
+    /// Opens a link in a new tab, runs `work` there, and closes the tab.
     pub async fn in_new_tab(&self, css: &str, work: impl AsyncFnOnce()) {
         let (first, before) = (self.client.window().await.unwrap(), self.client.windows().await.unwrap());
         self.press_by(css).await;
@@ -130,12 +130,12 @@ impl Learner {
         self.sees("[data-hydrated]").await;
     }
 
-    /// Select a choice of the prediction.
+    /// Selects an answer to the scene's prediction question.
     pub async fn predict(&self, value: &str) {
         self.hand.tick(self, "#prediction", value).await;
     }
 
-    /// Give the right or a wrong answer to a key question or a quiz question. By keyboard, this presses its number.
+    /// Answers a multiple-choice question, correctly if `right` is set. In keyboard mode, presses the choice's number.
     pub async fn answer(&self, question: &Question, right: bool) {
         let (number, choice) = ('1'..).zip(&question.choices).find(|(_, choice)| choice.right == right).unwrap();
         match self.hand {
@@ -145,14 +145,14 @@ impl Learner {
         self.reads(".dock .reply", if right { "Right." } else { "Try again." }).await;
     }
 
-    /// Step the replicas in this order, such as `ABA`.
+    /// Advances one replica per letter of `order`. For example, `ABA` steps A, then B, then A.
     pub async fn step(&self, order: &str) {
         for replica in order.chars() {
             self.submit("step", &replica.to_string()).await;
         }
     }
 
-    /// Choose an option of a selection.
+    /// Chooses an option of a `<select>` element.
     pub async fn choose(&self, css: &str, value: &str) {
         self.hand.choose(self, &by(css), value).await;
     }
@@ -166,8 +166,8 @@ impl Learner {
         self.hand.give_file(self, &by(css), path).await;
     }
 
-    /// Check that the page fits the window, and optionally run axe. Keyboard walks use the dark theme, so that both
-    /// themes are checked.
+    /// Checks that the page fits the window, and optionally runs axe-core. Keyboard tests use the dark theme and mouse
+    /// tests the light one, so both themes are covered.
     pub async fn inspect(&self, name: &str, with_axe: bool) {
         let (width, height) = self.size;
         let theme = if self.hand == Hand::Keyboard { "dark" } else { "light" };

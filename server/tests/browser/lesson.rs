@@ -1,4 +1,5 @@
-//! What all steps of the lesson share: terms, the explanation, forms without scripts, and the guide at the end.
+//! Tests of features that all lesson steps share: term definitions, explanations, forms without JavaScript, and the
+//! final guide.
 
 use app::lesson::Lesson;
 use app::scenes::decision::MAX_CHARS;
@@ -11,7 +12,7 @@ use crate::learner::Learner;
 /// Total size of everything that the page has loaded, in compressed bytes.
 const TRANSFERRED: &str = "const all = [...performance.getEntriesByType('navigation'), ...performance.getEntriesByType('resource')];
     return all.filter(entry => !entry.name.includes('/events')).map(entry => entry.transferSize).reduce((a, b) => a + b, 0)";
-/// Limit for each page of the lesson, in bytes.
+/// The maximum number of bytes that a lesson page may download.
 const MAX_BYTES: u64 = 1_000_000;
 
 #[tokio::test(flavor = "multi_thread")]
@@ -33,7 +34,7 @@ async fn terms_and_explanation_open_in_place() {
     one.reads(":popover-open details:not([open]) summary", "gives away").await;
     one.key(ESCAPE).await;
 
-    // Without any help, the picture plays to its end and the result is kept.
+    // The animation plays to its end without further input, and the run's result is saved.
     one.press("Run without an answer").await;
     one.sees(".dock[data-moment=keep]:focus").await;
     assert!((1000..MAX_BYTES).contains(&bytes), "{bytes} bytes transferred");
@@ -78,7 +79,7 @@ async fn decision_is_saved_and_the_fullest_guide_prints_on_one_page() {
     one.close().await;
 }
 
-/// A progress file with a result for every run, and the longest possible decision.
+/// Builds a progress file with a result for every run, and a `decision` text of the maximum length.
 fn full_progress() -> Value {
     let result = json!({ "run": "0".repeat(32), "result": { "words": "only A got in", "note": "paid twice" } });
     let tables = Lesson::get().unwrap().steps.iter().map(|(number, text)| {

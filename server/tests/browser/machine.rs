@@ -1,11 +1,11 @@
-//! The picture of the state machine, and stepping by hand.
+//! Tests of the state machine diagram and the step-by-step mode.
 
 use fantoccini::Locator;
 
 use crate::chrome::Chrome;
 use crate::common::served::Served;
 
-/// A function that returns the marked states of the visible picture.
+/// Defines the JavaScript function `lit`, which returns the highlighted states of the visible diagram.
 const LIT: &str = "const lit = () => [...document.querySelectorAll('.mach-svg .sm-s.lit > text')]
       .filter(text => text.getClientRects().length > 0).map(text => text.textContent);";
 
@@ -18,7 +18,7 @@ async fn machine_shows_the_state_at_an_event_and_can_be_stepped() {
     chrome.until("the stage", "return hydrated()").await;
     chrome.choose("Strategy", "pg-lease").await;
 
-    // A click on a command's state opens the state machine, as it was at that event.
+    // Clicking the state next to a command opens the diagram with that state highlighted.
     chrome.until("a command of an attempt", "return document.querySelector('.wire [data-rep]') !== null").await;
     chrome.script("window.sent = document.querySelector('.wire [data-rep]').textContent").await;
     chrome.script("document.querySelector('.wire [data-rep]').click()").await;
@@ -28,7 +28,7 @@ async fn machine_shows_the_state_at_an_event_and_can_be_stepped() {
     chrome.until("the path to this state", "return document.querySelectorAll('.mach-a .sm-e.took').length > 0").await;
     chrome.keep("machine").await;
 
-    // Another strategy has another state machine.
+    // Switching the strategy changes the diagram.
     chrome
         .client
         .wait()
@@ -83,7 +83,7 @@ async fn machine_shows_the_state_at_an_event_and_can_be_stepped() {
     let is_focused = "return document.activeElement.closest('.steps') !== null";
     chrome.script("document.querySelector('[data-back]').focus()").await;
 
-    // The key z and the button each take one move back.
+    // The `z` key and the undo button each undo one move.
     let status =
         |text: &str| format!("return document.querySelector('.steps [role=status]').textContent.includes('{text}')");
     chrome.until("the number of moves", &status("4 moves.")).await;

@@ -45,8 +45,8 @@ async fn visitor_sees_a_collision_then_a_lease_then_a_paused_holder() {
     chrome.keep("start").await;
     chrome.press("Open the lab").await;
 
-    // Without a lock, slots collide within ten seconds. The timeline, the caption, the judge's figures and the audit
-    // show it.
+    // Without a lock, several replicas run the same slot within ten seconds. The timeline, the caption, the judge's
+    // counts and the audit table all show the collision.
     chrome.until("three replicas", "return document.querySelectorAll('article.card').length === 3").await;
     chrome
         .until_within(
@@ -85,7 +85,7 @@ async fn visitor_sees_a_collision_then_a_lease_then_a_paused_holder() {
         .await;
     chrome.keep("pg-lease").await;
 
-    // A holder is paused past its lease: it still believes that it holds the lock, and the store denies it.
+    // Pause the holder past its lease. The replica still believes that it holds the lock, but the store disagrees.
     chrome.choose("Handler", "stubborn").await;
     chrome.enter("Work", 9000).await;
     let works = "const name = holder(); return name && belief(name).includes('holds') && name";
@@ -113,7 +113,7 @@ fn change_to_lease(log: &[Value]) -> Option<u64> {
     log.iter().find(|event| event["kind"] == "set" && event["change"]["strategy"] == "pg-lease")?["seq"].as_u64()
 }
 
-/// For each slot, the number of accepted effects from attempts that began after this event.
+/// Counts the accepted effects per slot. Only attempts that began after event `seq` are included.
 fn accepted_since(log: &[Value], seq: u64) -> BTreeMap<String, u32> {
     let begun: Vec<&Value> = log
         .iter()

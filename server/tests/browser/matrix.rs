@@ -9,7 +9,7 @@ use crate::chrome::Chrome;
 use crate::common::served::Served;
 use crate::places::measure;
 
-/// Time limit for the runs of cells and races.
+/// The timeout for measuring a matrix cell or a race between strategies.
 const RUNS: Duration = Duration::from_secs(90);
 
 #[tokio::test(flavor = "multi_thread")]
@@ -57,7 +57,7 @@ async fn predict_reveal_and_race() {
     chrome.client.back().await.unwrap();
     chrome.until("the cell is closed", "return document.getElementById('cell') === null").await;
 
-    // Each guard has its own results. They can be exported.
+    // The matrix keeps separate results for each guard, and can export them.
     chrome.press("max-seen").await;
     chrome.until("no result for this guard", &shows("none", "two-at-once", "predict first")).await;
     chrome.press("none").await;
@@ -67,7 +67,7 @@ async fn predict_reveal_and_race() {
         .await;
     chrome.until("a table", "return window.table.includes('| Two replicas at once | not covered')").await;
 
-    // The race: all strategies on one scale, each with its verdict.
+    // A race shows all strategies on one time axis, each with its verdict.
     open(&chrome, &lab, "?race=two-at-once&cell=none/two-at-once").await;
     let two = "return document.querySelectorAll('.race-v b').length === 2";
     chrome.until("the verdicts of the measured cells", two).await;
@@ -97,7 +97,7 @@ async fn keyboard_focus_survives_every_update() {
     let chrome = Chrome::open(1440, 900).await;
     open(&chrome, &lab, "").await;
     chrome.script("document.getElementById('c-pg-lease-two-at-once').focus()").await;
-    // The second Left would leave the table.
+    // The second Left key press is at the table's edge, and must not move the focus.
     chrome.keys(&format!("{}{}{}{}n", Key::Down, Key::Up, Key::Left, Key::Left)).await;
     until_focused(&chrome, "[aria-label*='you predicted not covered'] + #c-none-two-at-once").await;
     chrome.keys("c").await;
@@ -144,7 +144,7 @@ async fn refusal_is_shown_until_the_next_action() {
     let lab = Served::start();
     let chrome = Chrome::open(1440, 900).await;
     open(&chrome, &lab, "").await;
-    // The page does not notice this run, as if another tab had started it.
+    // Measure the cell through the API, as another tab would, so that this page becomes stale.
     measure(&chrome, "none/two-at-once").await;
     chrome.button("predict", "none/two-at-once/not-covered").await;
     chrome.until("the page has caught up", &shows("none", "two-at-once", "not covered")).await;

@@ -1,4 +1,4 @@
-//! What a learner does on the lab's page.
+//! Helpers that drive the `/lab` page as a learner would.
 
 use fantoccini::Locator;
 use serde_json::Value;
@@ -15,7 +15,7 @@ impl Chrome {
         found.click().await.unwrap();
     }
 
-    /// Choose a value of the set-up, and wait until the page shows it.
+    /// Selects a value in the set-up dropdown with this label, and waits until the page shows the value.
     pub async fn choose(&self, label: &str, value: &str) {
         let path = format!("//label[span='{label}']/select");
         let select = self.client.wait().for_element(Locator::XPath(&path)).await.expect(label);
@@ -24,7 +24,7 @@ impl Chrome {
         self.until(&format!("{label} shows {value}"), &shown).await;
     }
 
-    /// Enter a number of the set-up.
+    /// Types a number into the set-up field with this label.
     pub async fn enter(&self, label: &str, value: u64) {
         let path = format!("//label[span='{label}']//input");
         let input = self.client.wait().for_element(Locator::XPath(&path)).await.expect(label);

@@ -20,7 +20,7 @@ pub struct Place {
     pub path: String,
     /// The page is complete when this script returns true.
     pub whole: &'static str,
-    /// A script to run before looking at the page.
+    /// A script that prepares the loaded page for checks and screenshots.
     pub first: &'static str,
     /// True if the page has an error status, which the browser reports in its console.
     pub refused: bool,
@@ -30,7 +30,7 @@ const HEADING: &str = "return document.querySelector('main h1') !== null";
 const EDITOR: &str = "return document.querySelector('.editor.live .paint .ln') !== null";
 const STAGE: &str = "return document.querySelector('.tl svg') !== null && hydrated()";
 
-/// All pages, for a learner with two stored runs, one measured cell and two submissions.
+/// Creates sample data (stored runs, a measured matrix cell and submissions), and returns the list of all pages.
 pub async fn places(chrome: &Chrome, lab: &Served) -> Vec<Place> {
     chrome.client.goto(&format!("{}/runs", lab.url)).await.unwrap();
     let (a, b) = (import(chrome).await, import(chrome).await);
@@ -81,7 +81,7 @@ pub async fn import(chrome: &Chrome) -> String {
     made["run"].as_str().unwrap_or_else(|| panic!("the run was not imported: {made}")).to_owned()
 }
 
-/// Predict a cell, and run it until it is measured.
+/// Submits a prediction for a matrix cell, starts the cell's run, and waits for the result.
 pub async fn measure(chrome: &Chrome, cell: &str) {
     chrome.fetched("/api/matrix/predictions", "POST", &json!({ "cell": cell, "covered": true }).to_string()).await;
     let begun = chrome.fetched("/api/matrix/runs", "POST", &json!({ "cell": cell }).to_string()).await;
@@ -99,7 +99,6 @@ pub async fn measure(chrome: &Chrome, cell: &str) {
     chrome.until_within(MEASURED, "the result of the cell", &measured).await;
 }
 
-/// Submit an answer to an exercise.
 async fn submit(chrome: &Chrome, exercise: &str, text: &str) {
     let script = "const [exercise, text, done] = arguments, body = new URLSearchParams({ text, do: 'grade' });
         fetch(`/homework/${exercise}`, { method: 'POST', body, headers: { 'x-parts': '1' } })
@@ -109,7 +108,7 @@ async fn submit(chrome: &Chrome, exercise: &str, text: &str) {
 }
 
 impl Chrome {
-    /// Send a request to the lab from the page, and return the answer's JSON.
+    /// Calls `fetch` inside the page, and returns the JSON response.
     pub async fn fetched(&self, path: &str, method: &str, body: &str) -> Value {
         let script = "const [path, method, body, done] = arguments;
             fetch(path, { method, body, headers: { 'content-type': 'application/json' } })
@@ -118,7 +117,7 @@ impl Chrome {
         self.client.execute_async(script, arguments).await.expect(path)
     }
 
-    /// Open a page, wait until it is complete, and prepare it.
+    /// Opens a page, waits until it has loaded, and runs its preparation script.
     pub async fn visit(&self, lab: &Served, place: &Place) {
         self.client.goto(&format!("{}{}", lab.url, place.path)).await.unwrap();
         self.until(place.name, place.whole).await;

@@ -70,7 +70,7 @@ async fn deleting_a_run_takes_two_clicks_in_a_row() {
     assert_eq!(lab.get(&format!("/runs/{a}")).status, 404);
     assert_eq!(chrome.script("return document.activeElement.role").await, "status");
 
-    // A run that another tab has deleted also leaves the list.
+    // Deleting a run that another tab has already deleted still removes its row.
     chrome.fetched(&format!("/api/runs/{b}"), "DELETE", "").await;
     click_in_row(&chrome, &b, "button").await;
     click_in_row(&chrome, &b, "button").await;
@@ -99,7 +99,7 @@ async fn until_status(chrome: &Chrome, text: &str) {
     chrome.until(text, &format!("return document.querySelector('.runs-status').innerText.includes('{text}')")).await;
 }
 
-/// The browser reports a refused request as an error in its console. This removes that error, and fails on any other.
+/// Consumes the console error that the browser logs for a response with this `status`. Fails on any other error.
 async fn expect_refusal(chrome: &Chrome, status: u16) {
     let errors: Vec<String> = chrome.console().await.into_iter().filter(|line| line.contains("SEVERE")).collect();
     assert!(errors.len() == 1 && errors[0].contains(&format!("status of {status}")), "{errors:?}");

@@ -43,7 +43,7 @@ async fn every_page_in_both_themes_and_sizes() {
     chrome.close().await;
 }
 
-/// The live lab: a collision, a lease, a paused holder, nine replicas.
+/// Takes screenshots of the live lab with a collision, a lease, a paused holder, and nine replicas.
 async fn shoot_lab(chrome: &Chrome, lab: &Served) {
     chrome.client.goto(&format!("{}/lab", lab.url)).await.unwrap();
     chrome.until_within(SOON, "an overlap", "return hydrated() && tally('overlap') > 0").await;
@@ -75,7 +75,7 @@ async fn shoot_lab(chrome: &Chrome, lab: &Served) {
     chrome.shoot("lab-nine").await;
 }
 
-/// The matrix with some results, an opened cell, and a race.
+/// Takes screenshots of the matrix with some results, an opened cell, and a race.
 async fn shoot_matrix(chrome: &Chrome, lab: &Served) {
     for cell in ["pg-lease/pause-past-lease", "redlock/two-at-once", "pg-row-lock/crash-while-holding"] {
         measure(chrome, cell).await;
@@ -97,7 +97,8 @@ impl Chrome {
             self.script("document.querySelector(':target')?.scrollIntoView()").await;
             for theme in ["light", "dark"] {
                 self.theme(theme).await;
-                // Wait for two frames: after a resize, parts are measured in the first one and drawn in the second.
+                // Wait for two animation frames. After a resize, components measure their size in the first frame and
+                // render in the second.
                 let drawn =
                     "const done = arguments[0]; requestAnimationFrame(() => requestAnimationFrame(() => done(true)))";
                 self.client.execute_async(drawn, Vec::new()).await.expect("the browser should draw two frames");

@@ -1,4 +1,4 @@
-//! Several tabs of one browser, which share its six connections to the lab.
+//! Tests the lab in many tabs at once. A browser allows only six connections per host, across all tabs.
 
 use crate::chrome::Chrome;
 use crate::common::served::Served;
@@ -10,7 +10,7 @@ const TABS: usize = 7;
 async fn seven_tabs_of_the_lab_all_work() {
     let lab = Served::start();
     let chrome = Chrome::calm(1440, 900).await;
-    // A hidden tab has no stream. Here each tab has its own window, so that all of them are visible.
+    // A hidden tab closes its event stream, so give each tab its own window to keep it visible.
     chrome.before_each_page("addEventListener('visibilitychange', () => { window.wasHidden = true; });").await;
     let address = format!("{}/lab", lab.url);
     let mut tabs = vec![chrome.client.window().await.unwrap()];
@@ -22,7 +22,7 @@ async fn seven_tabs_of_the_lab_all_work() {
         chrome.client.goto(&address).await.unwrap();
         chrome.until("the stage moves", "return hydrated()").await;
     }
-    // If each tab used its own connection, there would be none left for the last tab. So act there, and check all tabs.
+    // Act in the last tab, which would be starved if every tab kept a connection open. Then check that all tabs update.
     let last = tabs[TABS - 1].clone();
     for (entry, condition) in [("Pause", "return "), ("Continue", "return !")] {
         chrome.client.switch_to_window(last.clone()).await.unwrap();

@@ -36,7 +36,7 @@ impl<'a> Learner<'a> {
         self.ask("POST", path, "application/json", &body.to_string())
     }
 
-    /// Press a button of a page, as a browser without JavaScript does.
+    /// Posts a form, as a browser without JavaScript does when a button is pressed.
     pub fn press(&self, path: &str, body: &str) -> Answer {
         self.ask("POST", path, FORM, body)
     }

@@ -17,18 +17,18 @@ pub fn aegis() -> PathBuf {
     PathBuf::from(env!("CARGO_BIN_EXE_aegis"))
 }
 
-/// A data folder that the store user can reach, for one test.
+/// Creates a temporary data folder for one test. The unprivileged user that runs the stores can access it.
 pub fn data_dir() -> tempfile::TempDir {
     let folder = tempfile::Builder::new().prefix("aegis-test-").tempdir().unwrap();
     std::fs::set_permissions(folder.path(), std::fs::Permissions::from_mode(0o755)).unwrap();
-    // All tests share the templates, because creating one takes seconds. A lock protects them.
+    // All tests share the Postgres template clusters, because creating one takes seconds. A file lock protects them.
     let templates = std::env::temp_dir().join(format!("aegis-test-templates-{}", nix::unistd::getuid()));
     std::fs::create_dir_all(&templates).unwrap();
     std::os::unix::fs::symlink(templates, folder.path().join("templates")).unwrap();
     folder
 }
 
-/// The configuration of a lab without a spare arena.
+/// A lab configuration for tests, which starts no arena in advance.
 pub fn config(data_dir: &Path) -> LabConfig {
     // Show the lab's log if a test fails.
     let _ = tracing_subscriber::fmt().with_test_writer().try_init();
@@ -58,7 +58,7 @@ pub async fn until_asked(what: &str, limit: Duration, mut holds: impl AsyncFnMut
     }
 }
 
-/// The processes of a lab: their working directory or their arguments contain the lab's data folder.
+/// Finds a lab's processes by looking for its data folder in their working directory or arguments.
 pub fn processes_of(folder: &Path) -> Vec<(u32, String)> {
     let folder = folder.to_str().unwrap();
     let entries = std::fs::read_dir("/proc").unwrap().filter_map(Result::ok);

@@ -16,7 +16,7 @@ const RESPONSE_LIMIT: Duration = Duration::from_secs(30);
 
 /// A running lab. Stopped when dropped.
 pub struct Served {
-    /// `http://localhost:<port>`.
+    /// The base URL, `http://localhost:<port>`.
     pub url: String,
     pub port: u16,
     pub process: Child,
@@ -61,7 +61,7 @@ impl Served {
         assert!(line.contains("http://"), "the lab ended before it served: {line}");
     }
 
-    /// Send a request with exactly these headers, so `Host` must be one of them, and read the whole response.
+    /// Sends a request and reads the whole response. The caller must include `Host` in `headers`.
     pub fn ask(&self, method: &str, path: &str, headers: &[(&str, &str)], body: &str) -> Answer {
         let mut connection = self.connect();
         let mut head = format!("{method} {path} HTTP/1.1\r\nConnection: close\r\nContent-Length: {}\r\n", body.len());
@@ -87,7 +87,7 @@ impl Served {
 
 impl Drop for Served {
     fn drop(&mut self) {
-        // The pid of a lab that has ended may belong to another process by now.
+        // Signal the server only if it is still running, because its pid may have been reused.
         if let Ok(None) = self.process.try_wait()
             && let Ok(pid) = i32::try_from(self.process.id())
         {

@@ -1,4 +1,4 @@
-//! Commands, options, environment variables and exit codes.
+//! Tests that the first release's commands, options, environment variables and exit codes still work.
 
 use std::fs;
 use std::net::TcpListener;
@@ -10,11 +10,11 @@ use nix::sys::signal::Signal;
 use crate::common::served::Served;
 use crate::common::{aegis, data_dir};
 
-/// A working folder for commands. It is also their data folder.
+/// A temporary folder that serves as both working directory and data folder for `aegis` commands.
 struct Shell(tempfile::TempDir);
 
 impl Shell {
-    /// `line` has variables and arguments as in a shell, without the program's name.
+    /// Builds an `aegis` command from `line`, which holds `NAME=value` variables and arguments, but no program name.
     fn command(&self, line: &str) -> Command {
         let mut command = Command::new(aegis());
         command.current_dir(&self.0).env("AEGIS_DATA_DIR", self.0.path());
@@ -96,7 +96,7 @@ fn grade() {
     shell.check("grade unknown right.lua", 2, "release");
 }
 
-/// An invalid value that is reported shows that the setting was read.
+/// Passes an invalid value for each setting. The resulting error proves that the setting was read.
 #[test]
 fn lab_settings_work_as_options_and_as_variables() {
     let shell = Shell(data_dir());

@@ -1,4 +1,4 @@
-//! Routes with their methods, query parameters, form fields and status codes.
+//! Tests that the first release's routes keep their methods, query parameters, form fields and status codes.
 
 use std::io::{BufRead, BufReader, Write};
 

@@ -1,4 +1,4 @@
-//! Tests of step-by-step sessions: undoing a step, and playing moves from an address.
+//! Tests of step-by-step sessions: undoing a step, and replaying the moves encoded in a URL.
 
 use std::time::{Duration, Instant};
 
@@ -8,9 +8,9 @@ use crate::common::learner::Learner;
 use crate::common::served::Served;
 use crate::common::until;
 
-/// How long it may take until a reached gate is visible.
+/// The timeout for the page to show that a replica has reached a gate.
 const SOON: Duration = Duration::from_secs(10);
-/// How long undoing may take with thirty steps before it. It usually takes a third of this.
+/// The time limit for an undo that replays thirty steps. Such an undo usually takes a third of this time.
 const UNDO_LIMIT: Duration = Duration::from_secs(2);
 
 /// A step-by-step session.
@@ -47,7 +47,7 @@ impl<'a> Stepped<'a> {
         until(&format!("{name} is at gate {gate}"), SOON, || self.panel().contains(&said)).await;
     }
 
-    /// Undo the last decision. Returns the response, and how long it took.
+    /// Undoes the last move. Returns the response and the request's duration.
     fn back(&self) -> (Value, Duration) {
         let began = Instant::now();
         let back = self.learner.post(&format!("/api/runs/{}/back", self.run), &json!({}));
@@ -77,7 +77,7 @@ async fn last_step_can_be_undone_and_replaced() {
     run.is_at("B", "send:acquire").await;
     run.step("B");
     run.is_at("B", "done").await;
-    // Undo the step of B, then that of A. This time let B be first.
+    // Undo B's step and then A's. Then let B go first.
     let (said, _) = run.back();
     assert_eq!((&said["taken_back"], &said["left"]), (&json!("B"), &json!(3)));
     run.is_at("A", "enter").await;
@@ -149,7 +149,7 @@ async fn moves_can_be_played_by_another_learner_from_their_address() {
     let theirs = Stepped { run: live_run(&other), learner: other };
     theirs.is_at("A", "enter").await;
     until("all moves are played", SOON, || theirs.panel().contains("4 moves.")).await;
-    // An invalid address does not end the current session.
+    // A request with invalid moves does not end the current session.
     let wrong = theirs.learner.press("/lab/moves", "setup=&do=Z");
     assert_eq!(wrong.status, 422, "{}", wrong.body);
     assert_eq!(live_run(&theirs.learner), theirs.run);

@@ -35,7 +35,7 @@ impl<'a> Learner<'a> {
         page.body
     }
 
-    /// Submit an answer as a browser without JavaScript does. Returns the page that it is redirected to.
+    /// Posts a submission as a browser without JavaScript does. Follows the redirect and returns the result page.
     fn grade(&self, exercise: &str, text: &str) -> String {
         let answer = self.ask("POST", &format!("/homework/{exercise}"), FORM, &form(text, "grade"));
         let to = format!("/homework/{exercise}#h-result");
@@ -94,7 +94,7 @@ fn wrong_invalid_and_right_answers_are_graded_and_stored() {
     let answer = "?attempt=3#h-result\">the answer</a> passed: no violation in";
     assert!(certificate.contains(answer), "{certificate}");
     assert!(!other.page("/homework").contains("attempts"), "another learner sees no attempts");
-    // With the header `X-Parts`, the response has only the changed parts.
+    // With the header `X-Parts`, the response contains only the changed HTML fragments.
     let host = format!("localhost:{}", lab.port);
     let headers = [("Host", &*host), ("Cookie", &learner.cookie), ("Content-Type", FORM), ("X-Parts", "1")];
     let parts = lab.ask("POST", "/homework/redlock", &headers, &form(redlock::EXERCISE.starter, "grade"));
@@ -139,7 +139,7 @@ fn draft_survives_a_crash() {
     let learner = Learner { lab: &lab, cookie };
     let page = learner.page("/homework/release");
     assert!(page.contains("return 7 -- ü") && page.contains("Draft saved"), "{page}");
-    // Showing the original text does not delete the draft.
+    // Viewing the starter code does not delete the draft.
     assert!(!learner.page("/homework/release?text=starter").contains("return 7 -- ü"));
     assert!(learner.page("/homework/release").contains("return 7 -- ü"));
 }
@@ -179,6 +179,6 @@ fn submissions_have_a_rate_limit() {
         .collect();
     assert_eq!(answers.first(), Some(&303));
     assert!(answers.contains(&429), "{answers:?}");
-    // The rate limit does not apply to pages.
+    // The rate limit on submissions does not block page loads.
     learner.page("/homework/keep");
 }

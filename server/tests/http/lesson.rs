@@ -1,4 +1,4 @@
-//! Tests of the lesson's pages: predictions, tasks that runs prove, progress, and the learner's own scenarios.
+//! Tests of the lesson's pages: predictions, task completion, progress, and the learner's own scenarios.
 
 use std::io::Write;
 use std::time::Duration;
@@ -9,7 +9,7 @@ use crate::common::learner::{FORM, Learner};
 use crate::common::served::Served;
 use crate::common::{processes_of, until};
 
-/// How long a run may take to prove a task on a busy machine.
+/// The timeout for a run to complete a lesson task. Long enough for a busy machine.
 const PROVED: Duration = Duration::from_secs(60);
 
 #[test]
@@ -32,7 +32,7 @@ fn every_page_exists() {
     }
 }
 
-/// The state of a step, as its page fetches it.
+/// Fetches the learner's state of a lesson step from the API.
 fn learned(learner: &Learner, step: u8) -> Value {
     serde_json::from_str(&learner.page(&format!("/api/lesson/steps/{step}"))).unwrap()
 }
@@ -68,7 +68,7 @@ fn prediction_is_stored_for_its_learner_only() {
     assert_eq!(learner.press("/lesson/3", "step=A").status, 409, "nothing runs yet");
 }
 
-/// A task counts when the log proves it, the question was answered rightly, and the learner has seen the consequence.
+/// A task is complete once the log proves it, and the learner has answered the key question and watched the run end.
 #[tokio::test]
 async fn result_counts_when_it_was_explained_and_seen() {
     let mut lab = Served::start();
@@ -113,7 +113,7 @@ async fn result_counts_when_it_was_explained_and_seen() {
     let run = proofs["proofs"][0]["run"].as_str().unwrap();
     assert_eq!(lab.get(&format!("/runs/{run}")).status, 200);
 
-    // Another learner imports the file: completely, or not at all if it is invalid.
+    // Another learner imports the progress file. An invalid file must import nothing.
     let other = Learner::new(&lab);
     let import = |file: &str| other.ask("POST", "/api/lesson/progress", "application/json", file);
     for (wrong, says) in [
@@ -190,8 +190,8 @@ async fn session_is_opened_even_if_the_client_disconnects() {
         body.len()
     )
     .unwrap();
-    // Disconnect as soon as the session starts, long before its script has a result. Its replicas show that it starts. The
-    // stores do not, because the lab prepares them in advance.
+    // Disconnect as soon as the session starts, long before its script finishes. Detect the start by the replica
+    // processes, because the stores are started in advance.
     let replicas = || processes_of(lab.data.path()).iter().any(|(_, command)| command.contains("aegis replica"));
     until("the session starts", PROVED, replicas).await;
     drop(connection);

@@ -181,7 +181,7 @@ fn imported_run_gets_a_new_id() {
     assert_eq!(lab.ask("GET", &format!("/api/runs/{id}/log"), &headers, "").status, 404);
 }
 
-/// Browsers open six connections to a host, for all tabs together.
+/// A browser allows only six connections per host across all tabs, so event streams must not use them all.
 #[test]
 fn streams_of_one_browser_leave_connections_free() {
     let lab = Served::start();
@@ -204,11 +204,11 @@ fn streams_of_one_browser_leave_connections_free() {
     };
     let mut open: Vec<_> = (0..3).map(|_| stream(&learner, "")).collect();
     let theirs = stream(&other, "");
-    // A new page replaces the oldest stream, which reconnects after a second.
+    // A new event stream evicts the oldest one. The evicted client is told to reconnect after a second.
     open.push(stream(&learner, ""));
     let ended = whole(open.remove(0));
     assert!(ended.contains("retry: 1000") && ended.contains("id: 0"), "{ended}");
-    // The reconnected stream sends the missed events, and replaces no other stream.
+    // A reconnecting client receives the events that it missed, and evicts no other stream.
     let again = whole(stream(&learner, "Last-Event-ID: 1\r\n"));
     assert!(again.contains("\"seq\":2,") && !again.contains("\"seq\":1,"), "{again}");
     // The other streams are still open.

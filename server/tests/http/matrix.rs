@@ -10,12 +10,12 @@ use crate::common::learner::{FORM, Learner};
 use crate::common::served::Served;
 use crate::common::{aegis, data_dir, processes_of, until};
 
-/// How long a cell may take on a busy machine.
+/// The timeout for measuring one matrix cell. Long enough for a busy machine.
 const CELL: Duration = Duration::from_secs(90);
 const GONE: Duration = Duration::from_secs(20);
 
 impl Learner<'_> {
-    /// The cells with this guard.
+    /// Fetches all matrix cells for `guard` from the API.
     fn cells(&self, guard: &str) -> Vec<Value> {
         let answer = self.page(&format!("/api/matrix?guard={guard}"));
         let Value::Array(cells) = serde_json::from_str::<Value>(&answer).unwrap()["cells"].take() else {
@@ -120,7 +120,7 @@ async fn page_and_its_data_contain_the_expected_result_only_after_the_run() {
 async fn cancelling_ends_all_processes() {
     let lab = Served::start();
     let learner = Learner::new(&lab);
-    // A button of the page, as a browser without JavaScript sends it.
+    // Submit the form that runs all cells, as a browser without JavaScript would.
     let pressed = learner.press("/matrix?guard=max-seen&race=failover", "run-all=all");
     assert_eq!((pressed.status, pressed.header("location")), (303, Some("/matrix?guard=max-seen&race=failover")));
     let running = || learner.cells("max-seen").iter().any(|cell| cell["under_way"] == "runs");
@@ -151,7 +151,7 @@ async fn stream_notifies_of_changes_and_a_race_runs_every_strategy() {
     assert!(lines.any(|line| line.is_ok_and(|line| line == "event: changed")));
     let run = learner.measured("pg-lease/two-at-once").await["run"].as_str().unwrap().to_owned();
 
-    // Race the scenario of that run with all strategies.
+    // Replay the stored run's scenario under every strategy.
     let begun = learner.post("/api/matrix/runs", &json!({ "race": run }));
     assert_eq!(begun.status, 202, "{}", begun.body);
     let all = locks::strategy::ALL.len();

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::common::served::Served;
 
-/// How long a page may take.
+/// The maximum response time of a page.
 const PAGE_LIMIT: Duration = Duration::from_secs(5);
 
 #[test]

@@ -1,4 +1,4 @@
-//! Tests of races: the incident of a live session is repeated with every strategy.
+//! Tests of races, which replay a live session under every strategy.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -11,12 +11,12 @@ use crate::common::until;
 
 /// How long to wait for an event on a busy machine.
 const SOON: Duration = Duration::from_secs(20);
-/// How long all lines of a race may take.
+/// The timeout for replaying a session under all strategies.
 const RACE: Duration = Duration::from_secs(150);
 /// How often B may lose the race for the lock before the test gives up.
 const MOST_ROUNDS: usize = 60;
 
-/// How often the inconclusive lines of a race are repeated.
+/// The maximum number of tries for a race that has inconclusive runs.
 const MOST_RACES: usize = 4;
 
 struct Session<'a> {
@@ -25,7 +25,7 @@ struct Session<'a> {
 }
 
 impl<'a> Session<'a> {
-    /// Open a live session that runs continuously, or with `gated` one that is stepped through.
+    /// Opens a live session, in step-by-step mode if `gated` is set.
     fn open(lab: &'a Served, gated: bool) -> Session<'a> {
         let learner = Learner::new(lab);
         learner.page("/lab");
@@ -44,7 +44,7 @@ impl<'a> Session<'a> {
         serde_json::from_str(&self.learner.page(&format!("/api/runs/{run}/log"))).unwrap()
     }
 
-    /// How many events of the session match.
+    /// Counts the session's events that match the predicate.
     fn count(&self, is: impl Fn(&Value) -> bool) -> usize {
         self.log(&self.run).iter().filter(|event| is(event)).count()
     }
@@ -59,8 +59,8 @@ impl<'a> Session<'a> {
         self.learner.page(&format!("/api/runs/{}/scenario", self.run))
     }
 
-    /// Race the session. Returns the section of the page, and the run of each strategy. Lines that are inconclusive because
-    /// the machine was busy are repeated.
+    /// Replays the session under every strategy. Returns the HTML of the results and each strategy's run. Retries runs
+    /// that were inconclusive because the machine was busy.
     async fn race(&self) -> (String, BTreeMap<String, String>) {
         let address = format!("/matrix?race={}", self.run);
         let mut race = String::new();
@@ -147,7 +147,7 @@ async fn strategy_that_keeps_a_replica_out_has_a_result() {
     let session = Session::open(&lab, true);
     let step = |name: &str| session.act(json!({ "advance": { "replica": name } }));
     session.act(json!({ "fire": { "schedule": "settle-invoices", "to": ["A", "B"] } }));
-    // Without a lock both replicas enter. Before that, one step of B is undone. The pauses between steps are long.
+    // Step B and undo that step. Then step both replicas into the critical section, with long pauses between the steps.
     session.is_at("B", "enter").await;
     step("B");
     session.is_at("B", "effect").await;

@@ -10,7 +10,7 @@ fn incomplete_headers_time_out() {
     let lab = Served::start();
     let host = format!("localhost:{}", lab.port);
     let whole = format!("GET /healthz HTTP/1.1\r\nHost: {host}\r\n\r\n");
-    // Stop in the first request of a connection, in the second one, and before any request.
+    // Three clients stall: during their first request, during their second request, and before sending anything.
     let begun = ["GET / HTTP/1.1\r\nHo".to_owned(), format!("{whole}GET / HT"), String::new()];
     let began = Instant::now();
     let open = begun.map(|sent| {
@@ -20,7 +20,7 @@ fn incomplete_headers_time_out() {
     });
     for mut connection in open {
         let mut answer = Vec::new();
-        // Reading fails if the read timeout of the test expires first.
+        // The read times out unless the server closes the connection.
         let ended = connection.read_to_end(&mut answer);
         assert!(ended.is_ok(), "the connection was still open after {:?}: {ended:?}", began.elapsed());
     }

@@ -1,4 +1,4 @@
-//! The end of connections: half-close, reset, missing upstreams, removed links.
+//! Tests of how links close connections: half-close, reset, missing upstreams, removed links.
 
 use std::io::ErrorKind;
 
@@ -44,8 +44,8 @@ async fn held_replies_for_a_dead_replica_are_kept_until_the_hold_ends() {
     drop(other);
     peer.expect_end().await;
     other_peer.expect_end().await;
-    // Wait until the other link has dropped its half-closed connection. The link that holds replies back must still
-    // keep its connection.
+    // Wait until the fault-free link has dropped its half-closed connection. The link that is holding back replies must
+    // keep its own connection open for longer.
     other_peer.wait_until_abandoned().await;
     peer.send(b"held").await;
     harness.links.let_go(A, STORE, Direction::Reply).unwrap();
@@ -92,7 +92,7 @@ async fn removing_links_resets_their_connections() {
     assert_eq!(wait_for_end(&mut client).await, Some(ErrorKind::ConnectionReset));
     peer.expect_end().await;
     assert!(matches!(harness.links.cut(A, STORE), Err(LinkError::Unknown { .. })));
-    // The port is closed on the thread for links, a moment later.
+    // The link thread closes the port asynchronously, so poll.
     let is_closed = async || TcpStream::connect(("127.0.0.1", harness.ports[&STORE])).await.is_err();
     until_asked("the port is closed", LIMIT, is_closed).await;
 }

@@ -1,4 +1,4 @@
-//! Shared by the tests of links: a server behind a Unix socket that records what it receives, and links to it.
+//! The test harness for links. The links forward to a mock server on a Unix socket, which records what it receives.
 
 use std::io;
 use std::path::PathBuf;
@@ -17,9 +17,9 @@ use tokio::time::timeout;
 pub const LIMIT: Duration = Duration::from_secs(30);
 /// How long a test waits to make sure that nothing arrives.
 pub const SILENCE: Duration = Duration::from_millis(250);
-/// The replica of most tests.
+/// The replica name that most tests use.
 pub const A: &str = "A";
-/// The endpoint of most tests.
+/// The endpoint that most tests connect to.
 pub const STORE: Endpoint = Endpoint::Postgres;
 
 #[derive(Debug, PartialEq, Eq)]
@@ -148,7 +148,7 @@ impl Harness {
         (client, connection)
     }
 
-    /// Waits for the next message that a link has passed on.
+    /// Waits until a link reports the next forwarded message.
     pub async fn next_passed(&mut self) -> Passed {
         timeout(LIMIT, self.passed.recv()).await.expect("a message should pass in time").expect("the links should run")
     }
@@ -208,7 +208,7 @@ pub async fn expect_no_reply(client: &mut TcpStream) {
     }
 }
 
-/// How the connection ended for the replica: `None` for FIN.
+/// Waits until the client's connection closes. Returns the error kind, or `None` for a clean close (FIN).
 pub async fn wait_for_end(client: &mut TcpStream) -> Option<io::ErrorKind> {
     let mut byte = [0];
     match timeout(LIMIT, client.read(&mut byte)).await.expect("the connection should end in time") {

@@ -1,4 +1,5 @@
-//! Redis through a link: the link finds out the session's name, and a command is executed although its reply is held.
+//! Tests of a link to a real Redis. The link must detect the session name, and Redis must execute a command even while
+//! the link holds back the reply.
 
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
@@ -55,7 +56,7 @@ async fn a_held_reply_belongs_to_the_next_command_of_the_session() {
     let config = redis::AsyncConnectionConfig::new().set_response_timeout(None);
     let mut connection = client.get_multiplexed_async_connection_with_config(&config).await.unwrap();
     redis::cmd("CLIENT").arg("SETNAME").arg("A.1/x/lock").exec_async(&mut connection).await.unwrap();
-    // The reply's message may be reported a moment after the client has read it.
+    // The link may report the reply shortly after the client has read it.
     loop {
         let seen = timeout(LIMIT, passed.recv()).await.unwrap().unwrap();
         if (seen.direction, seen.session.as_deref()) == (Direction::Reply, Some("A.1/x/lock")) {

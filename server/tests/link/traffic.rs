@@ -1,4 +1,4 @@
-//! Control calls during dense traffic: none hangs, and each returns only when its fault is in force.
+//! Injects link faults under heavy traffic. No call may hang, or return before its fault has taken effect.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -15,7 +15,7 @@ use crate::link::harness::{A, Harness, LIMIT, STORE};
 
 /// An endpoint without faults.
 const UNDISTURBED: Endpoint = Endpoint::Redis(1);
-/// Number of requests and replies that prove that traffic flows.
+/// The number of round trips that a test waits for to confirm that traffic is flowing.
 const ROUNDS: u64 = 20;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 3)]
@@ -30,7 +30,7 @@ async fn control_calls_during_traffic_take_effect_before_they_return() {
         (rounds, running)
     };
     let (rounds, mut clients) = traffic(STORE, 4);
-    // This endpoint has no faults. Its traffic shows that enough time has passed for bytes to get through.
+    // Use a fault-free endpoint as a clock: once its traffic has advanced, any leaked bytes would have arrived too.
     let (undisturbed, its_clients) = traffic(UNDISTURBED, 1);
     clients.extend(its_clients);
 

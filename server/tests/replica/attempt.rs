@@ -1,4 +1,4 @@
-//! Tests of a complete attempt, from the slot to the audit row, and of how a replica ends.
+//! Tests of a complete attempt, from the slot firing to the audit row. Also tests how a replica exits.
 
 use locks::event::{EffectAnswer, Kind};
 use locks::ids::SinkName;

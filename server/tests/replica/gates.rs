@@ -77,7 +77,7 @@ async fn the_deadline_ends_the_wait_at_gate_leave_but_not_at_gate_effect() {
     a.wait_until_grant_expires().await;
     a.pass(1).await;
     a.wait_for(|kind| matches!(kind, Kind::EffectAnswered { .. })).await;
-    // The deadline was over before the effect was sent, so the section is left at once, without waiting at the gate.
+    // The lease expired before the effect was sent, so A leaves the critical section without stopping at gate `leave`.
     a.wait_for(|kind| matches!(kind, Kind::Left { .. })).await;
     a.advance_to(1, Gate::Done).await;
     assert_eq!(a.outcome(1).await.0, Outcome::Executed);

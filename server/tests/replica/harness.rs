@@ -1,5 +1,5 @@
-//! Shared by the tests of replicas: an arena of real stores, a bank, links, and replicas that are controlled and
-//! observed line by line.
+//! The test harness for replicas: real stores, a bank and links. Tests control each replica through its standard input,
+//! and read events from its standard output.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -26,13 +26,13 @@ use crate::common;
 
 /// Time limit for anything that a test waits for. Long enough for a busy machine.
 pub const LIMIT: Duration = Duration::from_secs(30);
-/// The schedule of most tests.
+/// The schedule that most tests fire.
 pub const SCHEDULE: &str = "settle-invoices";
 
 pub struct Harness {
     pub arena: Arena,
     pub links: Links,
-    /// Messages that links have passed on.
+    /// Receives a report for each message that a link forwards.
     pub passed: mpsc::UnboundedReceiver<Passed>,
     lab: Arc<Lab>,
     bank: Bank,
@@ -193,7 +193,7 @@ impl Replica {
         tokio::time::sleep(Duration::from_micros(left_us + 1)).await;
     }
 
-    /// Until when the replica trusts its latest grant, in microseconds of the machine's monotonic clock.
+    /// The replica's own deadline for its latest lease, in microseconds on the machine's monotonic clock.
     pub fn trusted_until_us(&self) -> u64 {
         let latest = self.events.iter().rev().find_map(|line| match line.kind {
             Kind::Granted { trusted_until_us, .. } => trusted_until_us,

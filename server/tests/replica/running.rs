@@ -1,4 +1,4 @@
-//! Replicas that run without being stepped: their own timers, changes of the set-up, shutdown.
+//! Tests of free-running replicas: timers, set-up changes and shutdown.
 
 use std::io::Write;
 use std::process::{Command, Stdio};
@@ -119,8 +119,8 @@ async fn a_running_replica_uses_little_memory() {
     let mut a = harness.replica("A", &setup("pg-lease")).await;
     next_slots(&mut a, 2).await;
     let status = std::fs::read_to_string(format!("/proc/{}/status", a.process.pid())).unwrap();
-    // Only anonymous memory counts. The resident part of the program itself is shared by all replicas and depends on
-    // the build and on the load of the machine. `scripts/bench` measures the total.
+    // Count only anonymous memory. The executable's pages are shared by all replicas, and their resident size varies
+    // with the build and the machine's load. `scripts/bench` measures the total.
     let own = status.lines().find_map(|line| line.strip_prefix("RssAnon:")).unwrap();
     let kb: u64 = own.trim().trim_end_matches(" kB").parse().unwrap();
     assert!(kb < 8_000, "a replica uses {kb} kB of memory");

@@ -14,7 +14,7 @@ use crate::replica::harness::{Harness, LIMIT, Replica};
 
 const POSTGRES: Endpoint = Endpoint::Postgres;
 const LOCK: &str = "settle-invoices/lock";
-/// Short, because some tests wait for it, but long enough for a busy machine.
+/// The timeout is short because some tests wait for it to expire, but long enough for a busy machine.
 const STORE_TIMEOUT_MS: u64 = 1_000;
 
 fn gated() -> Setup {
@@ -45,10 +45,10 @@ async fn a_command_is_executed_although_its_reply_is_held() {
     harness.links.hold("A", POSTGRES, Direction::Reply).unwrap();
     a.pass(1).await;
     a.wait_for(|kind| matches!(kind, Kind::Answered { reply: Reply::Unknown, .. })).await;
-    // The command was executed although its reply never arrived. It was the first use of the statement on this
-    // connection.
+    // Postgres executed the command although no reply got through. So even the first use of a statement on a connection
+    // needs no extra round trip.
     assert_eq!(harness.query::<i64>("select count(*) from locks where token is not null").await, 1);
-    // The replica discards the connection and releases a possible grant on a new one.
+    // The replica may hold the lock, so it discards the connection and sends a release on a new connection.
     a.wait_for(
         |kind| matches!(kind, Kind::SessionClosed { session, why, .. } if session == LOCK && why == "discarded"),
     )
@@ -62,7 +62,7 @@ async fn a_command_is_executed_although_its_reply_is_held() {
 
 #[tokio::test]
 async fn a_reply_that_arrives_during_a_pause_counts() {
-    // The replica must be paused before this time is over, also on a busy machine.
+    // Use a long timeout, so that the test can pause the replica before the timeout expires, even on a busy machine.
     let store_timeout_ms = 5 * STORE_TIMEOUT_MS;
     let harness = Harness::open(&[]).await;
     let mut a = harness.replica("A", &Setup { store_timeout_ms, ..gated() }).await;
@@ -70,13 +70,12 @@ async fn a_reply_that_arrives_during_a_pause_counts() {
     a.advance_to(1, acquire()).await;
     harness.links.hold("A", POSTGRES, Direction::Reply).unwrap();
     a.pass(1).await;
-    // A replica reports a command before it writes it to the connection, so the event alone does not prove that the
-    // command is on its way.
+    // Check Postgres rather than the replica's events, because a replica logs a command before sending it.
     let is_acquired = async || harness.query::<i64>("select count(*) from locks where token is not null").await == 1;
     until_asked("Postgres has executed the command", LIMIT, is_acquired).await;
     a.process.stop().await.unwrap();
     harness.links.let_go("A", POSTGRES, Direction::Reply).unwrap();
-    // Pause the replica for longer than it waits for a reply.
+    // Keep the replica paused for longer than its store timeout.
     tokio::time::sleep(Duration::from_millis(store_timeout_ms + 100)).await;
     a.process.cont().await.unwrap();
     a.advance_to(1, Gate::Enter).await;
@@ -147,7 +146,7 @@ async fn slots_are_skipped_behind_a_cut_and_run_after_it() {
     a.wait_for(|kind| matches!(kind, Kind::Answered { name, reply: Reply::Unknown, .. } if name == "acquire")).await;
     harness.links.heal("A", POSTGRES, false).unwrap();
     assert_eq!(a.outcome(1).await.0, Outcome::Skipped);
-    // The acquire command that waited behind the cut may arrive after the release. Then its lease must expire.
+    // The cut link may deliver `acquire` after `release`. In that case, wait for the resulting lease to expire.
     let over = "select count(*) from locks where token is null or expires_at <= clock_timestamp()";
     until_asked("the late grant is over", LIMIT, async || harness.query::<i64>(over).await > 0).await;
     a.fire(2_000).await;
@@ -161,7 +160,7 @@ async fn a_command_on_a_closed_session_is_not_sent() {
     let mut a = harness.replica("A", &gated()).await;
     a.fire(1_000).await;
     a.advance_to(1, acquire()).await;
-    // The connection is reset, and new ones get no answer.
+    // Reset the current connection, and cut the link so that reconnecting hangs.
     harness.links.cut("A", POSTGRES).unwrap();
     harness.links.reset(POSTGRES);
     a.wait_for(|kind| matches!(kind, Kind::SessionClosed { session, .. } if session == LOCK)).await;

@@ -1,4 +1,4 @@
-//! The `chaos` action: it ends all faults that it has injected, and the lab can be used afterwards.
+//! Tests that the `chaos` action heals every fault that it injects, and leaves the lab usable.
 
 use locks::event::Kind;
 

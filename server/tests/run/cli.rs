@@ -113,7 +113,7 @@ fn bad_files_and_bad_usage_are_reported_before_anything_is_started() {
     assert!(!data.path().join("labs").exists(), "no lab was opened");
 }
 
-/// The signals of `kill`, of Ctrl-C and of a closed terminal have the same effect.
+/// SIGTERM, SIGINT and SIGHUP all trigger the same graceful shutdown.
 #[tokio::test]
 async fn after_a_signal_it_reports_finished_runs_and_leaves_no_process_or_folder() {
     for signal in [Signal::SIGTERM, Signal::SIGINT, Signal::SIGHUP] {
@@ -124,7 +124,7 @@ async fn after_a_signal_it_reports_finished_runs_and_leaves_no_process_or_folder
             std::fs::write(&file, text).unwrap();
             file
         });
-        // The test itself may run with HUP ignored, which child processes inherit.
+        // Restore the default handling of SIGHUP, because the child would inherit an ignored SIGHUP from the test.
         let mut command = Command::new("env");
         command.arg("--default-signal=HUP").arg(aegis());
         command.args(["run", "--jobs", "1", "--data-dir"]).arg(data.path()).args(files);
@@ -158,7 +158,7 @@ struct Killed(Child);
 
 impl Drop for Killed {
     fn drop(&mut self) {
-        // Both calls fail if the process has already ended.
+        // Ignore errors, because the process may have exited already.
         let _ = self.0.kill();
         let _ = self.0.wait();
     }

@@ -1,4 +1,4 @@
-//! Effects whose sender was killed after it had sent them. They still arrive, unless a fault holds them back.
+//! Tests that an in-flight effect reaches the bank after its sender is killed, unless a link fault blocks it.
 
 use super::{assert_held, run_text};
 
@@ -39,7 +39,7 @@ outcomes = {{ A = ["open"] }}
 const HOLD: &str = r#"hold = { replica = "A", endpoint = "bank", what = "request" }"#;
 const SETTLED: &str = "effects_per_slot = 1\nmissed_slots = 0";
 
-/// The last step releases the effect, and the run ends right after it.
+/// The scenario's last step unblocks the link that holds the effect. The run ends immediately afterwards.
 #[tokio::test]
 async fn an_effect_that_is_released_by_the_last_step_is_accepted() {
     let then = "kill = \"A\"\n[[step]]\nlet_go = { replica = \"A\", endpoint = \"bank\" }";
@@ -54,7 +54,7 @@ async fn an_effect_on_a_slow_link_is_accepted_after_its_sender_is_gone() {
     for then in ["kill = \"A\"", "remove = \"A\""] {
         let mut text = scenario(delay, then, SETTLED);
         if then.starts_with("remove") {
-            // A may receive the answer before it has shut down, and then has an outcome.
+            // Do not check A's outcome, because the bank's reply may arrive before A has shut down.
             text = text.replace("outcomes = { A = [\"open\"] }", "");
         }
         assert_held(&run_text(&text).await);

@@ -1,5 +1,4 @@
-//! Live sessions: they can be saved as a scenario, are closed and stored when no page shows them, and limit their
-//! number.
+//! Tests of live sessions: exporting one as a scenario, closing and storing unwatched ones, and the session limit.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -26,7 +25,7 @@ fn sessions(lab: &Arc<Lab>, limits: Limits) -> (Sessions, RunStore) {
     (Sessions::new(lab.clone(), run_store.clone(), limits), run_store)
 }
 
-/// A set-up without timers, with short work, and with a long timeout, because the stores of a busy machine are slow.
+/// A set-up without cron timers and with a short handler. The store timeout is long enough for a busy machine.
 fn quiet() -> Setup {
     Setup { cron: false, work_ms: 50, store_timeout_ms: 20_000, ..Setup::live() }
 }
@@ -65,7 +64,7 @@ async fn a_session_can_be_saved_as_a_scenario_and_its_run_is_stored() {
 
     fire(&live).await;
     wait_for_event(&log, "third effect for one slot under strategy none", settled(3)).await;
-    // Let the work take long, so that the holder is still inside when A is paused.
+    // Use a slow handler, so that the lock holder is still in its critical section when A is paused.
     let change = SetupChange {
         strategy: Some("pg-lease".into()),
         lease_ms: Some(600_000),
@@ -166,7 +165,7 @@ async fn a_long_session_continues_in_a_new_log_segment() {
             break;
         }
         fire(&live).await;
-        // Fire one slot after the other, because many late events could fill the next segment too.
+        // Wait for each slot before firing the next. A backlog of events could otherwise fill the next log segment too.
         until("all replicas have finished the slot", LIMIT, || first.is_ended() || finished() == 3 * fired).await;
     }
     assert!(matches!(first.after(0).last().unwrap().kind, Kind::Ended { why: EndReason::Segment }));

@@ -1,5 +1,5 @@
-//! Slots that a replica's timer has missed, after a pause or a clock jump. The replica runs the first one late and only
-//! reports the others. No slot is run twice.
+//! Tests of slots that a replica misses after a pause or a clock jump. The replica runs the first missed slot late, and
+//! only reports the others. No slot runs twice.
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -12,7 +12,7 @@ fn is_missed(kind: &Kind) -> bool {
     matches!(kind, Kind::Finished { outcome: Outcome::Skipped, why, .. } if why.starts_with("missed"))
 }
 
-/// With hourly slots, only the clock jumps make slots due. There are three schedules.
+/// A scenario with three hourly schedules. They fire so rarely that normally only the clock jumps make a slot due.
 const CLOCK_JUMPS: &str = r#"
 name = "jumps"
 title = "A's clock jumps over three slots, is corrected, and jumps again"
@@ -49,7 +49,7 @@ async fn after_a_clock_jump_each_slot_is_run_once_or_reported_as_missed() {
     let finished = loop {
         let before = real_slot();
         let finished = run_text(CLOCK_JUMPS).await;
-        // If a slot was due by the real time, the counts below are wrong, so run the scenario again.
+        // Retry if a real cron time passed during the run, because the extra slot would change the expected counts.
         if real_slot() == before {
             break finished;
         }

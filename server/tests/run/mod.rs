@@ -26,7 +26,7 @@ use locks::scenario::{LIMIT_MS, Scenario};
 use locks::setup::Setup;
 use server::run::runner::{Finished, Outcome, run};
 
-/// How long tests wait for something that is certain to happen. Very long, because they share a slow machine.
+/// The timeout for events that must happen. It is generous, because the tests run in parallel on a slow machine.
 const LIMIT: Duration = Duration::from_secs(60);
 
 /// Runs a scenario in its own lab. Raises the limits and timeouts that the scenario leaves at their defaults, because
@@ -61,7 +61,6 @@ fn assert_held(finished: &Finished) {
     assert_eq!(finished.outcome, Outcome::Held, "{}", server::run::report::text("test", finished));
 }
 
-/// The number of events that match.
 fn count(events: &[Arc<Event>], matches: impl Fn(&Kind) -> bool) -> usize {
     events.iter().filter(|event| matches(&event.kind)).count()
 }

@@ -1,5 +1,5 @@
-//! The actions `sql` and `redis`, which send commands to a store from outside the replicas. They have limited rights, and
-//! their answers are logged.
+//! Tests of the actions `sql` and `redis`, which send commands directly to a store. The commands have limited
+//! privileges, and their replies are logged.
 
 use locks::event::Kind;
 use server::run::runner::Outcome;

@@ -5,7 +5,7 @@ use locks::ids::{Endpoint, Gate};
 
 use super::{Finished, assert_held, count, run_text};
 
-/// Each change makes replicas open new sessions.
+/// Set-up changes that each force the replicas to reconnect to their stores.
 const CHANGES: [&str; 10] = [
     r#"strategy = "redis-set-nx""#,
     r#"guard = "unique-slot""#,
@@ -70,14 +70,14 @@ async fn an_attempt_can_be_stepped_to_its_end_after_a_change() {
     }
 }
 
-/// When events of a kind happened, in order.
+/// Returns the sorted timestamps of the matching events.
 fn times(finished: &Finished, is: impl Fn(&Kind) -> bool) -> Vec<u64> {
     let mut times: Vec<u64> = finished.events.iter().filter(|event| is(&event.kind)).map(|event| event.at_us).collect();
     times.sort_unstable();
     times
 }
 
-/// On a slow link it takes time to open sessions. The next slot must not have to wait for them.
+/// Reconnecting over a slow link takes time. The `set` step must wait for it, so that the next slot is not delayed.
 #[tokio::test]
 async fn the_step_ends_when_the_new_sessions_are_open() {
     let finished = run_text(

@@ -1,5 +1,5 @@
-//! A store crashes although no fault was injected. The run of a scenario ends with the reason. A live session reports
-//! it and can be used again after the store was restarted.
+//! Tests of unexpected store crashes. A scripted run ends with an error that names the crash. A live session reports
+//! the crash, and works again once the store is restarted.
 
 use std::time::{Duration, Instant};
 

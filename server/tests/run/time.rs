@@ -1,5 +1,5 @@
-//! The actions that change time: `elapse` for all leases and stores, `clock` for the wall clock of one replica. Also
-//! `reset`, which starts a run again.
+//! Tests of three actions: `elapse` fast-forwards all leases and stores, `clock` shifts one replica's wall clock, and
+//! `reset` restarts a run.
 
 use locks::event::Kind;
 

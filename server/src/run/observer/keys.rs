@@ -17,13 +17,13 @@ use crate::clock;
 use crate::error::LabError;
 use crate::run::log::Recorder;
 
-/// What `PTTL` answers for a key that does not exist.
+/// The reply of `PTTL` for a key that does not exist.
 pub(super) const GONE: i64 = -2;
 /// The pause before a lost connection is opened again.
 const RETRY_DELAY: Duration = Duration::from_millis(20);
 
-/// Observes one node until the task is aborted, and reconnects when the node was down. Calls `on_change` with each
-/// changed key and its event, and drops `subscribing` after the first subscription.
+/// Observes one Redis node until the task is aborted, and reconnects after an outage. Calls `on_change` with each
+/// changed key and the name of its keyspace event. Drops `subscribing` once the first subscription is active.
 pub(super) async fn observe(
     arena: Arc<Arena>,
     node: u8,
@@ -71,7 +71,7 @@ async fn follow(
     Ok(())
 }
 
-/// Records a key, and keeps it in `known` while it exists.
+/// Reads a key from Redis and logs its value and TTL. Updates `known`, the set of existing keys.
 async fn read(
     reading: &mut MultiplexedConnection,
     node: u8,
@@ -84,7 +84,7 @@ async fn read(
     let after_us = clock::now_us();
     match read {
         Ok((value, pttl_ms)) => {
-            // The key may have expired between the two commands.
+            // The key may have expired between `GET` and `PTTL`.
             let value = value.filter(|_| pttl_ms != GONE);
             match value {
                 Some(_) => known.insert(key.to_owned()),

@@ -20,7 +20,7 @@ use crate::arena::Arena;
 use crate::clock;
 use crate::error::LabError;
 
-/// How long a running store may take to answer, also on a busy machine.
+/// The timeout for a read from a store. Long enough for a busy machine.
 const ANSWER_LIMIT: Duration = Duration::from_secs(2);
 /// The pause before a node that did not answer is asked again.
 const RETRY_DELAY: Duration = Duration::from_millis(100);
@@ -53,9 +53,9 @@ struct Seen {
     expires: Option<Instant>,
 }
 
-/// The answer of a node.
+/// The result of reading the lock keys from one Redis node.
 enum Answer {
-    /// Value and time to live of each key, and when the read began.
+    /// Holds the connection, the start time of the read, and the value and TTL of each key.
     Values(MultiplexedConnection, Instant, Vec<(Option<String>, i64)>),
     /// The node did not answer in time.
     Silent,
@@ -65,7 +65,7 @@ enum Answer {
 /// The result of one read of all locks.
 pub(super) struct ReadResult {
     pub(super) readings: Vec<Reading>,
-    /// When to read again even if no change is reported.
+    /// When to poll the locks again if no notification arrives first.
     pub(super) again: Option<Instant>,
     /// False if a node that should be running did not answer in time.
     pub(super) whole: bool,
@@ -97,7 +97,7 @@ impl Reader {
         }
     }
 
-    /// Reads the locks on the first `nodes` nodes. Does not ask paused stores (`stopped`), which cannot answer.
+    /// Reads the locks from Redis nodes 1 to `nodes`. Skips the paused stores in `stopped`, which cannot reply.
     pub(super) async fn read(
         &mut self,
         known: &[LockName],
@@ -256,7 +256,7 @@ async fn values(mut connection: MultiplexedConnection, keys: &[String]) -> Resul
     let values = flat.chunks(2).map(|pair| {
         let value = pair.first().and_then(|value| redis::from_redis_value_ref::<Option<String>>(value).ok());
         let pttl_ms = pair.get(1).and_then(|value| redis::from_redis_value_ref::<i64>(value).ok()).unwrap_or(GONE);
-        // The key may have expired between the two commands.
+        // The key may have expired between `GET` and `PTTL`.
         (value.flatten().filter(|_| pttl_ms != GONE), pttl_ms)
     });
     let values = values.collect();

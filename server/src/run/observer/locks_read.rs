@@ -13,11 +13,11 @@ use crate::clock;
 use crate::run::log::Recorder;
 use crate::run::state_watch::StateWatch;
 
-/// How long after its computed expiry a lock is read again. The delay ensures that it has also expired by the
-/// database's clock.
+/// A lock is read again this long after its computed expiry. The delay ensures that the database also sees the lock as
+/// expired.
 pub(super) const BEHIND_EXPIRY: Duration = Duration::from_micros(500);
 
-/// An expiry that is computed from a remaining time may differ by this much between two readings of the same lock.
+/// Expiry times computed from a TTL are imprecise. Two that differ by at most this much count as equal.
 const TOLERANCE: Duration = Duration::from_millis(25);
 
 /// Reads rows of the table `locks`.
@@ -50,7 +50,7 @@ select known.name,
 /// The state of one lock, as a store reported it.
 pub(super) struct Reading {
     pub(super) lock: LockName,
-    /// The store that holds the lock. With several nodes, the first one.
+    /// The store that keeps the lock. For a lock on several Redis nodes, this is the first node.
     pub(super) at: Endpoint,
     pub(super) before_us: u64,
     pub(super) after_us: u64,
@@ -58,13 +58,13 @@ pub(super) struct Reading {
     pub(super) token: Option<String>,
     pub(super) owner: Option<String>,
     pub(super) epoch: Option<i64>,
-    /// In microseconds since the Unix epoch, by the database's clock.
+    /// The expiry time by the database's clock, in microseconds since the Unix epoch.
     pub(super) expires_us: Option<i64>,
     pub(super) ttl_us: Option<i64>,
     pub(super) expires: Option<Instant>,
 }
 
-/// Reads the locks with one of the statements above.
+/// Reads the locks from Postgres. `statement` is [`LOCKS`] or [`CLAIMS`].
 pub(super) async fn read(
     pool: &PgPool,
     statement: &'static str,
@@ -106,7 +106,7 @@ pub(super) async fn read(
 }
 
 impl Reading {
-    /// When the lock must be read again, because it expires then.
+    /// When the lock expires. The observer must read the lock again at that time.
     pub(super) fn expires(&self) -> Option<Instant> {
         self.expires
     }
@@ -131,7 +131,7 @@ impl Reading {
     /// Appends the reading to the log.
     pub(super) fn record(&self, recorder: &Recorder, state_watch: &StateWatch) {
         let token = self.token.clone().map(Token);
-        // The owner that the row names, or else the attempt that was granted this token.
+        // Prefer the owner stored in the row. Otherwise look up which attempt was granted the token.
         let owner = self
             .owner
             .as_ref()

@@ -1,6 +1,5 @@
-//! Reads locks that are row locks in Postgres. Such a lock is not written anywhere: its holder is the open transaction
-//! in the row's `xmax`. Postgres sends no notice when a transaction ends with its connection, so held locks are read
-//! again at short intervals.
+//! Observes Postgres row locks. No column names the holder of such a lock: the holder is the open transaction in the
+//! row's `xmax`. Postgres sends no notification when a disconnect ends a transaction, so held locks are polled.
 
 use std::time::Duration;
 
@@ -30,7 +29,7 @@ select known.name,
   left join pg_stat_activity as session on session.pid = held.pid
   left join lock_epochs as published on published.name = known.name";
 
-/// Reads the locks. Also returns when to read them again even if no change is reported.
+/// Reads the row locks. Also returns the time of the next poll, if one is needed.
 pub(super) async fn read(
     pool: &PgPool,
     known: &[LockName],
@@ -66,7 +65,7 @@ pub(super) async fn read(
     Ok((readings, held.then(|| Instant::now() + POLL_INTERVAL)))
 }
 
-/// The attempt for this lock that is running on the replica that owns the session.
+/// Maps a Postgres session to its replica, and returns that replica's unfinished attempt for `lock`.
 fn owner(run: &RunState, lock: &LockName, session: &str) -> Option<String> {
     let session: SessionName = session.parse().ok()?;
     let replica = run.replicas.get(&session.replica).filter(|of| of.incarnation == session.incarnation)?;

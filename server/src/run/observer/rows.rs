@@ -1,6 +1,6 @@
-//! Turns the notices of the arena's triggers into events. Each changed row becomes a `row` event. A row of `audit` or
-//! `ledger` also becomes an event of its own, `audited` or `effect_settled`. These use the time in the row, because a
-//! notice arrives after the commit.
+//! Turns notifications from Postgres triggers into events. Each changed row becomes a `row` event. An `audit` row also
+//! yields an `audited` event, and a `ledger` row an `effect_settled` event. These two events use the row's timestamp,
+//! because the notification only arrives after the commit.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -55,7 +55,7 @@ pub(super) struct Rows {
 }
 
 impl Rows {
-    /// The events for one notice.
+    /// Parses one Postgres notification into the events to record.
     pub(super) fn events_of(&mut self, payload: &str) -> Vec<NewEvent> {
         let now_us = clock::now_us();
         let notice: Notice = match serde_json::from_str(payload) {

@@ -1,5 +1,5 @@
-//! Statements that are executed in the arena's Postgres for actions: those of the lab, with full rights, and those of
-//! scenarios, which can only read.
+//! Runs SQL in the arena's Postgres on behalf of actions. Built-in statements have full privileges. Statements from
+//! scenario files are read-only.
 
 use locks::event::Schedule;
 use serde_json::Value;
@@ -9,16 +9,16 @@ use tokio::time::timeout;
 use super::{Observer, READ_LIMIT};
 use crate::run::error::ActError;
 
-/// The longest allowed answer to a statement of a scenario, in characters.
+/// The maximum length of the value that a scenario's SQL query may return, in characters.
 const LONGEST_ANSWER: usize = 65_536;
 
 impl Observer {
-    /// Executes a statement of the lab, and returns the first value of each row as text.
+    /// Runs a built-in query with full privileges. Returns the first column of each row as text.
     pub async fn rows(&self, statement: &'static str) -> Result<Vec<String>, ActError> {
         within(statement, sqlx::query_scalar(statement).fetch_all(&self.pool)).await
     }
 
-    /// Executes a statement of the lab, and returns the number of affected rows.
+    /// Runs a built-in statement with full privileges. Returns the number of affected rows.
     pub async fn execute(&self, statement: &str) -> Result<u64, ActError> {
         let query = sqlx::query(AssertSqlSafe(statement.to_owned()));
         Ok(within(statement, query.execute(&self.pool)).await?.rows_affected())
@@ -43,7 +43,7 @@ impl Observer {
             .map_err(ActError::lab)
     }
 
-    /// Writes how often each schedule fires.
+    /// Saves the cron expression of each schedule to Postgres.
     pub async fn write_catalog(&self, catalog: &[Schedule]) -> Result<(), ActError> {
         for schedule in catalog {
             sqlx::query("update schedules set cron = $2 where name = $1")
@@ -84,7 +84,7 @@ impl Observer {
             let mut transaction = connection.begin().await?;
             let fetched =
                 sqlx::query_scalar::<_, Option<String>>(AssertSqlSafe(whole)).fetch_optional(&mut *transaction).await?;
-            // Roll back, because even a read-only transaction can have side effects, such as notices.
+            // Roll back, because even a read-only transaction can have side effects, such as notifications.
             transaction.rollback().await?;
             connection.close().await?;
             Ok::<_, sqlx::Error>(fetched.flatten())

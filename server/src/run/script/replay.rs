@@ -1,5 +1,5 @@
 //! Turns the actions of a live session into scenario steps that have the same effect in a new run, under any strategy.
-//! The steps do not repeat the pauses in which the learner was thinking. They wait for what had happened in that time:
+//! The replay drops the learner's idle time, and waits only for the events that occurred during that time:
 //!
 //! - A fault on a replica becomes a fault on the replica with the same role, such as the lock's holder (see
 //!   `locks::role`).
@@ -17,15 +17,15 @@ use locks::role::{Role, Roles};
 use locks::scenario::LIMIT_MS;
 use locks::setup::{Gated, Setup, SetupChange};
 
-/// Shorter pauses between two actions are ignored: the actions themselves take that long.
+/// Gaps between two actions below this threshold are ignored, because an action itself can take that long.
 const GAP_US: u64 = 20_000;
-/// Added to each wait for something that happened between two actions, because it may take longer in the new run.
+/// A safety margin added to each generated wait, because the replay may be slower than the original run.
 const SLACK_US: u64 = 50_000;
 /// The longest wait to insert after a step that returns before it has taken effect.
 const SETTLES_US: u64 = 300_000;
 
-/// The steps that repeat a log. `events` must be in order of time, `setup` is the set-up before the first event, and
-/// steps in `refused` are left out.
+/// Builds the steps that replay a log. `events` must be sorted by time. `setup` is the set-up before the first event.
+/// The steps in `refused` are omitted.
 pub(super) fn steps(events: &[&Event], setup: &Setup, refused: &BTreeSet<u32>) -> Vec<Action> {
     let mut writer = Writer {
         events,
@@ -41,7 +41,7 @@ pub(super) fn steps(events: &[&Event], setup: &Setup, refused: &BTreeSet<u32>) -
     let mut timers = timers(events);
     for (nth, event) in events.iter().enumerate() {
         match &event.kind {
-            // The time before the replicas were ready does not count as a pause.
+            // Do not replay the replicas' start-up time as a wait.
             Kind::Ready if writer.steps.is_empty() => writer.since_us = event.at_us,
             Kind::StepBegan { step, action } if !refused.contains(step) => writer.take(nth, action),
             Kind::StepEnded { .. } => writer.since_us = event.at_us,
@@ -59,8 +59,7 @@ pub(super) fn steps(events: &[&Event], setup: &Setup, refused: &BTreeSet<u32>) -
     writer.steps
 }
 
-/// The slots that replicas ran by their own timers, each with its replicas. Slots that a replica missed and only
-/// reported are left out.
+/// Maps each slot fired by a timer to the replicas that ran it. Omits replicas that only reported the slot as missed.
 fn timers<'a>(events: &[&'a Event]) -> BTreeMap<&'a Slot, BTreeSet<String>> {
     let is_missed = |kind: &'a Kind| match kind {
         Kind::Finished { attempt, outcome: Outcome::Skipped, why, .. } if why.starts_with("missed") => Some(attempt),
@@ -82,16 +81,16 @@ struct Writer<'a> {
     events: &'a [&'a Event],
     setup: Setup,
     roles: Roles,
-    /// For each replica that has a `role` step: the attempt that gave the replica its role.
+    /// The replicas for which a `role` step was emitted. The value is the attempt that determined the role.
     cast: BTreeMap<String, Option<AttemptId>>,
     /// When the latest step ended.
     since_us: u64,
     /// When an attempt last made progress.
     moved_us: u64,
-    /// Whether the latest step returns before it has taken effect, so that a wait must follow it.
+    /// Whether the last emitted step takes effect asynchronously, and so needs a wait after it.
     settles: bool,
     steps: Vec<Action>,
-    /// The latest step is an `advance`, and can be extended by the next one of the same replica.
+    /// Whether the last emitted step is an `advance` that can be merged with the same replica's next `advance`.
     joins: bool,
 }
 
@@ -110,15 +109,15 @@ impl Writer<'_> {
         }
     }
 
-    /// Adds the steps for an action, which began with event `nth`.
+    /// Emits the steps that replay an action. `nth` is the index of the action's first event.
     fn take(&mut self, nth: usize, action: &Action) {
         let at_us = self.events[nth].at_us;
         let action = match action {
-            // Drop `role` steps, which are generated again, and waits for a held lock, which `advance` steps already
-            // include.
+            // Skip recorded `role` steps, because the replay generates its own. Also skip waits for a lock to be held,
+            // because `advance` already waits for that.
             Action::Role(_) => return,
             Action::Wait(Wait::Lock { states, .. }) if *states == [LockState::Held] => return,
-            // Drop this step: replicas stop before `acquire` anyway, and the strategy `none` has no such gate.
+            // Skip an advance to gate `acquire`. Replicas stop there anyway, and strategy `none` has no such gate.
             Action::Advance(Advance { until: Some(Gate::Send(Some(command))), .. }) if command == "acquire" => return,
             Action::Set(change) => {
                 // Leave out changes of the timers, because the script fires slots itself.
@@ -142,7 +141,8 @@ impl Writer<'_> {
         (self.joins, self.settles) = (false, false);
     }
 
-    /// A `role` step for the current role of a replica, unless there is one already.
+    /// Builds a step that assigns the replica its current role, such as lock holder. Returns `None` if that step was
+    /// already emitted, or if all replicas are idle.
     fn role(&mut self, name: &str) -> Option<RoleStep> {
         let part = self.roles.part(name, None);
         let attempt = part.map(|(attempt, _)| attempt.clone());
@@ -156,7 +156,7 @@ impl Writer<'_> {
         Some(RoleStep { replica: name.to_owned(), is, schedule, limit_ms: LIMIT_MS })
     }
 
-    /// Adds steps that wait for what happened between the latest step and `at_us`.
+    /// Emits `wait` steps for any lease expiry or progress between the previous step and `at_us`.
     fn wait_until(&mut self, at_us: u64, role_is_awaited: bool) {
         let since_us = self.since_us;
         if at_us.saturating_sub(since_us) < GAP_US {
@@ -164,7 +164,7 @@ impl Writer<'_> {
         }
         let over = self.lease_over(since_us, at_us);
         if let Some((name, _)) = &over {
-            // A killed replica already has its `role` step.
+            // Only a current holder needs a `role` step here. A killed holder got one before the kill.
             if self.roles.role(name, None) == Role::Holder {
                 let casting = self.role(name);
                 self.steps.extend(casting.map(Action::Role));
@@ -186,8 +186,8 @@ impl Writer<'_> {
         }
     }
 
-    /// A replica whose lease expired in this time before it released its lock, and the time of the expiry. Prefers a
-    /// replica with a fault, because under strategy `none` every replica counts as a holder.
+    /// Finds a replica whose unreleased lease expired between `since_us` and `at_us`. Returns its name and the expiry
+    /// time. Prefers a replica that a fault hit, because under strategy `none` every replica counts as a holder.
     fn lease_over(&self, since_us: u64, at_us: u64) -> Option<(String, u64)> {
         let over = self.setup.replicas.iter().flat_map(|name| {
             let setup = self.setup.of_replica(name);
@@ -200,7 +200,7 @@ impl Writer<'_> {
         over.max().map(|(_, over_us, name)| (name.clone(), over_us))
     }
 
-    /// Adds an `advance` step for a single step of a replica, from one gate to the next.
+    /// Emits an `advance` step that replays one manual move of a replica to its next gate.
     fn step_of(&mut self, nth: usize, name: &str) {
         let at_us = self.events[nth].at_us;
         let mut passed = None;
@@ -218,7 +218,7 @@ impl Writer<'_> {
             }
         }
         let until = match (passed, reached) {
-            // Nothing to advance: the replica did nothing, or only reached gate `done`, which the next `advance` passes.
+            // Emit no step if the replica passed no gate, or only gate `done`. The next `advance` passes `done` anyway.
             (None, _) | (Some(Gate::Done), None) => return,
             // Name no target gate here, because the gates before `acquire` differ between strategies.
             (_, None) | (Some(Gate::Done), _) => None,
@@ -231,7 +231,7 @@ impl Writer<'_> {
         let limit_ms = LIMIT_MS + self.setup.of_replica(name).work_ms;
         let to_a_command = matches!(until, Some(Gate::Send(_)));
         match self.steps.last_mut() {
-            // Nothing happened in between, so extend the latest step.
+            // Merge consecutive `advance` steps of the same replica into one.
             Some(Action::Advance(last)) if self.joins && !to_a_command && until.is_some() && last.replica == [name] => {
                 last.until.clone_from(&until);
             }

@@ -63,7 +63,7 @@ impl Log {
         self.record(at_ms, Kind::Finished { attempt: attempt(replica), slot: slot(), outcome, why: String::new() });
     }
 
-    /// One step of a replica, from gate `passed` to gate `reached`.
+    /// Logs a manual step that moves a replica from gate `passed` to gate `reached`.
     fn step(&mut self, at_ms: u64, replica: &str, passed: Gate, reached: Gate) {
         self.act(at_ms, &format!("advance = {{ replica = \"{replica}\" }}"));
         let of = attempt(replica);
@@ -74,7 +74,7 @@ impl Log {
         );
     }
 
-    /// The steps of the scenario that repeats this log. Also checks that the scenario can be read back.
+    /// Returns the replay steps generated from this log. Also checks that the generated TOML parses.
     fn steps(&self) -> Vec<String> {
         let scenario = of_log(&self.events);
         if !scenario.steps.is_empty() {
@@ -153,13 +153,13 @@ fn moves_that_were_taken_back_are_left_out() {
     log.due(1_001, "A", false);
     log.due(1_001, "B", false);
     log.step(9_000, "A", acquire.clone(), enter.clone());
-    // The learner takes the move back. Steps of the lab itself (number 0) do not count.
+    // The learner undoes the move. The replay must omit the internal steps (number 0) that an undo adds.
     log.act(20_000, "reset = true");
     log.act(21_000, FIRE);
     log.act_as(0, 21_100, "elapse = { ms = 8000 }");
     log.due(21_200, "A", false);
     log.due(21_200, "B", false);
-    // Now B is first.
+    // After the undo, B acquires the lock before A.
     log.step(40_000, "B", acquire.clone(), enter.clone());
     log.step(59_000, "B", enter, Gate::Effect);
     log.step(70_000, "A", acquire, Gate::Done);

@@ -1,4 +1,5 @@
-//! The activities of step 7: the learner's own test on the page, on the command line, and with a seed.
+//! Drives lesson step 7, in which learners run their own scenario: in the browser, on the command line, and with a
+//! seed.
 
 use std::process::Command;
 use std::time::Duration;
@@ -62,7 +63,7 @@ stale_effects = 0
 async fn run_own_test(one: &Learner, strategy: &str, outcome: &str) {
     one.choose("#editor select", strategy).await;
     one.submit("run", "own").await;
-    // The same outcome can come twice. A new run is recognised by its link.
+    // Two runs can have the same outcome, so also wait for the link to the run to change.
     let over = format!(
         "const of = document.getElementById('l-own'), run = of.querySelector('a')?.getAttribute('href');
          return of.textContent.includes('Under {strategy}: {outcome}') && run !== window.ownRun && (window.ownRun = run, true)"

@@ -7,7 +7,7 @@ use crate::learner::Learner;
 /// Time limit for a race, or for a few cells.
 const MEASURED: Duration = Duration::from_secs(120);
 
-/// Runs three races, after predicting four cells of each.
+/// Races the strategies under three faults. Before each race, predicts the result of four strategies.
 pub async fn races(one: &Learner) {
     for race in ["two-at-once", "crash-while-holding", "pause-past-lease"] {
         one.sees(".dock:not(:has([name=finish]))").await;
@@ -23,7 +23,7 @@ pub async fn races(one: &Learner) {
     }
 }
 
-/// The twelve predictions were made with the races, whose runs also fill the table of costs.
+/// Checks the table of strategy costs. [`races`] has already made the twelve predictions and the runs that it needs.
 pub async fn costs(one: &Learner) {
     let bars = format!(
         "return document.querySelectorAll('#l-costs tbody tr').length === {}

@@ -1,17 +1,17 @@
-//! Plays all runs of a scene through their moments: predict, watch or step, stop, keep.
+//! Drives each run of a lesson scene through its phases: prediction, playback or stepping, key question, and result.
 
 use app::scenes::data::{Question, SceneData};
 
 use crate::learner::Learner;
 
-/// Pauses the picture as soon as it plays, so that it cannot reach its end while the test inspects it.
+/// A script that pauses the animation as soon as it starts, so that it cannot finish while the test inspects the page.
 const PAUSE: &str = "const button = document.querySelector('.dock .pause');
     if (button?.textContent.includes('Pause') && document.querySelector('.lane .now')) button.click();
     return button?.textContent.includes('Play')";
 
 pub async fn play(learner: &Learner, step: u8, scene: &SceneData) {
     let name = |moment: &str| format!("{step}-{}-{moment}", scene.id);
-    // axe takes seconds, so it checks only the scenes that have all four moments.
+    // An axe-core check takes seconds, so run it only for scenes with a key question, which have every phase.
     let with_axe = scene.key.is_some();
     learner.at_moment("predict").await;
     learner.inspect(&name("predict"), with_axe).await;
@@ -53,7 +53,8 @@ async fn by_hand(learner: &Learner, scene: &SceneData, name: &impl Fn(&str) -> S
     match scene.id.as_str() {
         "alone" => learner.step("AAAA").await,
         "both" => {
-            // A takes the lock before B has looked. The page says so, and the learner takes the move back.
+            // A takes the lock before B has checked it, so no overlap is possible. The page says so, and the learner
+            // undoes the move.
             learner.step("AA").await;
             learner.reads(".dock .reply", "cannot work at the same time any more").await;
             learner.inspect(&name("step"), true).await;
@@ -65,7 +66,7 @@ async fn by_hand(learner: &Learner, scene: &SceneData, name: &impl Fn(&str) -> S
             learner.step("ABAB").await;
         }
         "atomic" => {
-            // One replica after the other does not test the lock, so this run does not count.
+            // Running A to completion before B causes no contention, so the page asks for a retry.
             learner.step("AAABBB").await;
             learner.at_moment("retry").await;
             learner.inspect(&name("retry"), true).await;
