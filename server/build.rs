@@ -15,8 +15,7 @@ use std::process::{Command, ExitCode};
 
 const TARGET: &str = "wasm32-unknown-unknown";
 
-/// Variables with which the outer cargo or the user changes how the *program* is compiled. They must not change the
-/// build of the page.
+/// Environment variables that configure the server's build. They are removed for the nested frontend build.
 const NOT_FOR_THE_PAGE: [&str; 8] = [
     "CARGO_BUILD_BUILD_DIR",
     "CARGO_BUILD_RUSTFLAGS",
@@ -72,7 +71,7 @@ fn page_folder() -> Result<PathBuf, Box<dyn Error>> {
 fn build(root: &Path, target_dir: &Path, page: &Path) -> Result<(), Box<dyn Error>> {
     if !has_library_for_wasm()? {
         return Err(format!(
-            "the compiler lacks the standard library for the web page. Run `rustup target add {TARGET}` and build again"
+            "the frontend needs the Rust standard library for wasm32. Run `rustup target add {TARGET}` and build again"
         )
         .into());
     }
@@ -82,8 +81,8 @@ fn build(root: &Path, target_dir: &Path, page: &Path) -> Result<(), Box<dyn Erro
         cargo.current_dir(root).args([subcommand, "--locked", "--target-dir"]).arg(target_dir);
         cargo
     };
-    // Server and page must agree on this setting of leptos: the page hydrates what the server renders. Cargo ignores the
-    // repository's configuration file during `cargo install`, so the setting of the server decides.
+    // Server and frontend must agree on Leptos' `erase_components`, or hydration fails. `cargo install` ignores the
+    // repository's cargo configuration, so copy the setting from the server's build.
     let flags = if env::var_os("CARGO_CFG_ERASE_COMPONENTS").is_some() { "--cfg\u{1f}erase_components" } else { "" };
     run(cargo("build").env("CARGO_ENCODED_RUSTFLAGS", flags).args([
         "--package",
@@ -97,7 +96,7 @@ fn build(root: &Path, target_dir: &Path, page: &Path) -> Result<(), Box<dyn Erro
     run(cargo("run").args(["--profile", "pack", "--package", "bundle", "--example", "pack", "--"]).arg(wasm).arg(page))
 }
 
-/// Cargo shows the command's output if this script fails.
+/// Runs a build command. Cargo shows its output only if the build script fails.
 fn run(command: &mut Command) -> Result<(), Box<dyn Error>> {
     match command.status()?.success() {
         true => Ok(()),

@@ -6,7 +6,7 @@
 mod alive;
 #[path = "lab/arena.rs"]
 mod arena;
-// Shared with the browser tests. The benchmark uses only a part of it.
+// The browser tests share this module. The benchmark uses only part of it.
 #[path = "../tests/browser/chrome.rs"]
 #[allow(dead_code)]
 mod chrome;
@@ -51,13 +51,13 @@ use visit::Visit;
 /// Why something could not be measured.
 type Failure = Box<dyn std::error::Error>;
 
-/// Time limits of the parts.
+/// The timeout of each part of the benchmark.
 const START_LIMIT: Duration = Duration::from_secs(30);
 const STORES_LIMIT: Duration = Duration::from_secs(180);
 const BROWSER_LIMIT: Duration = Duration::from_secs(75);
 const BUSY_LIMIT: Duration = Duration::from_secs(240);
 
-/// Uses one thread, like a replica, so that bare statements are sent under the same conditions.
+/// Runs on one thread, as a replica does, so that the baseline commands are sent under the same conditions.
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> ExitCode {
     let data = match serve::data_dir() {
@@ -82,7 +82,7 @@ async fn main() -> ExitCode {
     if table.is_complete() { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }
 
-/// The parts named on the command line. Skips options, which cargo adds.
+/// Returns the benchmark parts named on the command line. Ignores the options that cargo adds.
 fn requested_parts() -> Vec<String> {
     std::env::args().skip(1).filter(|argument| !argument.starts_with('-')).collect()
 }
@@ -92,7 +92,7 @@ fn aegis() -> PathBuf {
     PathBuf::from(env!("CARGO_BIN_EXE_aegis"))
 }
 
-/// Measures the arena, a link and the strategies, in a lab of this process.
+/// Opens an in-process lab, and measures arena start-up, link overhead and the strategies.
 async fn on_stores(data: PathBuf, contentions: Rc<RefCell<Vec<Contention>>>) -> Result<Vec<Figure>, Failure> {
     let config = LabConfig { data_dir: Some(data), aegis: Some(aegis()), no_spare_arena: true, ..LabConfig::default() };
     let lab = Lab::open(config).await?;

@@ -24,7 +24,7 @@ pub(crate) fn no_answer(variable: &'static str, url: &str, error: impl std::fmt:
         variable,
         url,
         error,
-        "check that the store runs and accepts this login from this machine, or change the variable",
+        "check that the store runs and accepts this login from this machine, or correct the URL",
     )
 }
 

@@ -63,7 +63,7 @@ pub struct Caught<'a> {
     pub variant: String,
     /// How the variant differs from the correct strategy.
     pub text: &'static str,
-    /// The scenarios with the correct strategy.
+    /// The cases that detect this variant. Each case is represented by its scenario for the correct strategy.
     pub by: Vec<&'a Scenario>,
 }
 

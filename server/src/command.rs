@@ -1,5 +1,5 @@
-//! Runs the commands that open a lab, do their work there and end. Arguments and files are checked before anything is
-//! started, signals are handled before the lab is opened, and all these commands have the same four exit codes.
+//! Shared start-up code for CLI commands that open a lab, do one job and exit. Input is validated before anything
+//! starts, and signal handlers are installed before the lab opens. All these commands use the same four exit codes.
 
 use std::fs::File;
 use std::io::{self, Read};

@@ -20,7 +20,8 @@ use crate::stores::user::check_reachable;
 use crate::stores::{memory, sockets};
 use crate::warden::{User, processes};
 
-/// How long to wait for a lock that another lab holds. Creating a template takes the longest.
+/// How long to wait for another lab's folder lock. The slowest operation under such a lock is creating a Postgres
+/// template.
 const LOCK_LIMIT: Duration = Duration::from_secs(60);
 /// The pause between two attempts to take a lock.
 const LOCK_RETRY: Duration = Duration::from_millis(20);
@@ -29,7 +30,7 @@ const KILL_LIMIT: Duration = Duration::from_secs(5);
 
 /// The lock file of a folder.
 const LOCK: &str = "lock";
-/// The file in a lab's folder that lists the processes that it started: pid, start time and program.
+/// The file that lists the pid, start time and program of each process that a lab started.
 pub(crate) const PROCESSES: &str = "processes";
 
 #[derive(Clone, Debug)]
@@ -67,7 +68,7 @@ impl DataDir {
     pub fn check_writable(&self) -> Result<(), LabError> {
         let probe = self.labs().join(format!("probe-{:08x}", rand::random::<u32>()));
         let written = fs::write(&probe, b"written");
-        // Removing fails if the file could not be created.
+        // Ignore the error: the probe file may never have been created.
         let _ = fs::remove_file(&probe);
         written.map_err(|error| LabError::DataDir { path: self.root.clone(), error })
     }
@@ -150,7 +151,7 @@ impl DataDir {
     }
 }
 
-/// Lock a folder. `None`: another process holds the lock.
+/// Tries to lock a folder. Returns `None` if another process holds the lock.
 pub(crate) fn try_lock(folder: &Path) -> Result<Option<File>, LabError> {
     let path = folder.join(LOCK);
     let failed = |error: io::Error| LabError::DataDir { path: path.clone(), error };

@@ -42,7 +42,7 @@ pub struct Args {
 struct Finding {
     what: &'static str,
     state: State,
-    /// What was found, or what to do.
+    /// The result of the check, or advice on how to fix the problem.
     text: String,
 }
 
@@ -175,7 +175,8 @@ async fn check(args: &Args) -> Vec<Finding> {
     all.0
 }
 
-/// The control plane's private Postgres. An existing cluster can only be opened with the major version that created it.
+/// Checks that the control plane's private Postgres can start. An existing cluster can only be opened with the major
+/// version that created it.
 fn own_control(data: Option<&DataDir>) -> Result<String, StoreError> {
     let major = data.and_then(DataDir::control_version);
     let postgres = major.map(Postgres::find_major).transpose()?;

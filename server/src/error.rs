@@ -26,7 +26,7 @@ pub enum LabError {
          database of its own (DATABASE_URL)"
     )]
     ControlBusy { path: PathBuf },
-    /// The configured stores do not support this, for example a fault on the process of a shared store.
+    /// The configured stores do not support the operation. For example, a shared store cannot be killed.
     #[error("not applicable here: {0}")]
     NotApplicable(&'static str),
     /// A fault was requested for a process that is not running.

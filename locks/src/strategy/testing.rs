@@ -9,7 +9,7 @@ pub(super) use crate::ids::{At, AttemptId, CommandId, Endpoint, Slot, Token};
 pub(super) use crate::machine::Outcome;
 pub(super) use crate::setup::Setup;
 
-/// Pairs of states: from, to.
+/// State transitions as `(from, to)` pairs.
 pub(super) type Transitions = BTreeSet<(&'static str, &'static str)>;
 
 pub(super) struct FakeDriver<S: Strategy> {
@@ -17,9 +17,9 @@ pub(super) struct FakeDriver<S: Strategy> {
     pub now: At,
     /// All transitions that the strategy has made.
     pub transitions: Transitions,
-    /// All commands that the strategy has sent, with the time.
+    /// Every command that the strategy has sent, with its id and send time.
     pub sent: Vec<(CommandId, At, S::Op)>,
-    /// How many attempts there were. The latest one is the current attempt.
+    /// The number of attempts started so far, which is also the number of the current attempt.
     pub attempts: u32,
 }
 
@@ -91,7 +91,7 @@ impl<S: Strategy> FakeDriver<S> {
         self.feed(Input::Due { attempt: attempt(self.attempts), slot, lock: "s".to_owned(), token, jitter })
     }
 
-    /// Answer the latest command.
+    /// Replies to the strategy's latest command.
     pub fn reply(&mut self, reply: Reply) -> Vec<Output<S::Op>> {
         let (command, sent, _) = self.sent.last().expect("a command was sent").clone();
         self.feed(Input::Reply { command, sent, reply })
@@ -106,7 +106,7 @@ impl<S: Strategy> FakeDriver<S> {
         self.feed(Input::Tick)
     }
 
-    /// Move the time to the strategy's next timer, and tick.
+    /// Advances the clock to the strategy's next timer and fires the timer.
     pub fn next_tick(&mut self) -> Vec<Output<S::Op>> {
         self.now = self.strategy.next_timer().expect("the strategy has a timer");
         self.tick()
@@ -136,7 +136,7 @@ impl<S: Strategy> FakeDriver<S> {
         self.feed(Input::Cancel { attempt: attempt(self.attempts) })
     }
 
-    /// Start an attempt whose first command is granted, and enter.
+    /// Starts an attempt, grants the lock on the first command, and enters the critical section.
     pub fn enter_at_once(&mut self) -> &mut Self {
         self.due();
         self.reply(granted(1));
@@ -150,7 +150,7 @@ impl<S: Strategy> FakeDriver<S> {
     }
 }
 
-/// Outputs as short texts, for comparisons.
+/// Formats a strategy's outputs as short strings for assertions.
 pub(super) fn short<O: Op>(outputs: &[Output<O>]) -> Vec<String> {
     let one = |output: &Output<O>| match output {
         Output::Send { op, retry, .. } => format!("send {}{}", op.wire().name, if *retry { " again" } else { "" }),

@@ -1,7 +1,7 @@
 //! Tests that every strategy must pass. They use the registry, so a new strategy is tested without further work.
 //!
-//! The main test runs each strategy and all its variants against a driver that answers at random, in every way in which
-//! a real driver may answer.
+//! The main test runs each strategy and all its variants against a driver that picks random replies from all those that
+//! a real driver can give.
 
 use super::testing::*;
 use crate::ids::SinkName;
@@ -21,7 +21,7 @@ impl Dice {
     }
 }
 
-/// An output that the driver has not answered yet.
+/// A strategy output that still awaits the driver's response.
 #[derive(Clone, Debug)]
 enum Unanswered {
     Command { command: CommandId, sent: At, session: Session, language: Language },
@@ -32,7 +32,7 @@ enum Unanswered {
     Leave,
 }
 
-/// Run one attempt to its end, with random answers.
+/// Runs one attempt to completion, giving the strategy random replies.
 fn run_attempt<S: Strategy>(driver: &mut FakeDriver<S>, dice: &mut Dice) {
     let mut unanswered: Vec<Unanswered> = Vec::new();
     let mut is_finished = false;
@@ -69,7 +69,7 @@ fn run_attempt<S: Strategy>(driver: &mut FakeDriver<S>, dice: &mut Dice) {
             assert!(unanswered.is_empty(), "finished before the driver has answered {unanswered:?}");
             return;
         }
-        // Lose sessions only if the lock ends with its session.
+        // Inject `SessionLost` only for strategies whose lock is tied to a database session.
         out = match dice.roll(if S::info().lock_at == LockAt::RowLock { 11 } else { 10 }) {
             0 => driver.cancel(),
             10 => driver.feed(Input::SessionLost { session: Session("lock") }),
@@ -115,7 +115,7 @@ fn rescued(state: &str) -> Reply {
     Reply::Rows { affected: 1, row: vec![Param::Int(1), Param::Text(state.to_owned())] }
 }
 
-/// Gives the strategy a random answer to one of its outputs. Outputs that follow from it are added to `unanswered`.
+/// Feeds the strategy a random response to `output`. Any follow-up that also needs a response is added to `unanswered`.
 fn answer<S: Strategy>(
     driver: &mut FakeDriver<S>,
     output: Unanswered,

@@ -1,5 +1,5 @@
-//! A lab in memory: the real strategies, a model of their store, a clock that the test moves, and an event log like
-//! that of a real run, with the sources of replicas, links and sinks.
+//! An in-memory lab that runs the real strategies against a model of their store. The test advances the clock. The lab
+//! logs replica, link and sink events as a real run does.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -31,7 +31,7 @@ struct Replica {
     at_work: bool,
     paused: bool,
     cut: bool,
-    /// Commands whose requests were lost: when they were sent, their numbers, and when they time out.
+    /// The send time, id and deadline of each command whose request was lost.
     lost: Vec<(At, CommandId, At)>,
 }
 
@@ -68,7 +68,7 @@ impl Lab {
         self.replicas.insert(name.to_owned(), replica);
     }
 
-    /// Gives a replica the slot with this number, and lets it run until it stops at `stop`.
+    /// Fires slot number `slot` on a replica, and runs the replica until it reaches `stop`.
     pub fn fire(&mut self, name: &str, slot: i64, stop: Stop) {
         let slot = Slot { schedule: "s".to_owned(), fire_ms: slot };
         let replica = self.of(name);
@@ -274,7 +274,7 @@ impl Lab {
         self.event(Source::Replica { name: name.to_owned(), incarnation: 1 }, kind);
     }
 
-    /// Events of the same millisecond are one microsecond apart.
+    /// Appends an event to the log. Events within the same millisecond get timestamps one microsecond apart.
     fn event(&mut self, source: Source, kind: Kind) {
         let at_us = (self.now * 1000).max(self.next_us);
         self.next_us = at_us + 1;

@@ -1,4 +1,4 @@
-//! What the model needs to know about each strategy's commands, and how it disturbs the model of their store.
+//! Adapts each strategy's commands to the model checker, and injects faults into the modelled stores.
 
 use locks::ids::{At, Endpoint};
 use locks::strategy::none::NoCommand;
@@ -13,7 +13,7 @@ use crate::world::LOCK;
 /// How a command has changed the lock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LockChange {
-    /// The store granted the lock, or voted for the grant.
+    /// The store granted the lock. Under `redlock`, this is one node's vote.
     Granted,
     Extended,
     Released,
@@ -21,13 +21,13 @@ pub enum LockChange {
 }
 
 pub trait ModelCommand: Op {
-    /// The session that the lock is bound to, if any. Commands on it cannot change another replica's lock.
+    /// The session that the lock is bound to, if any. Commands in that session cannot change another replica's lock.
     const LOCK_SESSION: Option<Session> = None;
 
     /// The published epoch, which the sink reads.
     fn epoch(store: &Self::Store) -> Option<u64>;
 
-    /// Run the command. `standby` is the data of the node's replica, if there is one.
+    /// Runs the command on the modelled store. `standby` holds the data of the Redis standby, if there is one.
     fn execute(&self, store: &mut Self::Store, _standby: Option<&Self::Store>, now: At) -> Reply {
         self.apply(store, now)
     }
@@ -47,20 +47,21 @@ pub trait ModelCommand: Op {
         }
     }
 
-    /// Drop what the store would never return again, so that the search recognizes equal states.
+    /// Removes expired entries from the store, so that the model checker recognizes equivalent states.
     fn drop_expired(_store: &mut Self::Store, _now: At) {}
 
-    /// Move a node's clock ahead, or with `None`, delete its keys. Returns whether the node had keys.
+    /// Moves a node's clock ahead by `by_ms`, or deletes its keys if `by_ms` is `None`. Returns whether the node had
+    /// keys.
     fn disturb(_store: &mut Self::Store, _node: Endpoint, _by_ms: Option<u64>) -> bool {
         false
     }
 
-    /// Replace a node by its replica. Returns whether that changes anything.
+    /// Promotes the standby of a Redis node. Returns whether the store changed.
     fn promote(_store: &mut Self::Store, _standby: Self::Store, _node: Endpoint) -> bool {
         false
     }
 
-    /// Whether the store still has the connection on which the command arrives.
+    /// Whether the connection that carries this command is still open on the store's side.
     fn can_arrive(&self, _store: &Self::Store, _now: At) -> bool {
         true
     }
@@ -86,7 +87,7 @@ impl ModelCommand for KeyLockCommand {
         store.epochs.published.get(LOCK).copied()
     }
 
-    /// A simple `WAIT`: counts how many of the node's replicas have the key with this token.
+    /// Runs the command with a simplified `WAIT`: the standby acknowledges if it has the key with this token.
     fn execute(&self, store: &mut KeyLockModel, standby: Option<&KeyLockModel>, now: At) -> Reply {
         let KeyLockCommand::Key(command) = self else { return self.apply(store, now) };
         let has = |standby: &KeyLockModel| {
@@ -129,7 +130,7 @@ impl ModelCommand for ClaimStatement {
         store.epochs.get(LOCK).copied()
     }
 
-    /// A rescue that ends the slot as doubtful does not grant the lock.
+    /// Rescuing a dead replica's slot counts as a grant, unless the rescue marks the slot as `doubtful`.
     fn lock_change(&self, reply: &Reply) -> LockChange {
         let doubtful = Param::Text(SlotState::Ended(FinalState::Doubtful).name().to_owned());
         match (&self.action, reply) {

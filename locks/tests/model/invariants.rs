@@ -1,4 +1,4 @@
-//! Invariants that every lock may be checked for.
+//! Invariants that the model checker can check for any strategy.
 
 use locks::guard::Guard;
 use locks::strategy::Strategy;

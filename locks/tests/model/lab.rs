@@ -5,10 +5,10 @@
 //! that never ends, and a lost message is a message that never arrives. With [`Bounds::no_pauses`], a replica takes
 //! each step as soon as it can, so that it is never paused. Crashes are then separate steps.
 //!
-//! Only nodes that both replicas reach can make one replica exclude the other. The other nodes are simplified: a node
-//! that a replica does not reach refuses, and a node that only one replica reaches answers at once. This loses no
-//! behaviour. The replica waits for a late answer as it does for a common node, and a missing answer is a missing vote,
-//! which only weakens the grant.
+//! Mutual exclusion depends only on the Redis nodes that both replicas reach. The other nodes are simplified: an
+//! unreachable node refuses every command, and a node that only one replica reaches replies at once. This loses no
+//! behaviour. The shared nodes already cover late replies. A missing reply is a missing vote, which only weakens the
+//! grant.
 
 use locks::action::Direction;
 use locks::guard::{Seen, rejects};
@@ -19,35 +19,35 @@ use locks::strategy::{EffectAnswer, Input, LockAt, Op, Output, Param, Reply, Str
 use crate::command::{LockChange, ModelCommand};
 use crate::world::{CLOSE, GUARDS, Message, MessageId, NAMES, Position, World};
 
-/// A description, and the condition that must hold in every state.
+/// An invariant's description, paired with the predicate that must hold in every state.
 pub type Invariant<S> = (&'static str, fn(&Lab<S>, &World<S>) -> bool);
 
-/// The bounds of a check. A moment is the smallest step of the clock.
+/// Limits the states that a model check explores. Time advances in fixed steps called moments.
 #[derive(Clone)]
 pub struct Bounds {
     /// The last clock step that the check explores.
     pub last_moment: u64,
     /// The length of one clock step. All clocks run at the same speed.
     pub moment_ms: u64,
-    /// Whether replicas are never paused.
+    /// If true, replicas never pause: each takes its next step as soon as it can.
     pub no_pauses: bool,
     /// How many replicas may die.
     pub deaths: u8,
-    /// The nodes that each replica reaches. Empty: all nodes.
+    /// The Redis nodes that each replica can reach. An empty list means all nodes.
     pub reach: [&'static [u8]; 2],
     /// A fault that may happen to a store, once.
     pub fault: Option<Fault>,
     /// Whether every message arrives before time passes. Checks that measure how long something takes need this.
     pub no_delays: bool,
-    /// Whether the connections of a dead replica are closed at once, as when only its process dies. Otherwise the
-    /// stores do not notice its death, as when its machine or network is gone.
+    /// If true, a dead replica's connections close at once, as after a process crash. If false, the stores do not
+    /// notice the death, as after a machine or network failure.
     pub closes: bool,
-    /// How long a replica may have to wait for the lock of a dead one.
+    /// The longest that a replica may wait to take over a dead replica's lock.
     pub takeover_ms: u64,
 }
 
 impl Bounds {
-    /// Both replicas may be paused for any time.
+    /// Bounds that let both replicas pause for any length of time.
     pub fn paused(last_moment: u64) -> Bounds {
         Bounds {
             last_moment,
@@ -62,17 +62,18 @@ impl Bounds {
         }
     }
 
-    /// No pauses, but messages may be lost and one replica may die. The check lasts four moments.
+    /// Bounds that allow lost messages and one replica crash, but no pauses. The check lasts four clock steps.
     pub fn no_pauses() -> Bounds {
         Bounds { no_pauses: true, deaths: 1, ..Bounds::paused(4) }
     }
 
-    /// No pauses and no deaths, but messages may be lost and a store has a fault.
+    /// Bounds that allow lost messages and one store fault, but no replica pauses or crashes.
     pub fn faulty(fault: Fault) -> Bounds {
         Bounds { deaths: 0, fault: Some(fault), ..Bounds::no_pauses() }
     }
 
-    /// No pauses and no late messages, but one replica dies, and the other one must get its lock in time.
+    /// Bounds without pauses or late messages. One replica may die, and the other must then take over the lock within
+    /// `takeover_ms`.
     pub fn no_delays(last_moment: u64, takeover_ms: u64) -> Bounds {
         Bounds { last_moment, takeover_ms, no_delays: true, ..Bounds::no_pauses() }
     }
@@ -85,12 +86,12 @@ pub enum Fault {
     Forgets { node: u8, away_ms: u64 },
     /// The node's clock jumps ahead.
     Jumps { node: u8, by_ms: u64 },
-    /// The node's replica becomes the primary, with the data that it has received until then. All connections are new,
-    /// and the new primary gets a replica without data.
+    /// The node's standby becomes the primary, with the data replicated so far. All connections are reset, and the new
+    /// primary gets an empty standby.
     FailsOver { node: u8 },
 }
 
-/// A check: the strategies, the bounds and the invariants.
+/// The input of one model check: strategies, bounds and invariants.
 #[derive(Clone)]
 pub struct Lab<S: Strategy> {
     /// The initial state machine of each replica.
@@ -200,7 +201,7 @@ where
         }
     }
 
-    /// Pass gate `enter` before the deadline.
+    /// Moves replica `r` into its critical section, and records any violation. Its deadline must not have passed.
     pub fn enter(&self, world: &mut World<S>, r: usize) {
         world.observed.sections_overlapped |= world.inside() > 0;
         world.observed.entered_without_lock |= world.observed.votes_for(r, world.now) < self.quorum();
@@ -234,7 +235,7 @@ where
         reply
     }
 
-    /// An effect arrives at the sinks. Their guards decide like those of the bank.
+    /// Delivers an effect to every sink. Each sink applies its guard as the real bank does.
     fn settle(&self, world: &mut World<S>, id: MessageId, epoch: Option<u64>) {
         let current_epoch = S::Op::epoch(&world.store);
         let stale = match epoch {

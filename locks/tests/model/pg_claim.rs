@@ -1,7 +1,7 @@
-//! `pg-claim`: a slot ends once, and never runs again after its key was written.
+//! Model checks for `pg-claim`. A slot ends once, and never runs again after its idempotency key was written.
 //!
-//! Times in milliseconds: lease 2, margin 1, command timeout 1, moment 1. The check lasts 3 moments: a claim from the
-//! first moment is found dead at 2 and rescued at 3.
+//! Times in milliseconds: lease 2, margin 1, command timeout 1, clock step 1. The check lasts 3 ms: a claim made at the
+//! start is found dead at 2 ms and rescued at 3 ms.
 
 use locks::setup::Setup;
 use locks::strategy::Strategy;
@@ -22,8 +22,8 @@ pub fn slot_ends_once() -> Invariant<PgClaim> {
     ("a slot ends in one final state", |_, world| world.store.slots.values().all(|row| row.ended.len() < 2))
 }
 
-/// Two replicas may be inside after a rescue. But only the replica that wrote the key sends an effect, and after that
-/// no replica runs the slot again.
+/// Critical sections may overlap after one replica takes over another's claim. But only the replica that wrote the
+/// idempotency key sends an effect, and the slot never runs again.
 #[test]
 fn slot_has_one_effect_even_if_sections_overlap_after_a_pause() {
     let invariants =

@@ -1,8 +1,8 @@
 //! `pg-lease`: what the lease guarantees, what it cannot guarantee, which guard covers the rest, and what each variant
 //! breaks.
 //!
-//! Times in milliseconds: lease 3, margin 1, command timeout 1, moment 1. Checks last 4 moments, or 3 if holders may be
-//! paused.
+//! Times in milliseconds: lease 3, margin 1, command timeout 1, clock step 1. Checks last 4 steps, or 3 if holders may
+//! be paused.
 
 use locks::setup::{Handler, Setup};
 use locks::strategy::Strategy;
@@ -48,7 +48,7 @@ fn grants_never_overlap_but_sections_do_after_a_pause() {
     );
 }
 
-/// A holder that is cut off continues until its deadline, and no longer.
+/// A lock holder that cannot reach the store stops working at its deadline.
 #[test]
 fn sections_never_overlap_without_pauses() {
     check(

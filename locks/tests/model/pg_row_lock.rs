@@ -1,8 +1,8 @@
 //! `pg-row-lock`: a lock that is bound to a connection. Postgres closes the connection if its transaction is idle for
 //! too long, even if the holder is still working.
 //!
-//! Times in milliseconds: lease 1 (so the idle limit is 3), margin 1, command timeout 1, moment 1. The check lasts 3
-//! moments.
+//! Times in milliseconds: lease 1 (so the idle limit is 3), margin 1, command timeout 1, clock step 1. The check lasts
+//! 3 steps.
 
 use locks::setup::{Handler, Setup};
 use locks::strategy::Strategy;
@@ -28,7 +28,7 @@ fn lab_of(
     Lab { strategies, setup, bounds: Bounds { last_moment: 3, ..bounds }, invariants }
 }
 
-/// The idle limit closes the connection of a paused holder, and this releases the lock.
+/// Postgres closes a paused holder's connection after the idle-transaction timeout, which releases the lock.
 #[test]
 fn grants_never_overlap_but_sections_do_after_a_pause() {
     let invariants =
@@ -36,7 +36,7 @@ fn grants_never_overlap_but_sections_do_after_a_pause() {
     check("pg-row-lock", lab(Bounds::paused(3), None, invariants), &[sections_never_overlap, no_stale_effect]);
 }
 
-/// The replica stops at the idle limit minus the margin.
+/// The holder stops working one safety margin before the idle-transaction timeout.
 #[test]
 fn sections_never_overlap_without_pauses() {
     let invariants =

@@ -1,8 +1,8 @@
 //! Random runs of models that are too large for an exhaustive search. They last longer, mix all kinds of handlers and
 //! renewals, have pauses and deaths at any gate, and let both `redlock` replicas reach all five nodes.
 //!
-//! The invariants are checked after every step. Each state machine also gets inputs that it must ignore: ticks that are
-//! not due, and repeated answers.
+//! The invariants are checked after every step. Each state machine also gets inputs that it must ignore: early timer
+//! ticks and duplicate replies.
 
 use std::cell::Cell;
 
@@ -49,7 +49,8 @@ fn variations() -> impl Strategy<Value = Variation> {
     })
 }
 
-/// The invariants for every strategy. Sections only overlap if a replica is paused or stubborn.
+/// Returns the invariants that every strategy must satisfy. Critical sections may overlap only if a replica pauses or
+/// its handler ignores the request to stop.
 fn invariants_for<S: Checkable>(variation: Variation) -> Vec<Invariant<S>> {
     let mut invariants = vec![
         grants_never_overlap(),
@@ -105,8 +106,8 @@ fn random_run<S: Checkable>(lab: &Lab<S>, choices: &[u16]) -> Result<World<S>, T
     Ok(world)
 }
 
-/// Messages arrive more often than time passes, and time passes more often than a replica dies. Otherwise few runs
-/// would reach a grant.
+/// Weights the random steps: message delivery is the most likely, then a clock step, then a crash. Without weights, few
+/// runs would reach a grant.
 fn is_likely(step: &Step, choice: u16) -> bool {
     match step {
         Step::Die(_) => choice.is_multiple_of(DEATH_RARITY),
@@ -115,7 +116,7 @@ fn is_likely(step: &Step, choice: u16) -> bool {
     }
 }
 
-/// Send ticks that are not due, and further answers to commands that were answered in this step.
+/// Checks that each strategy ignores early timer ticks and duplicates of the replies that it just received.
 fn repeated_inputs_are_ignored<S: Checkable>(before: &World<S>, after: &World<S>) -> Result<(), TestCaseError> {
     for (was, is) in before.replicas.iter().zip(&after.replicas).filter(|(_, is)| is.alive) {
         let mut inputs = Vec::new();

@@ -1,7 +1,8 @@
-//! `redis-set-nx`: what the lock guarantees while its node keeps its memory and its time, and what breaks otherwise.
+//! `redis-set-nx`: what the lock guarantees while its node keeps its data and has a steady clock, and what breaks
+//! otherwise.
 //!
-//! Times in milliseconds: lease 3, margin 1, command timeout 1, moment 1. Checks last 4 moments, with at most one fault
-//! of the node.
+//! Times in milliseconds: lease 3, margin 1, command timeout 1, clock step 1. Checks last 4 steps, with at most one
+//! fault of the node.
 
 use locks::guard::Guard;
 use locks::setup::{Handler, Setup};
@@ -35,7 +36,7 @@ fn lab_of(
     Lab { strategies, setup, bounds, invariants }
 }
 
-/// A holder may be paused past its lease.
+/// A model in which the lock holder may pause until after its lease expires.
 pub fn paused() -> Lab<RedisSetNx> {
     lab(
         Bounds::paused(4),
@@ -44,12 +45,12 @@ pub fn paused() -> Lab<RedisSetNx> {
     )
 }
 
-/// No pauses, but the node loses its memory and answers again at once.
+/// A model in which the Redis node loses its data and is back online at once. Replicas never pause.
 pub fn memory_loss() -> Lab<RedisSetNx> {
     lab(Bounds::faulty(Fault::Forgets { node: 1, away_ms: 0 }), None, vec![only_own_lock_changes()])
 }
 
-/// No pauses, but the node's replica takes its place.
+/// Bounds in which the Redis node fails over to its standby. Replicas never pause.
 fn failover() -> Bounds {
     Bounds::faulty(Fault::FailsOver { node: 1 })
 }
@@ -59,7 +60,7 @@ fn grants_never_overlap_but_sections_do_after_a_pause() {
     check("redis-set-nx", paused(), &[sections_never_overlap, no_stale_effect]);
 }
 
-/// No pauses are needed: an effect that is in flight for long enough is stale too.
+/// This check needs no pauses, because a network delay alone can make an effect stale.
 #[test]
 fn current_epoch_rejects_all_stale_effects() {
     let setup = Setup { guard: vec![Guard::CurrentEpoch], ..setup() };
@@ -102,7 +103,7 @@ fn failover_loses_a_lock_that_was_not_replicated() {
     check("redis-set-nx, a failover", lab(failover(), None, vec![]), &[grants_never_overlap, sections_never_overlap]);
 }
 
-/// A confirmed grant is stored on the node's replica too, so that it survives a failover. Renewals are not confirmed.
+/// `WAIT 1` ensures that a grant reaches the standby and survives a failover. Renewals do not use `WAIT`.
 #[test]
 fn wait_1_covers_a_failover_without_renewals() {
     let wait = |setup, invariants| lab_of(setup, failover(), Some("wait-1"), invariants);

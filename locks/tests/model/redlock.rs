@@ -3,8 +3,8 @@
 //! A reaches the nodes 1, 2 and 3, and B the nodes 3, 4 and 5, so that they share as little as possible. Node 3 has at
 //! most one fault. Faults of the other nodes cannot give the lock to both replicas.
 //!
-//! A moment is 2 ms. In moments: lease 3, margin 1 (for the clocks' drift), node timeout 1. Checks last 4 moments, 3 if
-//! holders may be paused, and 1 if the replicas share two nodes.
+//! A clock step is 2 ms. Times in steps: lease 3, margin 1 (for the clocks' drift), node timeout 1. Checks last 4
+//! steps, 3 if holders may be paused, and 1 if the replicas share two nodes.
 
 use locks::guard::Guard;
 use locks::setup::{Handler, Setup};
@@ -16,7 +16,7 @@ use crate::lab::{Bounds, Fault, Invariant, Lab};
 use crate::story::check;
 
 const LEASE: u64 = 6;
-/// The drift for which the strategy allows.
+/// The clock drift that `redlock` tolerates, in milliseconds.
 const MARGIN: u64 = 2;
 
 fn setup() -> Setup {
@@ -46,7 +46,8 @@ fn lab_of(
     Lab { strategies, setup, bounds, invariants }
 }
 
-/// No pauses, but the shared node loses its memory and answers again at once.
+/// A model in which the one node that both replicas reach loses its data and is back online at once. Replicas never
+/// pause.
 pub fn memory_loss() -> Lab<Redlock> {
     lab(faulty(Fault::Forgets { node: 3, away_ms: 0 }), None, vec![only_own_lock_changes()])
 }
@@ -58,7 +59,7 @@ fn grants_never_overlap_but_sections_do_after_a_pause() {
     check("redlock", lab(bare_quorum(Bounds::paused(3)), None, invariants), &[sections_never_overlap, no_stale_effect]);
 }
 
-/// No pauses are needed: an effect that is in flight for long enough is stale too.
+/// This check needs no pauses, because a network delay alone can make an effect stale.
 #[test]
 fn current_epoch_rejects_all_stale_effects() {
     let setup = Setup { guard: vec![Guard::CurrentEpoch], ..setup() };
@@ -109,7 +110,7 @@ fn node_that_restarts_after_all_leases_votes_once() {
     check("redlock/delayed-restart, a node loses its memory", lab, &[]);
 }
 
-/// The margin allows for drift, but not for large jumps.
+/// The safety margin covers clock drift, but not large clock jumps.
 #[test]
 fn clock_jump_of_one_node_is_covered_up_to_the_margin() {
     let jump = |by_ms| faulty(Fault::Jumps { node: 3, by_ms });

@@ -1,7 +1,7 @@
 //! Turns a counterexample into a scenario, so that it can be repeated with real replicas and stores. The script
-//! advances each replica to the gate at which it stands in the model, and repeats pauses, kills and faults. Where time
-//! passes in the model, the script waits for the effect on the lock. At the end all replicas continue, and the model's
-//! results become the expectations.
+//! advances each replica to the gate at which it stands in the model, and repeats pauses, kills and faults. Where a
+//! lease expires in the model, the script waits for the real lease to expire. At the end all replicas continue, and the
+//! model's results become the expectations.
 //!
 //! Not every path can become a scenario: no script can force a command to time out at an exact moment, for example.
 
@@ -19,10 +19,10 @@ use crate::lab::{Fault, Lab};
 use crate::story::Checkable;
 use crate::world::{LOCK, Message, NAMES, Position, Step, World};
 
-/// How long each step may take. A wait for the end of a lease may take longer by the lease.
+/// The timeout of each scenario step. A step that waits for a lease to expire gets the lease duration on top.
 const LIMIT_MS: u64 = 10_000;
 
-/// The reason why a path cannot become a scenario.
+/// The reason why a counterexample cannot be converted to a scenario.
 #[derive(Debug)]
 pub struct NotScriptable(pub String);
 
@@ -72,7 +72,8 @@ pub fn scenario_for<S: Checkable>(
     })
 }
 
-/// The model's results as expectations. Each replica has one attempt, so there is at most one overlap.
+/// Converts the model's final state to scenario expectations. Each replica makes one attempt, so there is at most one
+/// overlap.
 fn expected<S: Checkable>(world: &World<S>, setup: &Setup) -> Expect {
     let sink = world.sink(setup.guard.first().copied());
     let outcomes = NAMES.iter().zip(&world.replicas);
@@ -95,15 +96,15 @@ impl<S: Checkable> Lab<S> {
     }
 }
 
-/// A script that is being written.
+/// Builds a scenario's actions from the steps of a counterexample.
 struct Script<'l, S: Checkable> {
     lab: &'l Lab<S>,
     setup: Setup,
     actions: Vec<Action>,
     /// The gate to which each replica was advanced.
     at: [Option<Gate>; NAMES.len()],
-    /// The replica that is between two gates in the model. Until it reaches the next gate, a script can make nothing
-    /// else happen.
+    /// The replica that is currently between two gates in the model. A scenario cannot run another action until this
+    /// replica reaches its next gate.
     between_gates: Option<usize>,
     paused: BTreeSet<usize>,
 }
@@ -159,8 +160,8 @@ impl<S: Checkable> Script<'_, S> {
         }
     }
 
-    /// Time only matters if it ends a grant. The script then waits until the lock has expired. Replicas that still
-    /// believe in their grant are paused during the wait.
+    /// Adds a wait for the lock's expiry if this clock step ends a grant. Replicas that still believe they hold the
+    /// lock are paused during the wait.
     fn pass_time(&mut self, before: &World<S>, after: &World<S>) {
         let holds = |world: &World<S>, r| world.observed.votes_for(r, world.now) >= self.lab.quorum();
         if !(0..NAMES.len()).any(|r| holds(before, r) && !holds(after, r)) {
@@ -192,7 +193,7 @@ impl<S: Checkable> Script<'_, S> {
         Some(())
     }
 
-    /// Advance a replica to its gate in the model. Joins the previous action if nothing happened in between.
+    /// Adds an action that advances replica `r` to `gate`. Consecutive advances of one replica are merged.
     fn advance(&mut self, r: usize, gate: Option<Gate>) {
         if gate.is_none() || gate == self.at[r] {
             return;
@@ -210,7 +211,8 @@ impl<S: Checkable> Script<'_, S> {
     }
 }
 
-/// The gate at which a replica stands in the model. `None`: it has no slot yet, is dead, or is between two gates.
+/// Returns the gate at which replica `r` waits in the model. Returns `None` if the replica has no slot yet, is dead, or
+/// is between two gates.
 fn current_gate<S: Checkable>(world: &World<S>, r: usize) -> Option<Gate> {
     let replica = &world.replicas[r];
     match replica.position {

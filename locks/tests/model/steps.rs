@@ -53,7 +53,7 @@ where
         disturbed.then_some(())
     }
 
-    /// Messages on the old connections are lost. The new primary gets a replica without data.
+    /// Promotes the node's standby, and gives it a new, empty standby. Messages on the old connections are lost.
     fn fail_over(&self, world: &mut World<S>, node: Endpoint) -> Option<()> {
         world.faults += 1;
         let standby = world.standby.replace(Default::default())?;
@@ -144,7 +144,7 @@ where
             steps.push(Step::Time);
         }
         for (r, replica) in alive() {
-            // The first replica to get the slot is always A, at the first moment. Other cases are symmetric.
+            // The slot always fires on A first, at time 0. The other orders are symmetric.
             if !replica.fired && (r == 0 || world.replicas[0].fired) {
                 steps.push(Step::Fire(r));
             }

@@ -37,14 +37,15 @@ pub fn check<S: Checkable>(name: &str, lab: Lab<S>, violated: &[fn() -> Invarian
     }
 }
 
-/// A shortest counterexample. With one invariant and one thread, it is always the same one.
+/// Finds a shortest counterexample. The search uses one invariant and one thread, so the result is deterministic.
 pub fn find_counterexample<S: Checkable>(lab: &Lab<S>, invariant: Invariant<S>) -> Option<Path<World<S>, Step>> {
     let checker = Lab { invariants: vec![invariant], ..lab.clone() }.checker().spawn_bfs().join();
     println!("  {} states until a counterexample", checker.state_count());
     checker.discovery(invariant.0)
 }
 
-/// With `PRINT_SCENARIOS` set: the path as a scenario file, or the reason why it cannot be one.
+/// Renders a counterexample as a scenario file, or explains why that is impossible. Returns an empty string unless
+/// `PRINT_SCENARIOS` is set.
 fn as_scenario<S: Checkable>(lab: &Lab<S>, path: &Path<World<S>, Step>) -> String {
     if std::env::var_os("PRINT_SCENARIOS").is_none() {
         return String::new();
@@ -56,7 +57,7 @@ fn as_scenario<S: Checkable>(lab: &Lab<S>, path: &Path<World<S>, Step>) -> Strin
     }
 }
 
-/// A path in words, one line per step.
+/// Describes a counterexample, one line per step.
 fn story<S: Checkable>(path: &Path<World<S>, Step>) -> String {
     let mut text = String::new();
     let states = path.clone().into_states();

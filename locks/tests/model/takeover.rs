@@ -1,6 +1,6 @@
-//! How long a replica waits for the lock of a dead one, by strategy, and which variants make it wait longer. Each limit
-//! is exact: a shorter one has a counterexample. There are no pauses and no late messages, because they could make any
-//! wait longer.
+//! Checks how long each strategy and variant takes to hand a dead replica's lock to a waiting replica. Each limit is
+//! tight: a shorter limit has a counterexample. Pauses and late messages are excluded, because they could prolong any
+//! wait.
 
 use locks::setup::Setup;
 use locks::strategy::LockAt;
@@ -14,11 +14,11 @@ use crate::lab::{Bounds, Invariant, Lab};
 use crate::story::{Checkable, check};
 use crate::world::World;
 
-/// Longer than any check, so that no replica gives up waiting.
+/// How long a replica waits for a busy lock. This outlasts every check, so no replica gives up.
 const PATIENCE_MS: u64 = 1000;
 
-/// If the strategy has one lock per slot, a slot whose claimer died may end as doubtful. It is then enough that the
-/// waiting replica learns this in time.
+/// The waiting replica must get a dead replica's lock within `takeover_ms`. With one lock per slot, the slot may end as
+/// `doubtful` instead. The waiting replica must then learn that outcome within the same time.
 fn waiter_is_granted_in_time<S: Checkable>() -> Invariant<S> {
     fn holds<S: Checkable>(lab: &Lab<S>, world: &World<S>) -> bool {
         let Some((waiter, since)) = world.observed.awaits_lock_of_dead else { return true };
@@ -65,7 +65,7 @@ fn takeover_never_happens<S: Checkable>(setup: &Setup, bounds: &Bounds) {
     check(&setup.strategy.to_string(), lab::<S>(setup, bounds), &[waiter_is_granted_in_time]);
 }
 
-/// With renewals, the lease may expire right after the waiting replica has asked, which adds a pause.
+/// With renewals, the lease may expire just after the waiting replica's try. That adds one retry delay to the takeover.
 #[test]
 fn pg_lease_is_taken_over_after_a_lease() {
     for (renew, takeover_ms) in [(false, 8), (true, 9)] {
@@ -80,7 +80,7 @@ fn redis_set_nx_is_taken_over_after_a_lease() {
     }
 }
 
-/// A claim must be found dead twice, one heartbeat interval apart.
+/// Before a takeover, the waiting replica must see the claim as dead twice, one heartbeat interval apart.
 #[test]
 fn pg_claim_is_taken_over_after_a_lease_and_a_heartbeat() {
     for renew in [false, true] {
@@ -111,13 +111,13 @@ fn no_bound_of_pg_row_lock_never_releases_the_lock_of_a_lost_machine() {
     takeover_never_happens::<PgRowLock>(&setup, &Bounds::no_delays(2 * BOUND + 3, 0));
 }
 
-/// A replica that dies between the two commands leaves a lock that never expires.
+/// A replica that dies between setting the key and setting its expiry leaves a lock that never expires.
 #[test]
 fn setnx_expire_of_redis_set_nx_blocks_the_lock_after_a_crash_between_its_commands() {
     takeover_never_happens::<RedisSetNx>(&setup("redis-set-nx/setnx-expire", 8), &Bounds::no_delays(12, 0));
 }
 
-/// The keys of the replica's own earlier tries block it.
+/// A replica is blocked by the keys that its own failed tries left behind.
 #[test]
 fn leaks_on_failure_of_redlock_blocks_itself() {
     let setup = Setup { margin_ms: 0, node_timeout_ms: 2, store_timeout_ms: 2, ..setup("redlock/leaks-on-failure", 6) };

@@ -1,4 +1,4 @@
-//! A state of the model.
+//! The state that the model checker explores: clock, store, replicas, messages and sinks.
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
@@ -18,7 +18,7 @@ pub const LOCK: &str = "settle-invoices";
 pub struct World<S: Strategy> {
     pub now: At,
     pub store: <S::Op as Op>::Store,
-    /// In checks of a failover: the data that the node's replica has received.
+    /// The data replicated to the Redis standby. Only failover checks have a standby.
     pub standby: Option<<S::Op as Op>::Store>,
     pub replicas: Vec<Replica<S>>,
     pub in_flight: BTreeMap<MessageId, Message<S::Op>>,
@@ -27,7 +27,7 @@ pub struct World<S: Strategy> {
     pub observed: Observations,
     pub deaths: u8,
     pub faults: u8,
-    /// A node that does not answer before this time.
+    /// The node that is offline, and the time at which it comes back.
     pub away: Option<(Endpoint, At)>,
 }
 
@@ -36,14 +36,14 @@ pub struct World<S: Strategy> {
 pub struct Replica<S> {
     pub strategy: S,
     pub alive: bool,
-    /// Whether the replica was given the slot.
+    /// Whether the slot has fired on this replica.
     pub fired: bool,
     /// Whether the replica is in its critical section.
     pub inside: bool,
     pub position: Position,
-    /// Commands without an answer: the number, when it was sent, and when it times out.
+    /// The id, send time and deadline of each pending command.
     pub unanswered: Vec<(CommandId, At, At)>,
-    /// Whether the effect was sent and has no answer.
+    /// Whether the replica has sent its effect and still awaits the sink's reply.
     pub effect_open: bool,
     pub outcome: Option<Outcome>,
 }
@@ -62,11 +62,11 @@ pub enum Position {
 pub struct MessageId {
     pub replica: usize,
     pub direction: Direction,
-    /// The command that the message belongs to. `None`: the effect.
+    /// The command that the message belongs to, or `None` if the message carries the effect.
     pub command: Option<CommandId>,
 }
 
-/// Stands for the end of a connection in a [`MessageId`]. Commands are counted from 1.
+/// The placeholder command id in the [`MessageId`] of a connection close. Real command ids start at 1.
 pub const CLOSE: CommandId = CommandId(0);
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -93,11 +93,11 @@ pub enum Message<O> {
     },
 }
 
-/// The guards of the sinks. The answer of a sink only decides how an attempt ends, so a single search shows what each
-/// guard would have accepted.
+/// The guard of each modelled sink. A sink's reply affects only an attempt's outcome, so one search can test all guards
+/// at once.
 pub const GUARDS: [Option<Guard>; 4] = [None, Some(Guard::MaxSeen), Some(Guard::CurrentEpoch), Some(Guard::UniqueSlot)];
 
-/// The effects that a sink has accepted. There is one slot.
+/// The effects that a sink has accepted for the model's only slot.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Sink {
     pub effects: u32,
@@ -107,11 +107,10 @@ pub struct Sink {
     pub stale: u32,
 }
 
-/// What an observer with full knowledge has recorded. It is only used by invariants and does not influence the model.
+/// The ground truth about grants and critical sections. Only invariants read it, so it does not influence the model.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Observations {
-    /// For each replica and store: until when the store has granted the lock. This survives a loss of the store's
-    /// memory.
+    /// When each grant expires, keyed by replica and store. An entry remains even if the store loses its data.
     pub votes: BTreeMap<(usize, Endpoint), At>,
     /// The replica that received the latest grant.
     pub latest: Option<usize>,
@@ -121,9 +120,9 @@ pub struct Observations {
     pub newest_epoch: Option<u64>,
     /// Whether the lock was granted while another grant was valid.
     pub grants_overlapped: bool,
-    /// Whether the lock was granted while another grant was valid that had more votes than it needed.
+    /// Whether a new grant overlapped a valid grant that had more votes than the quorum.
     pub wide_grants_overlapped: bool,
-    /// Whether a replica entered its critical section while another one was in its own.
+    /// Whether two replicas were ever in their critical sections at the same time.
     pub sections_overlapped: bool,
     /// Whether a replica entered when its grant was no longer valid.
     pub entered_without_lock: bool,
@@ -145,7 +144,7 @@ impl Observations {
 pub enum Step {
     /// The clock moves on by one moment.
     Time,
-    /// A replica gets the slot.
+    /// The slot fires on a replica.
     Fire(usize),
     Tick(usize),
     Enter(usize),
@@ -158,7 +157,7 @@ pub enum Step {
     Die(usize),
     /// The store fault that is configured for this check occurs.
     Fault,
-    /// The node's replica receives everything that was written.
+    /// The Redis standby catches up with its primary.
     CatchUp,
 }
 
@@ -168,7 +167,6 @@ impl<S: Strategy> World<S> {
         self.replicas.iter().filter(|replica| replica.alive && replica.inside).count()
     }
 
-    /// The sink with this guard.
     pub fn sink(&self, guard: Option<Guard>) -> &Sink {
         let place = GUARDS.iter().position(|other| *other == guard);
         &self.sinks[place.unwrap_or_default()]

@@ -25,8 +25,8 @@ const FEATURES: [&str; 6] = [
 ];
 
 /// Options of wasm-opt. Functions with a single caller are not inlined: that would make the module smaller, but its
-/// compressed form larger by a twelfth, because large functions with many locals compress badly. `--low-memory-unused`
-/// is safe, because the first kilobyte of memory is the end of the stack and holds no static data.
+/// compressed form about 8% larger, because large functions with many locals compress badly. `--low-memory-unused` is
+/// safe, because the first kilobyte of memory is the end of the stack and holds no static data.
 const SHRINK: [&str; 4] = ["-Oz", "--low-memory-unused", "--one-caller-inline-max-function-size", "0"];
 
 /// Writes `NAME.js` and `NAME.wasm`, and returns the path of the wasm file.
@@ -49,7 +49,7 @@ pub fn write(wasm: &Path, name: &str, pkg: &Path) -> Result<PathBuf> {
     Ok(target)
 }
 
-/// Makes the module smaller in place.
+/// Runs wasm-opt on the module, and replaces the file with the smaller result.
 pub fn shrink(wasm_opt: &Path, wasm: &Path) -> Result<()> {
     let shrunk = wasm.with_extension("shrunk");
     let status = Command::new(wasm_opt)

@@ -12,8 +12,8 @@ use walrus::{FunctionKind, Module};
 /// A part of the mangled name of functions for lazy hydration: `into_any::hydrate_async`.
 const LAZY: &str = "8into_any13hydrate_async";
 
-/// Replaces the bodies of the functions for lazy hydration with empty ones, and returns how many there were. The
-/// functions are found by name, so the module must still contain its name section.
+/// Replaces the bodies of the functions for lazy hydration with a trap, and returns how many there were. The functions
+/// are found by name, so the module must still contain its name section.
 pub fn leave_out(module: &mut Module) -> usize {
     let is_lazy = |name: &Option<String>| name.as_deref().is_some_and(|name| name.contains(LAZY));
     let mut left_out = 0;

@@ -20,7 +20,7 @@ use anyhow::{Context, Result};
 
 pub use precompress::Compressed;
 
-/// What to pack, and where.
+/// The input files and options of [`pack`].
 #[derive(Clone, Debug)]
 pub struct Sources {
     /// The frontend, compiled for wasm32-unknown-unknown.
@@ -39,12 +39,12 @@ pub struct Sources {
 #[derive(Debug)]
 pub struct Packed {
     pub files: Vec<Compressed>,
-    /// Why the wasm is larger than it could be. wasm-opt may not support the output of a newer compiler, and the page
-    /// also works without it.
+    /// The error from wasm-opt, if it failed. This is not fatal: wasm-opt may not support a newer compiler's output,
+    /// and the unoptimized wasm works too.
     pub wasm_opt_failed: Option<anyhow::Error>,
 }
 
-/// Writes the page into `out`. Paths of the result are relative to it.
+/// Packs the frontend into the folder `out`. The returned paths are relative to `out`.
 pub fn pack(sources: &Sources, out: &Path) -> Result<Packed> {
     let fresh = out.with_extension("new");
     if fresh.exists() {
@@ -83,7 +83,7 @@ fn copy_files(from: &Path, to: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Replaces the old folder with the new one.
+/// Replaces the folder `out` with the folder `fresh`.
 fn replace(out: &Path, fresh: &Path) -> Result<()> {
     let old = out.with_extension("old");
     if old.exists() {

@@ -13,7 +13,6 @@ use flate2::{Compression, write::GzEncoder};
 /// Extensions of files to compress. Others, such as images and fonts, are already compressed.
 const ENDINGS: [&str; 7] = ["css", "html", "js", "json", "svg", "txt", "wasm"];
 
-/// A file that was compressed.
 #[derive(Debug)]
 pub struct Compressed {
     /// The original file.

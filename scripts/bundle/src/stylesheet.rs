@@ -8,14 +8,14 @@ use std::{
 
 use anyhow::{Context, Result, bail};
 
-/// The text of `main` with all imported files.
+/// Returns the stylesheet `main` with all its imports inlined.
 pub fn join(main: &Path) -> Result<String> {
     let mut css = String::new();
     append(main, &mut Vec::new(), &mut css)?;
     Ok(css)
 }
 
-/// `open` holds the files that are being read, outermost first, to detect circular imports.
+/// Appends `file` to `css` and inlines its imports. `open` is the stack of importing files, used to detect cycles.
 fn append(file: &Path, open: &mut Vec<PathBuf>, css: &mut String) -> Result<()> {
     if open.iter().any(|other| other == file) {
         bail!("{} imports itself", file.display());

@@ -1,5 +1,5 @@
-//! How soon the page is interactive with a cold browser cache: from the start of the visit to the end of the first
-//! frame after hydration. A script that runs before the page's own ones measures it.
+//! Measures the time to interactive with a cold browser cache: from navigation start to the end of the first frame
+//! after hydration. An injected script, which runs before the page's scripts, takes the time.
 
 use std::time::Duration;
 
@@ -8,11 +8,11 @@ use crate::figures::{Many, seconds};
 use crate::table::Figure;
 use crate::visit::Visit;
 
-/// How often the page is opened.
+/// The number of page loads to measure.
 const TIMES: usize = 7;
 const LIMIT: Duration = Duration::from_millis(300);
 
-/// Stores the time at which the first frame with the map is done. Only the hydrated page draws the map.
+/// A script that records when the first frame showing the map has rendered. Only the hydrated page draws the map.
 const NOTE: &str = "
     const alive = new MessageChannel();
     alive.port1.onmessage = () => { window.alive = performance.now(); };
@@ -21,7 +21,7 @@ const NOTE: &str = "
     };
     requestAnimationFrame(look);";
 
-/// Opens the page of a running session. The time to open a session is measured in `arena`.
+/// Measures page loads of a session that is already running. The `arena` module measures session start-up.
 pub async fn measure(visit: &Visit) -> Result<Figure, Failure> {
     let (chrome, lab) = (&visit.chrome, format!("{}/lab", visit.serve.url));
     chrome.before_each_page(NOTE).await;
@@ -31,7 +31,7 @@ pub async fn measure(visit: &Visit) -> Result<Figure, Failure> {
         chrome.forget().await;
         chrome.client.goto(&lab).await?;
         chrome.until("the page is interactive", "return window.alive > 0").await;
-        let ms = chrome.script("return window.alive").await.as_f64().ok_or("the page has no clock")?;
+        let ms = chrome.script("return window.alive").await.as_f64().ok_or("the page gave no time")?;
         if time > 0 {
             took.push(Duration::from_secs_f64(ms / 1000.0));
         }

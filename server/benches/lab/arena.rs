@@ -13,7 +13,7 @@ use crate::table::Figure;
 const ARENAS: usize = 10;
 const LIMIT: Duration = Duration::from_millis(500);
 
-/// Also returns the last arena, for the other measurements.
+/// Measures how long creating an arena takes. Returns the last arena too, so that other benchmarks can reuse it.
 pub async fn measure(lab: &Lab) -> Result<(Figure, Arena), Failure> {
     let mut made = Many::default();
     let arena = loop {

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-/// All measurements of the same thing.
+/// The samples of one measured duration.
 #[derive(Default)]
 pub struct Many(Vec<Duration>);
 

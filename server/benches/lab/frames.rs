@@ -12,8 +12,8 @@ use crate::figures::{Many, milliseconds};
 use crate::table::Figure;
 use crate::visit::Visit;
 
-/// The trace categories that are needed. No others, because chromedriver keeps only a limited amount. The times in the
-/// trace are those of the machine's monotonic clock.
+/// The Chromium trace categories to record. The list is minimal, because chromedriver's trace buffer is limited. Trace
+/// timestamps use the machine's monotonic clock.
 pub const CATEGORIES: &str = "-*,disabled-by-default-devtools.timeline.frame";
 /// How long the page is measured.
 const WATCHED: Duration = Duration::from_secs(15);
@@ -21,7 +21,7 @@ const LIMIT: Duration = Duration::from_millis(20);
 
 pub async fn measure(visit: &Visit) -> Result<Figure, Failure> {
     let (from_us, before) = (now_us(), visit.last_seq().await?);
-    // This is the duration of the measurement.
+    // Let the page run while Chromium records the trace.
     tokio::time::sleep(WATCHED).await;
     let (to_us, after) = (now_us(), visit.last_seq().await?);
     let trace = visit.chrome.trace().await;
@@ -63,7 +63,7 @@ fn of_page(events: Vec<&Value>) -> Vec<&Value> {
 }
 
 struct Frames {
-    /// Times from one kept frame to the next.
+    /// The intervals between consecutive frames, skipping missed frames.
     kept: Many,
     drawn: usize,
     missed: usize,

@@ -1,4 +1,4 @@
-//! How much time a link adds to a statement.
+//! Measures the latency that the lab's TCP proxy adds to a SQL statement.
 
 use locks::ids::Endpoint;
 use server::arena::Arena;

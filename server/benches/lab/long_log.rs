@@ -1,5 +1,5 @@
-//! How soon a log of 50,000 events opens, and how long the page freezes at most while a user scrubs through it. That is
-//! the longest log that a lab writes. It comes from a session of nine very busy replicas.
+//! Measures how fast a log of 50,000 events opens, and the longest stall while a user scrubs through it. The lab never
+//! writes a longer log. A session of nine very busy replicas produces the events.
 
 use std::time::Duration;
 
@@ -12,12 +12,12 @@ use crate::visit::Visit;
 
 const OPEN_LIMIT: Duration = Duration::from_secs(2);
 const STALL_LIMIT: Duration = Duration::from_millis(100);
-/// How long the session may take to write such a log and store it.
+/// How long the session may take to write and store 50,000 events.
 const WRITTEN: Duration = Duration::from_secs(150);
-/// How often the log is opened.
+/// How many times the log is opened.
 const TIMES: usize = 3;
 
-/// Stores the time at which the first frame with an event is done.
+/// A script that records when the first frame showing an event has rendered.
 const NOTE: &str = "
     const opened = new MessageChannel();
     opened.port1.onmessage = () => { window.opened = performance.now(); };
@@ -28,8 +28,8 @@ const NOTE: &str = "
     };
     requestAnimationFrame(look);";
 
-/// Clicks at many places of the overview of the run, with single steps in between, each as soon as the one before is
-/// shown. Returns the time from each input to the end of the frame that shows it.
+/// A script that scrubs through the run with clicks on the overview and with arrow keys. Each input waits until the
+/// previous one has rendered. Returns the latency from each input to the end of its frame.
 const SCRUB: &str = "const done = arguments[0], took = [];
     const strip = document.querySelector('.mini svg'), area = strip.getBoundingClientRect();
     const key = name => dispatchEvent(new KeyboardEvent('keydown', { key: name, bubbles: true }));
@@ -63,7 +63,7 @@ pub async fn measure(visit: &Visit) -> Result<Vec<Figure>, Failure> {
         visit.chrome.client.goto(&format!("{}/runs/{}", visit.serve.url, visit.run)).await?;
         visit.chrome.until("the run opens", "return window.opened > 0").await;
         let ms = visit.chrome.script("return window.opened").await;
-        opened.push(Duration::from_secs_f64(ms.as_f64().ok_or("the page has no clock")? / 1000.0));
+        opened.push(Duration::from_secs_f64(ms.as_f64().ok_or("the page gave no time")? / 1000.0));
     }
     let took = visit.asynchronous(SCRUB).await?;
     let mut scrubbed = Many::default();

@@ -14,13 +14,13 @@ use crate::visit::Visit;
 
 /// How long the page is measured.
 const WATCHED: Duration = Duration::from_secs(25);
-/// How often the clocks of page and machine are compared.
+/// The number of round trips used to estimate the offset between the page's clock and the machine's clock.
 const COMPARED: usize = 60;
 const LIMIT: Duration = Duration::from_millis(100);
 
-/// Stores, for each frame that shows a new event number, the number and the time after rendering. A message that is
-/// sent during a frame arrives when the frame is done. These callbacks are requested after the page's own, so they run
-/// last.
+/// A script that records each new event number on the page, with the time at which its frame finished rendering. A
+/// message posted during a frame arrives after that frame. The script requests its animation callbacks after the page
+/// does, so they run last.
 const WATCH: &str = "
     const number = document.querySelector('#tab-log .n'), rendered = new MessageChannel();
     const shown = window.shown = [];
@@ -36,7 +36,7 @@ const WATCH: &str = "
 pub async fn measure(visit: &Visit) -> Result<Figure, Failure> {
     let clock = PageClock::compare(visit).await?;
     visit.chrome.script(WATCH).await;
-    // This is the duration of the measurement.
+    // Let the page run while the script collects samples.
     tokio::time::sleep(WATCHED).await;
     let shown: Vec<(u64, f64)> = serde_json::from_value(visit.chrome.script("return window.shown").await)?;
     let ((first, _), (last, _)) = (shown.first().ok_or("nothing")?, shown.last().ok_or("nothing")?);
@@ -50,7 +50,7 @@ pub async fn measure(visit: &Visit) -> Result<Figure, Failure> {
         }
     }
     if took.count() == 0 {
-        return Err("there was no event of a store during the measurement".into());
+        return Err("no store event occurred during the measurement".into());
     }
     let slowest = took.percentile(99);
     Ok(Figure {
@@ -75,20 +75,20 @@ pub async fn measure(visit: &Visit) -> Result<Figure, Failure> {
 struct PageClock {
     /// The monotonic time at which the page's clock was 0, in microseconds.
     zero_us: f64,
-    /// The possible error.
+    /// The maximum error of `zero_us`.
     within: Duration,
 }
 
 impl PageClock {
-    /// Asks the page for its time. The answer belongs to a moment between request and reply, so the fastest of many
-    /// requests is the most exact one.
+    /// Estimates the clock offset by reading the page's clock repeatedly. Each reading happens between request and
+    /// reply, so the fastest round trip gives the best estimate.
     async fn compare(visit: &Visit) -> Result<PageClock, Failure> {
         let mut best: Option<PageClock> = None;
         for _ in 0..COMPARED {
             let asked_us = now_us();
             let page_ms = visit.chrome.script("return performance.now()").await;
             let answered_us = now_us();
-            let Some(page_ms) = Value::as_f64(&page_ms) else { return Err("the page has no clock".into()) };
+            let Some(page_ms) = Value::as_f64(&page_ms) else { return Err("the page gave no time".into()) };
             let within = Duration::from_micros((answered_us - asked_us) / 2);
             if best.as_ref().is_none_or(|best| within < best.within) {
                 let zero_us = (asked_us + answered_us) as f64 / 2.0 - page_ms * 1000.0;

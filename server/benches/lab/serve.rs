@@ -18,7 +18,7 @@ use tokio::time::timeout;
 
 use crate::{Failure, aegis};
 
-/// How long the lab may take to start, to answer or to end.
+/// The timeout for the server's start-up, for each request, and for shutdown.
 const LIMIT: Duration = Duration::from_secs(20);
 
 pub struct Serve {
@@ -26,11 +26,11 @@ pub struct Serve {
     pub url: String,
     pub pid: u32,
     process: Child,
-    /// Kept open, because the server must not fail when it writes to its standard output.
+    /// The server's standard output. The pipe stays open so that the server's writes do not fail.
     _lines: Lines<BufReader<ChildStdout>>,
 }
 
-/// A data folder that the user of the store processes can read.
+/// Creates a temporary data folder that the stores' OS user can read.
 pub fn data_dir() -> std::io::Result<tempfile::TempDir> {
     let folder = tempfile::Builder::new().prefix("bench-").tempdir()?;
     std::fs::set_permissions(folder.path(), std::fs::Permissions::from_mode(0o755))?;
@@ -61,7 +61,7 @@ impl Serve {
         Ok(Serve { url, pid, process, _lines: lines })
     }
 
-    /// Loads a page completely.
+    /// Fetches `path` and returns the whole response body.
     pub async fn get(&self, path: &str) -> Result<Bytes, Failure> {
         let client = Client::builder(TokioExecutor::new()).build_http::<Empty<Bytes>>();
         let response = timeout(LIMIT, client.get(format!("{}{path}", self.url).parse()?)).await??;

@@ -16,32 +16,32 @@ pub struct Figure {
     pub what: String,
     /// The value with its unit.
     pub measured: String,
-    /// `None` if there is no limit.
+    /// The target that the measured value should not exceed, if there is one.
     pub limit: Option<&'static str>,
-    /// Is the value over its limit?
+    /// Whether the measured value exceeds `limit`.
     pub over: bool,
-    /// How it was measured.
+    /// A description of the measurement method.
     pub how: String,
 }
 
-/// All rows, and errors for what could not be measured.
+/// The benchmark's results, including an error for each part that could not be measured.
 #[derive(Default)]
 pub struct Table {
     figures: Vec<Figure>,
     missing: Vec<String>,
-    /// The parts to measure. Empty for all.
+    /// The benchmark parts to run. An empty list selects all parts.
     wanted: Vec<String>,
-    /// The names of all parts.
+    /// The names of all benchmark parts, including the skipped ones.
     parts: Vec<String>,
 }
 
 impl Table {
-    /// A table of these parts. Empty for all.
+    /// Creates a table for the benchmark parts in `wanted`. An empty list selects all parts.
     pub fn of(wanted: Vec<String>) -> Table {
         Table { wanted, ..Table::default() }
     }
 
-    /// Measures a part. If it fails or panics, the other parts are still measured.
+    /// Runs one part of the benchmark and adds its results. A failure or panic does not stop the other parts.
     pub async fn add(
         &mut self,
         part: &str,
@@ -85,10 +85,10 @@ impl Table {
     }
 }
 
-/// The result of many contenders for one lock.
+/// Throughput and latency when several clients compete for one lock.
 pub struct Contention {
     pub strategy: &'static str,
-    /// `replicas` or `bare`.
+    /// The kind of contender: `replicas`, or `bare` for baseline clients.
     pub who: &'static str,
     pub contenders: usize,
     /// Finished attempts per second, also those that found the lock busy. `None` for a single contender, which pauses
@@ -96,13 +96,12 @@ pub struct Contention {
     pub attempts_per_second: Option<f64>,
     /// Median time for acquire and release, of the attempts that got the lock.
     pub median: Duration,
-    /// 99th percentile of that time.
+    /// The 99th percentile of the time to acquire and release the lock.
     pub percentile_99: Duration,
     /// The commands of all attempts, divided by the number of attempts that got the lock.
     pub commands_per_acquisition: f64,
 }
 
-/// Prints the table of contention results.
 pub fn print_contention(rows: &[Contention]) {
     output::line(
         "\n| strategy | contenders | | attempts a second | acquire + release, median | 99th percentile | commands an \
@@ -127,7 +126,7 @@ pub fn print_contention(rows: &[Contention]) {
 fn machine() -> String {
     let cores = std::thread::available_parallelism().map_or(1, usize::from);
     let cores = if cores == 1 { "1 core".to_owned() } else { format!("{cores} cores") };
-    // Only Linux has these files. Elsewhere these parts are left out.
+    // Only Linux has these `/proc` files. Other systems omit processor, memory and load.
     let processor = fs::read_to_string("/proc/cpuinfo").ok().and_then(|info| field(&info, "model name"));
     let memory = fs::read_to_string("/proc/meminfo").ok().and_then(|info| field(&info, "MemTotal"));
     let memory = memory.and_then(|kib| kib.trim_end_matches(" kB").parse::<u64>().ok());

@@ -45,12 +45,12 @@ impl Visit {
         let serve = Serve::start(data).await?;
         chrome.client.goto(&format!("{}/lab", serve.url)).await?;
         chrome.until("the page shows events", SHOWS_EVENTS).await;
-        // The tab of the scenario has a link with the run id. Afterwards go back to the first tab.
+        // Read the run id from the export link in the scenario tab, then switch back to the first tab.
         let export = "return document.querySelector('#tab-panel a[href$=\"/export\"]')?.getAttribute('href')";
         chrome.script("document.getElementById('tab-scenario').click()").await;
         chrome.until("the scenario's tab", export).await;
         let run = chrome.script(export).await;
-        let run = run.as_str().and_then(|href| href.split('/').nth(3)).ok_or("the page names no run")?.to_owned();
+        let run = run.as_str().and_then(|href| href.split('/').nth(3)).ok_or("the page has no run id")?.to_owned();
         chrome.script("document.getElementById('tab-wire').click()").await;
         Ok(Visit { serve, chrome, run })
     }
@@ -90,11 +90,11 @@ impl Visit {
     /// The number of the latest event that the page shows.
     pub async fn last_seq(&self) -> Result<u64, Failure> {
         let shown = "return Number(document.querySelector('#tab-log .n').textContent.replace(/\\D/g, ''))";
-        self.chrome.script(shown).await.as_u64().ok_or_else(|| "the page shows no number".into())
+        self.chrome.script(shown).await.as_u64().ok_or_else(|| "the page shows no event number".into())
     }
 
-    /// Waits until the log has its maximal length and is stored, and returns the number of its events. Reads the event
-    /// stream without drawing, so that the session stays open.
+    /// Waits until the log reaches its maximum length and is stored. Returns the number of events. Meanwhile, a
+    /// subscription to the event stream keeps the session alive without rendering anything.
     pub async fn until_stored(&self, limit: Duration) -> Result<u64, Failure> {
         self.chrome.client.goto(&format!("{}/runs", self.serve.url)).await?;
         let script = format!(

@@ -1,5 +1,5 @@
-//! Keeps the runs of a lab below the connection limit of a shared Postgres. A run reserves its connections before it
-//! opens them, and waits while other runs hold too many.
+//! Keeps a lab within the connection limit of a shared Postgres. A run reserves its connections before it opens them,
+//! and waits while other runs hold too many.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
@@ -10,15 +10,15 @@ use crate::error::LabError;
 /// How many connections to Postgres a run opens.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Demand {
-    /// Connections without which the run cannot work.
+    /// The minimum number of connections that the run needs.
     pub required: usize,
-    /// All connections, if every replica sends an effect at the same time.
+    /// The number of connections in use when every replica sends an effect at the same time.
     pub peak: usize,
 }
 
-/// Clones share the same budget.
+/// The connections to a shared Postgres that runs can reserve. Clones share the same budget.
 ///
-/// This is not a semaphore, because a semaphore serves in order: a large run that waits for the end of a live session
+/// A semaphore would not work here, because it serves waiters in order. A large run waiting for a live session to end
 /// would block all small runs.
 #[derive(Clone, Debug)]
 pub struct ConnectionBudget {
@@ -44,7 +44,7 @@ impl ConnectionBudget {
 #[derive(Debug)]
 pub struct Reservation {
     budget: ConnectionBudget,
-    /// Changed only while `budget.free` is locked.
+    /// The number of reserved connections. It changes only while `budget.free` is locked.
     held: AtomicUsize,
 }
 

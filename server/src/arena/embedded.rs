@@ -118,7 +118,7 @@ impl Embedded {
         Ok(Embedded { postgres, options, nodes, redis, folder: folder.to_owned(), sockets })
     }
 
-    /// Starts a second process for a Redis node, if it has none. The run then makes this process a replica.
+    /// Starts a standby process for a Redis node, unless one exists. The run sets up replication afterwards.
     pub(super) async fn start_replica(&self, node: u8) -> Result<(), LabError> {
         let Some(pair) = self.pair(node) else { return Err(LabError::NotApplicable("there is no such Redis node")) };
         let name = format!("{}-replica", Endpoint::Redis(node));
@@ -200,7 +200,7 @@ fn log_error(ended: Result<(), LabError>) {
     }
 }
 
-/// Replicas log in without a password, as a role with few rights.
+/// Returns the Postgres login for replicas: a role with few privileges and no password.
 pub(super) fn postgres_login() -> PostgresLogin {
     PostgresLogin { user: REPLICA_ROLE.to_owned(), database: DATABASE.to_owned(), password: None }
 }

@@ -98,7 +98,7 @@ impl Arena {
         Ok(Arena { folder, config, stores: Arc::new(stores), replicas, closed: AtomicBool::new(false) })
     }
 
-    /// Changes settings of running nodes. They also apply after a restart.
+    /// Changes the settings of running Redis nodes. The new settings survive a restart.
     pub(crate) async fn set_nodes(&self, nodes: &BTreeMap<String, NodeSetup>) -> Result<(), LabError> {
         match &*self.stores {
             Stores::Embedded(own) => own.set_nodes(nodes).await,
@@ -112,7 +112,7 @@ impl Arena {
         &self.folder
     }
 
-    /// The address of a store, for links. `None` for the bank, which is not a store.
+    /// Returns the store address that a link forwards to. Returns `None` for the bank, which is not a store.
     pub fn upstream(&self, endpoint: Endpoint) -> Option<Upstream> {
         match &*self.stores {
             Stores::Embedded(own) => own.upstream(endpoint),
@@ -128,7 +128,7 @@ impl Arena {
         }
     }
 
-    /// How replicas use the Redis nodes.
+    /// Returns the Redis credentials and key prefix for replicas.
     pub fn redis_login(&self) -> RedisLogin {
         let nodes = match &*self.stores {
             Stores::Embedded(_) => BTreeMap::new(),
@@ -163,7 +163,7 @@ impl Arena {
         }
     }
 
-    /// How the lab itself connects to Redis node 1 to 5: directly, without a link.
+    /// Returns a client that connects directly to a Redis node (1 to 5), bypassing the links.
     pub fn redis_client(&self, node: u8) -> Result<redis::Client, LabError> {
         let unknown = || LabError::NotApplicable("there is no such Redis node");
         match &*self.stores {
@@ -174,7 +174,7 @@ impl Arena {
         }
     }
 
-    /// Connects to Redis node 1 to 5 directly. All waits have a timeout.
+    /// Connects directly to a Redis node (1 to 5). Both the connection attempt and later commands have a timeout.
     pub async fn connect_redis(&self, node: u8) -> Result<MultiplexedConnection, LabError> {
         Ok(redis_node::connect(self.redis_client(node)?.get_connection_info().clone()).await?)
     }
@@ -222,7 +222,8 @@ impl Arena {
         }
     }
 
-    /// Swaps a Redis node and its replica: from now on `redis-1` is the other process.
+    /// Swaps the roles of a Redis primary and its standby. The node's name, such as `redis-1`, then refers to the
+    /// former standby.
     pub fn swap(&self, node: u8) {
         if let Stores::Embedded(own) = &*self.stores {
             own.swap(node);
@@ -234,7 +235,8 @@ impl Arena {
         matches!(&*self.stores, Stores::Shared(_))
     }
 
-    /// Settings of shared stores that their administrator should change. Until then, the lab works but can do less.
+    /// Returns recommended changes to the shared stores' settings. Without these changes, the lab runs with fewer
+    /// features.
     pub fn advice(&self) -> &[String] {
         match &self.config.stores {
             StoreConfig::Embedded(_) => &[],
@@ -284,7 +286,7 @@ impl Drop for Arena {
         if *self.closed.get_mut() {
             return;
         }
-        // Without a runtime, this process is about to end. The warden then kills the arena's processes.
+        // No tokio runtime means that the server is exiting. The warden then kills the arena's processes.
         if let Ok(runtime) = tokio::runtime::Handle::try_current() {
             runtime.spawn(end(self.replicas.clone(), self.stores.clone(), self.folder.clone()));
         }

@@ -35,7 +35,8 @@ const DATABASE_LIMIT: Duration = Duration::from_secs(30);
 /// Connections that runs cannot reserve: ten for the control plane, which may use the same Postgres, and the rest for
 /// the spare arena and for replicas that reconnect.
 const SPARE_CONNECTIONS: usize = 16;
-/// File in the arena's folder that contains the name of its database and role. After a crash, the next lab drops them.
+/// The file in an arena's folder that names the arena's database and role. After a crash, the next lab reads this file
+/// to drop both.
 const NOTE: &str = "shared";
 /// Prefix for names of databases and roles.
 const PREFIX: &str = "aegis_arena_";
@@ -114,7 +115,8 @@ impl SharedConfig {
         &self.budget
     }
 
-    /// Settings that the administrator of the stores should change. Until then, the lab works but can do less.
+    /// Returns recommended changes to the shared stores' settings. Without these changes, the lab runs with fewer
+    /// features.
     pub fn advice(&self) -> &[String] {
         &self.advice
     }
@@ -145,8 +147,8 @@ impl SharedConfig {
         Ok(())
     }
 
-    /// Drops the databases, roles and keys that are left in the stores because a lab crashed or a store did not answer.
-    /// `lab` is the lab's folder. Returns false if something is still left: then keep the folder, and try again later.
+    /// Drops the databases, roles and keys left behind by a crash or a store timeout. `lab` is the folder of the lab
+    /// that created them. Returns `false` if some remain. The caller must then keep the folder and retry later.
     pub(crate) async fn drop_left_over(&self, lab: &Path) -> bool {
         for arena in fs::read_dir(lab).into_iter().flatten().filter_map(Result::ok) {
             let Ok(name) = fs::read_to_string(arena.path().join(NOTE)) else { continue };
@@ -162,7 +164,7 @@ impl SharedConfig {
                 tracing::warn!(%name, %error, "an arena is left in the shared stores; the next lab drops it");
                 return false;
             }
-            // Ignore errors: if the file stays, the next lab drops the same names again, which does no harm.
+            // Ignore errors. If the file remains, the next lab repeats the clean-up, which is harmless.
             let _ = fs::remove_file(arena.path().join(NOTE));
         }
         true
@@ -181,7 +183,7 @@ fn reader_of(name: &str) -> String {
     format!("{name}_reader")
 }
 
-/// Deletes keys by pattern without blocking the node for others.
+/// Deletes the keys that match `pattern`. Uses `SCAN`, so that other clients are not blocked.
 async fn delete_keys(connection: &mut MultiplexedConnection, pattern: &str) -> Result<(), LabError> {
     let mut cursor = 0u64;
     loop {
@@ -219,7 +221,7 @@ impl Shared {
     pub(super) async fn open(config: &SharedConfig, folder: &Path) -> Result<Shared, LabError> {
         let name = format!("{PREFIX}{:016x}", rand::random::<u64>());
         let note: PathBuf = folder.join(NOTE);
-        // Write this file first, so that the next lab also drops an arena that was half created before a crash.
+        // Record the database name before creating anything, so that the next lab can clean up after a crash midway.
         crate::stores::at(&note, fs::write(&note, &name))?;
         let key_prefix = format!("{name}:");
         let password = format!("{:032x}", rand::random::<u128>());

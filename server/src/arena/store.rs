@@ -15,8 +15,8 @@ use crate::warden::Process;
 pub struct Store {
     program: Program,
     running: Mutex<Option<Process>>,
-    /// The pid of the process that was started last, and how often the store was started. Not part of `running`, which
-    /// stays locked during a start.
+    /// The store's latest pid and its start count. They are kept outside `running`, because that mutex stays locked
+    /// during a start.
     last_started: std::sync::Mutex<(u32, u32)>,
 }
 
@@ -46,12 +46,12 @@ impl Store {
         self.last_started.lock().unwrap_or_else(PoisonError::into_inner).0
     }
 
-    /// How often the store was started.
+    /// How many times the store has been started.
     pub fn incarnation(&self) -> u32 {
         self.last_started.lock().unwrap_or_else(PoisonError::into_inner).1
     }
 
-    /// The process, if it has not ended. It may be paused.
+    /// Returns the store's running or paused process, or `None` if it has exited.
     pub async fn process(&self) -> Option<Process> {
         self.running.lock().await.clone().filter(|process| process.exit().is_none())
     }
@@ -105,14 +105,14 @@ impl Store {
         self.start().await
     }
 
-    /// Ends the store for good and releases its shared memory.
+    /// Shuts the store down permanently and releases its shared memory.
     pub(super) async fn close(&self) -> Result<(), LabError> {
         if let (Program::Postgres(..), Some(process)) = (&self.program, self.process().await) {
             cluster::quit(&process).await?;
         }
         self.kill().await?;
         if let Program::Postgres(cluster, _) = &self.program {
-            // A killed Postgres leaves its shared memory behind. After a shutdown, this call does nothing.
+            // A killed Postgres leaks its shared memory, so release it here. After a clean shutdown, this is a no-op.
             memory::give_back(&cluster.data);
         }
         Ok(())

@@ -1,6 +1,6 @@
-//! Connections to Postgres, kept for reuse. A connection is given back only after its work has succeeded. After an
-//! error or a timeout it is closed, which also ends its transaction on the server. An ordinary connection pool would
-//! take such a connection back, and might wait for it.
+//! A minimal Postgres connection pool. A connection returns to the pool only after its work succeeds. After an error or
+//! a timeout, the connection is closed, which also aborts its transaction. An ordinary pool would take that connection
+//! back and might block on it.
 
 use std::ops::{Deref, DerefMut};
 use std::sync::{Mutex, PoisonError};
@@ -14,7 +14,7 @@ pub(super) struct Connections {
     idle: Mutex<Vec<PgConnection>>,
 }
 
-/// A connection in use. It is closed when dropped, unless it is given back.
+/// A connection borrowed from the pool. Dropping it closes the connection. Call `give_back` to allow reuse.
 #[derive(Debug)]
 pub(super) struct BorrowedConnection<'a> {
     pool: &'a Connections,

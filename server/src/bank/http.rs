@@ -21,9 +21,9 @@ use crate::protocol::bank::{SETTLEMENTS_PATH, Settlement, SettlementRecord};
 const MAX_BODY_BYTES: usize = 16 << 10;
 /// Maximum number of settlements handled at the same time. Each may need two connections to Postgres.
 const MAX_CONCURRENT: usize = 16;
-/// After this time the client gets an error. The settlement itself goes on.
+/// How long a request waits for its settlement before the client gets an error. The settlement keeps running.
 const ANSWER_LIMIT: Duration = Duration::from_secs(8);
-/// Maximum number of settlements in a list.
+/// The maximum number of settlements that one `GET` request returns.
 const MAX_LISTED: u32 = 1000;
 
 #[derive(Clone)]
@@ -78,7 +78,7 @@ async fn healthz(State(state): State<AppState>) -> Result<&'static str, ServiceE
     Ok("ok\n")
 }
 
-/// Why a client gets no result. The client then does not know whether its effect was accepted.
+/// An error that leaves the client unsure whether the bank accepted its effect.
 enum ServiceError {
     Bank(BankError),
     Timeout,

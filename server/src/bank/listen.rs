@@ -56,12 +56,12 @@ pub(super) async fn serve(listener: TcpListener, router: Router, closing: Cancel
 /// Handles the requests of one connection, one after the other.
 async fn serve_connection(stream: ClientStream, router: Router, closing: CancellationToken) {
     let service = service_fn(move |request: Request<Incoming>| router.clone().call(request));
-    // `half_close`: a request that is being handled goes on when the client has closed its sending side.
+    // With `half_close`, a running request continues after the client closes its sending side.
     let connection = http1::Builder::new().half_close(true).serve_connection(TokioIo::new(stream), service);
     let mut connection = pin!(connection);
     let ended = match closing.run_until_cancelled(&mut connection).await {
         Some(ended) => ended,
-        // The next poll reads what is left and then the end of the stream.
+        // The bank is closing. Keep polling: the stream yields the buffered bytes and then EOF.
         None => connection.await,
     };
     if let Err(error) = ended {

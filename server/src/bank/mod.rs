@@ -36,11 +36,10 @@ pub use tables::{MIGRATIONS, database_of, prepare};
 
 use settler::Settler;
 
-/// How long [`Bank::close`] waits for settlements under way. Settlements take this long only if the database does not
-/// answer.
+/// How long [`Bank::close`] waits for pending settlements. Only an unresponsive database makes them take this long.
 const CLOSE_LIMIT: Duration = Duration::from_secs(10);
 
-/// A settlement that was accepted or rejected, and committed.
+/// A settlement whose outcome, accepted or rejected, the bank has committed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Settled {
     /// The time of the commit, in microseconds of the machine's monotonic clock. Under guard `current-epoch`, every
@@ -78,8 +77,8 @@ pub struct Bank {
 }
 
 impl Bank {
-    /// Starts a bank for the arena whose database is `arena`. The guards read epochs there. The bank's own database is
-    /// created next to it if it is missing. Each committed settlement is sent to `settled`.
+    /// Starts a bank. Its guards read epochs from the `arena` database. The bank's own database is created on the same
+    /// server if it is missing. Each committed settlement is sent to `settled`.
     pub async fn start(
         arena: PgConnectOptions,
         guards: &[Guard],
@@ -109,7 +108,7 @@ impl Bank {
         self.settler.clear().await
     }
 
-    /// Rejects new settlements and waits, within a limit, until those that have arrived are settled and reported.
+    /// Stops accepting settlements, and waits up to `CLOSE_LIMIT` for pending settlements to be committed and reported.
     pub async fn close(&self) {
         self.closing.cancel();
         self.tasks.close();

@@ -19,8 +19,8 @@ use crate::protocol::bank::{BankReply, Settlement, SettlementRecord};
 const GUARD_LIMIT: Duration = Duration::from_secs(2);
 /// Time limit for each step in the bank's own database except commits. Replicas wait a little longer for a reply.
 const STORE_LIMIT: Duration = Duration::from_secs(3);
-/// Time limit for a commit. If its reply is lost, finding out the result may take the same time again. A paused
-/// database completes the commit when it is resumed, and the bank must then report it.
+/// The timeout for a commit, and separately for checking its outcome if the reply is lost. The timeout is long, because
+/// a paused database completes the commit on resume and the bank must still report the settlement.
 const COMMIT_LIMIT: Duration = Duration::from_secs(60);
 
 #[derive(Debug)]
@@ -94,7 +94,8 @@ impl Settler {
         })
     }
 
-    /// Checks the guards. Returns the lock on the epoch if the epoch was read. The reply's `nth` is filled in later.
+    /// Checks the settlement against the guards. If a guard read the current epoch, also returns the lock on that row.
+    /// The caller fills in the reply's `nth`.
     async fn check(
         &self,
         settlement: &Settlement,

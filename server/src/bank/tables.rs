@@ -99,7 +99,7 @@ pub(super) async fn record(
         EffectAnswer::Accepted | EffectAnswer::Unknown => (None, None),
     };
     let epoch = settlement.epoch.map(i64::try_from).transpose().map_err(|_| {
-        // This runs only if there is an epoch, so the default is never used.
+        // The conversion can fail only if there is an epoch, so the default is never used.
         BankError::Epoch(settlement.epoch.unwrap_or_default())
     })?;
     let nth: i32 = sqlx::query_scalar(

@@ -20,7 +20,7 @@ use crate::stores::{at, private_folder};
 use crate::warden::limits::Limits;
 use crate::warden::{Process, User, Warden};
 
-/// All settings for durability keep their defaults.
+/// The control plane's Postgres settings. All durability settings keep their defaults.
 const SETTINGS: &str = "\
 listen_addresses = ''
 unix_socket_permissions = 0700
@@ -147,7 +147,7 @@ impl Embedded {
             let mut connection = cluster.superuser("postgres").connect().await?;
             sqlx::query(AssertSqlSafe(format!("create database {DATABASE}"))).execute(&mut connection).await?;
             connection.close().await?;
-            // Write this file last: a cluster without it is incomplete, and is created again.
+            // Write the password file last. A cluster without this file counts as incomplete and is recreated.
             at(&password_file, crate::stores::write_secret(&password_file, &cluster.password))?;
         }
         let (process, stopping) = (watch::Sender::new(process), CancellationToken::new());
@@ -169,7 +169,7 @@ impl Embedded {
         if let Err(error) = shut_down(&process, SHUTDOWN_LIMIT).await {
             tracing::warn!(%error, "the control plane's Postgres did not shut down; it recovers at the next start");
         }
-        // Unlock the folder now, so that another server can open the cluster even while this value exists.
+        // Unlock the folder now, so that another server can open the cluster before `self` is dropped.
         self.lock.lock().unwrap_or_else(PoisonError::into_inner).take();
     }
 }

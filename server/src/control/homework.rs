@@ -1,5 +1,5 @@
-//! Stores the homework: the last draft of each exercise, and all submissions with their results. The event log of a
-//! failed schedule is stored as a run.
+//! Stores homework drafts, submissions and grading results. When a submission fails a test schedule, the event log is
+//! stored as a run.
 
 use chrono::{DateTime, Utc};
 use locks::homework::Graded;
@@ -23,7 +23,7 @@ pub struct Submission {
     pub id: i64,
     pub exercise: String,
     pub text: String,
-    /// The result. It names the run that holds the event log, instead of containing the log.
+    /// The grading result. It refers to its event log by run id.
     pub graded: Graded,
     pub submitted_at: DateTime<Utc>,
 }
@@ -35,9 +35,10 @@ pub struct Standing {
     pub submissions: i64,
     /// The number of submissions, except those that could not be graded because of an internal error.
     pub attempts: i64,
-    /// The number of the best submission that passed, counted from 1: the first one with the lowest score.
+    /// The 1-based position of the best passing submission. The lowest score wins, and the earliest submission breaks a
+    /// tie.
     pub best: Option<i64>,
-    /// In how many schedules the best submission was tested.
+    /// The number of test schedules that the best submission passed.
     pub schedules: Option<i32>,
     /// The score of the best submission. `None` if the exercise has no scores.
     pub score: Option<i32>,

@@ -1,4 +1,4 @@
-//! Stores learners' answers to the lesson's questions, and what their runs proved.
+//! Stores learners' answers to lesson questions, and the evidence that they completed lesson tasks.
 
 use chrono::{DateTime, Utc};
 use locks::lesson::Cell;
@@ -18,28 +18,29 @@ use crate::error::LabError;
 pub struct AnswerRow {
     /// Identifies the step and the question.
     pub question: String,
-    /// The value of the form field.
+    /// The learner's answer, as submitted in the form.
     pub answer: String,
     /// True if the answer was given after the result was shown, so it is not a prediction.
     pub late: bool,
     pub said_at: DateTime<Utc>,
 }
 
-/// The proof of a mark. A task is done when all its marks are proved.
+/// Evidence that a run reached a mark, which is one goal of a lesson task. A task is done when all its marks are
+/// reached.
 #[derive(Clone, Debug, PartialEq, Eq, FromRow, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ProofRow {
-    /// Identifies the step, the task and the mark.
+    /// Identifies the goal that was reached, including its lesson step and task.
     pub mark: String,
     pub run: String,
-    /// The event that completes the proof.
+    /// The sequence number of the event at which the run reached the goal.
     pub event: i64,
     pub proved_at: DateTime<Utc>,
 }
 
 const SEEN: &str = "insert into learners (id) values ($1) on conflict (id) do update set seen_at = now()";
 
-/// Store a proof, unless the mark has one already.
+/// Builds the query that stores a proof. An existing proof of the same goal is kept.
 fn insert_proof<'a>(learner: &'a str, row: &'a ProofRow) -> Query<'a, Postgres, PgArguments> {
     sqlx::query(
         "insert into lesson_proofs (learner, mark, run, event, proved_at) values ($1, $2, $3, $4, $5) \
@@ -71,7 +72,7 @@ impl Control {
         Ok(())
     }
 
-    /// Store a proof. Returns false if the mark already had one.
+    /// Stores the proof that a learner reached a goal of a task. Returns `false` if that goal already had a proof.
     pub async fn keep_proof(&self, learner: &str, row: &ProofRow) -> Result<bool, LabError> {
         sqlx::query(SEEN).bind(learner).execute(self.pool()).await?;
         Ok(insert_proof(learner, row).execute(self.pool()).await?.rows_affected() > 0)
@@ -84,8 +85,8 @@ impl Control {
         Ok(value.and_then(|value| serde_json::from_value(value).ok()).unwrap_or_default())
     }
 
-    /// Add imported answers and proofs, except those that exist already. Adds all of them or none. `values` are JSON
-    /// objects with their keys. They are merged into the stored objects, whose members are kept.
+    /// Imports lesson progress in one transaction, keeping existing answers and proofs. Each JSON object in `values` is
+    /// merged into the object stored under the same key. Stored fields win on conflict.
     pub async fn add_lesson(
         &self,
         learner: &str,
@@ -134,7 +135,7 @@ impl Control {
 
     /// The matrix cells and race results that a learner predicted or measured. A cell does not count as covered if its
     /// lock survives the fault only up to a limit, or if the script has changed since the measurement.
-    /// `is_current(script, strategy, guard, script_hash)` checks the latter.
+    /// `is_current(script, strategy, guard, script_hash)` returns whether the script is unchanged.
     pub async fn lesson_cells(
         &self,
         learner: &str,

@@ -19,10 +19,10 @@ pub struct Prediction {
     pub said_at: DateTime<Utc>,
 }
 
-/// The measured result of a matrix cell, or of one strategy in a race.
+/// The measured result of a matrix cell, or of one strategy in a race (one scenario run under several strategies).
 #[derive(Clone, Debug, PartialEq, FromRow)]
 pub struct MeasuredRow {
-    /// The name of a fault, or the id of the run whose scenario is raced.
+    /// The fault's name for a matrix cell. For a race between strategies, the id of the run that supplied the scenario.
     pub script: String,
     pub strategy: String,
     /// The guard's name, or `none`.

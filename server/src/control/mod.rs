@@ -38,7 +38,7 @@ const ACQUIRE_LIMIT: Duration = Duration::from_secs(5);
 const PING_LIMIT: Duration = Duration::from_secs(1);
 const STATEMENT_LIMIT_MS: &str = "10000";
 
-/// The variable with the address of the control plane's database, for error messages.
+/// The name of the environment variable that holds the control plane's URL. Used in error messages.
 pub(crate) const DATABASE_URL: &str = "DATABASE_URL";
 
 pub struct Control {
@@ -47,7 +47,6 @@ pub struct Control {
 }
 
 impl Control {
-    /// Connect to the database at this URL.
     pub async fn at(url: &str) -> Result<Control, LabError> {
         let options = address::postgres(DATABASE_URL, url)?;
         let pool = open(options).await.map_err(|error| address::no_answer(DATABASE_URL, url, error))?;
@@ -91,7 +90,7 @@ async fn open(options: PgConnectOptions) -> Result<PgPool, LabError> {
     let options = options
         .application_name("aegis")
         .options([("statement_timeout", STATEMENT_LIMIT_MS), ("idle_in_transaction_session_timeout", "30000")]);
-    // A pool retries until its timeout and then reports only the timeout. A single connection reports the cause.
+    // Try a single connection first, to get the real cause of a failure. A pool would retry and report only a timeout.
     match timeout(ACQUIRE_LIMIT, options.connect()).await {
         Ok(connection) => connection?.close().await?,
         Err(_) => return Err(LabError::Silent { what: "the control plane".to_owned(), limit: ACQUIRE_LIMIT }),

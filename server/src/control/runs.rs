@@ -122,8 +122,8 @@ impl Control {
             .await?)
     }
 
-    /// Store the verdict of a newer judge. `None`: that judge cannot read the log. The old verdict stays, and the run
-    /// no longer counts as outdated.
+    /// Stores a verdict recomputed by a newer judge version. Pass `None` if that version cannot read the log: the old
+    /// verdict then stays, but the run no longer counts as outdated.
     pub async fn judge_run(&self, id: &str, verdict: Option<&Value>, judge: i32) -> Result<(), LabError> {
         let judged =
             sqlx::query("update runs set verdict = coalesce($2, verdict), judge = $3 where id = $1 and judge < $3");
@@ -138,7 +138,7 @@ impl Control {
     }
 }
 
-/// Split a log into parts of about `PART_BYTES`, at line ends. A line that is longer stays whole.
+/// Splits a log at line ends into chunks of about `PART_BYTES`. A single line is never split.
 fn parts(log: &str) -> Vec<&str> {
     let mut rest = log;
     let mut parts = Vec::new();

@@ -1,4 +1,5 @@
-//! Grades exercise `break`: plays the moves of each part as a scenario. The verdict shows whether the goal was reached.
+//! Grades exercise `break`, in which the learner submits moves that defeat a lock. Each part runs as a scenario, and
+//! the verdict shows whether the moves succeeded.
 
 use std::sync::Arc;
 
@@ -83,7 +84,7 @@ fn behind_guard(answer: &Answer) -> Scenario {
     scenario
 }
 
-/// The result if the goal of a part was not reached. `None`: the goal was reached.
+/// Returns the grading result if the learner's moves missed this part's goal, or `None` if they reached it.
 fn missed_goal(part: &Part, scenario: &Scenario, finished: Finished) -> Option<Graded> {
     let Finished { outcome, verdict, events, .. } = finished;
     let failed = |(reason, why): (&str, &str), observed: String| {
@@ -145,7 +146,7 @@ fn outcomes(verdict: &Verdict) -> String {
     by_replica.collect::<Vec<_>>().join("; ")
 }
 
-/// The last event by which the sink rejected an effect, or 0.
+/// Returns the sequence number of the last event in which the sink rejected an effect, or 0 if there is none.
 fn last_rejected_effect(events: &[Arc<Event>]) -> u64 {
     let is_rejected =
         |event: &&Arc<Event>| matches!(&event.kind, Kind::EffectSettled { answer: EffectAnswer::Rejected(_), .. });

@@ -1,5 +1,6 @@
-//! Grades exercise `choose`: plays each story's scenarios with the learner's choice, and compares the verdict with the
-//! story's limits. A choice that needs a store which the story does not have is refused without a run.
+//! Grades exercise `choose`, in which the learner picks a lock set-up for each use case ("story"). Runs the story's
+//! scenarios with that set-up, and checks the verdicts against the story's requirements. A set-up that needs an
+//! unavailable store fails without a run.
 
 use std::sync::Arc;
 
@@ -18,9 +19,9 @@ use crate::run::runner::{Finished, Outcome, run};
 /// The number of scenarios of one submission that run at the same time.
 const CONCURRENT_RUNS: usize = 3;
 
-/// Why a choice failed.
+/// A requirement that the learner's chosen lock set-up failed to meet.
 struct Violation {
-    /// A short name of the reason, which must never change.
+    /// A short identifier for the kind of failure. These identifiers must stay stable.
     reason: &'static str,
     /// An explanation for the learner.
     why: &'static str,
@@ -30,7 +31,7 @@ struct Violation {
     at: u64,
 }
 
-/// Plays all stories. The first story whose choice fails decides the result.
+/// Tests the learner's lock set-up for every use case in `STORIES`, and reports the first failure.
 pub(super) async fn grade(lab: &Lab, text: &str) -> Graded {
     let choices = match read(text) {
         Ok(choices) => choices,
@@ -52,7 +53,8 @@ pub(super) async fn grade(lab: &Lab, text: &str) -> Graded {
     Graded::Passed { schedules: played, score: None, details: Some(details.collect::<Vec<_>>().join("; ")) }
 }
 
-/// Plays the scenarios of one story, and returns their number. `Err`: the result of the whole submission.
+/// Runs the scenarios of one use case and returns how many ran. An `Err` holds the grading result for the whole
+/// submission.
 async fn play_story(
     lab: &Lab,
     permits: &Semaphore,
@@ -96,7 +98,7 @@ async fn play_story(
     Ok(u32::try_from(story.scenarios.len()).unwrap_or(u32::MAX))
 }
 
-/// The scenario of a file, with the learner's choice as its set-up.
+/// Parses a scenario file and applies the learner's strategy, guard, lease and renewal setting.
 fn with_choice(file: &str, choice: &Choice) -> Result<Scenario, String> {
     let mut scenario = Scenario::parse(file).map_err(|problems| Problem::render_all(&problems, "the scenario"))?;
     scenario.setup.strategy = choice.strategy.clone();
@@ -106,7 +108,7 @@ fn with_choice(file: &str, choice: &Choice) -> Result<Scenario, String> {
     Ok(scenario)
 }
 
-/// The violation if the choice needs a store which the story does not have.
+/// Returns a violation if the learner's set-up needs a store that is unavailable in this use case.
 fn missing_store(story: &Story, choice: &Choice) -> Option<Violation> {
     let info = strategy::info(&choice.strategy.strategy)?;
     let violation = |why, expected: &str, observed: String| {
@@ -132,7 +134,7 @@ fn missing_store(story: &Story, choice: &Choice) -> Option<Violation> {
     None
 }
 
-/// The first requirement of the story that the run violated.
+/// Returns the first requirement of the use case that the run violated.
 fn broken_limit(story: &Story, finished: &Finished) -> Option<Violation> {
     let Finished { verdict, events, .. } = finished;
     let end = last_event(events);

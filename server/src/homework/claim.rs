@@ -1,4 +1,4 @@
-//! Judges answers to exercise `claim`.
+//! Judges submissions to exercise `claim`.
 //!
 //! The model knows all slots, and which slots are claimed in open transactions. A claim must take exactly one slot, the
 //! earliest that is due and free, without waiting.
@@ -14,7 +14,7 @@ use locks::homework::claim::schedules::locked_above;
 use locks::homework::schedule::{Arg, Session, Step, grader, learner};
 use locks::homework::sql::LOOK;
 
-/// Statements may round times to milliseconds, so they may see a slot up to this much later.
+/// The tolerance for a slot's fire time, because the learner's SQL may round times to milliseconds.
 const ROUNDED_US: i64 = 1000;
 
 /// The committed state of a slot.
@@ -24,29 +24,30 @@ struct Slot {
     is_due: bool,
 }
 
-/// A claim: slot, replica, token.
+/// A claim as `(slot id, replica, token)`.
 type Claim = (i64, String, String);
 
 /// The slots that a claim may take.
 #[derive(Clone, Debug, Default)]
 struct Available {
-    /// The earliest slot that is due and free, or several that fire at the same time. Empty: there is none.
+    /// The ids of the earliest due, unclaimed slots. There are several if they fire at the same time, and none if no
+    /// slot is available.
     earliest: Vec<i64>,
-    /// The slot fired while the statement ran, so the statement may have missed it.
+    /// Whether the statement may claim nothing, because the slot only became due while the statement ran.
     is_optional: bool,
 }
 
 #[derive(Default)]
 pub struct Model {
     slots: BTreeMap<i64, Slot>,
-    /// Statements that are not answered yet, with the slots that they may take. `None`: the statement waits at a gate
-    /// and has not picked a slot yet, so its slots are determined when it is answered.
+    /// Each session's pending statement, as `(parameters, claimable slots)`. The slots are `None` if the statement
+    /// waits at a gate before picking one. They are then computed when the reply arrives.
     pending: BTreeMap<Session, (Vec<Arg>, Option<Available>)>,
     /// Claims in open transactions.
     open: BTreeMap<Session, Vec<Claim>>,
-    /// Committed claims that the audit log has not shown yet.
+    /// Committed claims that have not appeared in the audit log yet.
     unconfirmed: Vec<Claim>,
-    /// Committed changes that have not been compared yet.
+    /// Row changes from the audit log that have not been matched to a claim yet.
     changes: Vec<Change>,
 }
 
@@ -100,7 +101,7 @@ impl Model {
         claims.any(|(held, ..)| *held == id) || pending.any(|available| available.earliest.contains(&id))
     }
 
-    /// The slots that a claim may take if it ran during this time span.
+    /// Returns the slots that a statement running from `from_us` to `to_us` may claim.
     fn available(&self, from_us: i64, to_us: i64) -> Available {
         let free =
             || self.slots.iter().filter(|(id, slot)| slot.is_due && slot.fire_us <= to_us && !self.is_held(**id));
@@ -166,7 +167,7 @@ impl Model {
         Ok(())
     }
 
-    /// Compares the committed changes with the claims.
+    /// Checks that the row changes in the audit log match the claims that the statements returned.
     fn compare(&mut self) -> Result<(), Violation> {
         for change in std::mem::take(&mut self.changes) {
             let row = change.new.unwrap_or_default();

@@ -1,6 +1,6 @@
 //! `aegis grade`: grades a file from the command line.
 //!
-//! Exit status: 0 passed, 1 failed, 2 an error in the answer or wrong usage, 3 the lab failed.
+//! Exit status: 0 passed, 1 failed, 2 an error in the submission or wrong usage, 3 the lab failed.
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -14,7 +14,7 @@ use crate::command::{self, BAD, DIFFERS, GOOD, NO_RESULT};
 use crate::lab::{Lab, LabConfig};
 use crate::{output, text};
 
-/// The maximum number of bytes that are read from a file. No exercise allows longer answers.
+/// The maximum number of bytes read from a submitted file. No exercise allows a longer submission.
 const MAX_FILE_BYTES: u64 = 64 * 1024;
 
 /// Options of `aegis grade`.
@@ -98,7 +98,8 @@ fn show(request: &Request, graded: &Graded) -> u8 {
     }
 }
 
-/// The result as text. If `aegis run` can play the failed schedule, the whole text is a valid scenario file.
+/// Formats the grading result. If `aegis run` can replay the failed test schedule, the output is also a valid scenario
+/// file.
 fn text(exercise: &Exercise, graded: &Graded) -> String {
     let title = exercise.title;
     match graded {
@@ -132,7 +133,7 @@ fn text(exercise: &Exercise, graded: &Graded) -> String {
     }
 }
 
-/// The text as comments of a scenario file.
+/// Turns each line of `text` into a TOML comment.
 pub(super) fn commented(text: &str) -> String {
     text.lines().map(|line| format!("# {line}\n")).collect()
 }

@@ -5,8 +5,8 @@
 
 use std::time::Duration;
 
-/// A timeout counts as the learner's fault if the code used at least this much CPU time. The model answer needs a tenth
-/// of it, and an endless loop reaches it even on a busy machine.
+/// A timeout counts as the learner's fault if the code used at least this much CPU time. The reference solution needs a
+/// tenth as much. An endless loop reaches this threshold even on a busy machine.
 const MIN_RAN: Duration = Duration::from_millis(200);
 /// If a process waited longer than this for a processor, the machine is too busy.
 const MAX_WAITED: Duration = Duration::from_millis(500);
@@ -42,8 +42,8 @@ impl CpuTime {
     }
 }
 
-/// An explanation if a process timed out because the machine was too busy. `before`: its processor time when the
-/// timeout started.
+/// Returns an error message if a process timed out because it was starved of CPU time. `before` is the process's CPU
+/// time when the timeout started.
 pub fn starvation(pid: u32, before: Option<CpuTime>) -> Option<String> {
     let time = CpuTime::of(pid)?.since(before?);
     time.is_starved().then(|| {
@@ -52,8 +52,8 @@ pub fn starvation(pid: u32, before: Option<CpuTime>) -> Option<String> {
     })
 }
 
-/// An explanation if the grader itself was late with its next step. `passed`: the time since the last step;
-/// `scheduled`: how much of it the schedule asked for.
+/// Returns an error message if the grader itself fell behind. `passed` is the time since the last step, and `scheduled`
+/// is the part of that time spent in planned waits.
 pub fn grader_delay(passed: Duration, scheduled: Duration) -> Option<String> {
     let late = passed.saturating_sub(scheduled);
     (late > MAX_LATE)

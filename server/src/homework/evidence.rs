@@ -1,5 +1,5 @@
-//! Writes one schedule down as an event log, with the same events as any run. A failed schedule can thus be stored,
-//! opened and replayed like a run. The log contains only what the grader itself sent, received and read.
+//! Records a homework test schedule as an ordinary event log, so that a failure can be stored, opened and replayed like
+//! a run. The log contains only what the grader itself sent, received and read.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -21,7 +21,7 @@ use crate::clock;
 use crate::run::log::{RunId, new_run_id};
 use crate::run::runner::script_hash;
 
-/// Longer values are truncated to this many characters.
+/// The maximum length of a logged value, in characters. Longer values are truncated.
 const MAX_CHARS: usize = 4096;
 
 /// The name of the grader's own sessions in the log.
@@ -35,13 +35,13 @@ pub struct Evidence {
     lock: String,
     steps: u32,
     commands: u32,
-    /// By replica: the command that is not answered yet, and when it was sent.
+    /// The id and send time of each replica's pending command.
     pending: BTreeMap<String, (CommandId, u64)>,
     started_replicas: BTreeSet<String>,
     sessions: BTreeSet<(String, String)>,
     scenario: Scenario,
     watch: Watch,
-    /// How long the slowest statement of the learner took. Statements that may wait for others are not counted.
+    /// The duration of the learner's slowest statement, excluding statements that may block on another session.
     pub slowest: Duration,
 }
 
@@ -96,7 +96,7 @@ impl Evidence {
             script: String::new(),
             wall_ms: chrono::Utc::now().timestamp_millis(),
             setup: Box::new(scenario.setup.clone()),
-            // Name the schedule after the lock, because pages group a lock's commands by that name.
+            // Name the catalog entry after the lock, because the UI groups a lock's commands by that name.
             catalog: vec![OfCatalog {
                 name: environment.lock.to_owned(),
                 cron: "*/5 * * * * *".to_owned(),
@@ -108,7 +108,7 @@ impl Evidence {
         evidence
     }
 
-    /// The schedule as a scenario file.
+    /// Renders the test schedule as a scenario file.
     pub fn steps_as_file(&self) -> String {
         self.scenario.to_toml()
     }
@@ -117,7 +117,7 @@ impl Evidence {
         self.scenario.homework.as_ref().map_or("", |homework| &homework.answer)
     }
 
-    /// The number of the newest event.
+    /// Returns the sequence number of the latest event.
     pub fn newest(&self) -> u64 {
         self.events.len() as u64
     }
@@ -179,7 +179,7 @@ impl Evidence {
         self.replica(replica, Kind::Sent { attempt: None, lock, command });
     }
 
-    /// Records the answer to the replica's latest command.
+    /// Records the store's reply to the replica's latest command.
     pub fn command_answered(&mut self, replica: &str, name: &str, reply: Reply) -> u64 {
         let (command, at) = self.pending.remove(replica).unwrap_or((CommandId(0), clock::now_us()));
         let took_us = clock::now_us().saturating_sub(at);
@@ -190,26 +190,26 @@ impl Evidence {
         self.replica(replica, Kind::Answered { attempt: None, lock, command, name: name.to_owned(), reply, took_us })
     }
 
-    /// Records a command that the grader sent itself, not as a replica.
+    /// Records a command that the grader sent directly, rather than on behalf of a replica.
     pub fn outsider(&mut self, text: &str, answer: &str) {
         let to = self.endpoint;
         self.runner(Kind::Outsider { to, text: text.to_owned(), answer: answer.to_owned() });
     }
 
-    /// Records a changed row. `None`: the row was deleted.
+    /// Records a row change. `row` is `None` for a deletion.
     pub fn row(&mut self, table: &str, key: &str, row: Option<&serde_json::Map<String, Value>>) -> u64 {
         let row = row.map(|row| row.iter().map(|(name, value)| (name.clone(), value.clone())).collect());
         let source = Source::Store(self.endpoint);
         self.push(clock::now_us(), source, Kind::Row { table: table.to_owned(), key: key.to_owned(), row })
     }
 
-    /// Records a changed Redis key. `None`: the key was deleted or has expired.
+    /// Records a change to a Redis key. `value` is `None` if the key was deleted or has expired.
     pub fn key(&mut self, key: &str, value: Option<String>, pttl_ms: i64) -> u64 {
         let source = Source::Store(self.endpoint);
         self.push(clock::now_us(), source, Kind::Key { key: key.to_owned(), value, pttl_ms })
     }
 
-    /// Ends the log with a violation. Returns the number of its event, and the log.
+    /// Appends a rule violation and ends the log. Returns the violation's sequence number and all events.
     pub fn finish_violated(mut self, why: &str) -> (u64, Vec<Event>) {
         let text = why.to_owned();
         let at = self.runner(Kind::Trouble { problem: Problem { whose: Whose::Answer, text } });
@@ -225,7 +225,7 @@ impl Evidence {
     }
 }
 
-/// The text, truncated to the length that the log allows.
+/// Truncates `text` to `MAX_CHARS` characters for the event log.
 pub fn truncated(text: &str) -> String {
     match text.char_indices().nth(MAX_CHARS) {
         Some((end, _)) => format!("{}…", &text[..end]),

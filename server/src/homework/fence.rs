@@ -1,4 +1,4 @@
-//! Judges answers to exercise `fence`.
+//! Judges submissions to exercise `fence`.
 //!
 //! The model knows the committed epoch of each lock. A write must be accepted if and only if it carries that epoch, and
 //! a takeover must wait for a write that is not committed yet.
@@ -30,15 +30,15 @@ impl Entry {
 
 #[derive(Default)]
 pub struct Model {
-    /// By lock: the newest committed epoch and its holder.
+    /// The newest committed epoch and the holder of each lock.
     newest: BTreeMap<String, (i64, String)>,
-    /// The parameters of statements that are not answered yet.
+    /// The parameters of each session's pending statement.
     pending: BTreeMap<Session, Vec<Arg>>,
     /// Accepted writes in open transactions.
     open: BTreeMap<Session, Vec<Entry>>,
-    /// Committed writes that the audit log has not shown yet.
+    /// Committed writes that have not appeared in the audit log yet.
     unconfirmed: Vec<Entry>,
-    /// Committed changes that have not been compared yet.
+    /// Row changes from the audit log that have not been matched to an accepted write yet.
     changes: Vec<Change>,
 }
 
@@ -116,7 +116,7 @@ impl Model {
         }
     }
 
-    /// Compares the committed changes with the accepted writes.
+    /// Checks that the row changes in the audit log match the accepted writes.
     fn compare(&mut self) -> Result<(), Violation> {
         for change in std::mem::take(&mut self.changes) {
             let entry = match (&change.old, &change.new) {

@@ -1,4 +1,4 @@
-//! Reads the steps of a schedule from a scenario file.
+//! Parses a homework test schedule from a scenario file.
 //!
 //! A file may rearrange the steps of the exercise's schedules, and change their parameters. The grader's own statements
 //! must be copies of those in the exercise, because they run with rights that learners do not have.
@@ -13,13 +13,14 @@ use locks::homework::schedule::{
 use locks::scenario::Scenario;
 use serde_json::{Map, Value};
 
-/// The exercise's replicas and schedules. A file may use only what occurs in them.
+/// The replicas and test schedules that an exercise defines. A scenario file may use only these replicas and these
+/// schedules' steps.
 pub struct Known<'a> {
     pub environment: &'a Environment,
     pub schedules: &'a [Schedule],
 }
 
-/// Reads all steps. `Err`: what is wrong with the first invalid step.
+/// Converts a scenario's steps to the steps of a test schedule. The error describes the first invalid step.
 pub fn steps(scenario: &Scenario, known: &Known) -> Result<Vec<Step>, String> {
     let mut waiting = BTreeSet::new();
     let mut steps = Vec::new();
@@ -33,8 +34,8 @@ pub fn steps(scenario: &Scenario, known: &Known) -> Result<Vec<Step>, String> {
     Ok(steps)
 }
 
-/// A session runs one statement at a time: the next one may be sent when the answer has been read. `waiting`: sessions
-/// whose answer has not been read.
+/// Checks that a session reads each reply before it sends its next statement. `waiting` tracks the sessions with an
+/// unread reply.
 fn check_order(step: &Step, waiting: &mut BTreeSet<Session>) -> Result<(), String> {
     let (by, sends, reads) = match step {
         Step::Send(by, ..) => (learner(by), true, false),
@@ -148,7 +149,7 @@ impl Known<'_> {
         known.map(Some).ok_or_else(|| format!("the exercise has no gate {name}"))
     }
 
-    /// Reads parameters. Their number and types must be as in the exercise's schedules.
+    /// Parses a step's `with` parameters. Their count and types must match the exercise's built-in schedules.
     fn args(&self, with: Option<&Value>) -> Result<Vec<Arg>, String> {
         let like = self.all().find_map(|step| match step {
             Step::Submit(_, args) | Step::Send(_, args, _) => Some(args.as_slice()),

@@ -12,7 +12,7 @@ use tokio::time::timeout;
 use super::evidence::Evidence;
 use super::stop::{Stop, Violation};
 
-/// The time limit for all schedules of a submission together. The model answer needs a few seconds.
+/// The time limit for grading one submission across all test schedules. The reference solution needs a few seconds.
 const TOTAL_LIMIT: Duration = Duration::from_secs(90);
 /// If the learner's code ran for at least this share of [`TOTAL_LIMIT`], the timeout is the code's fault. Otherwise the
 /// machine was too busy.
@@ -28,8 +28,8 @@ impl Watch {
     }
 }
 
-/// The result of a submission after one schedule. `None`: the schedule passed, and the next one is to be played.
-/// `Err`: the server crashed in this schedule.
+/// Converts the outcome of one test schedule to a grading result. Returns `Ok(None)` if the schedule passed and grading
+/// should continue. Returns the schedule as `Err` if the store crashed.
 pub fn result_of(
     played: Result<(), Stop>,
     schedule: Schedule,
@@ -68,12 +68,13 @@ fn failed(schedule: Schedule, (reason, why): Reason, violation: Violation, evide
     }))
 }
 
-/// Grades within [`TOTAL_LIMIT`]. If the machine was too busy, that is reported as the lab's failure.
+/// Runs `grading` with a timeout of [`TOTAL_LIMIT`]. A timeout caused by a busy machine is reported as an internal
+/// error.
 pub async fn within_limit<E>(watch: &Watch, grading: impl Future<Output = Result<Graded, E>>) -> Result<Graded, E> {
     timeout(TOTAL_LIMIT, grading).await.unwrap_or_else(|_| Ok(timed_out(watch.0.load(Ordering::Relaxed))))
 }
 
-/// The result of a submission that reached [`TOTAL_LIMIT`]. `ran_us`: how long the learner's code ran.
+/// Returns the result for a submission that hit [`TOTAL_LIMIT`]. `ran_us` is how long the learner's code ran.
 fn timed_out(ran_us: u64) -> Graded {
     let limit = TOTAL_LIMIT.as_secs();
     if ran_us < TOTAL_LIMIT.as_micros() as u64 * SLOW_PERCENT / 100 {

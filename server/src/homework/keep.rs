@@ -1,8 +1,7 @@
-//! Grades exercise `keep`. A violation is written down as an event log, which can be opened and stepped through like a
-//! run.
+//! Grades exercise `keep`. A violation is recorded as an event log, which can be opened and stepped through like a run.
 //!
-//! The log comes from a search, not from real processes, and its title says so. One tick of the search is one second in
-//! the log.
+//! The log comes from a state-space search, not from real processes, and its title says so. One tick of the search is
+//! one second in the log.
 
 use locks::event::{
     EndReason, Event, Kind, Param, Problem, ProcessName, ProcessState, Reply, Schedule, Source, StoreCommand, Whose,
@@ -19,7 +18,7 @@ use crate::run::log::new_run_id;
 
 const SCHEDULE: &str = "settle-invoices";
 const TICK_US: u64 = 1_000_000;
-/// The time between two moves within one tick.
+/// The gap between the log timestamps of two moves in the same simulated clock tick.
 const MOVE_US: u64 = 40_000;
 
 pub(super) fn grade(text: &str) -> Graded {
@@ -64,7 +63,7 @@ impl Log {
     fn push(&mut self, source: Source, kind: Kind) {
         let seq = self.events.len() as u64 + 1;
         self.events.push(Event { seq, at_us: self.at_us, until_us: None, source, kind });
-        // Later events need a later time, because pages sort by time.
+        // Keep timestamps strictly increasing, because the UI sorts events by time.
         self.at_us += 1;
     }
 

@@ -1,7 +1,7 @@
-//! Judges answers to exercise `lease`.
+//! Judges submissions to exercise `lease`.
 //!
-//! The model knows the committed row of each lock. It judges only what is certain: if the old lease expired between the
-//! request and its answer, the answer may grant or refuse the lock.
+//! The model tracks the committed row of each lock, and reports only definite violations. If the old lease expired
+//! while the learner's statement ran, the statement may either grant or refuse the lock.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +12,7 @@ use super::sql::row_in_words;
 use super::stop::Violation;
 use locks::homework::schedule::{Arg, Session, Step, learner};
 
-/// Answers may round times to milliseconds, so a time may be wrong by this much.
+/// The tolerance for timestamps, because the learner's SQL may round times to milliseconds.
 const ROUNDED_US: i64 = 1000;
 
 #[derive(Clone, Debug)]
@@ -27,17 +27,18 @@ struct Grant {
 
 #[derive(Default)]
 pub struct Model {
-    /// By lock: the committed time of expiry.
+    /// The committed expiry time of each lock.
     rows: BTreeMap<String, i64>,
-    /// By lock: the largest epoch so far.
+    /// The highest epoch seen so far for each lock.
     epochs: BTreeMap<String, i64>,
-    /// Statements that are not answered yet, and whether another replica may have been granted the same lock meanwhile.
+    /// The parameters of each session's pending statement. The flag is true if another replica may have acquired the
+    /// same lock while the statement was pending.
     pending: BTreeMap<Session, (Vec<Arg>, bool)>,
     /// Grants in open transactions.
     open: BTreeMap<Session, Vec<Grant>>,
-    /// Committed grants that the audit log has not shown yet.
+    /// Committed grants that have not appeared in the audit log yet.
     unconfirmed: Vec<Grant>,
-    /// Committed changes that have not been compared yet.
+    /// Row changes from the audit log that have not been matched to a grant yet.
     changes: Vec<Change>,
 }
 
@@ -67,8 +68,8 @@ impl Judge for Model {
             }
             Step::Submit(by, args) => self.answered(learner(by), args, false, seen.answer.as_ref())?,
             Step::Answer(by) => {
-                // Another replica may have committed while this one waited. Apply its changes before judging this
-                // answer.
+                // Another replica may have committed while this statement was blocked. Apply those changes before
+                // judging the reply.
                 self.compare(false)?;
                 let (args, overlaps) = self.pending.remove(by).unwrap_or_default();
                 self.answered(*by, &args, overlaps, seen.answer.as_ref())?;
@@ -150,8 +151,8 @@ impl Model {
         }
     }
 
-    /// Compares the committed changes with the grants. `is_complete`: no statement is running, so each change must have
-    /// its grant, and each grant its change.
+    /// Matches the row changes in the audit log to the grants. `is_complete` means that no statement is pending, so any
+    /// unmatched change or grant is a violation.
     fn compare(&mut self, is_complete: bool) -> Result<(), Violation> {
         let mut unmatched = Vec::new();
         for change in std::mem::take(&mut self.changes) {

@@ -1,4 +1,4 @@
-//! Grades the Redis scripts of exercise `release`: plays its schedules in order until one fails.
+//! Grades the learner's Redis scripts for exercise `release`. Runs the test schedules in order until one fails.
 
 use locks::event::Event;
 use locks::homework::release::{ENVIRONMENT, EXERCISE, reason, schedules};
@@ -14,7 +14,7 @@ use super::stop::Stop;
 use crate::error::LabError;
 use crate::lab::Lab;
 
-/// Plays all schedules with the learner's scripts.
+/// Runs the learner's scripts through all test schedules.
 pub(super) async fn grade(lab: &Lab, workshop: &Workshop, text: &str) -> Result<Graded, LabError> {
     let scripts = match Scripts::read(text) {
         Ok(scripts) => scripts,
@@ -30,7 +30,7 @@ pub(super) async fn grade(lab: &Lab, workshop: &Workshop, text: &str) -> Result<
     }
 }
 
-/// Plays one schedule. If no rule was broken, the event log is returned, too.
+/// Grades the learner's scripts on one test schedule. Also returns the event log if they pass.
 pub(super) async fn grade_schedule(
     lab: &Lab,
     workshop: &Workshop,
@@ -53,7 +53,7 @@ pub(super) async fn grade_schedule(
     })
 }
 
-/// `Err`: the schedule in which the server crashed.
+/// Runs the test schedules until one fails. If Redis crashes, returns the current schedule as `Err`.
 async fn play_all(sandbox: &mut Sandbox, scripts: &Scripts, text: &str, watch: &Watch) -> Result<Graded, Schedule> {
     let schedules = schedules(scripts.len());
     let count = schedules.len() as u32;
@@ -78,8 +78,8 @@ async fn play_once(
     (played, evidence)
 }
 
-/// The result after the server crashed. If the model answer survives the same schedule on a new server, the learner's
-/// script was the cause.
+/// Decides whether the learner's script crashed Redis. The script is blamed if the reference solution passes the same
+/// test schedule on a fresh server.
 async fn blame_for_crash(lab: &Lab, workshop: &Workshop, schedule: &Schedule) -> Result<Graded, LabError> {
     let mut sandbox = Sandbox::open(lab, workshop).await?;
     let (model, watch) = (Scripts::one(EXERCISE.model), Watch::default());

@@ -1,8 +1,9 @@
 //! Grades the homework.
 //!
-//! Answers in SQL and Lua run on a store in a sandbox, which is created for one submission and removed afterwards. The
-//! grader first plays fixed schedules, then random ones, and a model judges what the store answered and changed. The
-//! same answer always gets the same result. Other answers are checked by search, by properties, or in runs.
+//! SQL and Lua submissions run on a store in a sandbox, which is created for one submission and removed afterwards. A
+//! test schedule is a sequence of steps by several replicas. The grader runs fixed schedules, then random ones, and a
+//! model checks the store's replies and changes. The same submission always gets the same result. Other exercises are
+//! graded by state-space search, by property checks, or by running scenarios.
 //!
 //! The exercises themselves are in `locks::homework`. This module contains only the code that needs a store or a run.
 //!
@@ -57,14 +58,14 @@ const MAX_GRADING: usize = 2;
 /// The maximum number of submissions that are being graded or waiting.
 const MAX_QUEUED: usize = 20;
 
-/// The exercises in SQL, with their models.
+/// The SQL exercises, each with the model that judges its submissions.
 const SQL_TASKS: [sql::Task; 3] = [
     sql::Task { sql: &locks::homework::lease::SQL, model: || Box::<lease::Model>::default() },
     sql::Task { sql: &locks::homework::claim::SQL, model: || Box::<claim::Model>::default() },
     sql::Task { sql: &locks::homework::fence::SQL, model: || Box::<fence::Model>::default() },
 ];
 
-/// The grader's state in a lab: the queue, and what is prepared once for all sandboxes.
+/// The grader's per-lab state: the submission queue, and the programs and template that all sandboxes share.
 pub struct Homework {
     grading: Semaphore,
     queue: Semaphore,
@@ -79,7 +80,6 @@ impl Default for Homework {
     }
 }
 
-/// Grades a submission.
 pub async fn grade(lab: &Arc<Lab>, exercise: &'static Exercise, submission: &[u8]) -> Graded {
     let text = match decode(exercise, submission) {
         Ok(text) => text,
@@ -92,7 +92,7 @@ pub async fn grade(lab: &Arc<Lab>, exercise: &'static Exercise, submission: &[u8
 }
 
 async fn grade_text(lab: &Arc<Lab>, exercise: &'static Exercise, text: &str) -> Graded {
-    // These answers are data. No store executes them, so they need no sandbox.
+    // Submissions to these exercises are data, not code for a store, so they need no sandbox.
     match exercise.slug {
         "keep" => return keep::grade(text),
         "redlock" => return redlock::grade(lab, text).await,
@@ -115,7 +115,7 @@ async fn grade_text(lab: &Arc<Lab>, exercise: &'static Exercise, text: &str) -> 
     }
 }
 
-/// The task of an exercise in SQL. `None` for all others.
+/// Returns the grading task of a SQL exercise, or `None` if the exercise does not use SQL.
 fn sql_task(exercise: &Exercise) -> Option<&'static sql::Task> {
     SQL_TASKS.iter().find(|task| task.sql.exercise.slug == exercise.slug)
 }
@@ -138,8 +138,8 @@ impl Homework {
     }
 }
 
-/// The text of a submission. Refuses text that is too long, empty or not UTF-8, or that contains the byte 0, at which
-/// some stores stop reading.
+/// Decodes a submission as UTF-8. Rejects input that is invalid, empty or too long. Also rejects NUL bytes, because
+/// some stores stop reading there.
 fn decode<'a>(exercise: &Exercise, submission: &'a [u8]) -> Result<&'a str, Mistake> {
     let refused = |message: String| Err(Mistake { message, ..Mistake::default() });
     let max = exercise.language.max_bytes();
@@ -222,7 +222,7 @@ mod tests {
             check(task.sql.exercise.slug, (task.sql.schedules)().len());
         }
         check(release::EXERCISE.slug, release::schedules(1).len());
-        // An answer with several scripts gets one more schedule per additional script.
+        // Each additional script in a submission adds one test schedule.
         assert_eq!(release::schedules(3).len(), release::schedules(1).len() + 2);
     }
 }

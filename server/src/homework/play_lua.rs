@@ -1,7 +1,7 @@
-//! Plays a schedule in Redis: runs the learner's scripts, and reads all keys after each step.
+//! Runs a test schedule against Redis. Executes the learner's scripts and reads all keys after each step.
 //!
-//! A [`Judge`] decides whether the keys and answers are right. Only scripts that fail, do not end, or crash the server
-//! are handled here.
+//! A [`Judge`] checks the keys and replies. This module itself reports only scripts that fail, time out, or crash
+//! Redis.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -17,28 +17,29 @@ use super::sandbox::redis::{Sandbox, commands};
 use super::sandbox::resp::{Resp, Response};
 use super::stop::{Stop, Violation};
 
-/// How long a script may run. Then the server is killed, because Redis cannot stop a script that has written data.
+/// The timeout for a learner's script. On timeout Redis is killed, because it cannot abort a script that has written
+/// data.
 const SCRIPT_LIMIT: Duration = Duration::from_secs(2);
 /// How long a server may take to exit after it closed its connections.
 const END_LIMIT: Duration = Duration::from_millis(500);
 
-/// All keys, with their value and their expiry in milliseconds since the Unix epoch. `None`: the key does not expire.
+/// Maps each Redis key to its value and expiry. The expiry is in Unix milliseconds, or `None` if the key never expires.
 pub type Keys = BTreeMap<Vec<u8>, (Vec<u8>, Option<i64>)>;
 
-/// What the store answered during a step, and what it contains afterwards.
+/// The reply and the contents of Redis after one step of a test schedule.
 #[derive(Debug)]
 pub struct Observation {
-    /// The answer of the last script that ran in the step.
+    /// The return value of the last script that ran in the step.
     pub answer: Option<Response>,
     /// All keys after the step.
     pub keys: Keys,
-    /// A key expired during the step, instead of being deleted.
+    /// Whether any key expired during the step. Deleted keys do not count.
     pub has_expired: bool,
 }
 
 /// Decides whether each step of a schedule followed the exercise's rules.
 pub trait Judge: Send {
-    /// Called after each step, in order.
+    /// Checks one step against the exercise's rules. Called after each step, in order.
     fn check(&mut self, step: &Step, seen: &Observation) -> Result<(), Violation>;
 }
 
@@ -78,13 +79,13 @@ impl Scripts {
     }
 }
 
-/// A replica's release that is under way.
+/// A lock release whose scripts have not all run yet.
 struct Pending {
     key: Vec<u8>,
     token: Vec<u8>,
     /// The index of the next script.
     next: usize,
-    /// The answer of the previous script, which the next one gets as a parameter.
+    /// The previous script's return value, which is passed to the next script.
     previous_answer: Vec<u8>,
 }
 
@@ -99,7 +100,7 @@ struct Play<'a> {
     expired: u64,
 }
 
-/// Plays a schedule until its end, or until a step fails.
+/// Runs a test schedule, stopping at the first step that fails.
 pub async fn play(
     sandbox: &mut Sandbox,
     scripts: &Scripts,
@@ -166,7 +167,7 @@ impl Play<'_> {
         self.pending.insert(by, Pending { key, token, next: 0, previous_answer: Vec::new() });
     }
 
-    /// Runs a replica's scripts before index `end`, and returns the answer of the last one.
+    /// Runs a replica's remaining scripts up to index `end` (exclusive), and returns the last reply.
     async fn run(&mut self, by: Replica, end: usize) -> Result<Response, Stop> {
         let mut last = Response::Nil;
         let Some(mut pending) = self.pending.remove(by) else { return Ok(last) };
@@ -229,7 +230,7 @@ impl Play<'_> {
             }
             Ok(response) => {
                 if matches!(response, Response::Other(_)) {
-                    // The rest of an invalid answer may still arrive, so the next script gets a new connection.
+                    // The rest of an invalid reply may still arrive, so the next script gets a new connection.
                     self.learner = None;
                 }
                 Ok(response)
@@ -237,7 +238,7 @@ impl Play<'_> {
         }
     }
 
-    /// Runs a command of the grader, and returns the answer in words.
+    /// Runs a command on the grader's admin connection, and formats the reply as text.
     async fn admin(&mut self, parts: &[Vec<u8>]) -> Result<String, Stop> {
         let mut command = redis::Cmd::new();
         parts.iter().for_each(|part| _ = command.arg(part));
@@ -277,7 +278,7 @@ impl Play<'_> {
         Ok(())
     }
 
-    /// Reads all keys, and notes those that changed.
+    /// Reads all keys and logs the ones that changed.
     async fn read_keys(&mut self) -> Result<(), Stop> {
         let mut all = redis::cmd("KEYS");
         all.arg("*");
@@ -317,8 +318,8 @@ impl Play<'_> {
     }
 }
 
-/// Reads the answers to `GET` and to the command for the expiry. `None` if the key does not exist, also if it expired
-/// between the two commands.
+/// Parses a key's value and expiry from two replies. Returns `None` if the key does not exist or expired between the
+/// two commands.
 fn value_and_expiry(answers: &[redis::Value]) -> Option<(Vec<u8>, Option<i64>)> {
     match answers {
         [redis::Value::BulkString(value), redis::Value::Int(-1)] => Some((value.clone(), None)),
@@ -327,13 +328,14 @@ fn value_and_expiry(answers: &[redis::Value]) -> Option<(Vec<u8>, Option<i64>)> 
     }
 }
 
-/// An error of Redis, without the parts about its internals, and with the line in the submission.
+/// Converts a Redis error to a message for the learner. Strips Redis internals, and maps the script's line number to a
+/// line of the submission.
 fn mistake(words: &str, first_line: u32) -> Mistake {
     let line = words.split("user_script:").nth(1).and_then(|rest| {
         let digits: String = rest.chars().take_while(char::is_ascii_digit).collect();
         digits.parse::<u32>().ok()
     });
-    // Before Redis 7, the message begins with the script's internal name and repeats the line.
+    // Before Redis 7, the message begins with the script's internal name and repeats the line number.
     let old = words.split_once(" Error running script (call to ").and_then(|(code, rest)| {
         let (_, message) = rest.split_once(": @user_script:")?.1.split_once(": ")?;
         Some(format!("{code} {message}"))

@@ -1,8 +1,8 @@
-//! Plays a schedule in Postgres: runs the learner's statement in the replicas' sessions, and reads from an audit log
-//! what was changed.
+//! Runs a test schedule against Postgres. Executes the learner's statement in each replica's session, and reads the row
+//! changes from an audit log.
 //!
-//! A [`Judge`] decides whether answers and changes are right. This module itself reports only statements that fail, do
-//! not end, or begin or end a transaction.
+//! A [`Judge`] checks the replies and changes. This module itself reports only statements that fail, time out, or begin
+//! or end a transaction.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -22,7 +22,8 @@ use super::sandbox::postgres::Sandbox;
 use super::sandbox::wire::{BIGINT, Bound, Response, ServerError, TEXT, TIMESTAMPTZ, Wire};
 use super::stop::{Stop, Violation};
 
-/// How long a statement may take. Usually Postgres ends it earlier, after [`STATEMENT_LIMIT_MS`].
+/// The grader's own timeout for a statement. Postgres usually cancels the statement earlier, after
+/// [`STATEMENT_LIMIT_MS`].
 const DEADLINE: Duration = Duration::from_secs(3);
 /// How often Postgres is asked whether a session waits for a lock. Postgres sends no notification for this.
 const POLL_INTERVAL: Duration = Duration::from_millis(2);
@@ -31,7 +32,7 @@ const STATEMENT_LIMIT_MS: u64 = 2000;
 
 /// SQLSTATE `insufficient_privilege`.
 const NOT_ALLOWED: &str = "42501";
-/// The functions that the learner's role may use, in words.
+/// Describes the SQL functions that the learner may call. Shown in permission errors.
 pub const FUNCTIONS: &str = "every function except those that wait, lock, notify, return random values, \
     change settings, run SQL, or access files or other sessions";
 
@@ -51,25 +52,25 @@ pub struct Change {
     pub new: Option<RowMap>,
 }
 
-/// The answer to a statement, with the time span in which it ran.
+/// The rows that a statement returned, and the time span in which the statement ran.
 #[derive(Clone, Debug)]
 pub struct Answer {
-    /// All values as text.
+    /// The returned rows, with every value as text.
     pub rows: Vec<Vec<Option<String>>>,
     /// When the statement was sent, in microseconds since the Unix epoch.
     pub sent_us: i64,
-    /// When the answer was read.
+    /// When the reply was read, in microseconds since the Unix epoch.
     pub answered_us: i64,
 }
 
-/// What the store answered during a step, and what was changed.
+/// The reply and the row changes that one step of a test schedule produced.
 #[derive(Debug, Default)]
 pub struct Observation {
-    /// The answer, if the step read one.
+    /// The statement's reply, if this step read one.
     pub answer: Option<Answer>,
     /// Changes that were committed during the step.
     pub changes: Vec<Change>,
-    /// The session of [`Step::Settle`] waits for a lock.
+    /// Whether a [`Step::Settle`] found its session blocked on a lock.
     pub is_blocked: bool,
     /// The rows of the exercise's main table, if the grader may have changed them.
     pub state: Option<Vec<RowMap>>,
@@ -77,21 +78,21 @@ pub struct Observation {
 
 /// Decides whether each step of a schedule followed the exercise's rules.
 pub trait Judge: Send {
-    /// Called after each step, in order.
+    /// Checks one step against the exercise's rules. Called after each step, in order.
     fn check(&mut self, step: &Step, seen: &Observation) -> Result<(), Violation>;
 }
 
 struct Open {
     wire: Wire,
-    /// The schedule has begun a transaction and not ended it.
+    /// Whether the test schedule has an open transaction in this session.
     in_transaction: bool,
-    /// When the current statement was sent. `None`: no statement is running.
+    /// When the pending statement was sent, or `None` if the session is idle.
     sent_us: Option<i64>,
     /// The processor time of the session's backend when the current statement was sent.
     cpu_time: Option<CpuTime>,
     /// The value of [`Play::waited`] when the current statement was sent.
     waited: Duration,
-    /// The current statement stops at a gate.
+    /// Whether the grader has closed a gate to pause the pending statement midway.
     is_gated: bool,
 }
 
@@ -101,13 +102,13 @@ struct Play<'a> {
     submission: &'a str,
     evidence: &'a mut Evidence,
     sessions: BTreeMap<Session, Open>,
-    /// The rows as the event log has them, by table and key.
+    /// The last logged version of each row, keyed by table and row key.
     logged: BTreeMap<(String, String), RowMap>,
     /// The total time spent in the schedule's own wait steps.
     waited: Duration,
 }
 
-/// Plays a schedule until its end, or until a step fails.
+/// Runs a test schedule, stopping at the first step that fails.
 pub async fn play(
     sandbox: &mut Sandbox,
     tables: &Tables,
@@ -269,7 +270,7 @@ impl Play<'_> {
         (open.cpu_time, open.waited) = (CpuTime::of(open.wire.pid()), waited);
         open.wire.send(submission, &bound).await;
         if gate.is_some() {
-            // Wait until the statement is at the gate, or is answered without reaching the gate.
+            // Wait until the statement either blocks at the gate or completes without reaching it.
             self.settle(session).await?;
         }
         Ok(())
@@ -284,7 +285,7 @@ impl Play<'_> {
         self.admin(&format!("delete from gate.closed where pid = {pid}; select pg_advisory_unlock({pid})")).await
     }
 
-    /// Waits until the session's statement is blocked by a lock or answered. Returns whether it is blocked.
+    /// Waits until the session's statement completes or blocks on a lock. Returns `true` if it is blocked.
     async fn settle(&mut self, session: Session) -> Result<bool, Stop> {
         let until = Instant::now() + DEADLINE;
         loop {
@@ -330,7 +331,7 @@ impl Play<'_> {
         }
     }
 
-    /// Reads the response to the session's statement. A session that does not respond in time is ended.
+    /// Reads the response to the session's statement. Terminates the session on timeout.
     async fn response(&mut self, session: Session) -> Result<Response, Stop> {
         let open = self.open(session).await?;
         match timeout(DEADLINE, open.wire.response()).await {
@@ -366,7 +367,7 @@ impl Play<'_> {
         })
     }
 
-    /// The store's error message, with its position in the learner's text.
+    /// Converts a Postgres error to a message for the learner, with the line and column in the submission.
     fn mistake(&self, error: ServerError, session: Session) -> Stop {
         let place = error.position.map(|position| place(self.submission, position));
         let timed_out = TIMED_OUT.contains(&error.code.as_str());
@@ -463,7 +464,7 @@ pub fn plain_text(value: &Value) -> String {
     value.as_str().map_or_else(|| value.to_string(), str::to_owned)
 }
 
-/// A parameter as Postgres takes it. `now_us` is the wall clock in microseconds since the Unix epoch.
+/// Converts an argument to a typed Postgres parameter. `now_us` is the wall clock in microseconds since the Unix epoch.
 fn bound(arg: &Arg, now_us: i64) -> Bound {
     match arg {
         Arg::Text(text) => Bound { oid: TEXT, text: text.clone() },
@@ -478,8 +479,8 @@ fn bound(arg: &Arg, now_us: i64) -> Bound {
 
 /// The value for Postgres' setting `TimeZone`.
 ///
-/// `summer time ends in 20 min` (or `in -20 min`) is translated into a POSIX time zone in which one hour of summer time
-/// ends then. Every other name is passed on.
+/// `summer time ends in 20 min` (or `in -20 min`) is translated into a POSIX time zone whose clocks go back one hour at
+/// that time. Any other name is returned unchanged.
 fn time_zone(name: &str) -> String {
     let ends =
         name.strip_prefix("summer time ends in ").and_then(|rest| rest.strip_suffix(" min")?.parse::<i32>().ok());
@@ -517,7 +518,7 @@ fn reply(response: &Response) -> Reply {
     }
 }
 
-/// Line and column of a character, both from 1.
+/// Converts a character position in `text` to a line and column. All three are 1-based.
 fn place(text: &str, position: usize) -> (u32, u32) {
     let before: String = text.chars().take(position.saturating_sub(1)).collect();
     let line = before.matches('\n').count() + 1;

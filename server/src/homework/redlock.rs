@@ -1,8 +1,8 @@
-//! Grades exercise `redlock`. The answer is checked by properties, so that a busy machine cannot change the result.
+//! Grades exercise `redlock` with property checks, so that a busy machine cannot change the result.
 //!
-//! If a run can show why an answer failed, the matching scenario is played on five real nodes, and its event log is
-//! attached to the failure. An answer that passes is also applied to the numbers of a real run, in which a replica was
-//! paused while it acquired the lock.
+//! If a scenario can demonstrate a failure, it runs on five real nodes and its event log is attached to the result. A
+//! passing submission is also evaluated on the votes and elapsed time of a real run, in which a replica pauses while
+//! acquiring the lock.
 
 use std::sync::Arc;
 
@@ -16,11 +16,11 @@ use super::cli::commented;
 use crate::lab::Lab;
 use crate::run::runner::{Finished, Outcome, run};
 
-/// How often a run is tried.
+/// The maximum number of times that a scenario is run to get the expected result.
 const MAX_TRIES: usize = 3;
 /// The lease in the scenarios.
 const LEASE_MS: u64 = 1500;
-/// The longest node timeout that is played. A longer timeout would only make the run longer.
+/// Caps the learner's node timeout in real runs. A longer timeout would only make the run slower.
 const MAX_NODE_TIMEOUT_MS: u64 = 5000;
 
 pub(super) async fn grade(lab: &Lab, text: &str) -> Graded {
@@ -39,7 +39,7 @@ pub(super) async fn grade(lab: &Lab, text: &str) -> Graded {
     }
 }
 
-/// Attaches a run that shows the failure, if there is a scenario for it.
+/// Attaches a real run that demonstrates the failure, if a matching scenario exists.
 async fn with_run(lab: &Lab, failure: Failure, answer: &Answer) -> Failure {
     let is_slot_missed = |verdict: &Verdict| !verdict.missed_slots.is_empty();
     let has_overlap = |verdict: &Verdict| verdict.overlaps.iter().any(|found| found.certain);
@@ -47,12 +47,12 @@ async fn with_run(lab: &Lab, failure: Failure, answer: &Answer) -> Failure {
     let (file, strategy, is_shown): (_, _, &(dyn Fn(&Verdict) -> bool + Sync)) = match failure.schedule.as_str() {
         "one node dead" => (NODE_DEAD, "redlock", &is_slot_missed),
         "slow nodes" => (NODES_SLOW, "redlock", &is_slot_missed),
-        // The broken variant ignores the elapsed time, as this answer does.
+        // This broken variant ignores the elapsed time, just as the submission does.
         "validity" | "acquired" if trusts_expired_keys() => (PAUSED_ASKING, "redlock/elapsed-unchecked", &has_overlap),
         _ => return failure,
     };
     let timeout_ms = u64::try_from(answer.node_timeout_ms).unwrap_or(1).clamp(1, MAX_NODE_TIMEOUT_MS);
-    // The run may not show the failure, because the property covers the worst case.
+    // A real run may not reproduce the failure, because the property check assumes the worst case.
     let Some((scenario, finished)) = play(lab, file, strategy, timeout_ms, is_shown).await else { return failure };
     let overlap = finished.verdict.overlaps.iter().find(|found| found.certain);
     let overlap_event = overlap.and_then(|found| found.events.last().copied());
@@ -62,7 +62,7 @@ async fn with_run(lab: &Lab, failure: Failure, answer: &Answer) -> Failure {
 }
 
 /// Runs a scenario, and retries until a run has the expected result. `None` if no run does. Retries are needed on a
-/// busy machine, where a run may not finish, or a replica may read a late answer before it notices its timeout.
+/// busy machine, where a run may not finish, or a replica may read a late reply before it notices its timeout.
 async fn play(
     lab: &Lab,
     file: &str,
@@ -96,8 +96,8 @@ async fn play(
     None
 }
 
-/// Applies the answer to the numbers of a real run in which acquiring the lock took longer than the lease. Returns a
-/// sentence for the learner.
+/// Evaluates the submission on the votes and elapsed time of a real run in which acquiring the lock outlasted the
+/// lease. Returns a summary for the learner.
 async fn check_against_pause(lab: &Lab, answer: &Answer) -> Result<String, Box<Failure>> {
     let not_played = "The run on real nodes, with a replica that is paused while it acquires the lock, did not finish.";
     let Some((scenario, finished)) = play(lab, PAUSED_ASKING, "redlock", MAX_NODE_TIMEOUT_MS, &|_| true).await else {
@@ -123,7 +123,7 @@ async fn check_against_pause(lab: &Lab, answer: &Answer) -> Result<String, Box<F
     Ok(format!("{numbers} while it asked them: not acquired."))
 }
 
-/// A's first try: the number of nodes that granted the lock, and how long the try took, in milliseconds.
+/// Returns how many nodes granted the lock on replica A's first try, and that try's duration in milliseconds.
 fn first_try(events: &[Arc<Event>]) -> Option<(i64, i64)> {
     let by_a = || events.iter().filter(|event| event.replica() == Some("A"));
     let is_acquire =

@@ -1,5 +1,5 @@
-//! Judges answers to exercise `release`. The model knows all keys with their tokens and expiries. A release must delete
-//! its own key and change nothing else.
+//! Judges submissions to exercise `release`. The model knows all keys with their tokens and expiries. A release must
+//! delete its own key and change nothing else.
 
 use super::play_lua::{Judge, Keys, Observation};
 use super::sandbox::resp::Response;
@@ -9,7 +9,7 @@ use locks::homework::schedule::{Arg, Step, escape};
 #[derive(Default)]
 pub struct Model {
     keys: Keys,
-    /// The release that is running: its key, its token, and whether it has freed its own lock.
+    /// The key and token of the pending release. The flag becomes true once the release has deleted its own lock.
     pending: Option<(Vec<u8>, Vec<u8>, bool)>,
 }
 
@@ -40,7 +40,7 @@ impl Model {
         self.pending = Some((args.next().unwrap_or_default(), args.next().unwrap_or_default(), false));
     }
 
-    /// Checks a release that has run to its end, or up to a gate.
+    /// Checks the keys after the learner's release code has finished or paused between two scripts.
     fn release(&mut self, seen: &Observation, is_finished: bool) -> Result<(), Violation> {
         let Some((key, token, freed)) = &mut self.pending else { return Ok(()) };
         let is_own = self.keys.get(key).is_some_and(|(value, _)| value == token);
@@ -75,8 +75,8 @@ impl Model {
             let observed = || self.describe(seen, name);
             let unchanged = format!("{} still holds {}", escape(name), escape(value));
             match seen.keys.get(name) {
-                // The key expired instead of being deleted. This is reported separately from `freed`, so that the
-                // result does not depend on how soon the keys were read.
+                // The key expired instead of being deleted. Report rule `lease` rather than `freed`, so that the result
+                // does not depend on how soon the keys were read.
                 None if seen.has_expired => return Err(Violation::new("lease", unchanged, "the key expired")),
                 None => return Err(Violation::new("freed", unchanged, observed())),
                 Some((now, _)) if now != value && is_own => {
@@ -116,7 +116,7 @@ impl Model {
     }
 }
 
-/// `None`: the key does not expire.
+/// Whether the expiry `now` is later than the expiry `before`. `None` means that the key never expires.
 fn lasts_longer(now: Option<i64>, before: Option<i64>) -> bool {
     before.is_some_and(|before| now.is_none_or(|now| now > before))
 }

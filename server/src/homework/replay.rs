@@ -1,5 +1,5 @@
-//! Plays a schedule of homework from a scenario file (`aegis run`), in the same sandbox and with the same model as
-//! grading. The result has the same form as that of any other run.
+//! Replays a homework test schedule from a scenario file, for `aegis run`. Uses the same sandbox and checks as grading,
+//! and reports the result like any other run.
 
 use std::sync::Arc;
 
@@ -18,7 +18,7 @@ use crate::lab::Lab;
 use crate::run::export::judged;
 use crate::run::runner::{Finished, Outcome, not_started, run_cancellable};
 
-/// Runs a scenario of any kind: a schedule of an exercise in a sandbox, everything else as a run of the lab.
+/// Runs any scenario. Homework scenarios run in a sandbox, and all others run in an arena.
 pub fn run_scenario<'a>(
     lab: &'a Lab,
     scenario: &'a Scenario,
@@ -45,7 +45,7 @@ async fn replay(lab: &Lab, scenario: &Scenario, homework: &scenario::Homework) -
     Finished { scenario: scenario.clone(), outcome, verdict: judged(&events), checks, events }
 }
 
-/// `Err`: why the scenario is invalid.
+/// Extracts the exercise and test schedule from a homework scenario. The error explains why the scenario is invalid.
 fn read_schedule(scenario: &Scenario, homework: &scenario::Homework) -> Result<(&'static Exercise, Schedule), String> {
     let exercise = exercise(&homework.exercise).ok_or("there is no such exercise")?;
     decode(exercise, homework.answer.as_bytes()).map_err(|mistake| mistake.message)?;
@@ -57,7 +57,7 @@ fn read_schedule(scenario: &Scenario, homework: &scenario::Homework) -> Result<(
     Ok((exercise, Schedule { name: homework.schedule.clone(), title: scenario.title.clone(), steps }))
 }
 
-/// The result, and the event log if no rule was broken.
+/// Grades a submission on one test schedule. Also returns the event log if the submission passes.
 async fn grade(
     lab: &Lab,
     exercise: &'static Exercise,

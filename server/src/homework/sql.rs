@@ -1,4 +1,4 @@
-//! Grades a SQL statement: plays the schedules of its exercise in order until one fails.
+//! Grades the learner's SQL statement. Runs the exercise's test schedules in order until one fails.
 
 use std::time::Duration;
 
@@ -15,21 +15,22 @@ use super::stop::Stop;
 use crate::error::LabError;
 use crate::lab::Lab;
 
-/// A schedule is played again if a statement took longer than this. Short schedules test a certain moment, such as a
-/// lease that is about to expire. A busy machine may miss that moment, and a wrong answer would pass.
+/// A short test schedule is retried if a statement takes longer than this. Such schedules target an exact moment, such
+/// as just before a lease expires. A busy machine may miss that moment and let a wrong submission pass.
 const PROMPT: Duration = Duration::from_millis(40);
 const MAX_TRIES: u32 = 5;
-/// Schedules with more steps are random series, which do not depend on exact times.
+/// The maximum length of a timing-sensitive test schedule. Longer schedules are random and do not depend on exact
+/// timing.
 const MAX_SHORT_STEPS: usize = 12;
 
-/// A SQL exercise with the model that judges its answers.
+/// A SQL exercise and the model that judges its submissions.
 pub struct Task {
     pub sql: &'static SqlExercise,
     /// Creates a model in its initial state.
     pub model: fn() -> Box<dyn Judge>,
 }
 
-/// Plays all schedules of the exercise with the learner's statement.
+/// Runs the learner's statement through all test schedules of the exercise.
 pub async fn grade(lab: &Lab, workshop: &Workshop, task: &Task, text: &str) -> Result<Graded, LabError> {
     let watch = Watch::default();
     let mut sandbox = Sandbox::open(lab, workshop, task.sql.tables.schema).await?;
@@ -41,7 +42,7 @@ pub async fn grade(lab: &Lab, workshop: &Workshop, task: &Task, text: &str) -> R
     }
 }
 
-/// Plays one schedule. If no rule was broken, the event log is returned, too.
+/// Grades the learner's statement on one test schedule. Also returns the event log if the statement passes.
 pub async fn grade_schedule(
     lab: &Lab,
     workshop: &Workshop,
@@ -61,7 +62,7 @@ pub async fn grade_schedule(
     })
 }
 
-/// `Err`: the schedule in which the server crashed.
+/// Runs the test schedules until one fails. If Postgres crashes, returns the current schedule as `Err`.
 async fn play_all(sandbox: &mut Sandbox, task: &Task, text: &str, watch: &Watch) -> Result<Graded, Schedule> {
     let schedules = (task.sql.schedules)();
     let count = schedules.len() as u32;
@@ -74,7 +75,7 @@ async fn play_all(sandbox: &mut Sandbox, task: &Task, text: &str, watch: &Watch)
     Ok(Graded::passed(count))
 }
 
-/// Plays a schedule, and repeats it if the machine was too slow for it. See [`PROMPT`].
+/// Runs a test schedule, and retries if a slow statement may have spoiled the timing. See [`PROMPT`].
 async fn play_promptly(
     sandbox: &mut Sandbox,
     task: &Task,
@@ -106,8 +107,8 @@ async fn play_once(
     (played, evidence)
 }
 
-/// The result after the server crashed or lost its sessions. If the model answer survives the same schedule on a new
-/// server, the learner's statement was the cause.
+/// Decides whether the learner's statement crashed Postgres or closed its sessions. The statement is blamed if the
+/// reference solution passes the same test schedule on a fresh server.
 async fn blame_for_crash(lab: &Lab, workshop: &Workshop, task: &Task, schedule: &Schedule) -> Result<Graded, LabError> {
     let mut sandbox = Sandbox::open(lab, workshop, task.sql.tables.schema).await?;
     let (played, _) = play_promptly(&mut sandbox, task, task.sql.exercise.model, schedule, &Watch::default()).await;
@@ -124,7 +125,7 @@ async fn blame_for_crash(lab: &Lab, workshop: &Workshop, task: &Task, schedule: 
     })
 }
 
-/// A row of an answer in words.
+/// Formats a result row for a message to the learner.
 pub(super) fn row_in_words(row: &[Option<String>]) -> String {
     match row {
         [] => "a row without columns".to_owned(),

@@ -1,10 +1,10 @@
-//! The reasons why a schedule can stop early.
+//! The reasons why a homework test schedule can stop early.
 
 use locks::homework::Mistake;
 
 use crate::error::LabError;
 
-/// The answer broke a rule of the exercise.
+/// A rule of the exercise that the submission broke.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Violation {
     /// The exercise's own name for the rule. The rule and the schedule determine which explanation the learner reads.
@@ -22,11 +22,11 @@ impl Violation {
 #[derive(Debug)]
 pub enum Stop {
     Violated(Violation),
-    /// The answer could not be run.
+    /// The submitted code could not be run.
     Mistake(Mistake),
-    /// The store ended while the answer was running.
+    /// The store crashed while the submitted code was running.
     Crashed,
-    /// The lab failed, for this reason.
+    /// An internal error of the lab, with its message.
     Lab(String),
 }
 

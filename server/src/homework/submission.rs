@@ -7,10 +7,10 @@ use locks::homework::{Exercise, Graded};
 use crate::lab::Lab;
 use crate::run::store::{RunStore, RunStoreError};
 
-/// Stores a submission, and returns its id and the result as it is stored.
+/// Stores a submission, and returns its id and the stored grading result.
 ///
-/// The event log of a failed schedule becomes a run of the learner, which can be opened and replayed like any other.
-/// The stored result contains the run's id instead of the log.
+/// The event log of a failed test schedule is saved as one of the learner's runs, which can be opened and replayed like
+/// any other. The stored result contains the run's id instead of the log.
 pub async fn store_submission(
     lab: &Lab,
     run_store: &RunStore,

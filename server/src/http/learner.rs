@@ -8,7 +8,7 @@ use axum::response::Response;
 use std::convert::Infallible;
 
 const COOKIE: &str = "aegis_learner";
-/// One year.
+/// The cookie's lifetime: one year.
 const COOKIE_AGE_S: u32 = 31_536_000;
 
 /// The learner who sent the request.

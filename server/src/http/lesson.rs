@@ -39,7 +39,7 @@ use crate::lesson::TutorError;
 use crate::lesson::progress;
 use crate::text;
 
-/// The rate limit for buttons from one IP address.
+/// The rate limit for the lesson's `POST` requests, per IP address.
 const PER_SECOND: u64 = 10;
 const BURST: u32 = 40;
 
@@ -161,7 +161,7 @@ fn wants_json(headers: &HeaderMap) -> bool {
     headers.get(header::ACCEPT).is_some_and(|accept| accept == "application/json")
 }
 
-/// Handle a button of a step.
+/// Handles a form posted from a lesson step.
 async fn press(
     State(app): State<App>,
     Path(step): Path<String>,
@@ -182,7 +182,7 @@ async fn press(
     }
 }
 
-/// The response to the button `save`: the learner's scenario as a file, even if it is invalid.
+/// If the learner pressed `save`, returns their scenario as a download. The scenario is not validated.
 fn saved_file(fields: &[(String, String)]) -> Option<Response> {
     let value = |name: &str| fields.iter().find(|(other, _)| other == name).map(|(_, value)| value.as_str());
     let script = value("save").and(value("script"))?;
@@ -194,7 +194,7 @@ fn saved_file(fields: &[(String, String)]) -> Option<Response> {
     Some((headers, script.replace("\r\n", "\n")).into_response())
 }
 
-/// Does what a form asks for. A form can contain a prediction together with the run to open.
+/// Performs the action that a lesson form requests. One form may both submit a prediction and open a run.
 async fn run_form(app: &App, learner: &str, step: &str, fields: &[(String, String)]) -> Result<(), TutorError> {
     let (tutor, step) = (&app.tutor, find_step(step)?);
     let field = |name: &str| fields.iter().find(|(other, _)| other == name).map(|(_, value)| value.as_str());

@@ -44,7 +44,7 @@ pub(super) fn too_many(error: GovernorError) -> Response {
     }
 }
 
-/// Run one action. Responds when it is done, with the number of its step.
+/// Runs one action in a live session. Responds after the action completes, with its step number in the scenario.
 async fn act(
     State(app): State<App>,
     Path(id): Path<String>,
@@ -63,8 +63,8 @@ async fn act(
     Ok((StatusCode::ACCEPTED, Json(json!({ "step": step }))))
 }
 
-/// Undo the last decision. Responds when the previous state is restored, with the undone decision, the number of
-/// decisions that are left, and the time that the undo took.
+/// Undoes the learner's last decision in a step-by-step session, and waits until the previous state is restored. The
+/// response has the undone decision, the number of remaining decisions, and the elapsed time.
 async fn back(
     State(app): State<App>,
     Path(id): Path<String>,
@@ -83,7 +83,7 @@ async fn back(
 /// Why an action is not allowed in a live session, or `None` if it is allowed.
 pub(super) fn only_in_files(action: &Action) -> Option<&'static str> {
     match action {
-        Action::Sql(_) | Action::Redis { .. } => Some("Statements to the stores are only allowed in scenario files."),
+        Action::Sql(_) | Action::Redis { .. } => Some("SQL and Redis commands are only allowed in scenario files."),
         Action::Advance(Advance { limit_ms, .. }) | Action::Chaos { limit_ms, .. } if *limit_ms > MAX_LIMIT_MS => {
             Some("A live session waits at most 25 s. Use a `limit_ms` of 25000 or less.")
         }
@@ -101,7 +101,7 @@ impl From<ActError> for ApiError {
             ActError::BadValue(_) | ActError::NotSupported { .. } | ActError::NotApplicable(_) => {
                 ApiError::Bad(error.to_string())
             }
-            // A store has crashed. The message says what to do.
+            // Pass this error on to the learner, because its message explains how to recover from the crash.
             ActError::StoreCrashed { .. } => ApiError::Conflict(error.to_string()),
             _ if error.whose() == Whose::Lab => ApiError::lab(error),
             _ => ApiError::Conflict(error.to_string()),

@@ -1,5 +1,5 @@
-//! The matrix page and its JSON API, which have the same functions. The page is one HTML form, so it works without
-//! JavaScript.
+//! Handlers for the matrix page and its JSON API. Both offer the same operations. The page is one HTML form, so it
+//! works without JavaScript.
 //!
 //! | route | purpose |
 //! |---|---|
@@ -65,7 +65,7 @@ struct Params {
     cell: Option<String>,
     race: Option<String>,
     strategy: Option<String>,
-    /// For exports: `markdown` or `json`.
+    /// The export format: `markdown` or `json`.
     form: Option<String>,
 }
 
@@ -93,7 +93,7 @@ fn cell(text: &str) -> Result<CellName, ApiError> {
     Ok(name)
 }
 
-/// Check the name of a strategy. Mutants have no column in the matrix.
+/// Checks that `name` is a known strategy. Variants are rejected, because they have no column in the matrix.
 fn check_strategy(name: &str) -> Result<(), ApiError> {
     if strategy::info(name).is_some() {
         return Ok(());
@@ -137,7 +137,7 @@ async fn page_data(
     Ok(Json(app.board.page(&learner.0, params.place()?).await?))
 }
 
-/// What a button or an API request asks for.
+/// An operation on the matrix, requested by a form or through the API.
 enum Command {
     Predict { cell: CellName, covered: bool },
     Run(Target),
@@ -153,7 +153,7 @@ enum Target {
     Race(String),
 }
 
-/// Handle a button of a page that is not hydrated.
+/// Handles a plain form post from the matrix page, sent before hydration or without JavaScript.
 async fn press(
     State(app): State<App>,
     Query(params): Query<Params>,
@@ -171,7 +171,7 @@ async fn press(
     }
 }
 
-/// Handle a button of the hydrated page.
+/// Handles a button press that the hydrated matrix page sends in the background.
 async fn press_in_background(
     State(app): State<App>,
     Query(params): Query<Params>,

@@ -94,7 +94,7 @@ pub struct App {
 }
 
 fn router(app: App) -> Router {
-    // Serve files from the site's folder, and the page "not found" for every path that is neither a file nor a route.
+    // Serve static files for paths that match no route. If no file matches either, render the 404 page.
     let site = ServeDir::new(&app.site)
         .append_index_html_on_directories(false)
         .precompressed_br()
@@ -113,7 +113,7 @@ fn router(app: App) -> Router {
         .merge(pages::router())
         .layer(CompressionLayer::new().compress_when(compressible))
         .layer(TimeoutLayer::with_status_code(StatusCode::SERVICE_UNAVAILABLE, REQUEST_LIMIT));
-    // Grading may take longer, because it runs many schedules, and in some of them a lease has to expire.
+    // Grading gets a longer timeout. It runs many test schedules, and some wait for a lease to expire.
     let graded = homework::router()
         .layer(CompressionLayer::new())
         .layer(TimeoutLayer::with_status_code(StatusCode::SERVICE_UNAVAILABLE, GRADING_LIMIT));

@@ -31,12 +31,12 @@ impl Names {
                 names.push(own);
             }
         }
-        // An empty variable results in one empty name.
+        // Skip empty names: an empty `AEGIS_ALLOWED_HOSTS` parses as one empty string.
         names.extend(further.iter().filter(|name| !name.is_empty()).cloned());
         Names(names)
     }
 
-    /// Is this authority (`host` or `host:port`) accepted?
+    /// Whether `authority` (`host` or `host:port`) names an accepted host.
     fn contains(&self, authority: &str) -> bool {
         let host = host_of(authority).to_ascii_lowercase();
         self.0.contains(&host)
@@ -49,8 +49,8 @@ impl std::fmt::Display for Names {
     }
 }
 
-/// The addresses at which others reach a server that listens on `listen`. With 0.0.0.0 or `::`, these are all addresses
-/// of this machine that other machines can use.
+/// Returns the addresses at which clients can reach a server bound to `listen`. The wildcards `0.0.0.0` and `::` expand
+/// to this machine's externally usable addresses.
 pub fn listening_on(listen: IpAddr) -> Vec<IpAddr> {
     if !listen.is_unspecified() {
         return vec![listen];
@@ -70,7 +70,7 @@ fn is_link_local(address: IpAddr) -> bool {
     matches!(address, IpAddr::V6(v6) if v6.is_unicast_link_local())
 }
 
-/// An address as in a URL: IPv6 addresses have brackets.
+/// Formats an IP address for a URL, with brackets around IPv6 addresses.
 pub fn in_url(address: IpAddr) -> String {
     match address {
         IpAddr::V4(v4) => v4.to_string(),
@@ -90,8 +90,8 @@ fn is_port(text: &str) -> bool {
     text.bytes().all(|b| b.is_ascii_digit()) && text.parse::<u16>().is_ok()
 }
 
-/// Parse a name of `AEGIS_ALLOWED_HOSTS`: a host name or an IPv6 address in brackets, without scheme and port, or an
-/// empty string.
+/// Parses one entry of `AEGIS_ALLOWED_HOSTS`. Accepts a host name, a bracketed IPv6 address, or an empty string.
+/// Rejects a scheme or port.
 pub fn host_name(text: &str) -> Result<String, String> {
     let name = text.trim().to_ascii_lowercase();
     let bare = name.strip_prefix('[').and_then(|name| name.strip_suffix(']'));
@@ -101,13 +101,13 @@ pub fn host_name(text: &str) -> Result<String, String> {
     };
     match is_valid {
         true => Ok(name),
-        false => Err("write only the host name, such as lab.example or [::1], without http:// and port".to_owned()),
+        false => Err("write only the host name, such as lab.example or [::1], without a scheme or port".to_owned()),
     }
 }
 
 /// Why a request is refused, or `None` if it is allowed.
 fn refusal(names: &Names, method: &Method, uri: &Uri, headers: &HeaderMap) -> Option<Cow<'static, str>> {
-    // No browser sends these headers twice or with non-ASCII characters.
+    // Reject a header that is repeated or not ASCII. Browsers never send the checked headers that way.
     let single = |name: &str| {
         let mut values = headers.get_all(name).iter();
         match (values.next(), values.next()) {
@@ -139,8 +139,8 @@ fn refusal(names: &Names, method: &Method, uri: &Uri, headers: &HeaderMap) -> Op
     }
     let changes = !matches!(*method, Method::GET | Method::HEAD | Method::OPTIONS);
     let ours = matches!(site, None | Some("same-origin" | "none"));
-    // Links from other sites may lead here. Requests that other pages make on their own, for example for images, are
-    // refused, because opening `/lab` starts processes.
+    // Allow a user to follow a link from another site. Refuse other cross-site requests, such as image loads, because
+    // opening `/lab` starts processes.
     let follows_link = headers.get("sec-fetch-mode").is_some_and(|mode| mode == "navigate")
         && headers.get("sec-fetch-dest").is_some_and(|dest| dest == "document");
     if !ours && (changes || !follows_link) {

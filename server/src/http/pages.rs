@@ -38,7 +38,7 @@ pub fn router() -> Router<App> {
         .route("/runs/{id}", get(run))
 }
 
-/// The page for unknown addresses.
+/// Returns the handler that renders the 404 page.
 pub fn fallback(app: &App) -> MethodRouter {
     get(async || answer(StatusCode::NOT_FOUND, Page::Missing)).with_state(app.clone())
 }
@@ -59,12 +59,12 @@ async fn lab(State(app): State<App>, learner: Learner) -> Response {
 
 #[derive(Deserialize)]
 struct SessionForm {
-    /// Step by step: every replica waits at each gate.
+    /// Whether the session runs step by step, with every replica waiting at each gate.
     gated: bool,
 }
 
 /// Switch between a session that runs continuously and one that the learner steps through. The new session keeps
-/// strategy, guard, handler and sink. The old one is stored.
+/// strategy, guard, handler and sink. The old session is saved as a run.
 async fn change_session(State(app): State<App>, learner: Learner, Form(form): Form<SessionForm>) -> Response {
     // Use a separate task, so that the old session is closed completely even if the client disconnects.
     let change = tokio::spawn(async move { set_gated(&app, &learner, form.gated).await });
@@ -94,7 +94,7 @@ async fn set_gated(app: &App, learner: &Learner, gated: bool) -> Result<(), ApiE
     Ok(())
 }
 
-/// A list of moves as it appears in an address.
+/// The set-up and moves of a step-by-step session, as encoded in a URL.
 #[derive(Deserialize)]
 struct Moves {
     /// The set-up in the syntax of scenario files.
@@ -114,7 +114,7 @@ impl Moves {
     }
 }
 
-/// Show the moves before they are played, because playing them ends the current session.
+/// Shows a confirmation page that lists the moves, because replaying them ends the learner's current session.
 async fn moves(Query(query): Query<Moves>) -> Response {
     match query.read() {
         Ok((_, actions)) => {
@@ -125,7 +125,7 @@ async fn moves(Query(query): Query<Moves>) -> Response {
     }
 }
 
-/// Play the moves in a new session of the learner. The old one is stored.
+/// Replays the moves in a new live session. The learner's previous session is saved as a run.
 async fn play_moves(State(app): State<App>, learner: Learner, Form(form): Form<Moves>) -> Response {
     let (setup, actions) = match form.read() {
         Ok(read) => read,
@@ -158,7 +158,7 @@ async fn run(State(app): State<App>, Path(id): Path<String>, learner: Learner) -
     }
 }
 
-/// Compare two runs. If the address names only one, show a list to choose the other from.
+/// Compares two runs. If the URL names only one run, shows a list from which to pick the second.
 async fn compare(State(app): State<App>, Query(query): Query<Vec<(String, String)>>, learner: Learner) -> Response {
     let ids: Vec<String> = query.into_iter().filter(|(name, _)| name == "run").map(|(_, id)| id).collect();
     let shown = async {

@@ -77,10 +77,10 @@ impl From<RunStoreError> for ApiError {
     }
 }
 
-/// The content type of a problem detail.
+/// The content type of an RFC 9457 error response.
 pub(super) const PROBLEM: &str = "application/problem+json";
 
-/// The maximum length of a detail, in characters.
+/// The maximum length of an error response's `detail` field, in characters.
 const MAX_DETAIL: usize = 2000;
 
 #[derive(Serialize)]
@@ -99,7 +99,7 @@ impl IntoResponse for ApiError {
     }
 }
 
-/// Shorten a detail that quotes very long input.
+/// Truncates an error message to `MAX_DETAIL` characters, because it may quote very long input.
 fn shortened(detail: String) -> String {
     match detail.char_indices().nth(MAX_DETAIL) {
         Some((end, _)) => format!("{} ...", &detail[..end]),

@@ -14,7 +14,7 @@ pub type RedisSetNx = LeaseMachine<SetNxCommands>;
 pub struct SetNxCommands {
     mutant: Option<&'static str>,
     host: Token,
-    /// How long `WAIT` may block. It must answer before the command's own timeout expires.
+    /// How long `WAIT` may block. This is shorter than the command timeout, so that Redis replies in time.
     wait_ms: u64,
 }
 

@@ -1,5 +1,5 @@
-//! What `redis-set-nx` adds to the shared lease state machine: minted epochs, confirmations, and the defects of its
-//! variants on the model of a node. The tests of `lease` cover the rest.
+//! Tests the parts of `redis-set-nx` that other lease strategies lack: minting epochs, confirming grants, and its
+//! broken variants. The tests in `lease` cover the shared state machine.
 
 use crate::strategy::redis_keys::{KeyLockCommand, KeyLockModel};
 use crate::strategy::redis_set_nx::RedisSetNx;
@@ -14,7 +14,7 @@ fn guarded() -> FakeDriver<RedisSetNx> {
     FakeDriver::new(&Setup { strategy: "redis-set-nx".into(), guard, ..Setup::default() }, None)
 }
 
-/// For each token, the first command called `name` that an attempt with this token sends.
+/// Runs one attempt per token, and returns the first command called `name` from each attempt.
 fn commands(mutant: Option<&'static str>, tokens: &[&str], name: &str) -> Vec<KeyLockCommand> {
     let one = |token: &&str| {
         let mut driver = new_driver(mutant);
@@ -85,7 +85,7 @@ fn overtaken_attempt_retries_with_a_new_epoch_and_a_new_token() {
     assert_eq!(short(&driver.reply(rows(1)))[0][..11], *"enter until");
 }
 
-/// Let a newer epoch overtake the current try, and start the next try.
+/// Fails the current try as if another replica had published a newer epoch, then starts the retry.
 fn overtake(driver: &mut FakeDriver<RedisSetNx>) {
     driver.reply(granted(7));
     driver.reply(ok());
@@ -94,7 +94,7 @@ fn overtake(driver: &mut FakeDriver<RedisSetNx>) {
     driver.next_tick();
 }
 
-/// The second try finds the lock busy. Without a waiting time, the attempt then ends.
+/// The retry finds the lock busy. The set-up allows no waiting, so the attempt ends.
 #[test]
 fn overtaken_attempt_does_not_wait_for_a_busy_lock() {
     let mut driver = guarded();
@@ -104,7 +104,8 @@ fn overtaken_attempt_does_not_wait_for_a_busy_lock() {
     assert_eq!(short(&driver.reply(nil())), ["skipped: busy"]);
 }
 
-/// `publish` carries the epoch that was published when this one was minted, so that a late `publish` changes nothing.
+/// `publish` is a compare-and-set against the epoch that was current at minting time. A late `publish` therefore
+/// changes nothing.
 #[test]
 fn publish_names_the_epoch_that_it_may_replace() {
     let mut driver = guarded();

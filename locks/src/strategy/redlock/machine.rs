@@ -1,5 +1,5 @@
-//! `redlock` as a [`LeaseStrategy`]: which command is sent for each step, and what five nodes add to a lease's
-//! settings.
+//! Implements `redlock` as a [`LeaseStrategy`]. Defines the command for each step, the quorum, the node timeout and the
+//! margin for clock drift.
 
 use super::*;
 use crate::strategy::epochs::EpochStatement;

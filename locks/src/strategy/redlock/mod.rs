@@ -80,8 +80,8 @@ pub const INFO: Info = Info {
     about: include_str!("about.md"),
 };
 
-/// How long a restarted Redis node must not answer under this set-up, in milliseconds. Under `redlock/delayed-restart`
-/// a node that lost its memory stays offline until every lease that it may have forgotten has expired.
+/// Returns how many milliseconds a restarted Redis node must stay offline. Under `redlock/delayed-restart`, the node
+/// waits until every lease that it may have forgotten has expired.
 pub fn restart_delay_ms(setup: &Setup) -> u64 {
     let is_delayed =
         |name: &StrategyName| name.strategy == INFO.name && name.mutant.as_deref() == Some(DELAYED_RESTART);

@@ -1,4 +1,4 @@
-//! What five nodes and a quorum add to the shared lease state machine.
+//! Tests how `redlock` acquires and holds a lock on a quorum of five nodes.
 
 use crate::strategy::redis_keys::KeyLockModel;
 use crate::strategy::redlock::Redlock;
@@ -15,7 +15,7 @@ fn new_driver_with(mutant: Option<&'static str>, change: impl FnOnce(&mut Setup)
 }
 
 impl FakeDriver<Redlock> {
-    /// Answer the latest command of each node, in reverse order.
+    /// Replies to the latest command sent to each node, starting with the last node.
     fn answer_all(&mut self, replies: [Reply; 5]) -> Vec<Output<<Redlock as Strategy>::Op>> {
         self.answer_in_order([4, 3, 2, 1, 0], replies)
     }
@@ -33,7 +33,7 @@ impl FakeDriver<Redlock> {
     }
 }
 
-/// The nodes in an `Enter` output.
+/// Returns the nodes that granted the lock. The last output must be `Enter`.
 fn granting_nodes<O: Op>(out: &[Output<O>]) -> Vec<String> {
     match out.last() {
         Some(Output::Enter { nodes, .. }) => nodes.iter().map(Endpoint::to_string).collect(),

@@ -26,7 +26,7 @@ enum Session {
     Redis(MultiplexedConnection),
 }
 
-/// A contender for the lock.
+/// A baseline client that competes for the lock by replaying recorded commands.
 pub(crate) struct Bare {
     name: String,
     recorded: Recorded,
@@ -48,12 +48,12 @@ impl Bare {
         Ok(Bare { name: name.to_owned(), recorded: recorded.clone(), sessions })
     }
 
-    /// Sends these commands from now on.
+    /// Replaces the commands that later attempts replay.
     pub fn use_commands(&mut self, recorded: &Recorded) {
         self.recorded = recorded.clone();
     }
 
-    /// Makes one attempt at a slot. If the lock is busy, releases every part of it that was acquired.
+    /// Makes one attempt at a slot. If a quorum lock is busy, releases the nodes that did grant it.
     pub async fn attempt(&mut self, fire_ms: i64) -> Result<Sample, Failure> {
         let (recorded, mut commands) = (self.recorded.clone(), 0);
         let (mut acquired, began) = (true, Instant::now());
@@ -81,7 +81,7 @@ impl Bare {
         Ok(Sample { acquired: acquired.then_some(took), rest, commands })
     }
 
-    /// Sends commands at the same time. Returns whether most of them took effect.
+    /// Sends the step's commands concurrently. Returns whether a majority took effect.
     async fn step(&mut self, step: &[StoreCommand], fire_ms: i64) -> Result<bool, Failure> {
         let Bare { name, recorded, sessions } = self;
         let commands: Vec<(&StoreCommand, Vec<Param>)> = step
@@ -95,7 +95,7 @@ impl Bare {
             let key = (command.to, command.session.clone());
             return ask(sessions.get_mut(&key).ok_or("no such session")?, command, params).await;
         }
-        // Several commands at once go to different nodes.
+        // Each command of a concurrent step goes to a different node.
         let asked = sessions.iter_mut().filter_map(|(key, session)| {
             let (command, params) =
                 commands.iter().find(|(command, _)| (command.to, &command.session) == (key.0, &key.1))?;
@@ -106,7 +106,7 @@ impl Bare {
     }
 }
 
-/// Sends one command and returns whether it took effect. A Redis command without an answer in time counts as no.
+/// Sends one command and returns whether it took effect. A Redis timeout returns `false`.
 async fn ask(session: &mut Session, command: &StoreCommand, params: &[Param]) -> Result<bool, Failure> {
     let limit = Duration::from_millis(command.timeout_ms);
     match session {
@@ -135,7 +135,7 @@ async fn statement(postgres: &mut PgConnection, text: &str, params: &[Param]) ->
         }
         .map_err(|error| error.to_string())?;
     }
-    // The text comes from the strategy.
+    // `AssertSqlSafe` is correct because the SQL comes from the strategy, not from user input.
     let text = sqlx::AssertSqlSafe(text.to_owned()).into_sql_str();
     let mut results = postgres.fetch_many(sqlx::query_with(text, arguments));
     let mut affected = 0;
@@ -143,7 +143,7 @@ async fn statement(postgres: &mut PgConnection, text: &str, params: &[Param]) ->
         match result {
             Ok(Either::Left(done)) => affected += done.rows_affected(),
             Ok(Either::Right(row)) => drop::<PgRow>(row),
-            // Another contender was faster: lock not available, serialisation failure, deadlock.
+            // These SQLSTATEs mean a lost race: lock not available, serialization failure, deadlock.
             Err(sqlx::Error::Database(refused))
                 if matches!(refused.code().as_deref(), Some("55P03" | "40001" | "40P01")) =>
             {
@@ -155,7 +155,7 @@ async fn statement(postgres: &mut PgConnection, text: &str, params: &[Param]) ->
     Ok(affected > 0)
 }
 
-/// The Redis command, or the call of a loaded script.
+/// Builds the Redis command for `text`. A Lua script becomes an `EVALSHA` call.
 fn words(text: &str, params: &[Param]) -> Cmd {
     let text_of = |param: &Param| match param {
         Param::Int(n) => n.to_string(),

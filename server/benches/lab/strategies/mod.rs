@@ -1,6 +1,6 @@
-//! How much time a replica adds to the commands of its strategy. Replicas acquire and release the lock of a slot. In
-//! turns with them, the same commands are sent without a replica, under otherwise equal conditions. With one contender
-//! this shows the overhead of a replica. With more it shows what happens when all want the same lock at the same time.
+//! Measures the overhead that a replica adds to its strategy's commands. Rounds alternate between real replicas and
+//! "bare" clients, which send the same acquire and release commands directly. One contender shows the overhead alone.
+//! Several contenders show the behaviour under contention.
 
 mod bare;
 mod recorded;
@@ -23,24 +23,23 @@ use recorded::Recorded;
 use replica::Replica;
 
 const SCHEDULE: &str = "settle-invoices";
-/// Long enough that no lease expires.
+/// A lease long enough never to expire during the benchmark.
 const LEASE_MS: u64 = 60_000;
 /// Rounds that are not measured, because connections and caches are still cold.
 const WARM_UP: usize = 20;
-/// Numbers of contenders, each with the number of rounds.
+/// The `(contenders, rounds)` pairs to measure.
 const CONTENDERS: [(usize, usize); 3] = [(1, 400), (8, 60), (64, 12)];
-/// Rounds with a paused node. Few, because each takes the full timeout of the node.
+/// The number of rounds with a paused Redis node. It is small, because each round waits for the full node timeout.
 const PAUSED_ROUNDS: usize = 20;
 const LIMIT: f64 = 1.2;
 const QUORUM_LIMIT: f64 = 1.3;
 
-/// A finished attempt.
+/// The measurements of one attempt to acquire and release the lock.
 pub(crate) struct Sample {
     /// How long it took to acquire the lock. `None` if it was busy.
     acquired: Option<Duration>,
-    /// How long all later commands took.
+    /// The total time of the commands sent after the acquisition.
     rest: Duration,
-    /// The number of commands.
     commands: usize,
 }
 
@@ -116,7 +115,7 @@ fn ratio(ours: &Many, bare: &Many) -> f64 {
     ours.median().as_secs_f64() / bare.median().as_secs_f64()
 }
 
-/// The sum of many rounds.
+/// The samples accumulated over several rounds.
 #[derive(Default)]
 struct Rounds {
     whole: Many,
@@ -153,23 +152,23 @@ impl Rounds {
     }
 }
 
-/// Replicas and bare contenders for the lock of one strategy.
+/// The replicas and baseline clients that compete for a lock under one strategy.
 struct Race<'a> {
     arena: &'a Arena,
     links: Links,
     strategy: &'static str,
     replicas: Vec<Replica>,
     bare: Vec<Bare>,
-    /// The commands of the very first attempt, which also create rows that later attempts find.
+    /// The commands of the first attempt. They also create the rows that later attempts reuse.
     first: Recorded,
-    /// The commands of an ordinary attempt.
+    /// The commands of every attempt after the first.
     recorded: Recorded,
     fire_ms: i64,
 }
 
 impl<'a> Race<'a> {
     async fn start(arena: &'a Arena, strategy: &'static str) -> Result<Race<'a>, Failure> {
-        // The messages of the links are not needed.
+        // Drop the receiver: the benchmark ignores the links' traffic reports.
         let (passed, _) = mpsc::unbounded_channel();
         let upstream = |endpoint| arena.upstream(endpoint).or_else(|| arena.upstream(Endpoint::Postgres));
         let none = arena.upstream(Endpoint::Postgres).ok_or("the arena has no Postgres")?;
@@ -191,7 +190,7 @@ impl<'a> Race<'a> {
         })
     }
 
-    /// Runs rounds with this many replicas, and in turns with as many bare contenders.
+    /// Runs rounds that alternate between `contenders` replicas and the same number of baseline clients.
     async fn run(&mut self, contenders: usize, rounds: usize) -> Result<(Rounds, Rounds), Failure> {
         while self.replicas.len() < contenders {
             let name = format!("R{}", self.replicas.len() + 1);

@@ -11,9 +11,9 @@ pub(crate) type Step = Vec<StoreCommand>;
 /// The commands of an attempt that got the lock.
 #[derive(Clone, Default)]
 pub(crate) struct Recorded {
-    /// Sent before the grant.
+    /// The commands sent before the lock was granted.
     pub acquiring: Vec<Step>,
-    /// Sent after the grant.
+    /// The commands sent after the lock was granted.
     pub behind: Vec<Step>,
     token: String,
     fire_ms: i64,
@@ -51,12 +51,13 @@ impl Recorded {
         self.acquiring.iter().chain(&self.behind).flatten()
     }
 
-    /// Does the strategy ask several nodes at the same time?
+    /// Whether the strategy acquires the lock on several nodes at once.
     pub fn has_quorum(&self) -> bool {
         self.acquiring.iter().any(|step| step.len() > 1)
     }
 
-    /// Adapts a parameter to another contender and slot, and to a lock that the replicas do not use.
+    /// Rewrites a recorded parameter for another contender and slot. Also renames the lock, so that baseline clients do
+    /// not compete with replicas.
     pub fn param(&self, param: &Param, contender: &str, fire_ms: i64) -> Param {
         let Param::Text(text) = param else {
             return if *param == Param::Int(self.fire_ms) { Param::Int(fire_ms) } else { param.clone() };

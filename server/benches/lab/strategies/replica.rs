@@ -1,5 +1,5 @@
-//! Controls a replica without timers and gates whose work takes no time. Its events are read only after an attempt has
-//! ended, so that reading them does not slow the replica down.
+//! Controls a replica process for benchmarks. The replica has no timers or gates, and its handler returns at once. Its
+//! events are read only after an attempt ends, so that reading does not slow it down.
 
 use std::time::Duration;
 
@@ -20,7 +20,7 @@ use crate::Failure;
 
 /// How long the replica may take to write its next event.
 const SILENCE: Duration = Duration::from_secs(10);
-/// How long a single contender is left alone before its events are read. Much longer than an attempt takes.
+/// How long to wait before reading the events of a sole contender. An attempt takes much less time.
 const ALONE: Duration = Duration::from_millis(8);
 
 pub(crate) struct Replica {
@@ -40,7 +40,7 @@ impl Replica {
             work_ms: 0,
             sink: SinkName::Ledger,
             gated: Gated::No,
-            // Many contenders on few cores: slow is not lost.
+            // Use a long timeout, because replies are slow when many contenders share few cores.
             store_timeout_ms: 5_000,
             ..Setup::default()
         };
@@ -100,7 +100,7 @@ impl Replica {
         Ok(serde_json::from_str(&line)?)
     }
 
-    /// The events of the current attempt, up to its audit, which is the last one.
+    /// Reads the events of the current attempt. The reply to the `audit` command is the last event.
     async fn attempt(&mut self) -> Result<Vec<Line>, Failure> {
         let mut lines = Vec::new();
         loop {
@@ -114,10 +114,10 @@ impl Replica {
     }
 }
 
-/// Measures an attempt by the times of its events.
+/// Computes an attempt's durations from its event timestamps.
 fn sample(lines: &[Line]) -> Sample {
     let (mut first_us, mut acquired_us, mut rest_us, mut commands) = (None, None, 0, 0);
-    // Start and latest answer of the current step.
+    // When the current batch of commands was sent, and when its latest reply arrived.
     let mut step: Option<(u64, u64)> = None;
     for Line { at_us, kind } in lines {
         match kind {

@@ -7,8 +7,8 @@ use sqlx::PgConnection;
 use crate::error::LabError;
 use crate::stores::programs::{OLDEST_POSTGRES, OLDEST_REDIS, version_in};
 
-/// Keyspace notifications that the lab needs: `K` for the channel of the key, then generic commands, strings, expiry
-/// and eviction.
+/// The `notify-keyspace-events` flags that the lab needs: keyspace channel (`K`), generic commands (`g`), string
+/// commands (`$`), expiry (`x`) and eviction (`e`).
 const EVENTS: [char; 5] = ['K', 'g', '$', 'x', 'e'];
 /// The flags that `A` stands for in `notify-keyspace-events`.
 const ALL_EVENTS: &str = "g$lshzxetd";
@@ -62,11 +62,11 @@ pub(super) async fn redis(node: &mut MultiplexedConnection) -> Result<Option<Str
     }))
 }
 
-/// A setting that the administrator of a node should change, with the command for it.
+/// A recommended change to a Redis node's settings, including the command that applies it.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct SettingAdvice {
-    /// True if the lab needs this setting to observe locks in Redis. Without it, strategies with such locks are
-    /// refused.
+    /// Whether the lab needs this setting to observe locks in Redis. Until such a setting is changed, the lab refuses
+    /// to run Redis strategies.
     pub(super) is_needed: bool,
     pub(super) text: String,
 }
@@ -107,7 +107,7 @@ fn notifications(flags: &str) -> Option<SettingAdvice> {
     let further = ['K', 'A'].into_iter().filter(|flag| !flags.contains(*flag));
     let flags: String = flags.chars().chain(further).collect();
     let text = format!(
-        "without these notifications the lab cannot run strategies with locks in Redis; on each node run: \
+        "without keyspace notifications the lab cannot run strategies with locks in Redis; on each node run: \
          CONFIG SET notify-keyspace-events {flags}"
     );
     Some(SettingAdvice { is_needed: true, text })

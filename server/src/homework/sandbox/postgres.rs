@@ -25,9 +25,9 @@ use crate::warden::limits::Limits;
 
 /// The name of the only database.
 const DATABASE: &str = "attempt";
-/// The role of the learner's statements.
+/// The Postgres role that runs the learner's statements.
 const LEARNER: &str = "hw_learner";
-/// The role in which the grader acts as a replica.
+/// The Postgres role that the grader uses to simulate a replica.
 const GRADER: &str = "hw_grader";
 
 /// The sandbox's Postgres settings: resource limits, and options that make it faster.
@@ -75,7 +75,7 @@ const QUERY_LIMIT: Duration = Duration::from_secs(5);
 /// How long the cluster may take to shut down.
 const QUIT_LIMIT: Duration = Duration::from_secs(1);
 
-/// How the template is made.
+/// Returns the recipe for the template cluster that sandboxes are copied from.
 fn recipe(version: (u32, u32)) -> Recipe {
     let notices = if version >= (14, 0) { NOTICES_CLOSED } else { "" };
     Recipe {
@@ -88,7 +88,7 @@ fn recipe(version: (u32, u32)) -> Recipe {
     }
 }
 
-/// Creates the roles, the audit log and the gate.
+/// SQL that creates the roles, the audit log, and the gate at which the grader can pause a statement.
 const FILL: &str = include_str!("sandbox.sql");
 
 /// Prepares the template. Each database consists of some 300 files that are copied for every submission, so the
@@ -110,7 +110,7 @@ async fn fill(cluster: &Cluster) -> Result<(), StoreError> {
     Ok(())
 }
 
-/// The programs and the template for sandboxes. Created once per lab.
+/// The Postgres binaries and template cluster that all sandboxes share. Created once per lab.
 #[derive(Clone, Debug)]
 pub struct Workshop {
     launcher: PostgresLauncher,
@@ -118,9 +118,9 @@ pub struct Workshop {
 }
 
 impl Workshop {
-    /// Finds the programs, and creates the template if there is none.
+    /// Locates the Postgres binaries, and creates the template cluster if it is missing.
     pub async fn open(lab: &Lab) -> Result<Workshop, LabError> {
-        // Postgres must be installed even if the lab uses shared stores, because submissions never run in those.
+        // Submissions never run in shared stores, so grading always needs a local Postgres installation.
         let postgres = Postgres::find()?;
         let recipe = recipe(postgres.postgres.version);
         let (warden, user) = (lab.warden().clone(), lab.store_user().cloned());
@@ -134,7 +134,7 @@ pub struct Sandbox {
     cluster: Cluster,
     process: Process,
     admin: PgConnection,
-    /// `None` once the sandbox is closed. The folder is removed when the cluster has ended.
+    /// The sandbox's folder, which is removed after Postgres exits. `None` once the sandbox is closed.
     folder: Option<Folder>,
 }
 
@@ -153,7 +153,7 @@ impl Sandbox {
             password: workshop.template.password().to_owned(),
         };
         let process = cluster.start(&workshop.launcher).await?;
-        // Slow statements are normal on a busy machine, and would fill the log.
+        // Disable statement logging. On a busy machine, slow-statement warnings would flood the log.
         let options = cluster.superuser(DATABASE).disable_statement_logging().options([
             ("statement_timeout", "4s"),
             ("lock_timeout", "4s"),
@@ -189,7 +189,7 @@ impl Sandbox {
         Wire::open(&self.cluster.socket(), GRADER, DATABASE, OPTIONS).await
     }
 
-    /// Ends a session's backend. `false`: the backend did not end, and the sandbox cannot be used any more.
+    /// Terminates a session's backend. Returns `false` if the backend survives, which makes the sandbox unusable.
     pub async fn terminate(&mut self, pid: u32) -> bool {
         let query = sqlx::query_scalar::<_, bool>("select pg_terminate_backend($1, 1000)").bind(pid as i32);
         matches!(timeout(QUERY_LIMIT, query.fetch_one(&mut self.admin)).await, Ok(Ok(true)))
@@ -206,7 +206,7 @@ impl Sandbox {
 impl Drop for Sandbox {
     fn drop(&mut self) {
         let Some(folder) = self.folder.take() else { return };
-        // Without a runtime this process is about to end, and the warden ends the cluster.
+        // No tokio runtime means that the lab is exiting. The warden then kills the cluster.
         if let Ok(runtime) = tokio::runtime::Handle::try_current() {
             runtime.spawn(end(self.process.clone(), self.cluster.clone(), folder));
         }

@@ -1,4 +1,4 @@
-//! The Redis server of one submission. The learner's user may run some twenty commands, on keys `lock:*` only.
+//! The Redis server of one submission. The learner's scripts may run about twenty commands, on keys `lock:*` only.
 //!
 //! Redis cannot stop a script that has written data, so the grader kills the whole server if a script takes too long.
 //! The kernel limits the memory, because `maxmemory` limits neither a running script nor Lua's own memory.
@@ -23,14 +23,14 @@ const SEVEN: (u32, u32) = (7, 0);
 
 const LEARNER: &str = "learner";
 
-/// The learner's rights.
+/// The ACL rules of the Redis user that runs the learner's scripts.
 const RIGHTS: &str = "reset on nopass ~lock:* resetchannels -@all +eval +get +set +del +unlink +exists +getdel +getex \
                       +pttl +ttl +pexpire +expire +pexpireat +strlen +type +getrange";
-/// An additional right from Redis 7 on.
+/// An extra ACL rule for a command that exists only in Redis 7 and later.
 const RIGHT_SINCE_7: &str = "+pexpiretime";
 
-/// Returns when a key expires, in milliseconds since the Unix epoch, for Redis before 7. It repeats until the remaining
-/// time and the clock were read within the same millisecond.
+/// Emulates `PEXPIRETIME` before Redis 7. The script retries until it reads the TTL and the clock within the same
+/// millisecond.
 const EXPIRY_SCRIPT: &str = "
 local function now() local time = redis.call('TIME') return time[1] * 1000 + math.floor(time[2] / 1000) end
 while true do
@@ -39,7 +39,7 @@ while true do
   if now() == before then return before + left end
 end";
 
-/// The commands that a script may use, in words.
+/// Lists the Redis commands that the learner's script may call, for error messages.
 pub fn commands() -> String {
     let rights = RIGHTS.split_whitespace().filter_map(|right| right.strip_prefix('+')).filter(|name| *name != "eval");
     let names: Vec<String> = rights.map(str::to_uppercase).collect();
@@ -49,15 +49,15 @@ pub fn commands() -> String {
 /// Limits the size of a response. Redis before 7 takes these values only as separate arguments.
 const OUTPUT_LIMIT: [&str; 5] = ["--client-output-buffer-limit", "normal", "1mb", "1mb", "0"];
 
-/// Files need no limit: this Redis writes none.
+/// Limits Redis to 400 MB of memory. File size needs no limit, because this Redis writes no files.
 const LIMITS: Limits = Limits { memory_kb: Some(400 * 1024), file_blocks: None };
 
-/// How long the server may take to answer after its start.
+/// How long Redis may take to become ready.
 const START_LIMIT: Duration = Duration::from_secs(5);
-/// How often the start is checked.
+/// The interval between readiness checks while Redis starts.
 const POLL_INTERVAL: Duration = Duration::from_millis(2);
 
-/// The program for sandboxes. Found once per lab.
+/// The Redis binary that all sandboxes use. Located once per lab.
 #[derive(Clone, Debug)]
 pub struct Workshop {
     redis: Program,
@@ -68,7 +68,7 @@ impl Workshop {
         Ok(Workshop { redis: programs::find_redis()? })
     }
 
-    /// Whether the server has the features of [`SEVEN`]. Valkey always has them: its first version is 7.2.
+    /// Whether the server is Redis 7 or later. Valkey always qualifies, because its first version is 7.2.
     fn is_seven(&self) -> bool {
         self.redis.version >= SEVEN
     }
@@ -78,7 +78,7 @@ pub struct Sandbox {
     process: Process,
     admin: MultiplexedConnection,
     is_seven: bool,
-    /// `None` once the sandbox is closed. The folder is removed when the server has ended.
+    /// The sandbox's folder, which is removed after Redis exits. `None` once the sandbox is closed.
     folder: Option<Folder>,
 }
 
@@ -173,7 +173,7 @@ impl Sandbox {
         command
     }
 
-    /// Opens a connection with the learner's user.
+    /// Opens a connection as the restricted Redis user that runs the learner's scripts.
     pub async fn learner(&self) -> Result<Resp, String> {
         let socket = self.folder.as_ref().map(|folder| folder.sockets.folder().join("redis.sock")).unwrap_or_default();
         let mut resp = Resp::open(&socket).await.map_err(|error| error.to_string())?;
@@ -194,8 +194,7 @@ impl Sandbox {
         }
     }
 
-    /// Whether the server ends within this time. Call it when the server has closed a connection, which may mean that
-    /// it crashed.
+    /// Returns whether Redis exits within `limit`. Use this to tell whether a closed connection means a crash.
     pub async fn ends_within(&self, limit: Duration) -> bool {
         tokio::time::timeout(limit, self.process.exited()).await.is_ok()
     }
@@ -211,14 +210,14 @@ impl Sandbox {
 impl Drop for Sandbox {
     fn drop(&mut self) {
         let Some(folder) = self.folder.take() else { return };
-        // Without a runtime this process is about to end, and the warden ends the server.
+        // No tokio runtime means that the lab is exiting. The warden then kills Redis.
         if let Ok(runtime) = tokio::runtime::Handle::try_current() {
             runtime.spawn(end(self.process.clone(), folder));
         }
     }
 }
 
-/// Creates the learner's user with its rights.
+/// Creates the restricted Redis user that runs the learner's scripts.
 async fn prepare(mut admin: MultiplexedConnection, is_seven: bool) -> Result<MultiplexedConnection, LabError> {
     let mut rights = redis::cmd("ACL");
     rights.arg("SETUSER").arg(LEARNER);

@@ -11,17 +11,16 @@ use tokio::net::UnixStream;
 /// The maximum size of a response. The server closes the connection earlier, at 1 MB.
 const MAX_BYTES: usize = 2 << 20;
 
-/// The response to a command.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Response {
     Int(i64),
     Nil,
-    /// A string or a status.
+    /// A bulk string or a status reply.
     Text(Vec<u8>),
-    /// Anything else, in words: a list, or invalid protocol.
+    /// A description of any other reply, such as a list or a protocol error.
     Other(String),
     Error(String),
-    /// The response is longer than the maximum. The connection cannot be used any more.
+    /// The response exceeds `MAX_BYTES`. The connection is now unusable.
     TooLong,
     /// The server closed the connection.
     Closed,

@@ -13,7 +13,7 @@ use tokio::time::timeout;
 
 /// The maximum size of a response.
 const MAX_BYTES: usize = 1 << 20;
-/// The maximum number of rows that are kept. No right answer has more than one row.
+/// The maximum number of rows kept from a response. A correct submission returns at most one row.
 const MAX_ROWS: usize = 100;
 /// How long opening a session may take.
 const START_LIMIT: Duration = Duration::from_secs(3);
@@ -21,7 +21,7 @@ const START_LIMIT: Duration = Duration::from_secs(3);
 /// A parameter of a statement.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Bound {
-    /// The parameter's type, as Postgres' object id.
+    /// The OID of the parameter's Postgres type.
     pub oid: u32,
     pub text: String,
 }
@@ -33,21 +33,19 @@ pub const BIGINT: u32 = 20;
 /// The object id of type `timestamptz`.
 pub const TIMESTAMPTZ: u32 = 1184;
 
-/// An error message of Postgres.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ServerError {
     /// The SQLSTATE.
     pub code: String,
     pub message: String,
-    /// The position in the statement, in characters from 1.
+    /// The 1-based character position of the error in the statement.
     pub position: Option<usize>,
 }
 
-/// The response to a statement.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Response {
     Rows {
-        /// All values as text. Empty if the statement returns no rows.
+        /// The returned rows, with every value as text.
         rows: Vec<Vec<Option<String>>>,
         /// The command tag, such as `INSERT 0 1` or `UPDATE 3`.
         tag: String,
@@ -55,7 +53,7 @@ pub enum Response {
     Error(ServerError),
     /// A `COPY` from or to the client, which is not supported. The session cannot be used any more.
     Copy,
-    /// The response is longer than the maximum. The session cannot be used any more.
+    /// The response exceeds `MAX_BYTES`. The session is now unusable.
     TooLong,
     /// The server closed the session.
     Closed,
@@ -79,7 +77,7 @@ struct Message {
 }
 
 impl Wire {
-    /// Opens a session. `options`: settings for its start, as in `PGOPTIONS`.
+    /// Opens a session. `options` holds start-up settings in the format of `PGOPTIONS`.
     pub async fn open(socket: &Path, user: &str, database: &str, options: &str) -> Result<Wire, String> {
         let opened = async {
             let stream = UnixStream::connect(socket).await.map_err(|error| error.to_string())?;
@@ -124,7 +122,7 @@ impl Wire {
         let count = (params.len() as u16).to_be_bytes();
         let mut parse = [&[0], sql.as_bytes(), &[0], &count].concat();
         params.iter().for_each(|one| parse.extend(one.oid.to_be_bytes()));
-        // The unnamed statement and portal, with parameters and results as text.
+        // Bind the unnamed statement to the unnamed portal. Parameters and results use the text format.
         let mut bind = [&[0, 0, 0, 0][..], &count].concat();
         for one in params {
             bind.extend((one.text.len() as u32).to_be_bytes());
@@ -138,7 +136,7 @@ impl Wire {
             message(b'E', &[0, 0, 0, 0, 0]),
             message(b'S', &[]),
         ];
-        // If the connection is closed, reading the response reports it.
+        // Ignore write errors: `response` reports a closed connection.
         let _ = self.write(&all.concat()).await;
     }
 
@@ -162,7 +160,7 @@ impl Wire {
         loop {
             let message = match self.message(MAX_BYTES.saturating_sub(read)).await {
                 Ok(message) => message,
-                // The error that was sent before closing tells why the session was ended.
+                // If Postgres sent an error before closing the session, return that error as the cause.
                 Err(Response::Closed) => return error.map_or(Response::Closed, Response::Error),
                 Err(response) => return response,
             };
@@ -200,7 +198,7 @@ impl Wire {
         (read > 0).then_some(())
     }
 
-    /// Whether the received bytes contain a complete response, or more than the maximum.
+    /// Whether the buffer holds a complete response or exceeds `MAX_BYTES`.
     fn has_response(&self) -> bool {
         if self.bytes.len() > MAX_BYTES {
             return true;
@@ -251,7 +249,7 @@ fn text(bytes: &[u8]) -> String {
     String::from_utf8_lossy(bytes.strip_suffix(&[0]).unwrap_or(bytes)).into_owned()
 }
 
-/// The values of a row.
+/// Parses the body of a `DataRow` message.
 fn row(mut body: &[u8]) -> Option<Vec<Option<String>>> {
     let count = number(body.get(..2)?);
     body = body.get(2..)?;
@@ -291,7 +289,8 @@ mod tests {
     async fn response_to(bytes: &[u8]) -> Response {
         let (stream, mut server) = UnixStream::pair().unwrap();
         let bytes = bytes.to_vec();
-        // The bytes may exceed the socket's buffer, and not all of them are read.
+        // Write in a separate task, because the bytes may exceed the socket buffer and the client may stop reading
+        // early.
         let writing = tokio::spawn(async move { server.write_all(&bytes).await });
         let response = Wire { stream, bytes: Vec::new(), pid: 0, status: b'I', is_closed: false }.response().await;
         drop(writing.await);

@@ -6,7 +6,7 @@ use locks::homework::Exercise;
 #[derive(Debug, PartialEq, Eq)]
 pub struct HomeworkForm {
     pub text: String,
-    /// Grade the text, instead of only saving it as the draft.
+    /// Whether to grade the text. If false, the text is only saved as a draft.
     pub grade: bool,
 }
 

@@ -44,7 +44,7 @@ const SUBMISSION_MS: u64 = 1500;
 const DRAFTS_PER_SECOND: u64 = 10;
 const DRAFTS: u32 = 40;
 
-/// How many attempts a page lists, newest first.
+/// The maximum number of past submissions that an exercise page lists.
 const MAX_ATTEMPTS: u32 = 50;
 
 /// The header of requests that expect only the changed parts of the page.
@@ -81,7 +81,7 @@ impl From<HandInError> for ApiError {
 }
 
 fn find_exercise(name: &str) -> Result<&'static Exercise, ApiError> {
-    // Report an invalid exercise text as an error, instead of showing an incomplete page.
+    // Fail if an exercise description cannot be parsed, rather than render an incomplete page.
     Text::all().map_err(|problems| ApiError::lab(problems.join("; ")))?;
     exercise(name).ok_or(ApiError::NotFound("exercise"))
 }
@@ -112,7 +112,7 @@ async fn page(
             (Some(number), _) => {
                 let attempt = page.attempts.iter().find(|attempt| attempt.number == number).cloned();
                 let attempt = attempt.ok_or(ApiError::NotFound("attempt"))?;
-                // The text of an old attempt is not the draft, so the page shows no time at which it was saved.
+                // The editor shows an old submission instead of the draft, so hide the draft's save time.
                 Ok(ExercisePage { text: attempt.text.clone(), kept_ms: None, shown: Some(attempt), ..page })
             }
             (None, Some("starter")) => {
@@ -127,7 +127,7 @@ async fn page(
     }
 }
 
-/// Handle a button of the form.
+/// Handles the homework form: saves the draft or grades the submission.
 async fn press(
     State(app): State<App>,
     Path(name): Path<String>,
@@ -188,7 +188,7 @@ fn to_standing(rows: Vec<Row>) -> Standing {
         let passed = row.passed_at.map(|at| Passed {
             at_ms: at.timestamp_millis(),
             schedules: row.schedules.map_or(0, i64::from).try_into().unwrap_or_default(),
-            // Only attempts that the page lists can be linked.
+            // Link to the best submission only if it is recent enough to be listed on the page.
             best: row.best.filter(|best| best + i64::from(MAX_ATTEMPTS) > row.submissions).map(number),
             score: row.score.and_then(|score| u32::try_from(score).ok()),
         });
@@ -198,7 +198,7 @@ fn to_standing(rows: Vec<Row>) -> Standing {
     Standing { exercises: rows.into_iter().map(stand).collect() }
 }
 
-/// The default content of an exercise's page: the draft and the latest attempt.
+/// Loads an exercise page with the learner's draft and latest submission.
 async fn load(app: &App, learner: &Learner, exercise: &'static Exercise) -> Result<ExercisePage, LabError> {
     let control = app.homework.control().await?;
     let draft = control.draft(&learner.0, exercise.slug).await?;

@@ -15,7 +15,7 @@ use crate::run::store::{RunStore, RunStoreError};
 
 pub struct Submissions {
     lab: Arc<Lab>,
-    /// The learners whose submissions are being graded, with the title of the exercise.
+    /// Maps each learner with a pending submission to the title of the exercise being graded.
     grading: Mutex<BTreeMap<String, &'static str>>,
 }
 
