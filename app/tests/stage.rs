@@ -413,7 +413,7 @@ fn stored_run_shows_all_strategies_and_the_verdict_on_the_whole_run() {
     assert_eq!(eras(&log.events), stage.history);
     assert!(figures(&stage).iter().all(|figure| figure.value == "0" || figure.value == "–"), "since redlock");
     let html = page(&log);
-    assert!(html.contains("none, then pg-lease") && html.contains("which proves the latest case"), "{html}");
+    assert!(html.contains("none, then pg-lease") && html.contains("the most recent occurrence"), "{html}");
 }
 
 #[test]

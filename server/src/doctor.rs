@@ -140,7 +140,7 @@ async fn check(args: &Args) -> Vec<Finding> {
         "store user",
         match &user {
             Ok(None) => Ok("the current user".to_owned()),
-            Ok(Some(user)) => Ok(format!("{} (the lab runs as root, which Postgres refuses)", user.name)),
+            Ok(Some(user)) => Ok(format!("{} (the lab runs as root, but Postgres cannot)", user.name)),
             Err(error) => Err(error.to_string()),
         },
     );

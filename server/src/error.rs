@@ -33,7 +33,7 @@ pub enum LabError {
     #[error("the process is not running")]
     NotRunning,
     /// The warden, the parent process of all stores and replicas, died.
-    #[error("the warden died, and every store and replica with it. Start the lab again")]
+    #[error("the warden (process supervisor) died, so all stores and replicas were stopped. Restart the lab")]
     WardenGone,
     #[error("{what} did not answer within {limit:?}")]
     Silent { what: String, limit: Duration },

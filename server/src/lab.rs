@@ -169,7 +169,7 @@ impl Lab {
                     return Ok(arena);
                 }
                 // If the cause persists, creating a new arena below returns the error.
-                Err(error) => tracing::warn!(%error, "the spare arena could not be created"),
+                Err(error) => tracing::warn!(%error, "could not prepare spare stores for the next run"),
             }
         }
         join(self.spawn_arena(nodes.clone())).await
@@ -206,7 +206,7 @@ impl Lab {
     pub(crate) fn extension<T: Any + Default + Send + Sync>(&self) -> Arc<T> {
         let mut extensions = self.extensions.lock().unwrap_or_else(PoisonError::into_inner);
         let value = extensions.entry(TypeId::of::<T>()).or_insert_with(|| Arc::new(T::default())).clone();
-        value.downcast().unwrap_or_else(|_| unreachable!("the key is the value's type"))
+        value.downcast().unwrap_or_else(|_| unreachable!("each value is stored under its own type id"))
     }
 
     /// Returns the Postgres template cluster for `recipe`, creating it if needed.
@@ -274,7 +274,7 @@ impl Lab {
         })
         .await;
         if let Err(error) = self.arena_config.warden.close().await {
-            tracing::warn!(%error, "the warden did not end in time");
+            tracing::warn!(%error, "the warden (process supervisor) did not exit in time");
         }
         if let StoreConfig::Shared(shared) = &self.arena_config.stores
             && !shared.drop_left_over(self.folder.path()).await
@@ -293,7 +293,7 @@ impl Lab {
         }
         tracing::warn!("the shutdown took longer than {SHUTDOWN_LIMIT:?}; killing all processes");
         if let Err(error) = self.arena_config.warden.kill().await {
-            tracing::error!(%error, "the warden could not be killed");
+            tracing::error!(%error, "the warden (process supervisor) could not be killed");
         }
         if timeout(AFTER_KILL_LIMIT, shutdown).await.is_err() {
             tracing::warn!("the shutdown did not finish within {AFTER_KILL_LIMIT:?} after all processes were killed");

@@ -100,7 +100,7 @@ async fn a_changed_file_cannot_run_other_statements() {
         (
             "sql = \"insert into lock (",
             "sql = \"copy lock to program 'id'; insert into lock (",
-            "exercise's own schedules",
+            "exercise's built-in schedules",
         ),
         ("replica = \"B\"", "replica = \"Z\"", "Z"),
         ("2, 1202", "2, \"1202\"", "parameters"),
@@ -109,7 +109,7 @@ async fn a_changed_file_cannot_run_other_statements() {
         (
             "[[step]]\nsession",
             "[[step]]\nredis = { command = \"FLUSHALL\", node = \"redis-1\" }\n\n[[step]]\nsession",
-            "exercise's own schedules",
+            "exercise's built-in schedules",
         ),
     ] {
         let text = printed.replacen(from, to, 1);

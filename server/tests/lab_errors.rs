@@ -40,7 +40,7 @@ async fn incomplete_or_unreachable_shared_stores_are_reported() {
     let few = LabConfig { postgres_url: postgres_url.clone(), redis_urls: three, ..config(data.path()) };
     assert_eq!(
         refusal(few).await,
-        "AEGIS_REDIS_URLS names 3 nodes, and the lab needs 5: give one URL per node, separated by commas"
+        "AEGIS_REDIS_URLS names 3 nodes, but the lab needs 5: give one URL per node, separated by commas"
     );
     let five = vec!["redis://127.0.0.1:1".to_owned(); 5];
     let absent = LabConfig { postgres_url, redis_urls: five, ..config(data.path()) };
@@ -85,7 +85,7 @@ async fn the_log_of_a_store_that_does_not_start_is_quoted() {
         panic!("the arena opened")
     };
     let error = error.to_string();
-    assert!(error.starts_with("redis-4 ended while starting (status 1)") && error.contains("a lot"), "{error}");
+    assert!(error.starts_with("redis-4 exited during startup (status 1)") && error.contains("a lot"), "{error}");
     lab.close().await;
     assert_eq!(processes_of(data.path()), []);
 }

@@ -95,7 +95,7 @@ async fn live_session_cannot_grow_beyond_the_limit() {
         assert!(refused.status == 409 && refused.body.contains("max_connections"), "{action}: {}", refused.body);
     }
     let second_session = served.get("/lab").body;
-    assert!(second_session.contains("other runs use the connections"), "{second_session}");
+    assert!(second_session.contains("too few free connections"), "{second_session}");
     // A session that ends releases its connections for the next one.
     assert_eq!(learner.press("/lab", "gated=true").status, 303);
     drop(served);

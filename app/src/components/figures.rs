@@ -40,7 +40,7 @@ fn TallyItem(figure: Memo<Figure>) -> impl IntoView {
     let state = view_state();
     let value = move || figure.read().value.clone();
     let event = move || figure.read().event;
-    let link_title = move || event().map(|seq| format!("Show event #{seq}, which proves the latest case"));
+    let link_title = move || event().map(|seq| format!("Show event #{seq}, the most recent occurrence"));
     let show = move |_| event().into_iter().for_each(|seq| state.show_event(seq));
     view! {
         <div class:harm=move || figure.read().harm title=move || Some(figure.read().title).filter(|text| !text.is_empty())>

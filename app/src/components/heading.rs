@@ -57,7 +57,7 @@ fn HomeworkSteps(steps: Vec<Step>) -> impl IntoView {
     view! {
         <h2 class="sess">{view_state().peek(|stage| stage.title.clone())}</h2>
         <p class="ink2">
-            "A run of the homework: the steps of database sessions in a sandbox, which no longer exists. Click a \
+            "This homework run shows what each database session did in a temporary sandbox. Click a \
              number to see the log at that step."
         </p>
         <div class="scroll-x sess-t" tabindex="0" role="group" aria-label="The steps">

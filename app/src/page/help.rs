@@ -46,7 +46,7 @@ const MARKS: [(&str, &str); 7] = [
     ),
     (
         r#"<path d="M1 6H25" class="wait s-b"/><circle cx="8" cy="6" r="3" class="busy s-b"/><circle cx="20" cy="6" r="3" class="busy s-b"/>"#,
-        "a replica waits; each ring is one answer “busy”",
+        "a replica waits; each ring is one “busy” reply",
     ),
     (
         r#"<rect x="1" y="1" width="24" height="10" class="lk s-b"/><path d="M1 10.5H25" class="lk-base s-b"/>"#,

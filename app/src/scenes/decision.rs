@@ -33,7 +33,7 @@ static FIELDS: [Field; 5] = [
         name: "cost",
         question: "What does it cost if the job runs twice? And if it does not run?",
         example: "running twice costs money, not running costs a day",
-        label: "Cost of a double and of a miss",
+        label: "Cost of a duplicate or missed run",
     },
     Field {
         name: "lock",
@@ -190,7 +190,8 @@ mod tests {
         let decision = Decision(fields.map(|(name, text)| (name.to_owned(), text.to_owned())).into());
         assert_eq!(
             decision.paragraph(),
-            "Job: send mails. Cost of a double and of a miss: … Lock: A lease. Check at the receiver: … Not covered: …"
+            "Job: send mails. Cost of a duplicate or missed run: … Lock: A lease. Check at the receiver: … \
+             Not covered: …"
         );
     }
 }

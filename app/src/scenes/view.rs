@@ -121,7 +121,7 @@ fn announcement(state: SceneState) -> String {
     let text = match state.moment() {
         Moment::Watch if state.is_paused.get() => caption(),
         Moment::Step => caption(),
-        Moment::Stop => Some("The picture has stopped. There is a question.".to_owned()),
+        Moment::Stop => Some("Playback is paused for a question.".to_owned()),
         Moment::Keep => state.frame(|frame| format!("The run is over. The bank: {}.", frame.bank.says)),
         Moment::Predict | Moment::Watch | Moment::Retry | Moment::Activity => None,
     };

@@ -99,7 +99,7 @@ pub enum Unknown {
 
 fn variants(allowed: &[&str]) -> String {
     match allowed {
-        [] => "use it without one".to_owned(),
+        [] => "use the plain strategy name".to_owned(),
         allowed => format!("it has {}", allowed.join(", ")),
     }
 }

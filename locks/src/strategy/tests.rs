@@ -240,7 +240,10 @@ fn unknown_names_are_answered_with_the_known_ones() {
         "pg-lease has no mutant \"plain\"; it has replica-clock, zone-less, no-owner-check, host-token, \
          timeout-as-granted, leads-on"
     );
-    assert_eq!(find(&"none/plain".into()).unwrap_err().to_string(), "none has no mutant \"plain\"; use it without one");
+    assert_eq!(
+        find(&"none/plain".into()).unwrap_err().to_string(),
+        "none has no mutant \"plain\"; use the plain strategy name"
+    );
 }
 
 #[test]

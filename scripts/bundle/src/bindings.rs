@@ -61,5 +61,5 @@ pub fn shrink(wasm_opt: &Path, wasm: &Path) -> Result<()> {
         .status()
         .with_context(|| format!("start {}", wasm_opt.display()))?;
     ensure!(status.success(), "{} ended with {status}", wasm_opt.display());
-    fs::rename(&shrunk, wasm).context("put the shrunk wasm in place")
+    fs::rename(&shrunk, wasm).context("move the optimised wasm file into place")
 }

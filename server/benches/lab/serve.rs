@@ -47,7 +47,7 @@ impl Serve {
             .stdout(Stdio::piped())
             .kill_on_drop(true)
             .spawn()?;
-        let pid = process.id().ok_or("the lab ended before it served")?;
+        let pid = process.id().ok_or("the server exited before it started listening")?;
         let mut lines = BufReader::new(process.stdout.take().ok_or("the lab has no standard output")?).lines();
         let url = timeout(LIMIT, async {
             while let Some(line) = lines.next_line().await? {
@@ -55,7 +55,7 @@ impl Serve {
                     return Ok::<_, Failure>(url.to_owned());
                 }
             }
-            Err("the lab ended before it served".into())
+            Err("the server exited before it started listening".into())
         });
         let url = url.await??;
         Ok(Serve { url, pid, process, _lines: lines })

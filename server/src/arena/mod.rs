@@ -277,7 +277,7 @@ async fn end(replicas: replica::Replicas, stores: Arc<Stores>, folder: PathBuf) 
     }
     let removed = tokio::task::spawn_blocking(move || at(&folder, fs::remove_dir_all(&folder))).await;
     if let Ok(Err(error)) = removed {
-        tracing::warn!(%error, "an arena's folder could not be removed");
+        tracing::warn!(%error, "a run's temporary folder could not be removed");
     }
 }
 

@@ -59,7 +59,7 @@ impl SharedConfig {
         let postgres = address::postgres(POSTGRES_URL, postgres_url)?;
         if redis_urls.len() != usize::from(Endpoint::REDIS_NODES) {
             return Err(LabError::Config(format!(
-                "{REDIS_URLS} names {} nodes, and the lab needs {}: give one URL per node, separated by commas",
+                "{REDIS_URLS} names {} nodes, but the lab needs {}: give one URL per node, separated by commas",
                 redis_urls.len(),
                 Endpoint::REDIS_NODES
             )));
@@ -161,7 +161,7 @@ impl SharedConfig {
                 Err(_) => Err(format!("no answer within {DATABASE_LIMIT:?}")),
             };
             if let Err(error) = dropped {
-                tracing::warn!(%name, %error, "an arena is left in the shared stores; the next lab drops it");
+                tracing::warn!(%name, %error, "a run's data is left in the shared stores; the next lab removes it");
                 return false;
             }
             // Ignore errors. If the file remains, the next lab repeats the clean-up, which is harmless.
@@ -298,8 +298,8 @@ impl Shared {
     pub(super) async fn close(&self) -> bool {
         match timeout(DATABASE_LIMIT, self.config.drop_all(&self.name)).await {
             Ok(Ok(())) => return true,
-            Ok(Err(error)) => tracing::warn!(%error, "an arena could not be dropped from the shared stores yet"),
-            Err(_) => tracing::warn!("the shared stores did not answer while an arena was dropped"),
+            Ok(Err(error)) => tracing::warn!(%error, "a run's data could not be removed from the shared stores yet"),
+            Err(_) => tracing::warn!("timed out removing a run's data from the shared stores"),
         }
         false
     }

@@ -69,7 +69,7 @@ impl Known<'_> {
     }
 
     fn step(&self, action: &Action, waiting: &BTreeSet<Session>) -> Result<Step, String> {
-        let not_known = "only statements of the exercise's own schedules may be used here";
+        let not_known = "only statements from the exercise's built-in schedules are allowed here";
         let step = match action {
             Action::Session(fields) => self.session(fields.iter().map(|(k, v)| (k.clone(), v.clone())).collect())?,
             Action::Wait(Wait::Ms(ms)) => Step::Wait(*ms),

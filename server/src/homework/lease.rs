@@ -191,7 +191,7 @@ impl Model {
             let name = text(row, "name");
             let rule = if self.unconfirmed.iter().any(|grant| grant.lock == name) { "written" } else { "other" };
             let observed = format!("the row of {name} was changed");
-            return Err(Violation::new(rule, "only rows of granted leases are changed", observed));
+            return Err(Violation::new(rule, "a row changes only when its lease is acquired", observed));
         }
         match self.unconfirmed.first() {
             Some(grant) => {

@@ -63,7 +63,7 @@ impl Scripts {
             }
         }
         if parts.len() > Scripts::MAX {
-            let message = format!("at most {} scripts are allowed, and there are {}", Scripts::MAX, parts.len());
+            let message = format!("at most {} scripts are allowed, but your answer has {}", Scripts::MAX, parts.len());
             return Err(Mistake { message, ..Mistake::default() });
         }
         Ok(Scripts { parts })

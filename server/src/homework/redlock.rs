@@ -113,14 +113,14 @@ async fn check_against_pause(lab: &Lab, answer: &Answer) -> Result<String, Box<F
             reason: "grant without validity".to_owned(),
             why: "The lock counts as acquired although its lease has expired.".to_owned(),
             expected: "Not acquired: the keys have expired, and another replica got the lock.".to_owned(),
-            observed: format!("Acquired: {numbers} while it asked them, with a lease of {LEASE_MS} ms."),
+            observed: format!("Acquired: {numbers} while acquiring it, with a lease of {LEASE_MS} ms."),
             steps: scenario.to_toml(),
             at: finished.events.last().map_or(0, |event| event.seq),
             evidence: finished.events.iter().map(Arc::as_ref).cloned().collect(),
             run: None,
         }));
     }
-    Ok(format!("{numbers} while it asked them: not acquired."))
+    Ok(format!("{numbers} while acquiring it: not acquired."))
 }
 
 /// Returns how many nodes granted the lock on replica A's first try, and that try's duration in milliseconds.

@@ -47,7 +47,7 @@ impl Model {
         if is_own && !seen.keys.contains_key(key) {
             if seen.has_expired {
                 let observed = "the key was not deleted, but got a short expiry";
-                return Err(Violation::new("not freed", "the key is gone, and the answer is 1", observed));
+                return Err(Violation::new("not freed", "the key is gone, and the script returns 1", observed));
             }
             self.keys.remove(key);
             *freed = true;
@@ -59,7 +59,11 @@ impl Model {
             return Ok(());
         }
         if self.keys.get(&key).is_some_and(|(value, _)| *value == token) {
-            return Err(Violation::new("not freed", "the key is gone, and the answer is 1", self.describe(seen, &key)));
+            return Err(Violation::new(
+                "not freed",
+                "the key is gone, and the script returns 1",
+                self.describe(seen, &key),
+            ));
         }
         let expected = i64::from(freed);
         match &seen.answer {
@@ -80,7 +84,7 @@ impl Model {
                 None if seen.has_expired => return Err(Violation::new("lease", unchanged, "the key expired")),
                 None => return Err(Violation::new("freed", unchanged, observed())),
                 Some((now, _)) if now != value && is_own => {
-                    return Err(Violation::new("not freed", "the key is gone, and the answer is 1", observed()));
+                    return Err(Violation::new("not freed", "the key is gone, and the script returns 1", observed()));
                 }
                 Some((now, _)) if now != value => return Err(Violation::new("freed", unchanged, observed())),
                 // A release may shorten its own lease, but not extend it: if the replica crashed now, the others would

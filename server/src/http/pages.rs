@@ -171,7 +171,7 @@ async fn compare(State(app): State<App>, Query(query): Query<Vec<(String, String
                 let runs = [compared(&app, a, &learner).await?, compared(&app, b, &learner).await?];
                 Ok(Page::Compare(Box::new(runs)))
             }
-            _ => Err(ApiError::Bad(format!("{} runs are chosen. Choose two to compare.", ids.len()))),
+            _ => Err(ApiError::Bad(format!("Select exactly two runs to compare. You selected {}.", ids.len()))),
         }
     };
     shown.await.map_or_else(problem, show)

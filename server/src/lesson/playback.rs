@@ -63,7 +63,7 @@ impl Playback {
         RunStatus::Failed(match &self.record.failed_step {
             Some((step, why)) if *step <= self.script_steps => format!("The script could not go on: {why}."),
             _ if !is_script_over || can_step => {
-                "The run was closed before its end, because you left it or the lab was stopped.".to_owned()
+                "The run was closed early, because you left it or the lab was stopped.".to_owned()
             }
             _ if is_proved && !must_stop => return RunStatus::Ended,
             _ if self.scene.is_by_hand => "This order of steps did not do what the task asks for.".to_owned(),

@@ -124,11 +124,13 @@ fn check_proof(row: &ProofRow) -> Result<(), BadFile> {
     let is_run = run.is_empty() || is_run_id(run);
     if *event < 0 || !is_run {
         return Err(BadFile(format!(
-            "The proof of {mark:?} names run {run:?}, event {event}, which is not an event of a run."
+            "The proof of task {mark:?} has an invalid run id ({run:?}) or event number ({event})."
         )));
     }
     if matches!(check, Check::Log(_)) && (run.is_empty() || *event == 0) {
-        return Err(BadFile(format!("{mark:?} must be proved by a run, and the file names no run or no event.")));
+        return Err(BadFile(format!(
+            "{mark:?} needs a run as proof, but the run id or event number is missing from the file."
+        )));
     }
     match is_plausible(proved_at) {
         true => Ok(()),
@@ -216,6 +218,6 @@ mod tests {
         assert!(error(r#"{"version":1,"answers":[]}"#).contains("proofs"));
         let mut nameless = file("1/p1", "1/a/done");
         nameless.proofs[0].run.clear();
-        assert!(read(&nameless).unwrap_err().to_string().contains("names no run"));
+        assert!(read(&nameless).unwrap_err().to_string().contains("needs a run as proof"));
     }
 }

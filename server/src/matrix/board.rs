@@ -308,7 +308,7 @@ impl Board {
                 Some(finished)
             }
             Err(error) => {
-                tracing::warn!(%error, run, "the run of a cell cannot be shown");
+                tracing::warn!(%error, run, "cannot show the run of a matrix cell");
                 None
             }
         }

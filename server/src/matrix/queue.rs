@@ -166,7 +166,7 @@ impl Shared {
             }
             self.changed();
             if let Err(error) = self.measure(&key, &job, &cancel).await {
-                tracing::error!(%error, script = key.script, strategy = key.strategy, "the result of a cell could not be stored");
+                tracing::error!(%error, script = key.script, strategy = key.strategy, "cannot store a matrix result");
             }
         }
         self.pending().remove(&key);

@@ -93,7 +93,7 @@ fn read(args: &Args) -> Result<Vec<PlannedRun>, Vec<String>> {
     if let Some(folder) = &args.record
         && let Err(error) = can_record_in(folder)
     {
-        problems.push(format!("--record {}: {error}; use a folder that can be written", folder.display()));
+        problems.push(format!("--record {}: {error}; choose a writable folder", folder.display()));
     }
     if problems.is_empty() { Ok(runs) } else { Err(problems) }
 }
@@ -174,7 +174,9 @@ async fn run_all(
     }
     let (mut status, shown) = results.rest();
     if cancel.is_cancelled() && shown < planned {
-        output::error(format_args!("interrupted when {shown} of {planned} runs were over; the others have no result"));
+        output::error(format_args!(
+            "interrupted after {shown} of {planned} runs had finished; the others have no result"
+        ));
         status = NO_RESULT;
     }
     lab.close().await;

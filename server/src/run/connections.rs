@@ -25,7 +25,7 @@ pub(super) async fn reserve(reservation: &Reservation, setup: &Setup) -> Result<
     match timeout(WAIT_LIMIT, reservation.grow_to(of_setup(setup))).await {
         Ok(reserved) => reserved.map_err(|error| ActError::NoConnections(error.to_string())),
         Err(_) => Err(ActError::NoConnections(
-            "other runs use the connections of the shared Postgres. Try again when they have ended, or raise \
+            "the shared Postgres has too few free connections. Try again when other runs have ended, or raise \
              max_connections of that Postgres and start the lab again"
                 .to_owned(),
         )),

@@ -122,7 +122,7 @@ pub fn read_interrupted(folder: &Path) -> io::Result<Vec<InterruptedRun>> {
         match parse_and_end(&fs::read(&path)?) {
             Some((owner, events)) => found.push(InterruptedRun { owner, events, path }),
             None => {
-                tracing::warn!(path = %path.display(), "this file holds no readable run; it is renamed to *.unreadable");
+                tracing::warn!(path = %path.display(), "cannot read the run in this file; renaming it to *.unreadable");
                 fs::rename(&path, path.with_extension("unreadable"))?;
             }
         }

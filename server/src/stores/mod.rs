@@ -44,7 +44,7 @@ pub enum StoreError {
         /// Installation instructions for the missing program.
         install: String,
     },
-    #[error("{program} is {found}, and the lab needs {needed} or newer. {install}")]
+    #[error("{program} is {found}, but the lab needs {needed} or newer. {install}")]
     TooOld {
         /// The program's path.
         program: String,
@@ -59,8 +59,8 @@ pub enum StoreError {
     )]
     NoUser,
     #[error(
-        "the user `{user}` cannot access {folder}: {barrier} is closed to others. The stores run as this user, because \
-         the lab runs as root. Choose another place with --data-dir, such as /var/lib/aegis"
+        "the user `{user}` cannot access {folder}: {barrier} denies access to other users. The stores run as \
+         this user, because the lab runs as root. Choose another folder with --data-dir, such as /var/lib/aegis"
     )]
     Unreachable {
         folder: PathBuf,
@@ -69,11 +69,11 @@ pub enum StoreError {
         barrier: PathBuf,
     },
     #[error(
-        "the socket path {path} has {length} bytes, and {LONGEST_SOCKET} is the maximum. \
+        "the socket path {path} has {length} bytes, but the maximum is {LONGEST_SOCKET}. \
          Choose a shorter --data-dir, or a shorter TMPDIR"
     )]
     SocketPath { path: PathBuf, length: usize },
-    #[error("{what} ended while starting ({exit}). The end of its log:\n{log}")]
+    #[error("{what} exited during startup ({exit}). The end of its log:\n{log}")]
     Died {
         what: String,
         exit: String,

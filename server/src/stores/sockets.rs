@@ -95,7 +95,7 @@ mod tests {
     fn a_path_that_is_too_long_is_an_error_with_advice() {
         let deep = Path::new("/").join("d".repeat(100));
         let error = Sockets::in_either(&deep, &deep, None).unwrap_err().to_string();
-        assert!(error.contains("bytes, and 103 is the maximum") && error.contains("TMPDIR"), "{error}");
+        assert!(error.contains("bytes, but the maximum is 103") && error.contains("TMPDIR"), "{error}");
     }
 
     #[test]

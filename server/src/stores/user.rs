@@ -60,7 +60,7 @@ mod tests {
         check_reachable(&below, Some(&user)).unwrap();
         fs::set_permissions(top.path().join("closed"), fs::Permissions::from_mode(0o700)).unwrap();
         let error = check_reachable(&below, Some(&user)).unwrap_err().to_string();
-        assert!(error.contains("closed is closed to others") && error.contains("--data-dir"), "{error}");
+        assert!(error.contains("closed denies access to other users") && error.contains("--data-dir"), "{error}");
         check_reachable(&below, None).unwrap();
     }
 }

@@ -32,7 +32,7 @@ const END_LIMIT: Duration = Duration::from_secs(5);
 pub enum WardenError {
     #[error("the warden ({program}) could not be started: {why}")]
     Start { program: PathBuf, why: String },
-    #[error("the warden died, and every store and replica with it. Start the lab again")]
+    #[error("the warden (process supervisor) died, so all stores and replicas were stopped. Restart the lab")]
     Gone,
     #[error("the warden (the lab's process supervisor) did not answer within {0:?}")]
     Silent(Duration),

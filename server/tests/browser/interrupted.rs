@@ -45,7 +45,7 @@ async fn learner_continues_after_interruptions_and_is_isolated() {
     one.press_by(".found-t[value=both]").await;
     one.reads(".dock [role=alert]", "not answer").await;
     lab.start_again();
-    one.reads(".dock:not(:has([role=alert]))", "closed before its end").await;
+    one.reads(".dock:not(:has([role=alert]))", "closed early").await;
     one.reads(".found-row", "Wrong guess: Yes").await;
     one.reads(".cell[value=look-alone]", "paid once").await;
     one.submit("open", "look-then-take").await;

@@ -37,7 +37,7 @@ impl Served {
         let url = lines
             .map_while(Result::ok)
             .find_map(|line| line.split_whitespace().find(|word| word.starts_with("http://")).map(str::to_owned))
-            .expect("the lab ended before it served");
+            .expect("the server exited before it started listening");
         let port = url.rsplit(':').next().unwrap().parse().unwrap();
         Served { url, port, process, data }
     }
@@ -58,7 +58,7 @@ impl Served {
         self.process = serve(self.data.path(), self.port).stdout(Stdio::piped()).spawn().unwrap();
         let mut line = String::new();
         BufReader::new(self.process.stdout.take().unwrap()).read_line(&mut line).unwrap();
-        assert!(line.contains("http://"), "the lab ended before it served: {line}");
+        assert!(line.contains("http://"), "the server exited before it started listening: {line}");
     }
 
     /// Sends a request and reads the whole response. The caller must include `Host` in `headers`.

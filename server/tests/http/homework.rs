@@ -111,7 +111,7 @@ fn failed_schedule_can_be_opened_as_a_run() {
     assert!(wrong.contains("class=\"viol-chip\"") && wrong.contains("Open at event #"), "{wrong}");
     let link = wrong.split("href=\"").find(|rest| rest.starts_with("/runs/") && rest.contains("?at=")).unwrap();
     let run = learner.page(link.split('"').next().unwrap());
-    assert!(run.contains("id=\"sessions\"") && run.contains("runs the answer with lock:settle"), "{run}");
+    assert!(run.contains("id=\"sessions\"") && run.contains("runs the submitted code with lock:settle"), "{run}");
     let file =
         wrong.split("href=\"").find(|rest| rest.starts_with("/api/runs/") && rest.contains("/scenario")).unwrap();
     let file = learner.page(file.split('"').next().unwrap());

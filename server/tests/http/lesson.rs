@@ -120,7 +120,7 @@ async fn result_counts_when_it_was_explained_and_seen() {
         (file.replace("2/b/done", "2/x/done"), "no task with the mark"),
         (file.replace("\"version\":1", "\"version\":7"), "has version 7"),
         ("[]".to_owned(), "not a progress file"),
-        (file.replacen(run, "no run", 1), "not an event of a run"),
+        (file.replacen(run, "no run", 1), "has an invalid run id"),
         (file.replace("m2@pg-lease", "m9"), "has no run"),
         (file.replace("paid twice", "\\u0000"), "is damaged"),
     ] {

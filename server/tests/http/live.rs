@@ -94,7 +94,7 @@ fn actions_become_steps_of_the_scenario_and_refusals_name_the_reason() {
         ("{\"set\":{\"lease_ms\":0}}", 422, "allowed: 1 to"),
         ("{\"set\":{\"work_ms\":700000}}", 422, "0 to 600000"),
         ("{\"set\":{\"every_s\":4000}}", 422, "1 to 3600"),
-        ("{\"session\":{\"replica\":\"A\",\"do\":\"begin\"}}", 422, "a step of homework"),
+        ("{\"session\":{\"replica\":\"A\",\"do\":\"begin\"}}", 422, "only allowed in homework scenarios"),
         ("{\"sql\":\"select 1\"}", 422, "scenario files"),
         ("{\"node\":{\"start\":\"redis-3\"}}", 409, "is already running"),
         ("{\"assert\":{\"sql\":\"select 1\",\"is\":2}}", 409, "is 1, but must be 2"),

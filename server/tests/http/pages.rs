@@ -97,8 +97,8 @@ fn two_runs_can_be_compared_without_javascript() {
     assert_eq!((both.status, both.body.matches("class=\"twice\"").count()), (200, 2), "{}", both.body);
 
     for (path, status, says) in [
-        ("/runs/compare".to_owned(), 422, "0 runs are chosen"),
-        (format!("/runs/compare?run={a}&run={b}&run={a}"), 422, "3 runs are chosen"),
+        ("/runs/compare".to_owned(), 422, "You selected 0."),
+        (format!("/runs/compare?run={a}&run={b}&run={a}"), 422, "You selected 3."),
         (format!("/runs/compare?run={a}&run=0"), 404, "no such run"),
     ] {
         let refused = get(&path);

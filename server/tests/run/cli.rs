@@ -76,7 +76,7 @@ fn the_exit_status_shows_the_result() {
     let nowhere = data.path().join("scenario.toml");
     let refused = run(data.path(), &["--record", nowhere.to_str().unwrap()], GOOD);
     assert_eq!((refused.status, &*refused.out), (Some(2), ""), "nothing runs if the result cannot be written");
-    assert!(refused.errors.contains("--record") && refused.errors.contains("can be written"), "{}", refused.errors);
+    assert!(refused.errors.contains("--record") && refused.errors.contains("writable folder"), "{}", refused.errors);
 
     let recorded = run(data.path(), &[], &String::from_utf8(export).unwrap());
     assert_eq!(recorded.status, Some(2), "{}{}", recorded.out, recorded.errors);
@@ -143,7 +143,7 @@ async fn after_a_signal_it_reports_finished_runs_and_leaves_no_process_or_folder
         let mut errors = String::new();
         child.0.stderr.take().unwrap().read_to_string(&mut errors).unwrap();
         assert_eq!(child.0.wait().unwrap().code(), Some(3), "{signal}: {errors}");
-        assert!(errors.contains("when 1 of 3 runs were over"), "{signal}: {errors}");
+        assert!(errors.contains("after 1 of 3 runs had finished"), "{signal}: {errors}");
         // Warnings are allowed: a slow machine causes some.
         assert!(!errors.contains("ERROR"), "{signal}: {errors}");
         assert!(!rest.contains("long.toml"), "an interrupted run has no result: {rest}");

@@ -117,7 +117,9 @@ fn fact_value(icon: &'static str, text: String, class: &'static str) -> AnyView 
 
 fn explanation(opened: &OpenedCell, result: &Measured) -> AnyView {
     let texts = [
-        result.outdated.then(|| "Measured with an older script of this failure. Run it again.".to_owned()),
+        result
+            .outdated
+            .then(|| "The script for this fault has changed since this result was measured. Run it again.".to_owned()),
         result.why.as_ref().map(|why| format!("Inconclusive: {why}. Run it again.")),
         opened.expected.as_ref().map(|expected| expected.why.clone()),
     ];

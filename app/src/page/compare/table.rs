@@ -74,7 +74,7 @@ fn row(name: &str, [first, second]: [AnyView; 2], agreement: Option<Agreement>) 
 fn figure_cell(run: &ComparedRun, figure: Figure) -> AnyView {
     let value = match figure.event {
         Some(seq) => {
-            let title = format!("Show event #{seq}, which proves the latest case");
+            let title = format!("Show event #{seq}, the most recent occurrence");
             view! { <a href=format!("/runs/{}?at={seq}", run.id) title=title>{figure.value}</a> }.into_any()
         }
         None => figure.value.into_any(),

@@ -111,7 +111,7 @@ fn FigureCell(value: Option<u32>, allowed: u32, is_judged: bool) -> impl IntoVie
     let (text, reason) = if is_judged {
         ("–", "Nothing to count: this homework run has no critical sections.")
     } else {
-        ("not judged yet", "The judge has changed since this run, so the run is judged again. Reload in a moment.")
+        ("not judged yet", "The judging rules have changed, so the verdict is being recomputed. Reload in a moment.")
     };
     view! { <td class="r muted" title=reason>{text}</td> }.into_any()
 }

@@ -99,7 +99,7 @@ pub fn caption(stage: &Stage, schedule: &str, now_us: u64) -> Caption {
         return Caption {
             chip: Some("Stale effect"),
             what: format!("The {} accepted {name}’s effect{}.", stage.setup.sink, epoch_words(effect.epoch)),
-            why: format!("It was for slot {harmed_words}. A newer grant had already been given.{under}"),
+            why: format!("It was for slot {harmed_words}. The lock had already been granted again.{under}"),
         };
     }
     if let Some((name, attempt, process)) = inside.first() {
@@ -109,7 +109,7 @@ pub fn caption(stage: &Stage, schedule: &str, now_us: u64) -> Caption {
             return plain(what, why);
         }
         if !stage.asks_a_store() {
-            return plain(what, "It asked no store. Nobody else is inside at the moment.");
+            return plain(what, "It took no lock. Nobody else is inside at the moment.");
         }
         if !holds && let Some(why) = denied(stage, &inside, now_us) {
             return plain(
@@ -122,7 +122,8 @@ pub fn caption(stage: &Stage, schedule: &str, now_us: u64) -> Caption {
             .filter(|(_, other, _)| other.busy > 0 && other.slot == attempt.slot)
             .map(|(n, ..)| *n)
             .collect();
-        let stopped = if *process == Process::Stopped { "It is stopped, but its lease runs on. " } else { "" };
+        let stopped =
+            if *process == Process::Stopped { "It is stopped, but its lease keeps counting down. " } else { "" };
         let refused = match busy.as_slice() {
             [] => String::new(),
             [one] => format!("{one} was told “busy”."),

@@ -43,7 +43,7 @@ pub fn ring(lock: Option<&Lock>, now_us: u64) -> Ring {
             }
         }
         (LockState::Held, None) => grey(1.0, "∞", "no expiry", "Held without expiry"),
-        (LockState::Expired, _) => grey(0.0, "0", "expired", "The time to live is over"),
+        (LockState::Expired, _) => grey(0.0, "0", "expired", "The TTL has expired"),
         (LockState::Free, _) => grey(0.0, "–", "free", "Free"),
     }
 }

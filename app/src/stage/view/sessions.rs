@@ -71,12 +71,12 @@ fn session_action(fields: &BTreeMap<String, Value>) -> (Option<String>, String) 
         "rollback" => "rolls back".to_owned(),
         "answer" => "finishes its pending request and gets the reply".to_owned(),
         "pass" => "passes the gate".to_owned(),
-        "submit" => format!("runs the answer with {with}"),
+        "submit" => format!("runs the submitted code with {with}"),
         "send" if fields.contains_key("own") => format!("sends {}", text("sql")),
         "send" if fields.contains_key("until") => {
-            format!("sends the answer with {with}, and waits at {}", text("until"))
+            format!("sends the submitted code with {with}, and waits at {}", text("until"))
         }
-        "send" => format!("sends the answer with {with}"),
+        "send" => format!("sends the submitted code with {with}"),
         _ => match fields.get("set").and_then(Value::as_object).and_then(|set| set.iter().next()) {
             Some((name, value)) => format!("sets {name} to {}", param(value)),
             None => String::new(),

@@ -87,8 +87,8 @@ pub fn handler(handler: Handler) -> &'static str {
 /// Help text that says how a handler reacts when its lease ends.
 pub fn handler_text(handler: Handler) -> &'static str {
     match handler {
-        Handler::Cooperative => "stops working when it learns that its grant is over",
-        Handler::Stubborn => "goes on and sends its effect even if its grant is over",
+        Handler::Cooperative => "stops working when it learns that it has lost the lock",
+        Handler::Stubborn => "keeps working and sends its effect even after it has lost the lock",
         Handler::Blocking => "blocks the lock's own thread, so that nothing can renew the grant or stop the work",
     }
 }
@@ -174,7 +174,7 @@ pub fn signed(ms: i64) -> String {
 pub fn whose(whose: Whose) -> &'static str {
     match whose {
         Whose::Yours => "This is not possible",
-        Whose::Lab => "An error of the lab, not yours",
+        Whose::Lab => "Internal error, not your fault",
         Whose::Fault => "An expected event did not happen",
         Whose::Answer => "The answer breaks the exercise's contract",
     }

@@ -23,7 +23,7 @@ const REASONS: [Reason; 5] = [
     Reason {
         name: "lock-row",
         is_right: true,
-        explanation: "the bank compares with the epoch in the lock's row, and B's grant changed it",
+        explanation: "the bank checks the epoch in the lock's row, which changed when B got the lock",
     },
     Reason { name: "renewal", is_right: false, explanation: "A waits at the gate and does not renew its lease" },
     Reason {

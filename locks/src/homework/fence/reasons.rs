@@ -13,7 +13,7 @@ pub fn reason(broken: &BrokenRule) -> Reason {
         ),
         ("7" | "13", _) => (
             "mixed up two locks",
-            "The epoch of one lock says nothing about another. Compare with the row of the lock that the write names.",
+            "The epoch of one lock says nothing about another. Check the epoch of the lock that this write belongs to.",
         ),
         ("8", "accepted") => (
             "accepted an epoch that was never granted",
@@ -52,7 +52,7 @@ pub fn reason(broken: &BrokenRule) -> Reason {
             "Your check was true when it ran, but a takeover came before A's commit. Lock the row that you check until \
              the transaction ends.",
         ),
-        (_, "written") => ("not written", "The ledger does not contain what the statement returned."),
+        (_, "written") => ("not written", "The statement's result does not match what it wrote to the ledger."),
         _ => (
             "answer",
             "An accepted write returns one row with the entry's id in the first column. A rejected one returns no row.",

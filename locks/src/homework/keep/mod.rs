@@ -29,8 +29,8 @@ pub const EXERCISE: Exercise = Exercise {
     text: include_str!("text.md"),
     hints: [
         "A renewal timed out. What do you know about the lease now?",
-        "Count a lease from before you asked for it, not from when you read the answer.",
-        "Handle the deadline in both Holding and Renewing, or make the timeout fit into the margin.",
+        "Measure the lease from when you sent the request, not from when you read the reply.",
+        "Handle the deadline in both Holding and Renewing, or keep the renewal timeout within the safety margin.",
     ],
 };
 

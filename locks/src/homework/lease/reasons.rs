@@ -8,10 +8,11 @@ pub fn reason(broken: &BrokenRule) -> Reason {
             "If the lease is granted, return one row with token and epoch. If it is busy, return no row and change \
              nothing. The caller has no other way to know whether it holds the lease.",
         ),
-        (_, "written") => ("not written", "The row does not contain what the statement returned."),
-        (_, "other") => {
-            ("another lock touched", "The statement changed the row of another lock, or changed a row without a grant.")
-        }
+        (_, "written") => ("not written", "The statement's result does not match what it wrote to the lease's row."),
+        (_, "other") => (
+            "another lock touched",
+            "The statement changed another lock's row, or changed a row although it did not acquire the lease.",
+        ),
         ("13", "epoch") if uses(&["select"]) => (
             "same epoch twice after waiting",
             "B waited for A's transaction. After the wait Postgres reads the locked row again, but not your \
@@ -67,7 +68,7 @@ pub fn reason(broken: &BrokenRule) -> Reason {
         }
         (_, "length") => (
             "lease length",
-            "The lease must last as long as was asked for, counted on the database's clock from the time of the call.",
+            "The lease must last the requested duration, measured on the database's clock from the time of the call.",
         ),
         (_, "no row") => (
             "no row yet",

@@ -24,7 +24,7 @@ pub(super) fn action(node: &Node, problems: &mut Problems) -> Option<Action> {
     for extra in further {
         match place_of(&extra.key).filter(|_| !is_action(&extra.key)) {
             Some(place) => {
-                let what = format!("`{}` is not an action and does not belong in a step", extra.key);
+                let what = format!("`{}` is not an action, so it is not allowed in a step", extra.key);
                 problems.add(&extra.span, what, format!("`{}` {place}", extra.key));
             }
             None => {

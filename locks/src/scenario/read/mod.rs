@@ -69,7 +69,11 @@ impl Action {
         let mut problems = Problems::default();
         let action = action::action(&Node::of_json(json), &mut problems);
         if let Some(action) = action.as_ref().filter(|action| !action.is_for_a_lab()) {
-            problems.add(&(0..0), format!("`{}` is a step of homework and cannot run in the lab", action.name()), "");
+            problems.add(
+                &(0..0),
+                format!("`{}` is only allowed in homework scenarios, not in a live lab", action.name()),
+                "",
+            );
         }
         match (action, problems.first()) {
             (Some(action), None) => Ok(action),
@@ -124,7 +128,7 @@ fn scenario(root: &Node, problems: &mut Problems) -> Option<Scenario> {
     let script = check_script(&setup, step_nodes, &steps, problems);
     if let Some(entry) = expect_entry {
         if setup.gated == Gated::No || timed {
-            let what = "`[expect]` needs a gated run, because other runs do not end the same way each time";
+            let what = "`[expect]` needs a gated run, because runs without gates are not deterministic";
             problems.add(&entry.span, what, "`gated = true` in `[setup]`, and no `timed`");
         }
         let named = expect.outcomes.keys().chain(expect.event.iter().filter_map(|event| event.event.replica.as_ref()));

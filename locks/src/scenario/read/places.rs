@@ -45,7 +45,7 @@ pub(super) fn place_of(key: &str) -> Option<&'static str> {
     match () {
         () if is_in(&SETUP) => Some("below `[setup]`"),
         () if is_in(&EXPECT) => Some("below `[expect]`"),
-        () if is_in(&TOP) => Some("at the top of the file, before the first line in brackets"),
+        () if is_in(&TOP) => Some("at the top of the file, before the first table header"),
         () if super::action::is_action(key) => Some("in a step, below a `[[step]]` line"),
         () => None,
     }

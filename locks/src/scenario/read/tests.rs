@@ -404,7 +404,7 @@ fn wrong_expectations_name_what_is_allowed() {
     "#);
     assert_snapshot!(
         file("name = \"bad\"\ntitle = \"Bad\"\ntimed = true\n[[step]]\npause = \"A\"\n[expect]\noverlaps = 0\n"), @r#"
-    bad.toml:6:2: `[expect]` needs a gated run, because other runs do not end the same way each time
+    bad.toml:6:2: `[expect]` needs a gated run, because runs without gates are not deterministic
         allowed: `gated = true` in `[setup]`, and no `timed`
     "#);
 }

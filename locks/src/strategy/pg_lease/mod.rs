@@ -66,7 +66,7 @@ pub const INFO: Info = Info {
         },
         Mutant {
             name: TIMEOUT_AS_GRANTED,
-            text: "An acquire without an answer counts as a grant: the replica enters without knowing whether it \
+            text: "An acquire with no reply is treated as successful: the replica enters without knowing whether it \
                    holds the lock.",
             broken: true,
             commands: &[],

@@ -24,7 +24,7 @@ pub(super) async fn postgres(admin: &mut PgConnection) -> Result<Option<String>,
     let oldest = OLDEST_POSTGRES.0;
     Ok(match may_create {
         _ if i64::from(number) < i64::from(oldest) * 10_000 => {
-            Some(format!("this is Postgres {version}, and the lab needs {oldest} or newer; use a newer server"))
+            Some(format!("this is Postgres {version}, but the lab needs {oldest} or newer; use a newer server"))
         }
         false => Some(
             "this user may not create databases and roles, which every run needs; as a superuser, run: \
@@ -57,7 +57,7 @@ pub(super) async fn redis(node: &mut MultiplexedConnection) -> Result<Option<Str
     let is_old = version_in(version).is_some_and(|found| found < OLDEST_REDIS);
     Ok(is_old.then(|| {
         format!(
-            "this is Redis {version}, and the lab needs {major}.{minor} or newer; use a newer server, or any Valkey"
+            "this is Redis {version}, but the lab needs {major}.{minor} or newer; use a newer server, or any Valkey"
         )
     }))
 }

@@ -88,7 +88,7 @@ pub(super) async fn wait_for_lease_end(env: &Environment, replica: &str, limit_m
         (!holds).then_some(())
     });
     over.await
-        .ok_or_else(|| ActError::Inconclusive(format!("the lease of {replica} was not over within {limit_ms} ms")))
+        .ok_or_else(|| ActError::Inconclusive(format!("the lease of {replica} did not expire within {limit_ms} ms")))
 }
 
 /// Returns a message that names the lock holder blocking replica `name`, or `None` if `name` is not waiting for a lock.

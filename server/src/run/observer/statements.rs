@@ -90,7 +90,7 @@ impl Observer {
             Ok::<_, sqlx::Error>(fetched.flatten())
         };
         let long =
-            || ActError::BadValue(format!("{statement:?}: its answer has more than {LONGEST_ANSWER} characters"));
+            || ActError::BadValue(format!("the result of {statement:?} is longer than {LONGEST_ANSWER} characters"));
         match timeout(READ_LIMIT, fetch).await {
             Ok(Ok(None)) => Ok(Value::Null),
             Ok(Ok(Some(text))) if text.chars().count() > LONGEST_ANSWER => Err(long()),

@@ -33,7 +33,9 @@ pub(super) fn value(tree: &Tree, variables: &dyn Fn(&str) -> Option<Value>) -> R
         }
         Node::Negative(of) => Value::Number(value(of, variables)?.number().checked_neg().ok_or_else(too_large)?),
         Node::Not(of) => Value::Bool(!value(of, variables)?.bool()),
-        Node::Fraction(..) => return Err(tree.place.mistake("a decimal fraction can only multiply or divide")),
+        Node::Fraction(..) => {
+            return Err(tree.place.mistake("a decimal fraction can only be used to multiply or divide"));
+        }
         Node::Scaled(_, _, 0) => return Err(tree.place.mistake("a division by zero")),
         Node::Scaled(of, numerator, denominator) => {
             let scaled = i128::from(value(of, variables)?.number()) * i128::from(*numerator);

@@ -130,7 +130,7 @@ impl Parser<'_> {
     fn expression(&mut self) -> Parsed {
         self.depth += 1;
         if self.depth > MAX_DEPTH {
-            return Err(self.place().mistake(format!("more than {MAX_DEPTH} nested brackets and signs")));
+            return Err(self.place().mistake(format!("the expression is nested more than {MAX_DEPTH} levels deep")));
         }
         let read = self.left_associative(&[("or", Operator::Or)], |parser| {
             parser.left_associative(&[("and", Operator::And)], Parser::comparison)
@@ -182,7 +182,7 @@ impl Parser<'_> {
     fn nested(&mut self, read: fn(&mut Self) -> Parsed) -> Parsed {
         self.depth += 1;
         if self.depth > MAX_DEPTH {
-            return Err(self.place().mistake(format!("more than {MAX_DEPTH} nested brackets and signs")));
+            return Err(self.place().mistake(format!("the expression is nested more than {MAX_DEPTH} levels deep")));
         }
         let parsed = read(self);
         self.depth -= 1;
@@ -252,7 +252,8 @@ fn check_type(tree: &Tree, is: Type, expected: Type, by: &str) -> Result<(), Mis
     match is == expected {
         true => Ok(()),
         false if is == Type::Fraction => Err(tree.place.mistake(
-            "a decimal fraction can only multiply or divide a whole number, as in `lease * 0.99` or `lease / 1.01`",
+            "a decimal fraction can only be used to multiply or divide a whole number, \
+             as in `lease * 0.99` or `lease / 1.01`",
         )),
         false => Err(tree.place.mistake(format!("{by} takes {}, but this is {}", expected.words(), is.words()))),
     }

@@ -66,8 +66,8 @@ fn invalid_expressions_are_refused_with_their_position() {
         ("x = 1.2.3", 1, 5, "not a number"),
         ("x = 1.", 1, 5, "not a number"),
         ("x = 1.5", 1, 5, "must be a number, but this is a decimal fraction"),
-        ("x = n - 0.5", 1, 9, "can only multiply or divide"),
-        ("x = 0.5 * 0.5", 1, 5, "can only multiply or divide"),
+        ("x = n - 0.5", 1, 9, "can only be used to multiply or divide"),
+        ("x = 0.5 * 0.5", 1, 5, "can only be used to multiply or divide"),
         ("x = ü", 1, 5, "is not allowed"),
         ("# ü\ny = 1", 2, 1, "cannot be defined (allowed: `x`, `ok`)"),
         ("x = 1\nx = 2", 2, 1, "twice"),
@@ -98,7 +98,7 @@ fn failed_computations_are_reported_with_their_position() {
 fn nesting_and_length_are_limited() {
     for deep in ["(".repeat(900) + "1", "-".repeat(900) + "1", "not ".repeat(900)] {
         let why = read(&format!("x = 1\nok = {deep}"), WANTED).unwrap_err();
-        assert!(why.message.contains("nested brackets"), "{}", why.message);
+        assert!(why.message.contains("levels deep"), "{}", why.message);
     }
     // A long line without nesting is allowed, up to the maximum number of tokens.
     assert_eq!(x(&("1".to_owned() + &" + 1".repeat(400))), 401);

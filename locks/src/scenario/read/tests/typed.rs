@@ -103,8 +103,8 @@ fn misplaced_keys_name_their_table() {
     bad.toml:4:1: `fire` does not belong in a scenario
         allowed: `fire` in a step, below a `[[step]]` line
     bad.toml:6:1: `title` does not belong in `setup`
-        allowed: `title` at the top of the file, before the first line in brackets
-    bad.toml:9:1: `overlaps` is not an action and does not belong in a step
+        allowed: `title` at the top of the file, before the first table header
+    bad.toml:9:1: `overlaps` is not an action, so it is not allowed in a step
         allowed: `overlaps` below `[expect]`
     ");
 }

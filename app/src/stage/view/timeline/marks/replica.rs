@@ -203,7 +203,8 @@ pub(in super::super) fn wait_words(wait: &Wait) -> String {
 
 pub(in super::super) fn section_words(section: &Section) -> String {
     let epoch = section.epoch.map(|epoch| format!(", believes epoch {epoch}")).unwrap_or_default();
-    let denied = if section.denied.is_empty() { "" } else { "; the store denied it for a time" };
+    let denied =
+        if section.denied.is_empty() { "" } else { "; for part of this time the store did not list it as the holder" };
     let elsewhere = if section.elsewhere { "; began before the strategy was changed" } else { "" };
     format!("{} inside{epoch}{denied}{elsewhere}", section.attempt.replica)
 }
