@@ -140,7 +140,7 @@ fn result_of_an_older_script_is_marked() {
     let html = render(with_opened(Cell { measured: Some(old), ..cell("pg-row-lock") }));
     assert!(row(&html)[OPENED].contains("older script") && row(&html)[OPENED].contains("class=\"mc inc"));
     let opened = html.split("id=\"cell\"").nth(1).unwrap();
-    assert!(opened.contains("Measured with an older script") && !opened.contains("tr2 cut harm"), "{opened}");
+    assert!(opened.contains("script for this fault has changed") && !opened.contains("tr2 cut harm"), "{opened}");
 }
 
 #[test]
@@ -189,7 +189,7 @@ fn all_lines_of_a_race_share_one_scale() {
     }
 }
 
-/// The HTML of the wide and of the narrow picture in a race with only this run.
+/// Render the matrix's race view for a single run. Returns the HTML for wide and for narrow screens.
 fn race_pictures(run: Arc<FinishedRun>) -> (String, String) {
     let line = (Cell { measured: measured(Coverage::NotCovered), ..cell("none") }, Some(run));
     let race = Race::new(FAULT.to_owned(), String::new(), String::new(), &[line]);

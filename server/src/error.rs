@@ -26,14 +26,14 @@ pub enum LabError {
          database of its own (DATABASE_URL)"
     )]
     ControlBusy { path: PathBuf },
-    /// The configured stores do not support this, for example a fault on the process of a shared store.
+    /// The configured stores do not support the operation. For example, a shared store cannot be killed.
     #[error("not applicable here: {0}")]
     NotApplicable(&'static str),
     /// A fault was requested for a process that is not running.
     #[error("the process is not running")]
     NotRunning,
     /// The warden, the parent process of all stores and replicas, died.
-    #[error("the warden died, and every store and replica with it. Start the lab again")]
+    #[error("the warden (process supervisor) died, so all stores and replicas were stopped. Restart the lab")]
     WardenGone,
     #[error("{what} did not answer within {limit:?}")]
     Silent { what: String, limit: Duration },

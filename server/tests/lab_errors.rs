@@ -1,4 +1,4 @@
-//! Errors on the user's machine are reported with helpful messages.
+//! Tests that problems with the local installation or configuration produce helpful error messages.
 
 use crate::common;
 
@@ -40,7 +40,7 @@ async fn incomplete_or_unreachable_shared_stores_are_reported() {
     let few = LabConfig { postgres_url: postgres_url.clone(), redis_urls: three, ..config(data.path()) };
     assert_eq!(
         refusal(few).await,
-        "AEGIS_REDIS_URLS names 3 nodes, and the lab needs 5: give one URL per node, separated by commas"
+        "AEGIS_REDIS_URLS names 3 nodes, but the lab needs 5: give one URL per node, separated by commas"
     );
     let five = vec!["redis://127.0.0.1:1".to_owned(); 5];
     let absent = LabConfig { postgres_url, redis_urls: five, ..config(data.path()) };
@@ -55,7 +55,7 @@ fn old_redis() -> String {
     std::thread::spawn(move || {
         let (mut connection, _) = listener.accept().unwrap();
         let mut lines = BufReader::new(connection.try_clone().unwrap()).lines().map_while(Result::ok);
-        // A command begins with its number of words. Each word has two lines: its length and its text.
+        // A RESP command starts with its argument count. Each argument then takes two lines: its length and its text.
         while let Some(words) = lines.next() {
             let words: usize = words.strip_prefix('*').unwrap().parse().unwrap();
             lines.by_ref().take(2 * words).for_each(drop);
@@ -85,7 +85,7 @@ async fn the_log_of_a_store_that_does_not_start_is_quoted() {
         panic!("the arena opened")
     };
     let error = error.to_string();
-    assert!(error.starts_with("redis-4 ended while starting (status 1)") && error.contains("a lot"), "{error}");
+    assert!(error.starts_with("redis-4 exited during startup (status 1)") && error.contains("a lot"), "{error}");
     lab.close().await;
     assert_eq!(processes_of(data.path()), []);
 }

@@ -28,7 +28,7 @@ fn NewLab(previous_run: String) -> impl IntoView {
     view! {
         <h2>"A new lab"</h2>
         <span>
-            "The previous lab was closed because no page showed it for a minute. Its run is stored: "
+            "The previous lab was closed because nobody watched it for a minute. Its run is stored: "
             <a href=format!("/runs/{previous_run}")>"watch it"</a>
             "."
         </span>
@@ -57,7 +57,7 @@ fn HomeworkSteps(steps: Vec<Step>) -> impl IntoView {
     view! {
         <h2 class="sess">{view_state().peek(|stage| stage.title.clone())}</h2>
         <p class="ink2">
-            "A run of the homework: the steps of database sessions in a sandbox, which no longer exists. Click a \
+            "This homework run shows what each database session did in a temporary sandbox. Click a \
              number to see the log at that step."
         </p>
         <div class="scroll-x sess-t" tabindex="0" role="group" aria-label="The steps">

@@ -46,7 +46,7 @@ const MARKS: [(&str, &str); 7] = [
     ),
     (
         r#"<path d="M1 6H25" class="wait s-b"/><circle cx="8" cy="6" r="3" class="busy s-b"/><circle cx="20" cy="6" r="3" class="busy s-b"/>"#,
-        "a replica waits; each ring is one answer “busy”",
+        "a replica waits; each ring is one “busy” reply",
     ),
     (
         r#"<rect x="1" y="1" width="24" height="10" class="lk s-b"/><path d="M1 10.5H25" class="lk-base s-b"/>"#,
@@ -62,7 +62,7 @@ const MARKS: [(&str, &str); 7] = [
     ),
 ];
 
-/// Terms of the set-up and of the verdict, with their meaning.
+/// Returns the definitions that the help dialog gives for settings and metrics.
 fn terms() -> impl Iterator<Item = (String, &'static str)> {
     let handlers = [Handler::Cooperative, Handler::Stubborn, Handler::Blocking];
     let handlers =
@@ -73,7 +73,7 @@ fn terms() -> impl Iterator<Item = (String, &'static str)> {
     handlers.into_iter().chain(guards).chain(figures)
 }
 
-/// The dialog. `frame.js` opens and closes it.
+/// Renders the help dialog. `frame.js` opens and closes it.
 pub(crate) fn dialog() -> AnyView {
     let keys = KEYS.map(|(key, action)| view! { <dt><kbd>{key}</kbd></dt><dd>{action}</dd> }.into_any());
     view! {

@@ -32,7 +32,7 @@ pub struct Journal {
 }
 
 impl Journal {
-    /// Creates the file of a run in `folder`, and the folder if it is missing.
+    /// Creates the run's journal file and starts writing `log` to it. Creates `folder` if needed.
     pub fn start(folder: &Path, id: &RunId, owner: &str, log: Arc<Log>) -> io::Result<Journal> {
         fs::create_dir_all(folder)?;
         let path = folder.join(format!("{id}.jsonl"));
@@ -122,7 +122,7 @@ pub fn read_interrupted(folder: &Path) -> io::Result<Vec<InterruptedRun>> {
         match parse_and_end(&fs::read(&path)?) {
             Some((owner, events)) => found.push(InterruptedRun { owner, events, path }),
             None => {
-                tracing::warn!(path = %path.display(), "this file holds no readable run; it is renamed to *.unreadable");
+                tracing::warn!(path = %path.display(), "cannot read the run in this file; renaming it to *.unreadable");
                 fs::rename(&path, path.with_extension("unreadable"))?;
             }
         }

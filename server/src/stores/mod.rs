@@ -1,5 +1,5 @@
-//! Runs the Postgres and Redis programs of this machine. Stores listen only on Unix sockets in private folders. The
-//! only TCP ports of the lab are those of its links and pages.
+//! Runs the locally installed Postgres and Redis. Stores listen only on Unix sockets in private folders. Only the link
+//! proxies and the web server open TCP ports.
 //!
 //! | module | responsibility |
 //! |---|---|
@@ -30,7 +30,7 @@ use std::time::Duration;
 
 use crate::warden::{User, WardenError};
 
-/// How long a store may take to answer after its start.
+/// The timeout for a store to accept connections after it is started.
 pub const START_LIMIT: Duration = Duration::from_secs(20);
 
 /// Maximum length of a Unix socket's path, in bytes, that works on all supported systems.
@@ -44,7 +44,7 @@ pub enum StoreError {
         /// Installation instructions for the missing program.
         install: String,
     },
-    #[error("{program} is {found}, and the lab needs {needed} or newer. {install}")]
+    #[error("{program} is {found}, but the lab needs {needed} or newer. {install}")]
     TooOld {
         /// The program's path.
         program: String,
@@ -59,8 +59,8 @@ pub enum StoreError {
     )]
     NoUser,
     #[error(
-        "the user `{user}` cannot access {folder}: {barrier} is closed to others. The stores run as this user, because \
-         the lab runs as root. Choose another place with --data-dir, such as /var/lib/aegis"
+        "the user `{user}` cannot access {folder}: {barrier} denies access to other users. The stores run as \
+         this user, because the lab runs as root. Choose another folder with --data-dir, such as /var/lib/aegis"
     )]
     Unreachable {
         folder: PathBuf,
@@ -69,11 +69,11 @@ pub enum StoreError {
         barrier: PathBuf,
     },
     #[error(
-        "the socket path {path} has {length} bytes, and {LONGEST_SOCKET} is the maximum. \
+        "the socket path {path} has {length} bytes, but the maximum is {LONGEST_SOCKET}. \
          Choose a shorter --data-dir, or a shorter TMPDIR"
     )]
     SocketPath { path: PathBuf, length: usize },
-    #[error("{what} ended while starting ({exit}). The end of its log:\n{log}")]
+    #[error("{what} exited during startup ({exit}). The end of its log:\n{log}")]
     Died {
         what: String,
         exit: String,
@@ -134,7 +134,7 @@ pub(crate) fn last_words(log: &Path) -> String {
     lines[lines.len().saturating_sub(6)..].join("\n")
 }
 
-/// The environment of a store. Only the search path is inherited from the server.
+/// The environment variables of a store process. Only `PATH` is inherited from the server.
 pub(crate) fn environment() -> Vec<(String, String)> {
     let path = std::env::var("PATH").unwrap_or_else(|_| "/usr/local/bin:/usr/bin:/bin".to_owned());
     [("PATH", path.as_str()), ("LC_ALL", "C"), ("TZ", "UTC")]

@@ -76,7 +76,7 @@ fn the_exit_status_shows_the_result() {
     let nowhere = data.path().join("scenario.toml");
     let refused = run(data.path(), &["--record", nowhere.to_str().unwrap()], GOOD);
     assert_eq!((refused.status, &*refused.out), (Some(2), ""), "nothing runs if the result cannot be written");
-    assert!(refused.errors.contains("--record") && refused.errors.contains("can be written"), "{}", refused.errors);
+    assert!(refused.errors.contains("--record") && refused.errors.contains("writable folder"), "{}", refused.errors);
 
     let recorded = run(data.path(), &[], &String::from_utf8(export).unwrap());
     assert_eq!(recorded.status, Some(2), "{}{}", recorded.out, recorded.errors);
@@ -113,7 +113,7 @@ fn bad_files_and_bad_usage_are_reported_before_anything_is_started() {
     assert!(!data.path().join("labs").exists(), "no lab was opened");
 }
 
-/// The signals of `kill`, of Ctrl-C and of a closed terminal have the same effect.
+/// SIGTERM, SIGINT and SIGHUP all trigger the same graceful shutdown.
 #[tokio::test]
 async fn after_a_signal_it_reports_finished_runs_and_leaves_no_process_or_folder() {
     for signal in [Signal::SIGTERM, Signal::SIGINT, Signal::SIGHUP] {
@@ -124,7 +124,7 @@ async fn after_a_signal_it_reports_finished_runs_and_leaves_no_process_or_folder
             std::fs::write(&file, text).unwrap();
             file
         });
-        // The test itself may run with HUP ignored, which child processes inherit.
+        // Restore the default handling of SIGHUP, because the child would inherit an ignored SIGHUP from the test.
         let mut command = Command::new("env");
         command.arg("--default-signal=HUP").arg(aegis());
         command.args(["run", "--jobs", "1", "--data-dir"]).arg(data.path()).args(files);
@@ -143,7 +143,7 @@ async fn after_a_signal_it_reports_finished_runs_and_leaves_no_process_or_folder
         let mut errors = String::new();
         child.0.stderr.take().unwrap().read_to_string(&mut errors).unwrap();
         assert_eq!(child.0.wait().unwrap().code(), Some(3), "{signal}: {errors}");
-        assert!(errors.contains("when 1 of 3 runs were over"), "{signal}: {errors}");
+        assert!(errors.contains("after 1 of 3 runs had finished"), "{signal}: {errors}");
         // Warnings are allowed: a slow machine causes some.
         assert!(!errors.contains("ERROR"), "{signal}: {errors}");
         assert!(!rest.contains("long.toml"), "an interrupted run has no result: {rest}");
@@ -158,7 +158,7 @@ struct Killed(Child);
 
 impl Drop for Killed {
     fn drop(&mut self) {
-        // Both calls fail if the process has already ended.
+        // Ignore errors, because the process may have exited already.
         let _ = self.0.kill();
         let _ = self.0.wait();
     }

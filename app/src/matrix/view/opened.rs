@@ -82,11 +82,12 @@ fn expected_fact(result: &Measured, expected: &Expected) -> AnyView {
 #[component]
 fn Fact(
     source: &'static str,
-    /// The comparison with the fact above.
+    /// Whether this row's value agrees with the row above.
     agreement: Option<Agreement>,
     value: Option<AnyView>,
     note: String,
-    /// Shows a difference as harm. A wrong prediction is no harm, but an unexpected result is.
+    /// Whether to style a mismatch as a violation. Set for the lab's expected result, but not for the learner's
+    /// prediction.
     #[prop(optional)]
     must_agree: bool,
 ) -> impl IntoView {
@@ -116,7 +117,9 @@ fn fact_value(icon: &'static str, text: String, class: &'static str) -> AnyView 
 
 fn explanation(opened: &OpenedCell, result: &Measured) -> AnyView {
     let texts = [
-        result.outdated.then(|| "Measured with an older script of this failure. Run it again.".to_owned()),
+        result
+            .outdated
+            .then(|| "The script for this fault has changed since this result was measured. Run it again.".to_owned()),
         result.why.as_ref().map(|why| format!("Inconclusive: {why}. Run it again.")),
         opened.expected.as_ref().map(|expected| expected.why.clone()),
     ];

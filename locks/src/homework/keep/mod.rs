@@ -8,7 +8,7 @@
 //! | [`table`] | the learner's table, read from TOML |
 //! | [`state`] | the state of holder, store and calls, and what may happen next |
 //! | [`search`] | the search, and the rules that must hold |
-//! | [`explain`] | a violation in words |
+//! | [`explain`] | formats a counterexample |
 
 pub mod explain;
 pub mod search;
@@ -29,12 +29,12 @@ pub const EXERCISE: Exercise = Exercise {
     text: include_str!("text.md"),
     hints: [
         "A renewal timed out. What do you know about the lease now?",
-        "Count a lease from before you asked for it, not from when you read the answer.",
-        "Handle the deadline in both Holding and Renewing, or make the timeout fit into the margin.",
+        "Measure the lease from when you sent the request, not from when you read the reply.",
+        "Handle the deadline in both Holding and Renewing, or keep the renewal timeout within the safety margin.",
     ],
 };
 
-/// Checks the learner's table.
+/// Model-checks the learner's transition table.
 pub fn grade(text: &str) -> Graded {
     let table = match table::Table::read(text) {
         Ok(table) => table,

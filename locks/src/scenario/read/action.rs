@@ -1,4 +1,4 @@
-//! Reads a step: a table with one action. The reader of each action is in its file in `locks/src/action`.
+//! Parses a scenario step, which is a table with one action. Each action has its own parser in `locks/src/action`.
 
 use super::node::{Node, Value};
 use super::places::place_of;
@@ -24,7 +24,7 @@ pub(super) fn action(node: &Node, problems: &mut Problems) -> Option<Action> {
     for extra in further {
         match place_of(&extra.key).filter(|_| !is_action(&extra.key)) {
             Some(place) => {
-                let what = format!("`{}` is not an action and does not belong in a step", extra.key);
+                let what = format!("`{}` is not an action, so it is not allowed in a step", extra.key);
                 problems.add(&extra.span, what, format!("`{}` {place}", extra.key));
             }
             None => {

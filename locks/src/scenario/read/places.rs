@@ -1,4 +1,4 @@
-//! Knows the table to which each key of a scenario file belongs, so that the error for a misplaced key can name it.
+//! Maps each scenario key to its table, so that the error for a misplaced key can say where the key belongs.
 
 use super::node::Table;
 use super::problems::Problems;
@@ -45,7 +45,7 @@ pub(super) fn place_of(key: &str) -> Option<&'static str> {
     match () {
         () if is_in(&SETUP) => Some("below `[setup]`"),
         () if is_in(&EXPECT) => Some("below `[expect]`"),
-        () if is_in(&TOP) => Some("at the top of the file, before the first line in brackets"),
+        () if is_in(&TOP) => Some("at the top of the file, before the first table header"),
         () if super::action::is_action(key) => Some("in a step, below a `[[step]]` line"),
         () => None,
     }

@@ -1,5 +1,5 @@
-//! `pg-lease`: a lease in a Postgres row. One statement takes the lock, if its `where` clause allows it, and raises the
-//! lock's epoch. The database's clock measures the lease.
+//! `pg-lease`: a lease in a Postgres row. A single statement takes a free or expired lock and increments its epoch. The
+//! database's clock measures the lease.
 
 use super::{Commands, Epochs, Info, LockAt, LockScope, Mutant};
 use crate::ids::Endpoint;
@@ -66,7 +66,7 @@ pub const INFO: Info = Info {
         },
         Mutant {
             name: TIMEOUT_AS_GRANTED,
-            text: "An acquire without an answer counts as a grant: the replica enters without knowing whether it \
+            text: "An acquire with no reply is treated as successful: the replica enters without knowing whether it \
                    holds the lock.",
             broken: true,
             commands: &[],

@@ -7,8 +7,8 @@ use sqlx::PgConnection;
 use crate::error::LabError;
 use crate::stores::programs::{OLDEST_POSTGRES, OLDEST_REDIS, version_in};
 
-/// Keyspace notifications that the lab needs: `K` for the channel of the key, then generic commands, strings, expiry
-/// and eviction.
+/// The `notify-keyspace-events` flags that the lab needs: keyspace channel (`K`), generic commands (`g`), string
+/// commands (`$`), expiry (`x`) and eviction (`e`).
 const EVENTS: [char; 5] = ['K', 'g', '$', 'x', 'e'];
 /// The flags that `A` stands for in `notify-keyspace-events`.
 const ALL_EVENTS: &str = "g$lshzxetd";
@@ -24,7 +24,7 @@ pub(super) async fn postgres(admin: &mut PgConnection) -> Result<Option<String>,
     let oldest = OLDEST_POSTGRES.0;
     Ok(match may_create {
         _ if i64::from(number) < i64::from(oldest) * 10_000 => {
-            Some(format!("this is Postgres {version}, and the lab needs {oldest} or newer; use a newer server"))
+            Some(format!("this is Postgres {version}, but the lab needs {oldest} or newer; use a newer server"))
         }
         false => Some(
             "this user may not create databases and roles, which every run needs; as a superuser, run: \
@@ -57,16 +57,16 @@ pub(super) async fn redis(node: &mut MultiplexedConnection) -> Result<Option<Str
     let is_old = version_in(version).is_some_and(|found| found < OLDEST_REDIS);
     Ok(is_old.then(|| {
         format!(
-            "this is Redis {version}, and the lab needs {major}.{minor} or newer; use a newer server, or any Valkey"
+            "this is Redis {version}, but the lab needs {major}.{minor} or newer; use a newer server, or any Valkey"
         )
     }))
 }
 
-/// A setting that the administrator of a node should change, with the command for it.
+/// A recommended change to a Redis node's settings, including the command that applies it.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct SettingAdvice {
-    /// True if the lab needs this setting to observe locks in Redis. Without it, strategies with such locks are
-    /// refused.
+    /// Whether the lab needs this setting to observe locks in Redis. Until such a setting is changed, the lab refuses
+    /// to run Redis strategies.
     pub(super) is_needed: bool,
     pub(super) text: String,
 }
@@ -107,7 +107,7 @@ fn notifications(flags: &str) -> Option<SettingAdvice> {
     let further = ['K', 'A'].into_iter().filter(|flag| !flags.contains(*flag));
     let flags: String = flags.chars().chain(further).collect();
     let text = format!(
-        "without these notifications the lab cannot run strategies with locks in Redis; on each node run: \
+        "without keyspace notifications the lab cannot run strategies with locks in Redis; on each node run: \
          CONFIG SET notify-keyspace-events {flags}"
     );
     Some(SettingAdvice { is_needed: true, text })

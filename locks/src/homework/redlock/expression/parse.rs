@@ -4,7 +4,7 @@ use super::token::{Token, Word};
 use super::{Place, Type, Wanted};
 use crate::homework::Mistake;
 
-/// The maximum nesting of brackets and signs. The limit prevents a stack overflow.
+/// The maximum nesting depth of brackets and unary operators. The limit prevents a stack overflow.
 const MAX_DEPTH: u8 = 40;
 
 #[derive(Clone, Debug)]
@@ -130,7 +130,7 @@ impl Parser<'_> {
     fn expression(&mut self) -> Parsed {
         self.depth += 1;
         if self.depth > MAX_DEPTH {
-            return Err(self.place().mistake(format!("more than {MAX_DEPTH} nested brackets and signs")));
+            return Err(self.place().mistake(format!("the expression is nested more than {MAX_DEPTH} levels deep")));
         }
         let read = self.left_associative(&[("or", Operator::Or)], |parser| {
             parser.left_associative(&[("and", Operator::And)], Parser::comparison)
@@ -139,7 +139,7 @@ impl Parser<'_> {
         read
     }
 
-    /// Reads operands that are joined by operators of one precedence, from left to right.
+    /// Parses a left-associative chain of operators of equal precedence.
     fn left_associative(&mut self, of: &[(&str, Operator)], operand: fn(&mut Self) -> Parsed) -> Parsed {
         let (mut tree, mut is) = operand(self)?;
         loop {
@@ -182,7 +182,7 @@ impl Parser<'_> {
     fn nested(&mut self, read: fn(&mut Self) -> Parsed) -> Parsed {
         self.depth += 1;
         if self.depth > MAX_DEPTH {
-            return Err(self.place().mistake(format!("more than {MAX_DEPTH} nested brackets and signs")));
+            return Err(self.place().mistake(format!("the expression is nested more than {MAX_DEPTH} levels deep")));
         }
         let parsed = read(self);
         self.depth -= 1;
@@ -252,7 +252,8 @@ fn check_type(tree: &Tree, is: Type, expected: Type, by: &str) -> Result<(), Mis
     match is == expected {
         true => Ok(()),
         false if is == Type::Fraction => Err(tree.place.mistake(
-            "a decimal fraction can only multiply or divide a whole number, as in `lease * 0.99` or `lease / 1.01`",
+            "a decimal fraction can only be used to multiply or divide a whole number, \
+             as in `lease * 0.99` or `lease / 1.01`",
         )),
         false => Err(tree.place.mistake(format!("{by} takes {}, but this is {}", expected.words(), is.words()))),
     }

@@ -1,12 +1,12 @@
-//! Tests with files as people type them. Each is either read as it is meant, or the error names the line and the
-//! correction.
+//! Tests of scenario files with typical typing mistakes. Each file must either parse as intended, or give an error with
+//! the line and a suggested fix.
 
 use insta::assert_snapshot;
 
 use super::{FIRE, file, script};
 use crate::scenario::Scenario;
 
-/// A correct file. The tests compare others with it.
+/// A valid scenario file, which the tests compare with mistyped versions.
 const PLAIN: &str = r#"name = "typed"
 title = "Two replicas, one job"
 
@@ -103,8 +103,8 @@ fn misplaced_keys_name_their_table() {
     bad.toml:4:1: `fire` does not belong in a scenario
         allowed: `fire` in a step, below a `[[step]]` line
     bad.toml:6:1: `title` does not belong in `setup`
-        allowed: `title` at the top of the file, before the first line in brackets
-    bad.toml:9:1: `overlaps` is not an action and does not belong in a step
+        allowed: `title` at the top of the file, before the first table header
+    bad.toml:9:1: `overlaps` is not an action, so it is not allowed in a step
         allowed: `overlaps` below `[expect]`
     ");
 }
