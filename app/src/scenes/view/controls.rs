@@ -63,3 +63,10 @@ pub(super) fn hint(label: &'static str, html: &str) -> AnyView {
     }
     .into_any()
 }
+
+/// After the next render, scrolls just far enough to make the element visible.
+pub(super) fn reveal(element: web_sys::Element) {
+    let options = web_sys::ScrollIntoViewOptions::new();
+    options.set_block(web_sys::ScrollLogicalPosition::Nearest);
+    request_animation_frame(move || element.scroll_into_view_with_scroll_into_view_options(&options));
+}

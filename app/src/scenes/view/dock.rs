@@ -4,7 +4,7 @@ use leptos::html;
 use leptos::prelude::*;
 use wasm_bindgen::JsCast;
 
-use super::controls::{MAIN, QUIET, actions, button, rebuilt, submit};
+use super::controls::{MAIN, QUIET, actions, button, rebuilt, reveal, submit};
 use super::{activity, questions, result, scene_state, stepping};
 use crate::scenes::data::RunStatus;
 use crate::scenes::state::{Moment, SceneState};
@@ -24,6 +24,10 @@ pub(super) fn Dock() -> impl IntoView {
             let options = web_sys::FocusOptions::new();
             options.set_prevent_scroll(true);
             _ = dock.focus_with_options(&options);
+            // On a phone, a question or result can reach below the edge of the screen.
+            if matches!(shown.read().0, Moment::Stop | Moment::Keep | Moment::Retry) {
+                reveal(dock.into());
+            }
         }
     });
     Effect::new(move |_| {

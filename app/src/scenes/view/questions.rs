@@ -3,7 +3,7 @@
 use leptos::html;
 use leptos::prelude::*;
 
-use super::controls::{MAIN, QUIET, actions, heading, hint, prose, submit};
+use super::controls::{MAIN, QUIET, actions, heading, hint, prose, reveal, submit};
 use crate::scenes::data::{Choice, Question, SceneData};
 use crate::scenes::state::SceneState;
 
@@ -82,9 +82,7 @@ pub(super) fn with_replies(
     Effect::new(move |before: Option<()>| {
         chosen.track();
         if let (Some(()), Some(replied)) = (before, replied.get_untracked()) {
-            let options = web_sys::ScrollIntoViewOptions::new();
-            options.set_block(web_sys::ScrollLogicalPosition::Nearest);
-            request_animation_frame(move || replied.scroll_into_view_with_scroll_into_view_options(&options));
+            reveal(replied.into());
         }
     });
     let options = (1..).zip(choices).map(|(number, choice)| option(number, choice, chosen)).collect_view();

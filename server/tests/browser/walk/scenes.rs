@@ -31,6 +31,9 @@ pub async fn play(learner: &Learner, step: u8, scene: &SceneData) {
             }
         }
         learner.skip_to("keep").await;
+        let is_visible =
+            "return document.querySelector('.dock .btn-main').getBoundingClientRect().bottom <= innerHeight";
+        learner.until("the next button is on the screen", is_visible).await;
         learner.sees(&format!(".cell[name=watch][value='{}']", run.stage)).await;
     }
     learner.inspect(&name("keep"), with_axe).await;
