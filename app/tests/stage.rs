@@ -90,7 +90,7 @@ fn paused_holder_contradicts_the_store() {
     let (stage, now) = at_end(&log);
     let shown = caption(&stage, SETTLE, now);
     assert_eq!(shown.what, "A and B are both inside.");
-    assert!(shown.why.contains("while it was stopped"), "{}", shown.why);
+    assert!(shown.why.contains("cannot notice while it is stopped"), "{}", shown.why);
 }
 
 #[test]

@@ -228,7 +228,7 @@ fn denied(stage: &Stage, inside: &[&(&str, &AttemptView, Process)], now_us: u64)
         if !stage.concerns(attempt) || lock.is_held_by(&attempt.id) || !attempt.had_grant_at(lock.read_us) {
             return None;
         }
-        let stopped = if *process == Process::Stopped { " while it was stopped" } else { "" };
+        let stopped = if *process == Process::Stopped { ", and it cannot notice while it is stopped" } else { "" };
         let before = lock.before.as_ref().filter(|before| before.owner.as_ref() == Some(&attempt.id));
         Some(match before {
             Some(before) if before.end == HoldEnd::Expired => {
