@@ -237,7 +237,7 @@ async fn unsuitable_settings_of_nodes_are_reported_with_the_fix_and_not_changed(
     let advice = arena.advice().iter().find(|text| text.contains("redis-3"));
     assert!(advice.is_some_and(|text| text.ends_with("CONFIG SET maxmemory-policy noeviction")), "{advice:?}");
     arena.close().await;
-    // Locks in Postgres can still be observed.
+    // The problem with Redis does not affect strategies that keep their lock in Postgres.
     assert_eq!(played("pg-lease").await, Outcome::Held);
     match played("redis-set-nx").await {
         Outcome::LabFailed(why) => {

@@ -19,7 +19,7 @@ pub static MIGRATIONS: Migrator = sqlx::migrate!("../migrations/bank");
 
 const PREPARE_LIMIT: Duration = Duration::from_secs(20);
 
-/// The bank's database is on the same server as the arena's and is named after it.
+/// The bank's database is named after the arena's database, and is on the same server.
 pub fn database_of(arena: &PgConnectOptions) -> PgConnectOptions {
     let name = format!("{}_bank", arena.get_database().unwrap_or("aegis"));
     arena.clone().database(&name).application_name("bank")

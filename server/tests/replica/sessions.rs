@@ -48,7 +48,7 @@ async fn a_command_is_executed_although_its_reply_is_held() {
     // Postgres executed the command although no reply got through. So even the first use of a statement on a connection
     // needs no extra round trip.
     assert_eq!(harness.query::<i64>("select count(*) from locks where token is not null").await, 1);
-    // The replica may hold the lock, so it discards the connection and sends a release on a new connection.
+    // The store might have granted the lock, so the replica sends a release on a new connection.
     a.wait_for(
         |kind| matches!(kind, Kind::SessionClosed { session, why, .. } if session == LOCK && why == "discarded"),
     )

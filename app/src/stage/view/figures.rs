@@ -8,7 +8,7 @@ use crate::stage::Stage;
 
 /// Tooltip of the "overlaps" counter.
 const OVERLAPS: &str =
-    "Pairs of replicas that were inside at the same time. A replica is inside until the log says that it has left";
+    "Pairs of replicas that were in the critical section at once. A replica counts until the log says that it left";
 
 /// Tooltip of the "takeover" time.
 pub const TAKEOVER: &str = "Time from the latest fault on a holder until another replica was granted its lock";

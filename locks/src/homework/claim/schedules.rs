@@ -334,7 +334,7 @@ fn plan_setting(plan: &str) -> &'static str {
     NAMES.into_iter().find(|name| name.ends_with(plan)).unwrap_or("enable_sort")
 }
 
-/// Three replicas claim at random, inside and outside of transactions, while slots are added.
+/// Three replicas claim slots at random, inside and outside of transactions, while new slots are added.
 fn random_series(seed: u64) -> Schedule {
     const REPLICAS: [Replica; 3] = ["A", "B", "C"];
     let mut random = Random::from_seed(seed);

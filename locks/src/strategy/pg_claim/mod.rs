@@ -58,7 +58,7 @@ pub const INFO: Info = Info {
         },
         Mutant {
             name: RESCUES_LIVE,
-            text: "A claim is taken over the first time that its heartbeat is overdue. So after an outage of the \
+            text: "A claim is taken over as soon as its heartbeat is overdue. So after an outage of the \
                    store, jobs that are still running are started a second time.",
             broken: true,
             commands: &[],

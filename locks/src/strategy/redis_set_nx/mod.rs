@@ -47,7 +47,7 @@ pub const INFO: Info = Info {
     mutants: &[
         Mutant {
             name: WAIT_1,
-            text: "A grant only counts once a replica of the node has it too (WAIT 1). Otherwise the lock is released.",
+            text: "A grant counts only after Redis has replicated the key (WAIT 1). Otherwise the lock is released.",
             broken: false,
             commands: &[("confirm", redis_keys::WAIT)],
         },

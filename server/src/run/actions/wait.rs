@@ -62,7 +62,7 @@ async fn wait_until_blocked(env: &Environment, replica: &str, limit_ms: u64) -> 
     while !env.observer.waits_for_a_lock(replica).await? {
         if Instant::now() >= deadline {
             return Err(ActError::Inconclusive(format!(
-                "{replica} did not wait for a lock in Postgres within {limit_ms} ms"
+                "{replica} did not start waiting for a lock in Postgres within {limit_ms} ms"
             )));
         }
         sleep(POLL_INTERVAL).await;
