@@ -24,10 +24,9 @@ const FEATURES: [&str; 6] = [
     "--enable-sign-ext",
 ];
 
-/// Options of wasm-opt. Functions with a single caller are not inlined: that would make the module smaller, but its
-/// compressed form about 8% larger, because large functions with many locals compress badly. `--low-memory-unused` is
-/// safe, because the first kilobyte of memory is the end of the stack and holds no static data.
-const SHRINK: [&str; 4] = ["-Oz", "--low-memory-unused", "--one-caller-inline-max-function-size", "0"];
+/// Options of wasm-opt. `--low-memory-unused` is safe, because the first kilobyte of memory is the end of the stack and
+/// holds no static data.
+const SHRINK: [&str; 2] = ["-Os", "--low-memory-unused"];
 
 /// Writes `NAME.js` and `NAME.wasm`, and returns the path of the wasm file.
 pub fn write(wasm: &Path, name: &str, pkg: &Path) -> Result<PathBuf> {
