@@ -210,7 +210,7 @@ fn stale_effect_is_marked_in_picture_and_table() {
     let mut log = paused_holder();
     let a = sample::Go { id: "A.1.5".parse().unwrap(), slot: sample::settle_slot(16) };
     log.settled(18_300.0, &a, Some(8), locks::event::EffectAnswer::Accepted, 2);
-    assert!(drawn(&log).contains("2× stale"));
+    assert!(drawn(&log).contains("2×, stale"));
     let stage = Stage::of(&log.events);
     let rows = table(&stage, &settle_only(), stage.at_us, 60);
     assert!(rows.iter().any(|row| row.harm && row.what.starts_with("stale, accepted")));

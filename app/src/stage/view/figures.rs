@@ -120,7 +120,7 @@ pub fn duplicates(stage: &Stage) -> Option<String> {
 pub fn scope(stage: &Stage) -> Option<String> {
     let mut parts = Vec::new();
     if stage.catalog.len() > 1 {
-        parts.push("all schedules".to_owned());
+        parts.push("all schedules so far".to_owned());
     }
     if stage.guard_us > stage.origin_us {
         parts.push(format!("since {}", stage.setup.strategy));

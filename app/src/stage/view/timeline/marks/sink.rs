@@ -61,7 +61,7 @@ impl MarkWriter<'_> {
                 (EffectAnswer::Rejected(guard) | EffectAnswer::GuardUnreachable(guard), ..) => {
                     format!("rejected by {guard}")
                 }
-                (_, true, true) => format!("{}× stale", effect.nth),
+                (_, true, true) => format!("{}×, stale", effect.nth),
                 (_, true, false) => format!("{}×", effect.nth),
                 (_, false, true) => "accepted, stale".to_owned(),
                 _ => "accepted".to_owned(),
