@@ -208,6 +208,11 @@ impl StepProgress {
 }
 
 impl Learned {
+    /// Whether the learner selected at least one correct choice.
+    pub fn is_partly_right(&self, question: &Question) -> bool {
+        self.chosen(question).iter().any(|choice| choice.right)
+    }
+
     /// Whether the learner has answered a question correctly.
     pub fn is_right(&self, question: &Question) -> bool {
         self.answers.get(&question.id).is_some_and(|answer| question.is_right(answer))

@@ -41,6 +41,7 @@ pub(super) fn editor(state: SceneState, example: String, strategies: Vec<String>
                 id="own-t"
                 class="code"
                 name="script"
+                required
                 spellcheck="false"
                 autocomplete="off"
                 node_ref=field
@@ -51,7 +52,7 @@ pub(super) fn editor(state: SceneState, example: String, strategies: Vec<String>
             <p class="acts">
                 {strategy_list(strategies, &strategy)} {submit(MAIN, "run", "own", "Run it")}
                 <span class="grow"></span>
-                <button class=QUIET name="clear" on:click=restore>"Restore the example"</button>
+                <button class=QUIET name="clear" formnovalidate on:click=restore>"Restore the example"</button>
             </p>
         </form>
     }
@@ -78,7 +79,7 @@ fn outcome(own: Option<OwnRun>) -> AnyView {
         }
         Some((strategy, OwnState::Runs)) => view! {
             <p>{format!("Your scenario runs under {strategy}. It may take three minutes at most.")}</p>
-            {submit("btn", "clear", "", "Stop the run")}
+            <button class="btn" name="clear" formnovalidate>"Stop the run"</button>
         }
         .into_any(),
         Some((_, OwnState::Refused(why))) => {

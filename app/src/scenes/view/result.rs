@@ -50,10 +50,9 @@ fn headline(label: &str, result: RunResult) -> AnyView {
 fn conclusion(scene: &SceneData, learned: &Learned) -> AnyView {
     let predicted = scene.prediction.as_ref().filter(|question| learned.answers.contains_key(&question.id));
     let comparison = predicted.map(|question| {
-        let chosen = learned.chosen(question);
         let verdict = if learned.is_right(question) {
             "You guessed right."
-        } else if chosen.iter().any(|choice| choice.right) {
+        } else if learned.is_partly_right(question) {
             "Your guess was partly right."
         } else {
             "You guessed differently."

@@ -14,10 +14,9 @@ pub(super) fn Table() -> impl IntoView {
     let state = scene_state();
     let rows = state.page(|page| page.scenes.clone()).into_iter().map(|scene| row(state, scene)).collect_view();
     let count = move || {
-        state.page(|page| {
-            let complete = page.scenes.iter().filter(|scene| state.learned.read().is_complete(scene)).count();
-            format!("{complete} of {} rows", page.scenes.len())
-        })
+        let learned = state.learned.read();
+        let step = learned.steps.iter().find(|step| step.number == state.page(|page| page.step))?;
+        Some(format!("{} of {} tasks proved", step.done, step.tasks))
     };
     view! {
         <form class="found" method="post" action=state.address() aria-labelledby="found-h">
@@ -58,9 +57,12 @@ fn answers(scene: &SceneData, learned: &Learned) -> String {
         let chosen: Vec<&str> = learned.chosen(question?).iter().map(|choice| choice.html.as_str()).collect();
         (!chosen.is_empty()).then(|| format!("{label}: {}", chosen.join(", ")))
     };
-    let is_right =
-        scene.prediction.as_ref().filter(|_| learned.is_complete(scene)).map(|guess| learned.is_right(guess));
-    let label = is_right.map_or("Guess", |is_right| if is_right { "Right guess" } else { "Wrong guess" });
+    let label = match scene.prediction.as_ref().filter(|_| learned.is_complete(scene)) {
+        None => "Guess",
+        Some(guess) if learned.is_right(guess) => "Right guess",
+        Some(guess) if learned.is_partly_right(guess) => "Partly right",
+        Some(_) => "Wrong guess",
+    };
     let answer = given("At the stop", scene.key.as_ref().filter(|key| learned.is_right(key)));
     given(label, scene.prediction.as_ref()).into_iter().chain(answer).collect::<Vec<_>>().join(" · ")
 }
