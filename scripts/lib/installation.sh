@@ -17,11 +17,22 @@ snapshot_git() {
         -c user.name=Aegis -c user.email=aegis@localhost "$@"
 }
 
+# Cargo assumes that sources in its git checkouts never change, and would reuse the lab's crates from an older commit.
+# Without their fingerprints it compiles them again, both for the program and for the page.
+invalidate_own_crates() {
+    [ -d "$INSTALLATION/target" ] || return 0
+    find "$INSTALLATION/target" -regextype posix-extended \
+        -regex '.*/\.fingerprint/(app|bundle|frontend|locks|server)-[0-9a-f]+' -prune -exec rm -rf {} +
+}
+
 # Commits the working tree with its uncommitted changes. An unchanged tree keeps its commit, so cargo builds nothing.
 commit_snapshot() {
     [ -d "$INSTALLATION/source.git" ] || git init --quiet --bare "$INSTALLATION/source.git"
     snapshot_git add --all
-    snapshot_git diff --cached --quiet || snapshot_git commit --quiet --message "Snapshot of the working tree"
+    if ! snapshot_git diff --cached --quiet; then
+        invalidate_own_crates
+        snapshot_git commit --quiet --message "Snapshot of the working tree"
+    fi
 }
 
 install_from_git() {
