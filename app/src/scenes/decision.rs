@@ -15,6 +15,8 @@ pub(crate) const ROOT: Root<Decision> = Root { id: "decision", view: form };
 /// The maximum length of a field, in characters. This limit keeps the printed guide on one page.
 pub const MAX_CHARS: usize = 200;
 const PATH: &str = "/lesson/guide";
+const SAVING: &str = "Saving …";
+const NOT_SAVED: &str = "Not saved.";
 /// The shortest time between two automatic saves.
 const SAVE_INTERVAL: Duration = Duration::from_millis(300);
 
@@ -159,7 +161,27 @@ fn input(field: &'static Field, decision: RwSignal<Decision>) -> AnyView {
 fn save_while_typing(decision: RwSignal<Decision>, status: RwSignal<String>) {
     let (saved, is_saving) = (StoredValue::new(decision.get_untracked()), RwSignal::new(false));
     Effect::new(move |_| {
+        // Ordinary requests are aborted when the page closes, but a beacon is still sent.
+        window_event_listener_untyped("pagehide", move |_| {
+            let current = decision.get_untracked();
+            if current != saved.get_value()
+                && let Ok(form) = web_sys::UrlSearchParams::new()
+            {
+                current.0.iter().for_each(|(name, text)| form.append(name, text));
+                _ = window().navigator().send_beacon_with_opt_url_search_params(PATH, Some(&form));
+            }
+        });
+    });
+    Effect::new(move |_| {
         let current = decision.get();
+        if !status.read_untracked().starts_with(NOT_SAVED) {
+            if current != saved.get_value() {
+                status.set(SAVING.to_owned());
+            } else if !is_saving.get() && *status.read_untracked() == SAVING {
+                // The learner has undone a change before it was sent.
+                status.set("Saved.".to_owned());
+            }
+        }
         if is_saving.get() || current == saved.get_value() {
             return;
         }
@@ -168,8 +190,8 @@ fn save_while_typing(decision: RwSignal<Decision>, status: RwSignal<String>) {
             let result = http::send("POST", PATH, Body::Form(&current.0.clone().into_iter().collect())).await;
             status.set(match &result {
                 Ok(_) if current == decision.get_untracked() => "Saved.".to_owned(),
-                Ok(_) => "Saving …".to_owned(),
-                Err(why) => format!("Not saved. {}. {}", why.title, why.detail),
+                Ok(_) => SAVING.to_owned(),
+                Err(why) => format!("{NOT_SAVED} {}. {}", why.title, why.detail),
             });
             let pause = result.map_or(SAVE_INTERVAL * 10, |_| {
                 saved.set_value(current);

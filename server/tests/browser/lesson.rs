@@ -79,6 +79,26 @@ async fn decision_is_saved_and_the_fullest_guide_prints_on_one_page() {
     one.close().await;
 }
 
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the page and a browser: scripts/test runs it"]
+async fn unsaved_decision_is_not_called_saved_and_survives_leaving_the_page() {
+    let lab = Served::start();
+    let one = Learner::open(Hand::Mouse, 1440, 900).await;
+    one.to_step(&lab, 8).await;
+    one.follow("#l-steps a[href='/lesson/guide']").await;
+    one.write("[name=job]", "mail").await;
+    one.reads("#decision [role=status]", "Saved.").await;
+
+    // Requests never complete from now on.
+    one.script("window.fetch = () => new Promise(() => {})").await;
+    one.write("[name=lock]", "last words").await;
+    one.reads("#decision [role=status]", "Saving").await;
+    one.reload().await;
+    let is_stored = "fetch('/lesson/guide').then(page => page.text()).then(text => text.includes('last words'))";
+    one.until("the text is stored", &format!("{is_stored}.then(is => window.found ||= is); return window.found")).await;
+    one.close().await;
+}
+
 /// Builds a progress file with a result for every run, and a `decision` text of the maximum length.
 fn full_progress() -> Value {
     let result = json!({ "run": "0".repeat(32), "result": { "words": "only A got in", "note": "paid twice" } });
