@@ -23,6 +23,7 @@
 //! | [`homework`] | the exercises, and the results of grading. Needs the feature `scenario` |
 
 pub mod action;
+pub mod catalog;
 pub mod event;
 pub mod guard;
 #[cfg(feature = "scenario")]

@@ -7,6 +7,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+use crate::catalog::{self, CatalogError, Change, Schedule};
 use crate::guard::Guard;
 use crate::ids::{Gate, SinkName};
 
@@ -90,11 +91,21 @@ pub struct BrokenPart {
 /// A deliberate defect: each replica times its slots from its own start, so replicas disagree about when a slot is due.
 pub const PROCESS_START: &str = "binder/process-start";
 
-pub const BROKEN_PARTS: &[BrokenPart] = &[BrokenPart {
-    name: PROCESS_START,
-    text: "Each replica counts a schedule's period from the time at which its own process started. As a result, two \
+/// A deliberate defect: timers compare the expression with the local clock, and ignore that the clock can change.
+pub const LOCAL_TIME: &str = "binder/local-time";
+
+pub const BROKEN_PARTS: &[BrokenPart] = &[
+    BrokenPart {
+        name: PROCESS_START,
+        text: "Each replica counts a schedule's period from the time at which its own process started. As a result, two \
            replicas never agree on which slot is due.",
-}];
+    },
+    BrokenPart {
+        name: LOCAL_TIME,
+        text: "A timer fires whenever the local clock matches its expression. As a result, a nightly job runs twice when \
+               daylight saving time ends, and not at all when it begins.",
+    },
+];
 
 /// Selects the gates (breakpoints) at which attempts stop until a step lets them pass.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
@@ -138,6 +149,9 @@ pub struct ReplicaSetup {
     pub isolation: Option<String>,
     /// How far the replica's wall clock is ahead when the run begins, in milliseconds.
     pub clock_shift_ms: Option<i64>,
+    /// Simulates outdated time zone data: maps a zone to the zone whose rules the replica's timers use for it.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub zone_rules: BTreeMap<String, String>,
 }
 
 /// The settings of one Redis node.
@@ -172,7 +186,7 @@ pub struct Setup {
     pub clock: Clock,
     /// Whether replicas start slots by their own timers.
     pub cron: bool,
-    /// The interval between the slots of each schedule in a live session, in seconds.
+    /// The interval between the slots of each default schedule, in seconds.
     pub every_s: u64,
     pub gated: Gated,
     /// The seed for all random numbers of the run.
@@ -191,6 +205,12 @@ pub struct Setup {
     pub replica: BTreeMap<String, ReplicaSetup>,
     /// Settings for individual Redis nodes, keyed by node name (`redis-1` to `redis-5`).
     pub node: BTreeMap<String, NodeSetup>,
+    /// The run's own schedules. Empty if the run uses the default catalog.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub schedules: Vec<Schedule>,
+    /// If set, timers follow a scripted clock. It starts at this time (RFC 3339), and only `time` steps move it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub start_time: Option<String>,
 }
 
 impl Default for Setup {
@@ -218,6 +238,8 @@ impl Default for Setup {
             mutant: Vec::new(),
             replica: BTreeMap::new(),
             node: BTreeMap::new(),
+            schedules: Vec::new(),
+            start_time: None,
         }
     }
 }
@@ -253,6 +275,23 @@ impl Setup {
             setup.strategy = strategy.clone();
         }
         setup
+    }
+
+    /// The run's own schedules, or else the default ones.
+    pub fn catalog(&self) -> Vec<Schedule> {
+        if self.schedules.is_empty() { catalog::defaults() } else { self.schedules.clone() }
+    }
+
+    /// Applies either all changes or none.
+    pub fn change_catalog(&mut self, changes: &[Change]) -> Result<(), CatalogError> {
+        self.schedules = catalog::apply(self.catalog(), changes)?;
+        Ok(())
+    }
+
+    /// How long a replica works on a slot. Its own setting takes priority over the schedule's, and that over the run's.
+    pub fn work_ms_of(&self, replica: &str, schedule: Option<&Schedule>) -> u64 {
+        let of_replica = self.replica.get(replica).and_then(|own| own.work_ms);
+        of_replica.or(schedule.and_then(|schedule| schedule.work_ms)).unwrap_or(self.work_ms)
     }
 
     /// Whether a defect from [`BROKEN_PARTS`] is switched on.

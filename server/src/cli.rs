@@ -7,7 +7,7 @@ use clap::{Parser, Subcommand};
 use tracing_subscriber::EnvFilter;
 
 use crate::command::{BAD, GOOD};
-use crate::{cases, doctor, homework, http, matrix, output, replica, run, warden};
+use crate::{cases, doctor, homework, http, matrix, output, replica, run, schedule, warden};
 
 /// The log levels if `AEGIS_LOG` is not set.
 const LOG_LEVELS: &str = "warn,server=info,sqlx=error";
@@ -26,6 +26,9 @@ enum Command {
     Serve(http::serve::Args),
     /// Run scenario files and check their expectations.
     Run(run::cli::Args),
+    /// Show fire times, edit a catalog of schedules, or import a crontab.
+    #[command(subcommand)]
+    Schedule(schedule::Command),
     /// Print the reference of the scenario format.
     Format,
     /// Show which scenario detects which broken variant of a strategy.
@@ -61,6 +64,7 @@ pub fn main() -> ExitCode {
     match Cli::parse().command {
         Command::Serve(args) => http::serve::main(args),
         Command::Run(args) => run::cli::main(args, homework::run_scenario),
+        Command::Schedule(command) => schedule::main(command),
         Command::Format => {
             output::line(locks::scenario::FORMAT.trim());
             ExitCode::from(GOOD)

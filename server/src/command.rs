@@ -10,7 +10,7 @@ use std::sync::Arc;
 use tokio_util::sync::CancellationToken;
 
 use crate::lab::{Lab, LabConfig};
-use crate::{output, shutdown};
+use crate::{output, shutdown, text};
 
 /// Exit code: everything is as expected.
 pub const GOOD: u8 = 0;
@@ -30,6 +30,16 @@ pub fn contents(file: &Path, max_bytes: u64) -> io::Result<Vec<u8>> {
         false => File::open(file)?.take(max_bytes).read_to_end(&mut bytes)?,
     };
     Ok(bytes)
+}
+
+/// Reads and decodes a text file of at most `max_bytes`. The error message names the file.
+pub fn read_text(file: &Path, max_bytes: usize) -> Result<String, String> {
+    let name = file.display();
+    let bytes = contents(file, max_bytes as u64 + 1).map_err(|error| format!("{name}: {error}"))?;
+    if bytes.len() > max_bytes {
+        return Err(format!("{name} is too long; the limit is {max_bytes} bytes"));
+    }
+    Ok(text::decode(&bytes).map_err(|why| format!("{name}: {why}"))?.into_owned())
 }
 
 /// Open a lab and call `work` with the checked input. If the input has problems, print them and start nothing. The

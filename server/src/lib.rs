@@ -34,6 +34,7 @@ pub mod output;
 pub mod protocol;
 pub mod replica;
 pub mod run;
+mod schedule;
 mod shutdown;
 pub mod site;
 pub mod stores;

@@ -16,3 +16,19 @@ pub fn line(text: impl Display) {
 pub fn error(text: impl Display) {
     let _ = writeln!(std::io::stderr().lock(), "aegis: {text}");
 }
+
+/// Formats rows as a Markdown table, aligned so that it can also be read in a terminal. The first row is the header.
+pub fn table(rows: &[Vec<String>]) -> String {
+    let width = |column: usize| rows.iter().map(|row| row[column].chars().count()).max().unwrap_or(0);
+    let widths: Vec<usize> = (0..rows.first().map_or(0, Vec::len)).map(width).collect();
+    let mut table = String::new();
+    for (number, row) in rows.iter().enumerate() {
+        table.extend(row.iter().zip(&widths).map(|(text, width)| format!("| {text:width$} ")));
+        table += "|\n";
+        if number == 0 {
+            table.extend(widths.iter().map(|width| format!("|{}", "-".repeat(width + 2))));
+            table += "|\n";
+        }
+    }
+    table
+}

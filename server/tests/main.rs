@@ -28,6 +28,7 @@ mod replica;
 mod run;
 mod scenario_manual;
 mod scenarios;
+mod schedules;
 mod scripts;
 mod shared_connections;
 mod shared_stores;

@@ -149,6 +149,9 @@ impl Stage {
         self.wire.push_of_replica(event, name, incarnation, machine);
         self.topology.push_of_replica(event, name, incarnation);
         match &event.kind {
+            Kind::CatalogBound { catalog } => {
+                self.replicas.entry(name.to_owned()).or_default().catalog = Some(catalog.clone())
+            }
             Kind::Ready => {
                 let replica = self.replicas.entry(name.to_owned()).or_default();
                 replica.ready = true;

@@ -63,7 +63,9 @@ impl History {
             | Kind::Entered { lock, .. } => Job::of_lock(lock).schedule,
             _ => return None,
         };
-        self.end.catalog.iter().map(|known| known.name.as_str()).find(|name| *name == schedule)
+        // A deleted schedule is no longer in the catalog, but it has slots.
+        let names = self.end.catalog.iter().map(|known| &known.name).chain(self.end.slots.keys());
+        names.map(String::as_str).find(|name| *name == schedule)
     }
 
     /// The number of the last event that happened at or before a time.

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use borsh::{BorshDeserialize, BorshSerialize};
 
-use locks::event::{EffectAnswer, Param, Reply};
+use locks::event::{EffectAnswer, Param, Reply, Schedule};
 use locks::ids::{AttemptId, Gate, LockName, Slot, Token};
 use locks::judge::Job;
 use locks::machine::{Outcome, TaskState};
@@ -35,6 +35,8 @@ pub struct Replica {
     pub since_us: u64,
     /// Whether the replica's sessions are open and its timers are set.
     pub ready: bool,
+    /// The catalog that the replica's timers use. `None` if the log has not reported it.
+    pub catalog: Option<Vec<Schedule>>,
     /// Whether the replica is being removed from the run.
     pub leaving: bool,
     /// The latest attempt of each schedule.

@@ -36,10 +36,9 @@ impl Log {
     pub fn new(setup: Setup) -> Log {
         let catalog =
             [(SETTLE, "*/5"), ("dispatch-orders", "2/5"), ("send-digests", "4/5")].map(|(name, cron)| Schedule {
-                name: name.to_owned(),
-                cron: format!("{cron} * * * * *"),
                 time_zone: "Europe/Berlin".to_owned(),
                 handler: name.replace('-', " "),
+                ..Schedule::new(name, &format!("{cron} * * * * *"))
             });
         let mut log =
             Log { events: Vec::new(), setup: setup.clone(), attempts: BTreeMap::new(), commands: 0, steps: 0 };

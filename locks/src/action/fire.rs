@@ -34,11 +34,10 @@ pub(super) fn write(fire: &Fire) -> String {
 #[cfg(feature = "scenario")]
 pub(super) fn read(node: &Node, problems: &mut Problems) -> Option<Action> {
     let mut table = Table::of(node, "`fire`", problems)?;
-    let schedules = CATALOG.map(|name| (name, name));
-    let schedule = table.need("schedule", problems).and_then(|node| word(node, "schedule", &schedules, problems));
+    let schedule = table.need("schedule", problems).and_then(|node| schedule_name(node, "schedule", problems));
     let to = table.get("to").map(|node| replicas(node, "to", problems));
     let again = table.flag("again", problems).unwrap_or(false);
     table.done(problems);
     let to = to.map_or(Some(None), |to| to.map(Some))?;
-    Some(Action::Fire(Fire { schedule: schedule?.to_owned(), to, again }))
+    Some(Action::Fire(Fire { schedule: schedule?, to, again }))
 }

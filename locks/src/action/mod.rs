@@ -39,11 +39,13 @@ mod remove;
 mod reset;
 mod resume;
 mod role;
+mod schedule;
 mod session;
 mod set;
 mod sql;
 mod start;
 mod terminate_backend;
+mod time;
 mod wait;
 
 pub use self::advance::Advance;
@@ -54,6 +56,7 @@ pub use self::links::{Direction, Links};
 pub use self::node::NodeAction;
 pub use self::postgres::PostgresAction;
 pub use self::role::RoleStep;
+pub use self::schedule::CatalogUpdate;
 pub use self::wait::Wait;
 pub use crate::pattern::EventPattern;
 
@@ -130,6 +133,8 @@ pub enum Action {
         BTreeMap<String, Value>,
     ),
     Role(RoleStep),
+    Schedule(CatalogUpdate),
+    Time(String),
 }
 
 impl Action {
@@ -164,6 +169,8 @@ impl Action {
             Action::Redis { .. } => redis::describe(),
             Action::Session(_) => session::describe(),
             Action::Role(_) => role::describe(),
+            Action::Schedule(update) => schedule::describe(update),
+            Action::Time(to) => time::describe(to),
         }
     }
 
@@ -200,6 +207,7 @@ impl Action {
             | Action::Remove(names)
             | Action::TerminateBackend(names)
             | Action::Fire(Fire { to: Some(names), .. })
+            | Action::Schedule(CatalogUpdate { to: Some(names), .. })
             | Action::Advance(Advance { replica: names, .. })
             | Action::Clock { replica: names, .. }
             | Action::Cut(Links { replica: names, .. })
@@ -227,6 +235,8 @@ impl Action {
             | Action::Sql(_)
             | Action::Redis { .. }
             | Action::Session(_)
+            | Action::Schedule(_)
+            | Action::Time(_)
             | Action::Role(_) => &mut [],
         }
     }
@@ -262,6 +272,7 @@ impl Action {
             Action::Chaos { seed, faults, limit_ms } => chaos::write(*seed, *faults, *limit_ms),
             Action::Session(session) => session::write(session),
             Action::Role(role) => role::write(role),
+            Action::Schedule(update) => schedule::write(update),
             // Derive the remaining actions from their JSON form. A single replica is written without list brackets.
             _ => toml_text::serialised(self),
         };
@@ -301,16 +312,18 @@ pub(crate) const READERS: &[(&str, reading::Reader)] = &[
     ("chaos", chaos::read),
     ("session", session::read),
     ("role", role::read),
+    ("schedule", schedule::read),
+    ("time", time::read),
 ];
 
 /// Imports shared by the action parsers.
 #[cfg(feature = "scenario")]
 mod reading {
     pub(super) use super::{Action, links};
-    pub(super) use crate::scenario::CATALOG;
     pub(super) use crate::scenario::read::expect::pattern;
     pub(super) use crate::scenario::read::node::{Node, Table, Value as NodeValue};
     pub(super) use crate::scenario::read::problems::Problems;
+    pub(super) use crate::scenario::read::schedule::{schedule_name, schedule_settings};
     pub(super) use crate::scenario::read::values::*;
 
     pub(crate) type Reader = fn(&Node, &mut Problems) -> Option<Action>;

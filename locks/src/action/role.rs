@@ -42,10 +42,9 @@ pub(super) fn read(node: &Node, problems: &mut Problems) -> Option<Action> {
     let name = table.need("replica", problems).and_then(|node| replica(node, "replica", problems));
     let roles = Role::ALL.map(|role| (role.name(), role));
     let is = table.need("is", problems).and_then(|node| word(node, "is", &roles, problems));
-    let schedules = CATALOG.map(|name| (name, name));
-    let schedule = table.get("schedule").map(|node| word(node, "schedule", &schedules, problems));
+    let schedule = table.get("schedule").map(|node| schedule_name(node, "schedule", problems));
     let limit_ms = table.limit_ms(problems);
     table.done(problems);
-    let schedule = schedule.map_or(Some(None), |name| name.map(|name| Some(name.to_owned())))?;
+    let schedule = schedule.map_or(Some(None), |name| name.map(Some))?;
     Some(Action::Role(RoleStep { replica: name?, is: is?, schedule, limit_ms }))
 }

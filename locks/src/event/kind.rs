@@ -39,7 +39,7 @@ pub enum Kind {
         /// The complete set-up after the change.
         setup: Box<Setup>,
     },
-    /// The schedules' firing interval was changed.
+    /// A schedule was added, edited or deleted.
     CatalogChanged {
         /// The complete catalog after the change.
         catalog: Vec<Schedule>,
@@ -100,6 +100,15 @@ pub enum Kind {
     // Events reported by replicas. They show a replica's own view, which may be outdated.
     /// The replica has opened its sessions, prepared its statements and set its timers.
     Ready,
+    /// The replica has read the catalog and set its timers.
+    CatalogBound {
+        catalog: Vec<Schedule>,
+    },
+    /// The scripted time was set. The runner reports this first, then each replica after it has fired its due slots.
+    TimeSet {
+        /// Milliseconds since the Unix epoch.
+        time_ms: i64,
+    },
     /// The offsets of the replica's clocks were changed.
     ClockSet {
         /// Offset of the replica's wall clock from the machine's clock.

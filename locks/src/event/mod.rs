@@ -4,7 +4,6 @@
 //! source, `seq`), where `at_us` is the machine's monotonic time at the source. Each source reports only what it can
 //! know: a replica what it believes, a store what it holds, a sink what it accepted, a link what passed.
 
-mod catalog;
 mod command;
 mod effect;
 mod fault;
@@ -16,7 +15,7 @@ mod source;
 use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
 
-pub use catalog::Schedule;
+pub use crate::catalog::Schedule;
 pub use command::{Param, Reply, StoreCommand};
 pub use effect::{EffectAnswer, WorkEnd};
 pub use fault::Fault;

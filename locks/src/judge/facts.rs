@@ -11,6 +11,7 @@ use std::ops::Deref;
 
 use borsh::{BorshDeserialize, BorshSerialize};
 
+use super::catalog::Catalogs;
 use crate::action::{Action, Direction};
 use crate::event::{EffectAnswer, Event, Fault, Kind, Param, ProcessName, Reply};
 use crate::ids::{AttemptId, CommandId, Endpoint, Slot};
@@ -82,6 +83,8 @@ pub(super) struct AttemptFacts {
     /// Whether the attempt locks within a transaction. No other session can end such a lock.
     pub is_in_transaction: bool,
     pub has_sent_effect: bool,
+    /// Whether an outdated timer started the attempt, for a slot that the catalog no longer has.
+    pub is_slot_removed: bool,
     /// Whether the sink's answer to the attempt's effect is known.
     pub is_effect_settled: bool,
     /// The number of gates at which the attempt waits. There can be two, because a renewal waits at its own gate.
@@ -155,6 +158,7 @@ pub(super) struct Facts {
     pub fired: BTreeMap<Slot, FiredSlot>,
     /// When the user reset the run.
     pub resets_us: Vec<u64>,
+    catalogs: Catalogs,
 }
 
 impl Facts {
@@ -177,6 +181,10 @@ impl Facts {
         self.processes.apply(event);
         self.faults.apply(event);
         let at = Moment::of(event);
+        self.catalogs.apply(event, self.wall_ms().unwrap_or_default());
+        if let Kind::SlotDue { attempt, slot, by_timer: true, .. } = &event.kind {
+            self.attempt_mut(attempt, at).is_slot_removed = self.catalogs.is_removed(&attempt.replica, slot);
+        }
         match &event.kind {
             Kind::Began { wall_ms, .. } => self.began = Some((event.at_us, *wall_ms)),
             Kind::Ended { .. } => self.ended = Some(at),

@@ -16,6 +16,7 @@
 //! assert!(judge.verdict().overlaps.is_empty());
 //! ```
 
+mod catalog;
 mod effects;
 mod facts;
 mod foreign;

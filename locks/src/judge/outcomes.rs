@@ -53,7 +53,7 @@ pub(super) fn slots_without_effect(view: &View) -> (Vec<Slot>, Vec<Slot>) {
     for (slot, fired) in &facts.fired {
         slots.entry(slot).or_default().began(fired.at_us);
     }
-    for (id, attempt) in &facts.attempts {
+    for (id, attempt) in facts.attempts.iter().filter(|(_, attempt)| !attempt.is_slot_removed) {
         let Some(slot) = &attempt.slot else { continue };
         let attempts = slots.entry(slot).or_default();
         attempts.began(attempt.began_us);

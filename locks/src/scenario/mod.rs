@@ -26,9 +26,6 @@ pub(crate) mod write;
 pub use check::Checked;
 pub use problem::Problem;
 
-/// The schedules in the catalog of every run.
-pub const CATALOG: [&str; 3] = ["settle-invoices", "dispatch-orders", "send-digests"];
-
 /// The manual of the scenario file format. `aegis format` prints it.
 pub const FORMAT: &str = include_str!("../../../docs/scenarios.md");
 

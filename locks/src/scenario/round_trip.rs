@@ -11,10 +11,11 @@ use proptest::test_runner::TestRunner;
 use serde_json::{Value, json};
 
 use super::script_state::ScriptState;
-use super::{AtOnce, Bound, CATALOG, Expect, ExpectEvent, Problem, Scenario, Step};
+use super::{AtOnce, Bound, Expect, ExpectEvent, Problem, Scenario, Step};
 use crate::action::{
     Action, Advance, Assert, Direction, EventPattern, Fire, Links, NodeAction, PostgresAction, READERS, RoleStep, Wait,
 };
+use crate::catalog::{Change, Edit, Misfire};
 use crate::guard::Guard;
 use crate::ids::{Endpoint, Gate, SinkName};
 use crate::machine::{LockState, Outcome};
@@ -23,6 +24,8 @@ use crate::setup::{BROKEN_PARTS, Clock, Gated, Handler, NodeSetup, ReplicaSetup,
 use crate::strategy;
 
 const NAMES: [&str; 4] = ["A", "B", "C", "worker-1"];
+
+const CATALOG: [&str; 3] = ["settle-invoices", "dispatch-orders", "send-digests"];
 
 fn names() -> impl Strategy<Value = Vec<String>> {
     subsequence(NAMES.to_vec(), 1..=3).prop_map(|names| names.into_iter().map(str::to_owned).collect())
@@ -94,7 +97,7 @@ prop_compose! {
         clock_shift_ms in of(-1000_i64..1000),
     ) -> ReplicaSetup {
         let host = host.map(str::to_owned);
-        ReplicaSetup { lease_ms, work_ms, handler, renew, acquire_timeout_ms, strategy, host, time_zone, isolation, clock_shift_ms }
+        ReplicaSetup { lease_ms, work_ms, handler, renew, acquire_timeout_ms, strategy, host, time_zone, isolation, clock_shift_ms, ..ReplicaSetup::default() }
     }
 }
 
@@ -172,6 +175,24 @@ fn pattern() -> impl Strategy<Value = EventPattern> {
     })
 }
 
+fn catalog_update() -> impl Strategy<Value = Action> {
+    let change = (select(CATALOG.to_vec()), of(ms()), of(select(Misfire::RULES.to_vec()))).prop_flat_map(
+        |(name, work_ms, misfire)| {
+            let edit = Edit { cron: Some("0 6 * * mon".to_owned()), work_ms, misfire, ..Edit::default() };
+            let name = || name.to_owned();
+            select(vec![
+                Change::Add(name(), edit.clone()),
+                Change::Edit(name(), edit),
+                Change::Pause(name()),
+                Change::Resume(name()),
+                Change::Delete(name()),
+            ])
+        },
+    );
+    proptest::collection::vec(change, 1..3)
+        .prop_map(|changes| Action::Schedule(crate::action::CatalogUpdate { changes, to: None }))
+}
+
 fn action() -> impl Strategy<Value = Action> {
     let direction = || select(vec![Direction::Request, Direction::Reply]);
     let state = || select(vec![LockState::Free, LockState::Held, LockState::Expired]);
@@ -203,6 +224,8 @@ fn action() -> impl Strategy<Value = Action> {
             limit_ms
         })),
         wait.prop_map(Action::Wait),
+        catalog_update(),
+        Just(Action::Time("2027-03-28T03:00:00+02:00".to_owned())),
         (select(NAMES.to_vec()), select(Role::ALL.to_vec()), of(select(CATALOG.to_vec())), ms()).prop_map(
             |(name, is, schedule, limit_ms)| Action::Role(RoleStep {
                 replica: name.to_owned(),

@@ -4,7 +4,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::read::hints::{hint, list};
-use crate::action::{Action, Advance, Assert, Direction, Fire, Links, NodeAction, PostgresAction, RoleStep, Wait};
+use crate::action::{
+    Action, Advance, Assert, CatalogUpdate, Direction, Fire, Links, NodeAction, PostgresAction, RoleStep, Wait,
+};
 use crate::ids::{Endpoint, Gate};
 use crate::role::Role;
 use crate::setup::{Gated, Setup, SetupChange};
@@ -139,6 +141,8 @@ impl ScriptState {
             }
             Action::Role(role) => self.role(role),
             Action::Reset => self.reset(),
+            Action::Schedule(update) => self.update_catalog(update),
+            Action::Time(_) => self.time(),
             // These actions leave the simulated state unchanged. That includes `chaos`, which heals every fault it
             // injects.
             Action::Elapse { .. } | Action::Chaos { .. } | Action::Sql(_) | Action::Redis { .. } => {}
@@ -198,7 +202,29 @@ impl ScriptState {
         }
     }
 
+    fn update_catalog(&mut self, update: &CatalogUpdate) {
+        self.check_alive(update.to.as_deref().unwrap_or_default());
+        if let Err(error) = self.setup.change_catalog(&update.changes) {
+            self.add_problem("schedule", error.to_string(), "");
+        }
+    }
+
+    fn time(&mut self) {
+        if self.setup.start_time.is_none() {
+            self.add_problem("time", "`time` needs a scripted clock".to_owned(), "`start_time` in `[setup]`");
+        }
+    }
+
+    fn check_schedule(&mut self, name: &str) {
+        let catalog = self.setup.catalog();
+        let names = || catalog.iter().map(|schedule| schedule.name.as_str());
+        if names().all(|known| known != name) {
+            self.add_problem(name, format!("no schedule is called `{name}`{}", hint(name, names())), list(names()));
+        }
+    }
+
     fn fire(&mut self, fire: &Fire) {
+        self.check_schedule(&fire.schedule);
         if fire.again && !self.fired.contains(&fire.schedule) {
             let what = format!("`{}` cannot be fired again, because it was never fired", fire.schedule);
             self.add_problem("again", what, "`fire` it once without `again` first");
@@ -250,7 +276,7 @@ impl ScriptState {
                     self.add_problem(name, format!("`{name}` is paused and cannot pass a gate"), "`resume` it first");
                 }
                 Some(Status::Killed) => self.add_problem(name, format!("`{name}` is killed"), "`start` it first"),
-                Some(Status::Running) if !self.has_slot.contains(name) => {
+                Some(Status::Running) if !self.has_slot.contains(name) && self.setup.start_time.is_none() => {
                     self.add_problem(
                         name,
                         format!("`{name}` cannot advance, because no slot was fired for it"),
@@ -272,7 +298,10 @@ impl ScriptState {
     /// Checks a `role` step, which may reassign a name to another replica. The name of a paused or killed replica
     /// cannot be reassigned.
     fn role(&mut self, role: &RoleStep) {
-        if role.is != Role::Idle && self.fired.is_empty() {
+        if let Some(name) = &role.schedule {
+            self.check_schedule(name);
+        }
+        if role.is != Role::Idle && self.fired.is_empty() && self.setup.start_time.is_none() {
             let what = format!("there is no {} before a slot is fired", role.is.name());
             self.add_problem("is", what, "`fire` first");
         }

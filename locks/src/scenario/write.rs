@@ -4,6 +4,7 @@
 use super::toml_text::{TomlTable, block, json, key, list, one_or_more, quoted};
 use super::{AtOnce, Bound, Expect, Homework, Scenario};
 use crate::action::EventPattern;
+use crate::catalog::{Edit, Schedule};
 use crate::guard::Guard;
 use crate::setup::{Clock, Gated, Handler, ReplicaSetup, Setup, SetupChange};
 
@@ -32,6 +33,7 @@ impl Scenario {
             table.add_some("cluster", own.cluster.then(|| "true".to_owned()));
             section(&mut file, &format!("[setup.node.{}]", key(name)), table);
         }
+        file.push_str(&catalog(&self.setup.schedules));
         for step in &self.steps {
             file.push_str(&format!("\n[[step]]\n{}\n", step.action.to_toml_inline()));
         }
@@ -49,6 +51,26 @@ impl Scenario {
         }
         file
     }
+}
+
+/// Writes schedules as `[[schedule]]` tables.
+pub fn catalog(schedules: &[Schedule]) -> String {
+    let mut file = String::new();
+    for schedule in schedules {
+        let mut table = TomlTable::default();
+        table.add("name", quoted(&schedule.name));
+        add_schedule_settings(&mut table, &Edit::of(schedule));
+        section(&mut file, "[[schedule]]", table);
+    }
+    file
+}
+
+pub(crate) fn add_schedule_settings(table: &mut TomlTable, edit: &Edit) {
+    table.add_some("cron", edit.cron.as_deref().map(quoted));
+    table.add_some("time_zone", edit.time_zone.as_deref().map(quoted));
+    table.add_some("work_ms", edit.work_ms.map(|ms| ms.to_string()).or(edit.resets_work.then(|| quoted("default"))));
+    table.add_some("misfire", edit.misfire.map(|rule| quoted(rule.name())));
+    table.add_some("paused", edit.paused.map(|paused| paused.to_string()));
 }
 
 fn section(file: &mut String, head: &str, table: TomlTable) {
@@ -86,6 +108,7 @@ fn setup(setup: &Setup) -> TomlTable {
     table.add_some("margin_ms", number(setup.margin_ms, default.margin_ms));
     table.add_some("end_limit_ms", number(setup.end_limit_ms, default.end_limit_ms));
     table.add_some("mutant", (!setup.mutant.is_empty()).then(|| list(&setup.mutant)));
+    table.add_some("start_time", setup.start_time.as_deref().map(quoted));
     table
 }
 
@@ -101,6 +124,7 @@ fn replica(own: &ReplicaSetup) -> TomlTable {
     table.add_some("time_zone", own.time_zone.as_deref().map(quoted));
     table.add_some("isolation", own.isolation.as_deref().map(quoted));
     table.add_some("clock_shift_ms", own.clock_shift_ms.map(|ms| ms.to_string()));
+    table.add_some("zone_rules", (!own.zone_rules.is_empty()).then(|| json(&serde_json::json!(own.zone_rules))));
     table
 }
 

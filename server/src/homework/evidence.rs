@@ -98,10 +98,8 @@ impl Evidence {
             setup: Box::new(scenario.setup.clone()),
             // Name the catalog entry after the lock, because the UI groups a lock's commands by that name.
             catalog: vec![OfCatalog {
-                name: environment.lock.to_owned(),
-                cron: "*/5 * * * * *".to_owned(),
-                time_zone: "UTC".to_owned(),
                 handler: exercise.title.to_owned(),
+                ..OfCatalog::new(environment.lock, "*/5 * * * * *")
             }],
         };
         evidence.runner(began);

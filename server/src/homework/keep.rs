@@ -83,12 +83,7 @@ impl Log {
             gated: Gated::No,
             ..Setup::default()
         };
-        let schedule_info = Schedule {
-            name: SCHEDULE.to_owned(),
-            cron: "*/5 * * * * *".to_owned(),
-            time_zone: "UTC".to_owned(),
-            handler: "settles the invoices that are due".to_owned(),
-        };
+        let schedule_info = Schedule::new(SCHEDULE, "*/5 * * * * *");
         let began = Kind::Began {
             run: new_run_id(),
             name: "keep-searched".to_owned(),

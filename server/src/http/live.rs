@@ -98,9 +98,10 @@ pub(super) fn only_in_files(action: &Action) -> Option<&'static str> {
 impl From<ActError> for ApiError {
     fn from(error: ActError) -> Self {
         match &error {
-            ActError::BadValue(_) | ActError::NotSupported { .. } | ActError::NotApplicable(_) => {
-                ApiError::Bad(error.to_string())
-            }
+            ActError::BadValue(_)
+            | ActError::NoSchedule { .. }
+            | ActError::NotSupported { .. }
+            | ActError::NotApplicable(_) => ApiError::Bad(error.to_string()),
             // Pass this error on to the learner, because its message explains how to recover from the crash.
             ActError::StoreCrashed { .. } => ApiError::Conflict(error.to_string()),
             _ if error.whose() == Whose::Lab => ApiError::lab(error),

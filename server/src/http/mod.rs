@@ -22,6 +22,7 @@
 //! | `POST /api/runs/import` | store an exported file as a new run |
 //! | `POST /api/runs/{id}/actions` | run one action, written as in a scenario file |
 //! | `POST /api/runs/{id}/back` | undo the last decision of a step-by-step session |
+//! | `POST /api/schedules/preview`, `/api/schedules/crontab` | next fire times; the schedules in a crontab |
 //! | `GET /healthz`, `/metrics` | monitoring |
 
 mod headers;
@@ -35,6 +36,7 @@ pub mod origin;
 mod pages;
 pub mod problem;
 mod runs;
+mod schedules;
 pub mod serve;
 mod sse;
 mod unread;
@@ -109,6 +111,7 @@ fn router(app: App) -> Router {
         .merge(runs::router())
         .merge(live::router())
         .merge(matrix::router())
+        .merge(schedules::router())
         .merge(lesson::router())
         .merge(pages::router())
         .layer(CompressionLayer::new().compress_when(compressible))

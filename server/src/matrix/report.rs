@@ -68,22 +68,7 @@ impl Matrix {
                 rows.push(row);
             }
         }
-        let widths: Vec<usize> = (0..rows[0].len())
-            .map(|column| rows.iter().map(|row| row[column].chars().count()).max().unwrap_or(0))
-            .collect();
-        for (number, row) in rows.iter().enumerate() {
-            for (text, width) in row.iter().zip(&widths) {
-                write!(out, "| {text:width$} ")?;
-            }
-            writeln!(out, "|")?;
-            if number == 0 {
-                for width in &widths {
-                    write!(out, "|{}", "-".repeat(width + 2))?;
-                }
-                writeln!(out, "|")?;
-            }
-        }
-        writeln!(out)
+        writeln!(out, "{}", crate::output::table(&rows))
     }
 
     pub fn json(&self) -> Value {

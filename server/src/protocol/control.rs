@@ -42,6 +42,10 @@ pub enum Control {
     },
     /// Reloads the catalog of schedules and resets the timers. Sent after the catalog has changed.
     Rebind,
+    /// Sets the scripted clock, in milliseconds since the Unix epoch, and fires the slots that are due.
+    Time { time_ms: i64 },
+    /// Applies the misfire rules of `schedules` to their slots since `since_ms`, when the replica was killed.
+    CatchUp { schedules: Vec<String>, since_ms: i64 },
     /// Cancels all attempts under way.
     Cancel,
     /// Makes running handlers finish immediately, as if their work were done. Used to replay the learner's moves.

@@ -27,8 +27,7 @@ const FIRST_COMMAND: u32 = 1_000_000_000;
 const INSERT: &str = "insert into audit (attempt, schedule, fire_at, replica, epoch, outcome)\n\
                       values ($1::text, $2::text, $3::timestamptz, $4::text, $5::bigint, $6::text)";
 
-const CATALOG: &str = "select coalesce(json_agg(json_build_object('name', name, 'cron', cron, 'time_zone', time_zone, \
-                       'handler', handler) order by position), '[]')::text from schedules";
+const CATALOG: &str = "select coalesce(json_agg(schedules order by position), '[]')::text from schedules";
 
 #[derive(Clone)]
 pub(super) struct Audit {

@@ -139,6 +139,10 @@ impl Context {
         self.emit(Kind::ClockSet { shift_ms: self.shift_ms.get(), elapsed_ms: elapsed_ms() });
     }
 
+    pub(super) fn clock_shift_ms(&self) -> i64 {
+        self.shift_ms.get()
+    }
+
     /// Sets the offset of the replica's wall clock from the machine's.
     pub(super) fn set_clock_shift(&self, shift_ms: i64) {
         self.shift_ms.set(shift_ms);

@@ -8,7 +8,6 @@
 //! |---|---|
 //! | `process` | handles control lines and keeps one driver per schedule |
 //! | `timers` | finds the slots that are due on the replica's wall clock |
-//! | `timetable`, [`interval`] | compute when a schedule fires: by cron or at a fixed interval |
 //! | `driver` | performs the outputs of a strategy, behind gates |
 //! | `gates` | keeps attempts that wait at gates |
 //! | `handler` | does the work |
@@ -25,11 +24,9 @@ mod effect;
 mod event_writer;
 mod gates;
 mod handler;
-pub mod interval;
 mod process;
 mod session;
 mod timers;
-pub(crate) mod timetable;
 
 use std::io::BufRead;
 use std::process::ExitCode;

@@ -6,9 +6,10 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use chrono::DateTime;
+use locks::catalog::timetable::parse_time;
 use locks::event::{Kind, Problem, Schedule, Whose};
 use locks::ids::{Endpoint, Slot};
-use locks::setup::{PROCESS_START, Setup};
+use locks::setup::Setup;
 use locks::strategy::{Unknown, dispatch};
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
@@ -16,8 +17,9 @@ use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use super::audit::Audit;
 use super::context::{self, Context};
-use super::driver::{DriverHandle, Message, Opening, Spec};
+use super::driver::{DriverHandle, DueSlot, Message, Opening, Spec};
 use super::event_writer::EventWriter;
+use super::session::yield_to_ready_tasks;
 use super::timers::{Due, Timers};
 use crate::protocol::control::Control;
 
@@ -51,9 +53,8 @@ pub(super) async fn run(mut controls: Controls) -> Result<(), Error> {
     };
     let context = Rc::new(Context::new(name, incarnation, setup.seed, ports, postgres, redis, EventWriter::stdout()?));
     context.set_clock_shift(setup.replica.get(&context.name).and_then(|own| own.clock_shift_ms).unwrap_or_default());
-    let started_ms = context.wall_us() / 1000;
-    let timers =
-        if setup.has_broken(PROCESS_START) { Timers::counting_periods_from(started_ms) } else { Timers::default() };
+    let scripted_ms = setup.start_time.as_deref().and_then(|time| parse_time(time).ok());
+    let timers = Timers::new(&setup, &context.name, context.wall_us() / 1000);
     let (audit, opened) = Audit::open(&context, Duration::from_millis(setup.store_timeout_ms))?;
     let (read, catalogs) = mpsc::unbounded_channel();
     let (ready, all_open) = mpsc::unbounded_channel();
@@ -62,6 +63,8 @@ pub(super) async fn run(mut controls: Controls) -> Result<(), Error> {
         setup: Rc::from(setup),
         audit,
         timers,
+        scripted_ms,
+        catalog: Vec::new(),
         drivers: BTreeMap::new(),
         retired: Vec::new(),
         pending_controls: Vec::new(),
@@ -78,6 +81,9 @@ struct Process {
     setup: Rc<Setup>,
     audit: Audit,
     timers: Timers,
+    /// The time of the scripted clock. `None` if timers follow the real clock.
+    scripted_ms: Option<i64>,
+    catalog: Vec<Schedule>,
     drivers: BTreeMap<String, DriverHandle>,
     /// Replaced drivers and their schedules. Each driver ends after its current attempt.
     retired: Vec<(String, DriverHandle)>,
@@ -99,7 +105,7 @@ impl Process {
     ) -> Result<(), Error> {
         self.read_catalog();
         loop {
-            let next = self.timers.next_ms().filter(|_| self.setup.cron);
+            let next = self.timers.next_ms().filter(|_| self.setup.cron && self.scripted_ms.is_none());
             tokio::select! {
                 biased;
                 control = controls.recv() => match control {
@@ -108,7 +114,7 @@ impl Process {
                     Some(control) if !self.has_catalog => self.pending_controls.push(control),
                     Some(control) => self.handle(control)?,
                 },
-                Some(catalog) = catalogs.recv() => self.bind(&catalog)?,
+                Some(catalog) = catalogs.recv() => self.bind(&catalog).await?,
                 Some(()) = all_open.recv() => {
                     self.context.emit(Kind::Ready);
                 }
@@ -122,7 +128,21 @@ impl Process {
     fn handle(&mut self, control: Control) -> Result<(), Error> {
         match control {
             Control::Hello { .. } => return Err(Error::Hello),
-            Control::Fire { slot, lock } => self.fire(slot, Some(lock)),
+            Control::Fire { slot, lock } => self.fire(slot, Some(lock), Message::Due),
+            Control::Time { time_ms } => {
+                self.scripted_ms = Some(time_ms);
+                self.fire_due_slots(self.wall_ms());
+                let context = self.context.clone();
+                tokio::task::spawn_local(async move {
+                    // Let the drivers log their new attempts first. The script's next step relies on them.
+                    yield_to_ready_tasks().await;
+                    context.emit(Kind::TimeSet { time_ms });
+                });
+            }
+            Control::CatchUp { schedules, since_ms } => {
+                self.timers.rewind(&schedules, since_ms + self.context.clock_shift_ms());
+                self.fire_due_slots(self.wall_ms());
+            }
             Control::Pass { attempt, gate } => self.send_to_all(|| Message::Pass(attempt.clone(), gate.clone())),
             Control::Set { setup } => self.set(*setup)?,
             Control::Rebind => self.read_catalog(),
@@ -145,17 +165,20 @@ impl Process {
     }
 
     fn wall_ms(&self) -> i64 {
-        self.context.wall_us() / 1000
+        self.scripted_ms.map_or_else(|| self.context.wall_us() / 1000, |ms| ms + self.context.clock_shift_ms())
     }
 
     /// Fires the slots that are due and reports those that were missed.
     fn fire_due_slots(&mut self, now_ms: i64) {
-        if !self.setup.cron {
+        if !self.setup.cron && self.scripted_ms.is_none() {
             return;
         }
-        let Due { run, missed, unlisted } = self.timers.due(now_ms);
+        let Due { run, backlog, missed, unlisted } = self.timers.due(now_ms);
         for slot in run {
-            self.fire(slot, None);
+            self.fire(slot, None, Message::Due);
+        }
+        for slot in backlog {
+            self.fire(slot, None, Message::Late);
         }
         for slot in missed {
             if let Some(driver) = self.drivers.get(&slot.schedule) {
@@ -174,7 +197,7 @@ impl Process {
 
     /// Passes a slot to its schedule's driver. If `lock` is `None`, the lock name is derived from the slot and the
     /// strategy's `LockScope`.
-    fn fire(&self, slot: Slot, lock: Option<String>) {
+    fn fire(&self, slot: Slot, lock: Option<String>, message: fn(DueSlot) -> Message) {
         let Some(driver) = self.drivers.get(&slot.schedule) else {
             self.report_problem(format!("the catalog has no schedule {}", slot.schedule));
             return;
@@ -186,7 +209,9 @@ impl Process {
         }
         let by_timer = lock.is_none();
         let lock = lock.unwrap_or_else(|| driver.lock_of(&slot));
-        driver.send(Message::Due { slot, lock, by_timer });
+        let schedule = self.catalog.iter().find(|schedule| schedule.name == slot.schedule);
+        let work_ms = self.setup.work_ms_of(&self.context.name, schedule);
+        driver.send(message(DueSlot { slot, lock, by_timer, work_ms }));
     }
 
     fn report_problem(&self, text: String) {
@@ -216,12 +241,22 @@ impl Process {
     }
 
     /// Applies the catalog: sets a timer and keeps a driver for each schedule.
-    fn bind(&mut self, catalog: &[Schedule]) -> Result<(), Error> {
+    async fn bind(&mut self, catalog: &[Schedule]) -> Result<(), Error> {
         // Fire any due slots before replacing the timers, so that none is lost.
         let now_ms = self.wall_ms();
         self.fire_due_slots(now_ms);
         for problem in self.timers.bind(catalog, now_ms) {
             self.report_problem(problem);
+        }
+        // Let the drivers log the slots of the old catalog before the new one is logged.
+        yield_to_ready_tasks().await;
+        self.context.emit(Kind::CatalogBound { catalog: catalog.to_vec() });
+        for old in std::mem::replace(&mut self.catalog, catalog.to_vec()) {
+            if !catalog.iter().any(|new| new.has_same_timer(&old))
+                && let Some(driver) = self.drivers.get(&old.name)
+            {
+                driver.send(Message::ClearBacklog);
+            }
         }
         let gone: Vec<String> =
             self.drivers.keys().filter(|name| !catalog.iter().any(|row| row.name == **name)).cloned().collect();
@@ -237,8 +272,8 @@ impl Process {
                 self.drivers.insert(name.clone(), driver);
             }
         }
+        self.report_ready_when_open();
         if !std::mem::replace(&mut self.has_catalog, true) {
-            self.report_ready_when_open();
             for control in std::mem::take(&mut self.pending_controls) {
                 self.handle(control)?;
             }
@@ -285,7 +320,13 @@ impl Process {
         if self.setup.cron && !before.cron {
             self.timers.reset(self.wall_ms());
         }
-        let timers_only = Setup { cron: before.cron, every_s: before.every_s, ..(*self.setup).clone() };
+        let timers_only = Setup {
+            cron: before.cron,
+            every_s: before.every_s,
+            schedules: before.schedules.clone(),
+            start_time: before.start_time.clone(),
+            ..(*self.setup).clone()
+        };
         let unchanged = timers_only == *before;
         for schedule in self.drivers.keys().filter(|_| !unchanged).cloned().collect::<Vec<_>>() {
             let mut driver = self.driver(&schedule)?;

@@ -4,12 +4,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use locks::event::Schedule;
+use locks::catalog::timetable::Timetable;
+use locks::catalog::{Misfire, Schedule};
 use locks::ids::Slot;
+use locks::setup::{LOCAL_TIME, PROCESS_START, Setup};
 
-use super::timetable::Timetable;
+/// Under the misfire rule `skip`, a slot still runs if its timer is at most this late.
+const GRACE_MS: i64 = 1000;
 
-/// The maximum number of missed slots reported per schedule after a clock jump. A jump can be as long as a year.
+/// The maximum number of missed slots reported or run per schedule after a clock jump. A jump can be as long as a year.
 const MAX_LISTED: usize = 100;
 /// Number of fired slots that are remembered per schedule, so that a clock that is set back does not run them again.
 const MAX_REMEMBERED: usize = 10_000;
@@ -24,11 +27,16 @@ pub(super) struct Timers {
     /// Only for the broken variant `binder/process-start`: periods are counted from this time, in milliseconds since
     /// the Unix epoch.
     counts_from_ms: Option<i64>,
+    /// Only for the broken variant `binder/local-time`.
+    ignores_clock_changes: bool,
+    /// Maps a time zone to the zone whose rules are used instead.
+    zone_rules: BTreeMap<String, String>,
 }
 
 struct Bound {
     schedule: String,
     timetable: Timetable,
+    misfire: Misfire,
     /// The offset from the fire times in the catalog. It is 0, except in the broken variant `binder/process-start`.
     shift_ms: i64,
     /// The next fire time, in milliseconds since the Unix epoch. `None` if the schedule never fires again.
@@ -40,6 +48,8 @@ struct Bound {
 pub(super) struct Due {
     /// Slots to run, some of them late.
     pub(super) run: Vec<Slot>,
+    /// Late slots that run one after the other, under the misfire rule `all`.
+    pub(super) backlog: Vec<Slot>,
     /// Missed slots that are not run.
     pub(super) missed: Vec<Slot>,
     /// The first slot omitted from `missed`, for each schedule that missed more than `MAX_LISTED` slots.
@@ -47,11 +57,17 @@ pub(super) struct Due {
 }
 
 impl Bound {
-    fn new(schedule: &Schedule, counts_from_ms: Option<i64>) -> Result<Bound, String> {
-        let timetable = Timetable::of(schedule)?;
-        let before = counts_from_ms.and_then(|from_ms| Some(from_ms - timetable.at_or_before(from_ms)?));
+    fn new(schedule: &Schedule, timers: &Timers) -> Result<Bound, String> {
+        let zone = timers.zone_rules.get(&schedule.time_zone).unwrap_or(&schedule.time_zone);
+        let mut timetable =
+            Timetable::new(&schedule.cron, zone).map_err(|error| format!("schedule {}: {error}", schedule.name))?;
+        if timers.ignores_clock_changes {
+            timetable = timetable.ignoring_clock_changes();
+        }
+        let misfire = schedule.misfire;
+        let before = timers.counts_from_ms.and_then(|from_ms| Some(from_ms - timetable.at_or_before(from_ms)?));
         let (schedule, shift_ms) = (schedule.name.clone(), before.unwrap_or_default());
-        Ok(Bound { schedule, timetable, shift_ms, next_ms: None })
+        Ok(Bound { schedule, timetable, misfire, shift_ms, next_ms: None })
     }
 
     fn after(&self, ms: i64) -> Option<i64> {
@@ -72,16 +88,27 @@ impl Bound {
 }
 
 impl Timers {
-    /// Timers of the broken variant `binder/process-start`: periods are counted from `from_ms`.
-    pub(super) fn counting_periods_from(from_ms: i64) -> Timers {
-        Timers { counts_from_ms: Some(from_ms), ..Timers::default() }
+    pub(super) fn new(setup: &Setup, replica: &str, started_ms: i64) -> Timers {
+        Timers {
+            counts_from_ms: setup.has_broken(PROCESS_START).then_some(started_ms),
+            ignores_clock_changes: setup.has_broken(LOCAL_TIME),
+            zone_rules: setup.replica.get(replica).map(|own| own.zone_rules.clone()).unwrap_or_default(),
+            ..Timers::default()
+        }
+    }
+
+    /// Sets the timers of `schedules` back, so that their slots after `since_ms` are overdue.
+    pub(super) fn rewind(&mut self, schedules: &[String], since_ms: i64) {
+        for bound in self.bound.iter_mut().filter(|bound| schedules.contains(&bound.schedule)) {
+            bound.set(since_ms, self.fired.get(&bound.schedule));
+        }
     }
 
     /// Sets the timers for a new catalog. Invalid schedules are skipped, and their errors are returned.
     pub(super) fn bind(&mut self, catalog: &[Schedule], now_ms: i64) -> Vec<String> {
         let (mut bound, mut problems) = (Vec::new(), Vec::new());
-        for schedule in catalog {
-            match Bound::new(schedule, self.counts_from_ms) {
+        for schedule in catalog.iter().filter(|schedule| !schedule.paused) {
+            match Bound::new(schedule, self) {
                 Ok(one) => bound.push(one),
                 Err(problem) => problems.push(problem),
             }
@@ -104,8 +131,7 @@ impl Timers {
         self.bound.iter().filter_map(|bound| bound.next_ms).min()
     }
 
-    /// Returns the slots that are due. If several slots of a schedule are overdue, the oldest runs late and the others
-    /// count as missed.
+    /// Returns the slots that are due. The schedule's misfire rule decides which overdue slots still run.
     pub(super) fn due(&mut self, now_ms: i64) -> Due {
         if now_ms < self.last_ms {
             // The clock was set back, so some slots are due again. Run only those that have not run yet.
@@ -114,23 +140,29 @@ impl Timers {
         self.last_ms = now_ms;
         let mut due = Due::default();
         for bound in &mut self.bound {
-            let Some(late_ms) = bound.next_ms.filter(|fire_ms| *fire_ms <= now_ms) else { continue };
-            due.run.push(bound.slot(late_ms));
             let fired = self.fired.entry(bound.schedule.clone()).or_default();
-            fired.insert(late_ms);
-            if fired.len() > MAX_REMEMBERED {
-                fired.pop_first();
-            }
-            bound.set(late_ms, Some(fired));
-            for listed in 0.. {
-                let Some(missed_ms) = bound.next_ms.filter(|fire_ms| *fire_ms <= now_ms) else { break };
-                if listed == MAX_LISTED {
-                    due.unlisted.push(bound.slot(missed_ms));
-                    bound.set(now_ms, Some(fired));
-                    break;
+            for nth in 0.. {
+                let Some(fire_ms) = bound.next_ms.filter(|fire_ms| *fire_ms <= now_ms) else { break };
+                let (slot, is_on_time) = (bound.slot(fire_ms), now_ms - fire_ms < GRACE_MS);
+                match bound.misfire {
+                    _ if nth > MAX_LISTED && !is_on_time => {
+                        due.unlisted.push(slot);
+                        bound
+                            .set(if bound.misfire == Misfire::First { now_ms } else { now_ms - GRACE_MS }, Some(fired));
+                        continue;
+                    }
+                    Misfire::First if nth > 0 => due.missed.push(slot),
+                    Misfire::Skip if !is_on_time => due.missed.push(slot),
+                    rule => {
+                        let is_catching_up = rule == Misfire::All && (nth > 0 || !is_on_time);
+                        if is_catching_up { &mut due.backlog } else { &mut due.run }.push(slot);
+                        fired.insert(fire_ms);
+                        if fired.len() > MAX_REMEMBERED {
+                            fired.pop_first();
+                        }
+                    }
                 }
-                due.missed.push(bound.slot(missed_ms));
-                bound.set(missed_ms, Some(fired));
+                bound.set(fire_ms, Some(fired));
             }
         }
         for slots in [&mut due.run, &mut due.missed] {
@@ -145,12 +177,7 @@ mod tests {
     use super::*;
 
     fn schedule(name: &str, cron: &str, time_zone: &str) -> Schedule {
-        Schedule {
-            name: name.to_owned(),
-            cron: cron.to_owned(),
-            time_zone: time_zone.to_owned(),
-            handler: String::new(),
-        }
+        Schedule { time_zone: time_zone.to_owned(), ..Schedule::new(name, cron) }
     }
 
     /// 2025-11-29 22:10:00 UTC.
@@ -192,7 +219,7 @@ mod tests {
     #[test]
     fn process_start_variant_gives_each_process_its_own_slots() {
         let [one, other] = [NOW + 1_200, NOW + 1_201].map(|started| {
-            let mut timers = Timers::counting_periods_from(started);
+            let mut timers = Timers { counts_from_ms: Some(started), ..Timers::default() };
             timers.bind(&[schedule("s", "*/5 * * * * *", "UTC")], started + 300);
             let first = timers.next_ms().unwrap();
             timers.due(first + 10);
@@ -239,6 +266,20 @@ mod tests {
         assert_eq!((seconds(&due.run), due.missed.len()), (vec![1], MAX_LISTED));
         assert_eq!(seconds(&due.unlisted), [MAX_LISTED as i64 + 2]);
         assert_eq!(timers.next_ms(), Some(now_ms + 1_000));
+    }
+
+    #[test]
+    fn misfire_rule_decides_which_overdue_slots_run() {
+        let after_jump = |misfire, now_ms| {
+            let mut timers = Timers::default();
+            timers.bind(&[Schedule { misfire, ..Schedule::new("s", "*/5 * * * * *") }], NOW);
+            let due = timers.due(NOW + now_ms);
+            [seconds(&due.run), seconds(&due.backlog), seconds(&due.missed)]
+        };
+        assert_eq!(after_jump(Misfire::All, 15_010), [vec![], vec![5, 10, 15], vec![]]);
+        assert_eq!(after_jump(Misfire::Skip, 15_010), [vec![15], vec![], vec![5, 10]]);
+        assert_eq!(after_jump(Misfire::Skip, 17_000), [vec![], vec![], vec![5, 10, 15]]);
+        assert_eq!(after_jump(Misfire::Skip, 86_400_000)[0], [86_400]);
     }
 
     #[test]

@@ -1,16 +1,17 @@
 //! Computes how often the schedules of a run fire. The schedules themselves are rows in the arena's Postgres, where
 //! replicas load them.
 
-use locks::event::Schedule;
+use locks::catalog::Schedule;
+use locks::catalog::interval::Interval;
 
-use crate::replica::interval::Interval;
-
-/// Sets every schedule to fire each `every_s` seconds. Their first fire times are spread evenly over that period.
+/// Gives the default schedules an expression that fires each `every_s` seconds, spread evenly over that period.
 pub fn with_cadence(mut catalog: Vec<Schedule>, every_s: u64) -> Vec<Schedule> {
-    let count = catalog.len().max(1) as u64;
+    let defaults = locks::catalog::defaults();
+    let count = defaults.len() as u64;
     // The conversion cannot overflow, because validation limits `every_s` to one hour.
     let every_s = u32::try_from(every_s.max(1)).unwrap_or(u32::MAX);
-    for (nth, schedule) in (0..).zip(&mut catalog) {
+    for schedule in catalog.iter_mut().filter(|schedule| schedule.follows_every_s()) {
+        let nth = defaults.iter().position(|default| default.name == schedule.name).unwrap_or_default() as u64;
         let offset_s = u64::from(every_s) * nth / count;
         schedule.cron = expression(every_s, u32::try_from(offset_s).unwrap_or_default());
     }
@@ -41,12 +42,10 @@ fn stepped(first: u32, every: u32) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::replica::timetable::Timetable;
+    use locks::catalog::timetable::Timetable;
 
     fn catalog(every_s: u64) -> Vec<Schedule> {
-        let schedule =
-            Schedule { name: String::new(), cron: String::new(), time_zone: "UTC".to_owned(), handler: String::new() };
-        with_cadence(vec![schedule; 3], every_s)
+        with_cadence(locks::catalog::defaults(), every_s)
     }
 
     fn crons(every_s: u64) -> Vec<String> {
@@ -75,7 +74,7 @@ mod tests {
         for every_s in 1..=3600 {
             let every_ms = i64::try_from(every_s).unwrap() * 1000;
             for schedule in catalog(every_s) {
-                let timetable = Timetable::of(&schedule).unwrap();
+                let timetable = Timetable::new(&schedule.cron, "UTC").unwrap();
                 let mut last_ms = timetable.after(MIDNIGHT_MS - 2 * every_ms - 1).unwrap();
                 for _ in 0..(120 / every_s).max(4) {
                     let next_ms = timetable.after(last_ms).unwrap();

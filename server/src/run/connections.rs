@@ -15,13 +15,24 @@ use crate::arena::budget::{Demand, Reservation};
 
 /// The Postgres connections that every run needs: three for the observer, one for the bank, and one for `sql` steps.
 const PER_RUN: usize = 5;
-/// The number of schedules in the catalog (`migrations/arena`). A replica opens separate sessions for each schedule.
-const SCHEDULES: usize = 3;
+
 /// How long to wait for other runs to free Postgres connections.
 const WAIT_LIMIT: Duration = Duration::from_secs(10);
 
+/// Refuses a set-up that would exceed `max_connections` of a private Postgres.
+pub(super) fn check_size(setup: &Setup) -> Result<(), ActError> {
+    const MAX_TIMERS: usize = 200;
+    if setup.replicas.len() * setup.catalog().len() > MAX_TIMERS {
+        return Err(ActError::TooMany {
+            what: "the run has too many timers (replicas × schedules)", most: MAX_TIMERS
+        });
+    }
+    Ok(())
+}
+
 /// Grows the reservation to the number of Postgres connections that `setup` needs.
 pub(super) async fn reserve(reservation: &Reservation, setup: &Setup) -> Result<(), ActError> {
+    check_size(setup)?;
     match timeout(WAIT_LIMIT, reservation.grow_to(of_setup(setup))).await {
         Ok(reserved) => reserved.map_err(|error| ActError::NoConnections(error.to_string())),
         Err(_) => Err(ActError::NoConnections(
@@ -42,6 +53,8 @@ pub(super) fn of_scenario(scenario: &Scenario) -> Demand {
             Action::Add(names) => setup.replicas.extend_from_slice(names),
             Action::Remove(names) => setup.replicas.retain(|name| !names.contains(name)),
             Action::Set(change) => setup.apply(change),
+            // An impossible change is reported when its step runs.
+            Action::Schedule(update) => setup.change_catalog(&update.changes).unwrap_or_default(),
             _ => continue,
         }
         let now = of_setup(&setup);
@@ -56,7 +69,7 @@ fn of_setup(setup: &Setup) -> Demand {
         // Count an unknown strategy as zero sessions. The replica reports the error when it fails to start.
         let for_lock = strategy::dispatch(&own.strategy, CountSessions(&own)).unwrap_or(0);
         let (for_ledger, for_audit) = (usize::from(own.sink == SinkName::Ledger), 1);
-        SCHEDULES * (for_lock + for_ledger) + for_audit
+        setup.catalog().len() * (for_lock + for_ledger) + for_audit
     };
     let required = PER_RUN + setup.replicas.iter().map(of_replica).sum::<usize>();
     // The bank uses one connection to record an effect, and another one to read the epoch.

@@ -10,6 +10,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use locks::action;
+use locks::catalog::timetable::parse_time;
 use locks::event::{EndReason, Fault, Kind, Problem, ProcessName, ProcessState, Schedule, Source, Whose};
 use locks::ids::{AttemptId, Endpoint, LockName, SinkName, Slot};
 use locks::setup::{Setup, StrategyName};
@@ -100,6 +101,8 @@ pub struct MutableState {
     pub id: RunId,
     pub setup: Setup,
     pub catalog: Vec<Schedule>,
+    /// For each killed replica: the timers' time of the kill in milliseconds, and the run's own schedules at that time.
+    pub killed: BTreeMap<String, (i64, Vec<Schedule>)>,
     /// The latest fired slot of each schedule.
     pub fired: BTreeMap<String, Slot>,
     /// The latest fire time of all slots.
@@ -122,6 +125,7 @@ impl MutableState {
             setup,
             catalog,
             fired: BTreeMap::new(),
+            killed: BTreeMap::new(),
             newest_fire_ms: 0,
             passed: BTreeMap::new(),
             clocks: BTreeMap::new(),
@@ -169,8 +173,11 @@ impl Environment {
 
         let observer = Observer::start(&arena, recorder.clone(), state_watch.clone());
         let observer = Arc::new(observer.await.map_err(ActError::lab)?);
-        let catalog = catalog::with_cadence(observer.read_catalog().await?, setup.every_s);
+        let catalog = catalog::with_cadence(setup.catalog(), setup.every_s);
         recorder.note(began(&id, &plan, &setup, &catalog));
+        if let Some(time) = &setup.start_time {
+            recorder.note(Kind::TimeSet { time_ms: parse_time(time).map_err(ActError::lab)? });
+        }
         for text in arena.advice().iter().cloned() {
             recorder.note(Kind::Trouble { problem: Problem { whose: Whose::Yours, text } });
         }

@@ -87,6 +87,9 @@ pub async fn run_cancellable(
     if let Some(error) = unknown_zone(scenario) {
         return not_started(scenario, Outcome::BadScenario(error));
     }
+    if let Err(error) = connections::check_size(&scenario.setup) {
+        return not_started(scenario, Outcome::BadScenario(error.to_string()));
+    }
     let plan = Plan {
         name: scenario.name.clone(),
         title: scenario.title.clone(),

@@ -53,6 +53,9 @@ fn start_after_reset(events: &[&Event], skipped: &BTreeSet<u32>, setup: &mut Set
     for event in &events[..reset] {
         match &event.kind {
             Kind::Set { setup: now, .. } => *setup = Setup { cron: false, ..(**now).clone() },
+            Kind::StepBegan { step, action: Action::Schedule(update) } if !skipped.contains(step) => {
+                setup.change_catalog(&update.changes).unwrap_or_default();
+            }
             Kind::StepBegan { step, action: Action::Add(names) } if !skipped.contains(step) => {
                 replicas.extend(names.iter().cloned());
             }

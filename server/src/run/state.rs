@@ -8,7 +8,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 
-use locks::event::{Event, Kind, ProcessName, ProcessState, Source};
+use locks::event::{Event, Kind, ProcessName, ProcessState, Schedule, Source};
 use locks::ids::{AttemptId, Endpoint, Gate, LockName, Slot, Token};
 use locks::log_model::token_in;
 use locks::machine::{LockState, Outcome};
@@ -43,12 +43,16 @@ pub struct ReplicaState {
     /// Counts how often this replica has been started. The first process has number 1.
     pub incarnation: u32,
     pub process: Option<ProcessState>,
-    /// The number of pending `ready` events. A replica sends one after it starts, and one after each set-up change.
+    /// The number of pending `ready` events. A replica sends one at its start, and after each new set-up or catalog.
     unready: u32,
     /// The replica's connections, keyed by store and session name. Includes lost connections that will be reopened.
     pub sessions: BTreeMap<(Endpoint, String), SessionState>,
     /// The offsets that the replica last reported, in milliseconds: first of its wall clock, then of its lease clock.
     pub clocks: (i64, u64),
+    /// The catalog that the replica's timers use. Empty until the replica has read it.
+    pub catalog: Vec<Schedule>,
+    /// The scripted time that the replica last confirmed.
+    pub time_ms: Option<i64>,
     /// Slots that a `fire` action sent to the replica, and that the replica has not yet reported as due.
     pub fired: Vec<Fired>,
     /// The replica's attempts that have no outcome yet or wait at gate `done`.
@@ -162,7 +166,10 @@ impl RunState {
                 self.locks.entry(lock.clone()).or_default();
                 for name in to {
                     if let Some(replica) = self.replicas.get_mut(name) {
-                        replica.fired.push(Fired { slot: slot.clone(), work_us: work_us(&self.setup, name) });
+                        replica.fired.push(Fired {
+                            slot: slot.clone(),
+                            work_us: work_us(&self.setup, name, &replica.catalog, slot),
+                        });
                     }
                 }
             }
@@ -194,6 +201,11 @@ impl RunState {
         };
         match &event.kind {
             Kind::Ready => replica.unready = replica.unready.saturating_sub(1),
+            Kind::CatalogBound { catalog } => {
+                replica.unready += u32::from(!replica.catalog.is_empty());
+                replica.catalog.clone_from(catalog);
+            }
+            Kind::TimeSet { time_ms } => replica.time_ms = Some(*time_ms),
             Kind::ClockSet { shift_ms, elapsed_ms } => replica.clocks = (*shift_ms, *elapsed_ms),
             Kind::SessionOpened { endpoint, session, .. } => {
                 let session = replica.sessions.entry((*endpoint, session.clone())).or_default();
@@ -213,7 +225,7 @@ impl RunState {
                 // Use the work duration that was configured when the slot fired.
                 let work_us = match replica.fired.iter().position(|fired| fired.slot == *slot) {
                     Some(at) => replica.fired.remove(at).work_us,
-                    None => work_us(&self.setup, name),
+                    None => work_us(&self.setup, name, &replica.catalog, slot),
                 };
                 // Drop the finished attempts of the same schedule. The new slot has released them from gate `done`.
                 replica.attempts.retain(|_, old| old.outcome.is_none() || old.slot.schedule != slot.schedule);
@@ -295,7 +307,6 @@ impl RunState {
 }
 
 /// How long a replica's work takes, in microseconds.
-fn work_us(setup: &Setup, name: &str) -> u64 {
-    let own = setup.replica.get(name).and_then(|own| own.work_ms);
-    own.unwrap_or(setup.work_ms).saturating_mul(1000)
+fn work_us(setup: &Setup, name: &str, catalog: &[Schedule], slot: &Slot) -> u64 {
+    setup.work_ms_of(name, catalog.iter().find(|schedule| schedule.name == slot.schedule)).saturating_mul(1000)
 }

@@ -6,7 +6,8 @@
 
 use std::time::Duration;
 
-use locks::action::{Action, Wait};
+use locks::action::{Action, CatalogUpdate, Wait};
+use locks::catalog::Change;
 use locks::ids::Gate;
 use locks::machine::LockState;
 use locks::setup::SetupChange;
@@ -67,6 +68,12 @@ impl StepRunner<'_> {
             self.take(&Action::Remove(others)).await?;
         }
         self.take(&Action::Reset).await?;
+        if now.catalog() != decisions.from.catalog() {
+            let mut changes: Vec<Change> =
+                now.catalog().into_iter().map(|schedule| Change::Delete(schedule.name)).collect();
+            changes.extend(decisions.from.catalog().iter().map(Change::adding));
+            self.take(&Action::Schedule(CatalogUpdate { changes, to: None })).await?;
+        }
         let missing: Vec<String> =
             decisions.from.replicas.iter().filter(|name| !now.replicas.contains(name)).cloned().collect();
         if !missing.is_empty() {

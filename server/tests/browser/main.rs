@@ -20,6 +20,7 @@ mod matrix;
 mod page;
 mod places;
 mod runs;
+mod schedules;
 mod shots;
 mod start;
 mod tabs;

@@ -3,6 +3,7 @@
 
 use crate::common;
 
+mod catalog;
 mod chaos;
 mod cli;
 mod effects_in_flight;

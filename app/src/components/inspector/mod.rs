@@ -1,4 +1,4 @@
-//! The inspector: a panel with the tabs Wire, Machine, Rows & keys, Log and Scenario.
+//! The inspector: a panel with the tabs Wire, Machine, Rows & keys, Schedules, Log and Scenario.
 
 use leptos::ev::KeyboardEvent;
 use leptos::prelude::*;
@@ -10,6 +10,7 @@ use crate::stage::view::words;
 mod log;
 mod machine;
 mod scenario;
+mod schedules;
 mod sheets;
 mod wire;
 
@@ -18,18 +19,20 @@ enum Tab {
     Wire,
     Machine,
     Sheets,
+    Schedules,
     Log,
     Scenario,
 }
 
 impl Tab {
-    const ALL: [Tab; 5] = [Tab::Wire, Tab::Machine, Tab::Sheets, Tab::Log, Tab::Scenario];
+    const ALL: [Tab; 6] = [Tab::Wire, Tab::Machine, Tab::Sheets, Tab::Schedules, Tab::Log, Tab::Scenario];
 
     fn name(self) -> &'static str {
         match self {
             Tab::Wire => "Wire",
             Tab::Machine => "Machine",
             Tab::Sheets => "Rows & keys",
+            Tab::Schedules => "Schedules",
             Tab::Log => "Log",
             Tab::Scenario => "Scenario",
         }
@@ -40,6 +43,7 @@ impl Tab {
             Tab::Wire => "tab-wire",
             Tab::Machine => "tab-machine",
             Tab::Sheets => "tab-rows",
+            Tab::Schedules => "tab-schedules",
             Tab::Log => "tab-log",
             Tab::Scenario => "tab-scenario",
         }
@@ -106,6 +110,7 @@ pub(crate) fn Inspector() -> impl IntoView {
                     Tab::Wire => view! { <wire::Wire tab /> }.into_any(),
                     Tab::Machine => view! { <machine::Machine /> }.into_any(),
                     Tab::Sheets => view! { <sheets::Sheets /> }.into_any(),
+                    Tab::Schedules => view! { <schedules::Schedules /> }.into_any(),
                     Tab::Log => view! { <log::Log /> }.into_any(),
                     Tab::Scenario => view! { <scenario::Scenario /> }.into_any(),
                 }}

@@ -84,8 +84,15 @@ pub(crate) fn TimelinePanel() -> impl IntoView {
 #[component]
 fn Schedules() -> impl IntoView {
     let state = view_state_of(Part::Timeline);
-    let names = Memo::new(move |_| {
-        state.with_live(|stage| stage.catalog.iter().map(|schedule| schedule.name.clone()).collect::<Vec<_>>())
+    let names = Memo::new(move |_| state.with(crate::stage::view::catalog::names));
+    // Select another schedule when the selected one is deleted.
+    Effect::new(move |_| {
+        let names = names.get();
+        if !names.contains(&state.schedule.get_untracked())
+            && let Some(first) = names.first()
+        {
+            state.schedule.set(first.clone());
+        }
     });
     view! {
         <Show when=move || { names.read().len() > 1 }>

@@ -19,6 +19,7 @@
 
 pub mod caption;
 pub mod card;
+pub mod catalog;
 pub mod deed;
 pub mod figures;
 pub mod ladder;

@@ -16,6 +16,8 @@ pub(super) const KINDS: &[(&str, &[&str])] = &[
     ("trouble", &["problem"]),
     ("ended", &["why"]),
     ("ready", &[]),
+    ("catalog_bound", &["catalog"]),
+    ("time_set", &["time_ms"]),
     ("clock_set", &["shift_ms", "elapsed_ms"]),
     ("session_opened", &["endpoint", "session", "settings"]),
     ("session_closed", &["endpoint", "session", "why"]),

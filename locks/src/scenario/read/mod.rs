@@ -13,6 +13,7 @@ mod kinds;
 pub(crate) mod node;
 mod places;
 pub(crate) mod problems;
+pub(crate) mod schedule;
 pub(crate) mod setup;
 mod syntax;
 #[cfg(test)]
@@ -92,9 +93,12 @@ fn scenario(root: &Node, problems: &mut Problems) -> Option<Scenario> {
     let title = table.need("title", problems).and_then(|node| values::text(node, "title", problems));
     let timed = table.flag("timed", problems).unwrap_or(false);
     let setup_node = table.get("setup");
-    let setup = setup_node.map_or_else(Setup::default, |node| setup::setup(node, problems));
+    let mut setup = setup_node.map_or_else(Setup::default, |node| setup::setup(node, problems));
     if let Some(node) = setup_node {
         setup::check_together(&setup, node, problems);
+    }
+    if let Some(node) = table.get("schedule") {
+        setup.schedules = schedule::schedules(node, problems);
     }
     let step_nodes = match table.get("step") {
         None => &[],

@@ -24,8 +24,8 @@ pub(crate) enum Value {
     Int(i128),
     Float(f64),
     Text(String),
-    /// A TOML date or time. No scenario key accepts this type.
-    Time,
+    /// A TOML date or time.
+    Time(String),
     List(Vec<Node>),
     Table(Vec<Entry>),
 }
@@ -82,7 +82,7 @@ impl Node {
     /// Converts the value to JSON. Returns `None` for null, dates, and numbers that JSON cannot represent.
     pub(crate) fn to_json(&self) -> Option<Json> {
         Some(match &self.value {
-            Value::Null | Value::Time => return None,
+            Value::Null | Value::Time(_) => return None,
             Value::Bool(flag) => Json::Bool(*flag),
             Value::Int(int) => Json::Number(serde_json::Number::from_i128(*int)?),
             Value::Float(float) => Json::Number(serde_json::Number::from_f64(*float)?),
@@ -102,7 +102,7 @@ impl Node {
             Value::Int(_) => "a number",
             Value::Float(_) => "a fraction",
             Value::Text(_) => "text",
-            Value::Time => "a date or time",
+            Value::Time(_) => "a date or time",
             Value::List(_) => "a list",
             Value::Table(_) => "a table",
         }
@@ -154,7 +154,7 @@ fn of_value(value: &DeValue<'_>) -> Value {
         DeValue::Integer(int) => Value::Int(i128::from_str_radix(int.as_str(), int.radix()).unwrap_or(i128::MAX)),
         DeValue::Float(float) => Value::Float(float.as_str().parse().unwrap_or(f64::NAN)),
         DeValue::Boolean(flag) => Value::Bool(*flag),
-        DeValue::Datetime(_) => Value::Time,
+        DeValue::Datetime(time) => Value::Time(time.to_string()),
         DeValue::Array(items) => {
             Value::List(items.iter().map(|item| Node { span: item.span(), value: of_value(item.get_ref()) }).collect())
         }

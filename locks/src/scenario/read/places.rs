@@ -3,8 +3,8 @@
 use super::node::Table;
 use super::problems::Problems;
 
-const TOP: [&str; 7] = ["name", "title", "timed", "setup", "step", "expect", "homework"];
-const SETUP: [&str; 21] = [
+const TOP: [&str; 8] = ["schedule", "name", "title", "timed", "setup", "step", "expect", "homework"];
+const SETUP: [&str; 22] = [
     "strategy",
     "lease_ms",
     "work_ms",
@@ -24,6 +24,7 @@ const SETUP: [&str; 21] = [
     "seed",
     "end_limit_ms",
     "mutant",
+    "start_time",
     "replica",
     "node",
 ];
@@ -45,6 +46,7 @@ pub(super) fn place_of(key: &str) -> Option<&'static str> {
     match () {
         () if is_in(&SETUP) => Some("below `[setup]`"),
         () if is_in(&EXPECT) => Some("below `[expect]`"),
+        () if is_in(&["schedule"]) => Some("as a table `[[schedule]]`, or in a step"),
         () if is_in(&TOP) => Some("at the top of the file, before the first table header"),
         () if super::action::is_action(key) => Some("in a step, below a `[[step]]` line"),
         () => None,

@@ -1,8 +1,8 @@
 //! Reads `[setup]`, `[setup.replica.*]`, `[setup.node.*]`, and the values of `set`.
 
 use super::node::{Node, Table, Value};
-use super::places;
 use super::values::{SHIFTS_MS, flag, guards, number, one_or_list, replica, replicas, strategy_name, text, word};
+use super::{places, schedule};
 use crate::ids::{Endpoint, SinkName};
 use crate::scenario::read::hints::{hint, list};
 use crate::scenario::read::problems::Problems;
@@ -51,6 +51,7 @@ pub(super) fn setup(node: &Node, problems: &mut Problems) -> Setup {
     if let Some(parts) = table.get("mutant").and_then(|node| broken_parts(node, problems)) {
         setup.mutant = parts;
     }
+    setup.start_time = table.get("start_time").and_then(|node| schedule::time(node, "start_time", problems));
     if let Some(Node { value: Value::Table(entries), .. }) = table.get("replica") {
         for entry in entries {
             let own = of_replica(&entry.node, &entry.key, problems);
@@ -78,7 +79,7 @@ pub(super) fn setup(node: &Node, problems: &mut Problems) -> Setup {
 
 /// Parses the settings that a `set` step changes.
 pub(crate) fn set(node: &Node, problems: &mut Problems) -> Option<SetupChange> {
-    const FIXED: [&str; 7] = ["replicas", "gated", "seed", "end_limit_ms", "mutant", "replica", "node"];
+    const FIXED: [&str; 8] = ["start_time", "replicas", "gated", "seed", "end_limit_ms", "mutant", "replica", "node"];
     let mut table = Table::of(node, "`set`", problems)?;
     let change = change(&mut table, problems);
     for key in FIXED {
@@ -126,7 +127,11 @@ fn cron(node: &Node, problems: &mut Problems) -> Option<bool> {
          with `fire` steps",
         every_s.unwrap_or(5)
     );
-    problems.add(&node.span, "`cron` turns timers on or off and takes no cron expression", allowed);
+    problems.add(
+        &node.span,
+        "`cron` in `[setup]` turns timers on or off; an expression belongs in `[[schedule]]`",
+        allowed,
+    );
     None
 }
 
@@ -205,6 +210,7 @@ fn of_replica(node: &Node, name: &str, problems: &mut Problems) -> ReplicaSetup 
         clock_shift_ms: table
             .get("clock_shift_ms")
             .and_then(|node| number(node, "clock_shift_ms", SHIFTS_MS, problems)),
+        zone_rules: table.get("zone_rules").map(|node| schedule::zone_rules(node, problems)).unwrap_or_default(),
     };
     table.done(problems);
     own

@@ -115,7 +115,7 @@ fn wrong_keys_and_values_name_what_is_allowed() {
     "#);
     assert_snapshot!(script("strateg = \"none\"", &[FIRE]), @r#"
     bad.toml:4:1: `setup` has no key `strateg`, did you mean `strategy`?
-        allowed: `strategy`, `lease_ms`, `work_ms`, `handler`, `renew`, `acquire_timeout_ms`, `guard`, `sink`, `clock`, `cron`, `every_s`, `store_timeout_ms`, `node_timeout_ms`, `margin_ms`, `replicas`, `gated`, `seed`, `end_limit_ms`, `mutant`, `replica`, `node`
+        allowed: `strategy`, `lease_ms`, `work_ms`, `handler`, `renew`, `acquire_timeout_ms`, `guard`, `sink`, `clock`, `cron`, `every_s`, `store_timeout_ms`, `node_timeout_ms`, `margin_ms`, `replicas`, `gated`, `seed`, `end_limit_ms`, `mutant`, `start_time`, `replica`, `node`
     "#);
     assert_snapshot!(script("handler = \"stuborn\"\nsink = 3\nrenew = \"yes\"", &[FIRE]), @r#"
     bad.toml:4:11: `handler` is "stuborn", did you mean `stubborn`?
@@ -231,7 +231,7 @@ fn malformed_steps_are_refused() {
         allowed: a name, or a list of names
     "#);
     assert_snapshot!(steps(&["fire = { schedule = \"settle-invoice\" }"]), @r#"
-    bad.toml:8:21: `schedule` is "settle-invoice", did you mean `settle-invoices`?
+    bad.toml:8:21: no schedule is called `settle-invoice`, did you mean `settle-invoices`?
         allowed: `settle-invoices`, `dispatch-orders`, `send-digests`
     "#);
     assert_snapshot!(steps(&["fire = { schedul = \"settle-invoices\" }"]), @r#"
@@ -259,7 +259,7 @@ fn malformed_steps_are_refused() {
     "#);
     assert_snapshot!(steps(&["wait = { event = { kind = \"entred\" } }"]), @r#"
     bad.toml:8:27: unknown event kind "entred", did you mean `entered`?
-        allowed: `began`, `set`, `catalog_changed`, `step_began`, `step_ended`, `slot_fired`, `process`, `fault_began`, `fault_ended`, `outsider`, `trouble`, `ended`, `ready`, `clock_set`, `session_opened`, `session_closed`, `slot_due`, `task`, `strategy`, `gate_reached`, `gate_passed`, `sent`, `answered`, `granted`, `extended`, `entered`, `stop_asked`, `work_ended`, `effect_sent`, `effect_answered`, `left`, `finished`, `link_passed`, `store_says`, `row`, `key`, `audited`, `effect_settled`
+        allowed: `began`, `set`, `catalog_changed`, `step_began`, `step_ended`, `slot_fired`, `process`, `fault_began`, `fault_ended`, `outsider`, `trouble`, `ended`, `ready`, `catalog_bound`, `time_set`, `clock_set`, `session_opened`, `session_closed`, `slot_due`, `task`, `strategy`, `gate_reached`, `gate_passed`, `sent`, `answered`, `granted`, `extended`, `entered`, `stop_asked`, `work_ended`, `effect_sent`, `effect_answered`, `left`, `finished`, `link_passed`, `store_says`, `row`, `key`, `audited`, `effect_settled`
     "#);
     assert_snapshot!(steps(&["wait = { event = { kind = \"entered\", epok = 1 } }"]), @r#"
     bad.toml:8:38: events of kind `entered` have no field `epok`
@@ -364,7 +364,7 @@ fn one_mistake_is_one_problem() {
         allowed: `A`, `B`
     "#);
     assert_snapshot!(script("", &["fire = { schedule = \"settle\" }", "wait = { lock = \"free\" }"]), @r#"
-    bad.toml:6:21: `schedule` is "settle"
+    bad.toml:6:21: no schedule is called `settle`
         allowed: `settle-invoices`, `dispatch-orders`, `send-digests`
     "#);
     let advance = "advance = { replica = \"A\" }";
@@ -516,7 +516,7 @@ fn json_is_read_like_files() {
     assert_snapshot!(read(json!({"pause": "A"})), @r#"pause = "A""#);
     assert_snapshot!(read(json!({"set": {"strategy": "none", "guard": "unique-slot"}})), @r#"set = { strategy = "none", guard = "unique-slot" }"#);
     assert_snapshot!(read(json!({"fire": {"schedule": "settle-invoices"}})), @r#"fire = { schedule = "settle-invoices" }"#);
-    assert_snapshot!(read(json!({"fire": {"schedule": "settle"}})), @r#"`schedule` is "settle" (allowed: `settle-invoices`, `dispatch-orders`, `send-digests`)"#);
+    assert_snapshot!(read(json!({"fire": {"schedule": "a b"}})), @r#""a b" is not a valid name for a schedule (allowed: 1 to 30 letters, digits, `-` and `_`, such as `nightly-backup`)"#);
     assert_snapshot!(read(json!({"pause": "A", "kill": "B"})), @r#"a step can have only one action, but this one has `pause` as well as `kill` (allowed: one action in each step: begin another `[[step]]`)"#);
     assert_snapshot!(read(json!("pause")), @r#"a step must be a table with one action, not text (allowed: a table such as `{ pause = "A" }`)"#);
     assert_snapshot!(read(json!({"elapse": {"ms": 3}})), @"elapse = { ms = 3 }");

@@ -1,11 +1,13 @@
 //! An attempt at a slot, from the moment it is due until it is finished.
 
+use std::time::Duration;
+
 use locks::event::{Kind, WorkEnd};
 use locks::ids::{AttemptId, Gate, LockName, Slot, Token};
 use locks::machine::{Outcome, TaskState};
 use locks::strategy::{Input, Strategy};
 
-use super::Driver;
+use super::{Driver, DueSlot};
 use crate::replica::context::Context;
 use crate::replica::gates::Waiting;
 use crate::replica::handler::RunningHandler;
@@ -22,6 +24,7 @@ pub(super) struct Attempt {
     pub(super) token: Option<Token>,
     pub(super) epoch: Option<u64>,
     pub(super) handler: Option<RunningHandler>,
+    pub(super) work: Duration,
     state: TaskState,
 }
 
@@ -43,8 +46,8 @@ impl Attempt {
 
 impl<S: Strategy> Driver<S> {
     /// Starts an attempt at a slot, unless the previous attempt is still running.
-    pub(super) fn start_attempt(&mut self, slot: Slot, lock: LockName, by_timer: bool) {
-        let attempt = self.new_attempt(slot, lock, by_timer);
+    pub(super) fn start_attempt(&mut self, due: DueSlot) {
+        let attempt = self.new_attempt(due);
         if self.attempt.is_some() {
             return self.log_finished(attempt, Outcome::Skipped, STILL_RUNNING);
         }
@@ -63,15 +66,16 @@ impl<S: Strategy> Driver<S> {
 
     /// Logs a missed slot as an attempt with the outcome `skipped`.
     pub(super) fn log_missed(&mut self, slot: Slot, lock: LockName) {
-        let attempt = self.new_attempt(slot, lock, true);
+        let attempt = self.new_attempt(DueSlot { slot, lock, by_timer: true, work_ms: 0 });
         self.log_finished(attempt, Outcome::Skipped, MISSED);
     }
 
-    fn new_attempt(&self, slot: Slot, lock: LockName, by_timer: bool) -> Attempt {
+    fn new_attempt(&self, DueSlot { slot, lock, by_timer, work_ms }: DueSlot) -> Attempt {
+        let work = Duration::from_millis(work_ms);
         let id = self.context.next_attempt();
         self.context.emit(Kind::SlotDue { attempt: id.clone(), slot: slot.clone(), lock: lock.clone(), by_timer });
         let mut attempt =
-            Attempt { id, slot, lock, token: None, epoch: None, handler: None, state: TaskState::Scheduled };
+            Attempt { id, slot, lock, token: None, epoch: None, handler: None, work, state: TaskState::Scheduled };
         attempt.set_state(&self.context, TaskState::Due);
         attempt
     }

@@ -24,15 +24,25 @@ use super::session::{self, postgres::Postgres, redis::Redis, yield_to_ready_task
 use attempt::Attempt;
 pub(super) use start::{DriverHandle, Opening, Spec};
 
+/// The most slots that wait in a driver's backlog. Further slots are logged as missed.
+const MAX_BACKLOG: usize = 200;
+
+pub(super) struct DueSlot {
+    pub(super) slot: Slot,
+    /// The lock that the attempt competes for.
+    pub(super) lock: LockName,
+    /// True if a timer fired the slot, false if the control message `fire` did.
+    pub(super) by_timer: bool,
+    pub(super) work_ms: u64,
+}
+
 /// A message to a driver, sent by the replica's main loop or by one of the driver's own tasks.
 pub(super) enum Message {
-    Due {
-        slot: Slot,
-        /// The lock that the attempt competes for.
-        lock: LockName,
-        /// True if a timer fired the slot, false if the control message `fire` did.
-        by_timer: bool,
-    },
+    Due(DueSlot),
+    /// An overdue slot, which waits in the backlog until earlier attempts have ended.
+    Late(DueSlot),
+    /// Drops the overdue slots, because their schedule was changed or deleted.
+    ClearBacklog,
     /// The replica noticed the slot too late to run it.
     Missed {
         slot: Slot,
@@ -80,6 +90,7 @@ struct Driver<S: Strategy> {
     audit: Audit,
     gates: Gates<S::Op>,
     attempt: Option<Attempt>,
+    backlog: VecDeque<DueSlot>,
     /// Inputs for the strategy that are still to be processed.
     inputs: VecDeque<Input>,
     /// The attempt whose blocking handler is due to run on this thread. The handler starts after the strategy has
@@ -131,8 +142,14 @@ impl<S: Strategy> Driver<S> {
     }
 
     fn handle(&mut self, message: Message) {
+        if matches!(message, Message::Late(_)) {
+            self.pass_finished();
+        }
         match message {
-            Message::Due { slot, lock, by_timer } => self.start_attempt(slot, lock, by_timer),
+            Message::Due(due) if self.backlog.is_empty() || !due.by_timer => self.start_attempt(due),
+            Message::Due(due) | Message::Late(due) if self.backlog.len() < MAX_BACKLOG => self.backlog.push_back(due),
+            Message::Due(due) | Message::Late(due) => self.log_missed(due.slot, due.lock),
+            Message::ClearBacklog => self.backlog.clear(),
             Message::Missed { slot, lock } => self.log_missed(slot, lock),
             Message::Pass(attempt, gate) => {
                 if let Some(waiting) = self.gates.pass(&attempt, gate.as_ref()) {
@@ -156,6 +173,7 @@ impl<S: Strategy> Driver<S> {
             Message::Replaced => self.pass_finished(),
             Message::Shutdown => {
                 self.is_ending = true;
+                self.backlog.clear();
                 self.inputs.push_back(Input::Shutdown);
                 for waiting in self.gates.open_all() {
                     self.reject_output(waiting);
@@ -193,8 +211,13 @@ impl<S: Strategy> Driver<S> {
             } else if let Some(attempt) = self.blocking.take() {
                 self.context.flush();
                 // Blocks the lock thread on purpose: no message is handled and no lock is renewed during this time.
-                std::thread::sleep(Duration::from_millis(self.setup.work_ms));
+                std::thread::sleep(self.attempt.as_ref().map_or(Duration::ZERO, |attempt| attempt.work));
                 self.handler_ended(attempt, WorkEnd::Done);
+            } else if self.attempt.is_none()
+                && self.gates.is_empty()
+                && let Some(due) = self.backlog.pop_front()
+            {
+                self.start_attempt(due);
             } else {
                 return;
             }

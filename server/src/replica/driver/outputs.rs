@@ -251,10 +251,11 @@ impl<S: Strategy> Driver<S> {
 
     fn enter(&mut self, attempt: AttemptId, epoch: Option<u64>) {
         let context = self.context.clone();
-        let (kind, work) = (self.setup.handler, Duration::from_millis(self.setup.work_ms));
+        let kind = self.setup.handler;
         let messages = self.messages.clone();
         let Some(current) = self.current_attempt(&attempt) else { return };
         current.epoch = epoch;
+        let work = current.work;
         context.emit(Kind::Entered { attempt: attempt.clone(), lock: current.lock.clone(), epoch });
         current.set_state(&context, TaskState::Running);
         self.inputs.push_back(Input::Entered { attempt: attempt.clone() });

@@ -110,6 +110,7 @@ impl Visitor for Spec {
             sink,
             audit,
             attempt: None,
+            backlog: VecDeque::new(),
             inputs: VecDeque::new(),
             blocking: None,
             last_tick: At(0),

@@ -36,10 +36,12 @@ mod remove;
 mod reset;
 mod resume;
 mod role;
+mod schedule;
 mod set;
 mod sql;
 mod start;
 mod terminate_backend;
+mod time;
 mod wait;
 
 /// Performs an action as step number `step` of the script, and logs its beginning and its end.
@@ -99,6 +101,8 @@ async fn perform(env: &Environment, action: &Action) -> Result<(), ActError> {
         Action::Sql(statement) => sql::run(env, statement).await,
         Action::Redis { command, node } => redis::run(env, *node, command).await,
         Action::Role(casting) => role::run(env, casting).await,
+        Action::Schedule(update) => schedule::run(env, update).await,
+        Action::Time(to) => time::run(env, to).await,
         Action::Session(_) => Err(ActError::NotSupported { action: action.name() }),
     }
 }

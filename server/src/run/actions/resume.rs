@@ -16,6 +16,7 @@ pub(super) async fn run(env: &Environment, names: &[String]) -> Result<(), ActEr
         let what = Fault::Pause { process: ProcessName::Replica(name.clone()) };
         env.end_faults(|open| *open == what);
         env.replicas.resume(name).await?;
+        super::time::sync(env, name).await?;
     }
     Ok(())
 }

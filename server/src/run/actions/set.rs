@@ -6,7 +6,6 @@ use locks::setup::{Gated, Setup, SetupChange};
 use locks::strategy;
 
 use crate::protocol::control::Control;
-use crate::run::catalog;
 use crate::run::connections;
 use crate::run::environment::{Environment, check_observable, replicated_node};
 use crate::run::error::ActError;
@@ -37,11 +36,7 @@ pub(super) async fn run(env: &Environment, change: &SetupChange) -> Result<(), A
     }
     env.replicas.tell_all(&Control::Set { setup: Box::new(setup.clone()) });
     if change.every_s.is_some() {
-        let schedules = catalog::with_cadence(env.state().catalog.clone(), setup.every_s);
-        env.observer.write_catalog(&schedules).await?;
-        env.state().catalog.clone_from(&schedules);
-        env.recorder.note(Kind::CatalogChanged { catalog: schedules });
-        env.replicas.tell_all(&Control::Rebind);
+        super::schedule::publish(env, &setup, None).await?;
     }
     // The replicas may open new sessions for the new set-up. Wait until they are ready, because the next step may fire
     // a slot.

@@ -19,6 +19,7 @@ pub(super) async fn run(env: &Environment, names: &[String]) -> Result<(), ActEr
         let what = Fault::Kill { process: ProcessName::Replica(name.clone()) };
         env.end_faults(|open| *open == what);
         env.sync_clocks(name).await?;
+        super::time::catch_up(env, name).await?;
     }
     Ok(())
 }

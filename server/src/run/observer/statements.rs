@@ -3,7 +3,7 @@
 
 use locks::event::Schedule;
 use serde_json::Value;
-use sqlx::{AssertSqlSafe, ConnectOptions, Connection, Row};
+use sqlx::{AssertSqlSafe, ConnectOptions, Connection};
 use tokio::time::timeout;
 
 use super::{Observer, READ_LIMIT};
@@ -24,36 +24,29 @@ impl Observer {
         Ok(within(statement, query.execute(&self.pool)).await?.rows_affected())
     }
 
-    /// Reads the schedules from the arena.
-    pub async fn read_catalog(&self) -> Result<Vec<Schedule>, ActError> {
-        let rows = sqlx::query("select name, cron, time_zone, handler from schedules order by position")
-            .fetch_all(&self.pool)
-            .await
-            .map_err(ActError::lab)?;
-        rows.iter()
-            .map(|row| {
-                Ok(Schedule {
-                    name: row.try_get(0)?,
-                    cron: row.try_get(1)?,
-                    time_zone: row.try_get(2)?,
-                    handler: row.try_get(3)?,
-                })
-            })
-            .collect::<Result<_, sqlx::Error>>()
-            .map_err(ActError::lab)
-    }
-
-    /// Saves the cron expression of each schedule to Postgres.
+    /// Replaces the catalog in one transaction, so that replicas never read half of a change.
     pub async fn write_catalog(&self, catalog: &[Schedule]) -> Result<(), ActError> {
-        for schedule in catalog {
-            sqlx::query("update schedules set cron = $2 where name = $1")
-                .bind(&schedule.name)
-                .bind(&schedule.cron)
-                .execute(&self.pool)
-                .await
-                .map_err(ActError::lab)?;
-        }
-        Ok(())
+        const INSERT: &str = "insert into schedules (name, cron, time_zone, handler, work_ms, misfire, paused, position) \
+                              values ($1, $2, $3, $4, $5, $6, $7, $8)";
+        let write = async {
+            let mut transaction = self.pool.begin().await?;
+            sqlx::query("delete from schedules").execute(&mut *transaction).await?;
+            for (position, row) in (1_i32..).zip(catalog) {
+                sqlx::query(INSERT)
+                    .bind(&row.name)
+                    .bind(&row.cron)
+                    .bind(&row.time_zone)
+                    .bind(&row.handler)
+                    .bind(row.work_ms.map(u64::cast_signed))
+                    .bind(row.misfire.name())
+                    .bind(row.paused)
+                    .bind(position)
+                    .execute(&mut *transaction)
+                    .await?;
+            }
+            transaction.commit().await
+        };
+        write.await.map_err(ActError::lab)
     }
 
     /// Does a session of this replica wait for a row lock inside Postgres?

@@ -99,6 +99,7 @@ impl Writer<'_> {
         self.roles.push(event);
         match &event.kind {
             Kind::Set { setup, .. } => self.setup = Setup::clone(setup),
+            Kind::CatalogChanged { catalog } => self.setup.schedules.clone_from(catalog),
             Kind::SlotDue { .. }
             | Kind::Granted { .. }
             | Kind::Entered { .. }
@@ -116,6 +117,10 @@ impl Writer<'_> {
             // Skip recorded `role` steps, because the replay generates its own. Also skip waits for a lock to be held,
             // because `advance` already waits for that.
             Action::Role(_) => return,
+            // The replay fires the timers' slots with `fire` steps.
+            Action::Time(_) => return,
+            // A replica with an outdated catalog can fire a deleted schedule, but a `fire` step cannot.
+            Action::Fire(fire) if self.setup.catalog().iter().all(|schedule| schedule.name != fire.schedule) => return,
             Action::Wait(Wait::Lock { states, .. }) if *states == [LockState::Held] => return,
             // Skip an advance to gate `acquire`. Replicas stop there anyway, and strategy `none` has no such gate.
             Action::Advance(Advance { until: Some(Gate::Send(Some(command))), .. }) if command == "acquire" => return,

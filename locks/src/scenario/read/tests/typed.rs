@@ -63,7 +63,7 @@ fn text_with_only_one_meaning_is_corrected() {
 #[test]
 fn a_cron_expression_is_refused_with_its_interval() {
     assert_snapshot!(script("cron = \"*/5 * * * *\"", &[FIRE]), @"
-    bad.toml:4:8: `cron` turns timers on or off and takes no cron expression
+    bad.toml:4:8: `cron` in `[setup]` turns timers on or off; an expression belongs in `[[schedule]]`
         allowed: `cron = true`, `every_s = 300` and `gated = false` to start slots by timer; or remove `cron` and start slots with `fire` steps
     ");
     for (cron, every_s) in

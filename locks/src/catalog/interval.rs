@@ -46,7 +46,10 @@ impl FromStr for Interval {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Interval, String> {
-        let seconds = |word: &str| word.strip_suffix('s')?.parse::<u32>().ok();
+        let seconds = |word: &str| {
+            let in_unit = |(unit, seconds)| word.strip_suffix(unit)?.parse::<u32>().ok()?.checked_mul(seconds);
+            [('s', 1), ('m', 60), ('h', 3600)].into_iter().find_map(in_unit)
+        };
         let read = || {
             let rest = text.strip_prefix("@every ")?;
             let (every, offset) = rest.split_once(" +").unwrap_or((rest, "0s"));

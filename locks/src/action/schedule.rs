@@ -1,0 +1,85 @@
+//! `schedule = { add = "mail", cron = "@daily" }`: change the catalog. The other verbs are `edit`, `pause`, `resume` and
+//! `delete`. A list of such tables is applied as one change.
+
+use borsh::{BorshDeserialize, BorshSerialize};
+use serde::{Deserialize, Serialize};
+
+#[cfg(feature = "scenario")]
+use super::reading::*;
+use super::{Description, MarkKind};
+use crate::catalog::Change;
+use crate::scenario::toml_text::{TomlTable, list, quoted};
+use crate::scenario::write::add_schedule_settings;
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
+pub struct CatalogUpdate {
+    pub changes: Vec<Change>,
+    /// The replicas that reload the catalog, as in a rolling deploy. `None`: all replicas.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub to: Option<Vec<String>>,
+}
+
+pub(super) fn describe(update: &CatalogUpdate) -> Description<'static> {
+    let text = match &update.changes[..] {
+        [change] => {
+            let (verb, name) = change.verb_and_name();
+            format!("{verb} {name}")
+        }
+        changes => format!("{} changes of the catalog", changes.len()),
+    };
+    Description::new("schedule").mark(MarkKind::Set, text)
+}
+
+pub(super) fn write(update: &CatalogUpdate) -> String {
+    let table = |change: &Change| {
+        let (mut table, (verb, name)) = (TomlTable::default(), change.verb_and_name());
+        table.add(verb, quoted(name));
+        if let Change::Add(_, edit) | Change::Edit(_, edit) = change {
+            add_schedule_settings(&mut table, edit);
+        }
+        table.add_some("to", update.to.as_deref().map(list));
+        table.inline()
+    };
+    match &update.changes[..] {
+        [change] => table(change),
+        changes => format!("[{}]", changes.iter().map(table).collect::<Vec<_>>().join(", ")),
+    }
+}
+
+#[cfg(feature = "scenario")]
+pub(super) fn read(node: &Node, problems: &mut Problems) -> Option<Action> {
+    // Enough to delete a full catalog and add a new one.
+    const MAX_CHANGES: usize = 2 * crate::catalog::MAX_SCHEDULES;
+    let items = if let NodeValue::List(items) = &node.value { items } else { std::slice::from_ref(node) };
+    if !(1..=MAX_CHANGES).contains(&items.len()) {
+        problems.add(&node.span, format!("`schedule` has {} changes", items.len()), format!("1 to {MAX_CHANGES}"));
+        return None;
+    }
+    let mut update = CatalogUpdate { changes: Vec::new(), to: None };
+    for item in items {
+        let mut table = Table::of(item, "`schedule`", problems)?;
+        update.changes.push(read_change(&mut table, problems)?);
+        if items.len() == 1 {
+            update.to = table.get("to").and_then(|node| replicas(node, "to", problems));
+        }
+        table.done(problems);
+    }
+    Some(Action::Schedule(update))
+}
+
+#[cfg(feature = "scenario")]
+fn read_change(table: &mut Table<'_>, problems: &mut Problems) -> Option<Change> {
+    let Some(verb) = ["add", "edit", "pause", "resume", "delete"].into_iter().find(|verb| table.has(verb)) else {
+        let allowed = "`add`, `edit`, `pause`, `resume` or `delete` with a name, such as `{ pause = \"mail\" }`";
+        problems.add(&table.span, "`schedule` does not say what to change", allowed);
+        return None;
+    };
+    let name = schedule_name(table.get(verb)?, verb, problems)?;
+    Some(match verb {
+        "add" => Change::Add(name, schedule_settings(table, problems)),
+        "edit" => Change::Edit(name, schedule_settings(table, problems)),
+        "pause" => Change::Pause(name),
+        "resume" => Change::Resume(name),
+        _ => Change::Delete(name),
+    })
+}

@@ -1,0 +1,126 @@
+//! Reads a crontab file into schedules. A command only gives its schedule a name. It is neither run nor stored, because
+//! commands often contain secrets.
+
+use std::collections::BTreeMap;
+
+use super::expression::is_field;
+use super::timetable::{self, Timetable};
+use super::{CatalogError, Imported, MAX_NAME, MAX_SCHEDULES, Schedule};
+
+pub const MAX_BYTES: usize = 64 * 1024;
+/// The import stops after this many skipped lines, because the file is probably not a crontab.
+const MAX_SKIPPED: usize = 100;
+
+/// Users, shells, interpreters and wrappers, which do not tell what a job does.
+const WRAPPERS: [&str; 22] = [
+    "root", "www-data", "postgres", "nobody", "sudo", "env", "nice", "ionice", "timeout", "flock", "chronic", "exec",
+    "sh", "bash", "python", "python3", "php", "perl", "ruby", "node", "java", "bundle",
+];
+
+/// Reads a crontab whose lines use `time_zone` until `CRON_TZ` changes it. `existing` are the names of the schedules
+/// that the new ones will join.
+pub fn read(text: &str, time_zone: &str, existing: &[&str]) -> Imported {
+    let mut reader = Reader { time_zone, existing, variables: BTreeMap::new(), schedules: Vec::new() };
+    let mut skipped = Vec::new();
+    let text = text.trim_start_matches('\u{feff}').replace("\r\n", "\n");
+    for (number, line) in (1..).zip(text.split(['\n', '\r'])) {
+        if skipped.len() == MAX_SKIPPED {
+            skipped
+                .push((number, format!("the rest of the file was not read, because {MAX_SKIPPED} lines were skipped")));
+            break;
+        }
+        skipped.extend(reader.line(line.trim()).err().map(|reason| (number, reason)));
+    }
+    Imported { schedules: reader.schedules, skipped }
+}
+
+struct Reader<'a> {
+    time_zone: &'a str,
+    existing: &'a [&'a str],
+    variables: BTreeMap<String, String>,
+    schedules: Vec<Schedule>,
+}
+
+impl Reader<'_> {
+    fn line(&mut self, line: &str) -> Result<(), String> {
+        let is_variable = |name: &str| name.trim().chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
+        match line.split_once('=') {
+            _ if line.is_empty() || line.starts_with('#') => Ok(()),
+            Some((name, value)) if is_variable(name) => self.variable(name.trim(), unquoted(value.trim())),
+            _ => self.job(&line.split_whitespace().collect::<Vec<_>>()),
+        }
+    }
+
+    fn variable(&mut self, name: &str, value: &str) -> Result<(), String> {
+        self.variables.insert(name.to_owned(), value.to_owned());
+        match name {
+            "TZ" => {
+                Err("TZ changes the time zone of the commands, not of their fire times; use CRON_TZ for that"
+                    .to_owned())
+            }
+            "RANDOM_DELAY" => Err("RANDOM_DELAY is not supported, so the schedules fire without a delay".to_owned()),
+            _ if name != "CRON_TZ" && name.eq_ignore_ascii_case("CRON_TZ") => {
+                Err(format!("cron ignores {name}; write CRON_TZ in capitals"))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    fn job(&mut self, words: &[&str]) -> Result<(), String> {
+        let fields = match words {
+            [first, _, ..] if first.eq_ignore_ascii_case("@every") => 2,
+            [first, ..] if first.starts_with('@') => 1,
+            [_, _, _, _, _, sixth, ..] if is_field(sixth) => {
+                return Err(
+                    "this line has six time fields, but a crontab has five; add the schedule by hand".to_owned()
+                );
+            }
+            _ => words.len().min(5),
+        };
+        let (cron, command) = (words[..fields].join(" "), &words[fields..]);
+        if self.existing.len() + self.schedules.len() >= MAX_SCHEDULES {
+            return Err(CatalogError::TooMany.to_string());
+        }
+        let zone = self.variables.get("CRON_TZ").filter(|zone| !zone.is_empty()).map_or(self.time_zone, String::as_str);
+        let zone = timetable::zone(zone).map_err(|error| format!("CRON_TZ above this line: {error}"))?.name();
+        Timetable::new(&cron, zone).map_err(|error| error.to_string())?;
+        let name = self.unused_name(&self.job_name(command));
+        self.schedules.push(Schedule { time_zone: zone.to_owned(), ..Schedule::new(&name, &cron) });
+        Ok(())
+    }
+
+    /// Derives a name from the first program that does real work: `cd /srv && python3 send_mail.py` gives `send-mail`.
+    fn job_name(&self, command: &[&str]) -> String {
+        let command = command.join(" ");
+        let programs = command.split(['&', '|', ';']).filter_map(|part| {
+            let files = part.split_whitespace().filter(|word| !word.contains('=')).map(|word| self.file_name(word));
+            let mut files = files.filter(|file| file.starts_with(|c: char| c.is_ascii_alphabetic() || c == '['));
+            files.find(|file| !WRAPPERS.contains(file) && !file.ends_with(".lock"))
+        });
+        let program = { programs }.find(|program| !["cd", "test", "[", "sleep", "source"].contains(program));
+        let stem = program.and_then(|program| program.split('.').next()).unwrap_or_default().to_ascii_lowercase();
+        let words: Vec<&str> =
+            stem.split(|c: char| !c.is_ascii_alphanumeric()).filter(|word| !word.is_empty()).collect();
+        // Leave room for a suffix such as `-12`.
+        if words.is_empty() { "job".to_owned() } else { words.join("-").chars().take(MAX_NAME - 3).collect() }
+    }
+
+    /// The last part of a path, after expanding a variable such as `$BACKUP`.
+    fn file_name<'a>(&'a self, word: &'a str) -> &'a str {
+        let word = unquoted(word);
+        let value = word.strip_prefix('$').and_then(|name| self.variables.get(name.trim_matches(['{', '}'])));
+        let path = value.and_then(|value| value.split_whitespace().next()).unwrap_or(word);
+        path.rsplit('/').next().unwrap_or(path)
+    }
+
+    fn unused_name(&self, name: &str) -> String {
+        let is_used =
+            |name: &str| self.existing.contains(&name) || self.schedules.iter().any(|other| other.name == name);
+        let numbered = (2..=MAX_SCHEDULES).map(|number| format!("{name}-{number}"));
+        std::iter::once(name.to_owned()).chain(numbered).find(|name| !is_used(name)).unwrap_or_default()
+    }
+}
+
+fn unquoted(text: &str) -> &str {
+    text.trim_matches(['"', '\'', '“', '”', '‘', '’'])
+}

@@ -1,0 +1,104 @@
+//! Parses cron expressions with the rules of Vixie cron, and explains common mistakes. Time zones are left to
+//! `timetable`.
+
+use chrono::NaiveDateTime;
+use croner::Cron;
+use croner::parser::CronParser;
+
+use super::timetable::InvalidSchedule;
+
+const NICKNAMES: [(&str, &str); 7] = [
+    ("@hourly", "0 * * * *"),
+    ("@daily", "0 0 * * *"),
+    ("@midnight", "0 0 * * *"),
+    ("@weekly", "0 0 * * 0"),
+    ("@monthly", "0 0 1 * *"),
+    ("@yearly", "0 0 1 1 *"),
+    ("@annually", "0 0 1 1 *"),
+];
+
+/// The name and the values of each field.
+const FIELDS: [(&str, &str); 6] = [
+    ("second", "0 to 59"),
+    ("minute", "0 to 59"),
+    ("hour", "0 to 23"),
+    ("day of the month", "1 to 31"),
+    ("month", "1 to 12 or jan to dec"),
+    ("day of the week", "0 to 7 or sun to sat"),
+];
+
+pub(super) struct Expression {
+    cron: Cron,
+    /// True if neither the minute nor the hour starts with `*`. Cron runs such a job exactly once even if a change of
+    /// daylight saving time skips or repeats its time.
+    pub(super) has_fixed_time: bool,
+}
+
+impl Expression {
+    pub(super) fn parse(text: &str) -> Result<Expression, InvalidSchedule> {
+        let fields = six_fields(text)?;
+        let cron = compile(&fields).ok_or_else(|| invalid_field(&fields))?;
+        let has_fixed_time = !fields[1].starts_with('*') && !fields[2].starts_with('*');
+        let expression = Expression { cron, has_fixed_time };
+        match expression.after(NaiveDateTime::default()) {
+            Some(_) => Ok(expression),
+            None => Err(InvalidSchedule::Never { day: fields[3].to_owned(), month: fields[4].to_owned() }),
+        }
+    }
+
+    /// The first matching local time after `time`.
+    pub(super) fn after(&self, time: NaiveDateTime) -> Option<NaiveDateTime> {
+        Some(self.cron.find_next_occurrence(&time.and_utc(), false).ok()?.naive_utc())
+    }
+
+    pub(super) fn at_or_before(&self, time: NaiveDateTime) -> Option<NaiveDateTime> {
+        Some(self.cron.find_previous_occurrence(&time.and_utc(), true).ok()?.naive_utc())
+    }
+}
+
+/// Splits an expression into its fields. Expands nicknames, and adds the second if it is missing.
+fn six_fields(text: &str) -> Result<[&str; 6], InvalidSchedule> {
+    let words: Vec<&str> = text.split_whitespace().collect();
+    let has_command = |fields: usize| InvalidSchedule::HasCommand(words[..fields].join(" "));
+    match words[..] {
+        [name, ..] if name.eq_ignore_ascii_case("@reboot") => Err(InvalidSchedule::Reboot),
+        [name, ..] if name.starts_with('@') => {
+            match NICKNAMES.iter().find(|(known, _)| known.eq_ignore_ascii_case(name)) {
+                None => Err(InvalidSchedule::Nickname(name.to_owned())),
+                Some(_) if words.len() > 1 => Err(has_command(1)),
+                Some((_, expression)) => six_fields(expression),
+            }
+        }
+        [minute, hour, day, month, weekday] => Ok(["0", minute, hour, day, month, weekday]),
+        [first, _, _, _, _, sixth, ..] if is_field(first) && !is_field(sixth) => Err(has_command(5)),
+        [second, minute, hour, day, month, weekday] => Ok([second, minute, hour, day, month, weekday]),
+        [first, _, _, _, _, _, seventh, ..] if is_field(first) && !is_field(seventh) => Err(has_command(6)),
+        _ => Err(InvalidSchedule::FieldCount(words.len())),
+    }
+}
+
+/// Whether a word looks like a cron field, as opposed to the start of a command.
+pub(super) fn is_field(word: &str) -> bool {
+    let is_numeric = word.chars().all(|c| c.is_ascii_digit() || "*?,-/".contains(c));
+    is_numeric || compile(&["0", "0", "0", "*", "*", word]).is_some()
+}
+
+fn compile(fields: &[&str; 6]) -> Option<Cron> {
+    // Cron fires if either day field matches. But if one of them starts with `*`, as `*/2` does, both must match.
+    let needs_both_days = fields[3].starts_with('*') || fields[5].starts_with('*');
+    // Sloppy ranges allow `1/5` (every five, starting with one), as Quartz and many others do.
+    let parser = CronParser::builder().sloppy_ranges(true).dom_and_dow(needs_both_days).build();
+    let has_empty_item = fields.iter().any(|field| field.split(',').any(str::is_empty));
+    parser.parse(&fields.join(" ")).ok().filter(|_| !has_empty_item)
+}
+
+/// Finds the invalid field by parsing each one alone.
+fn invalid_field(fields: &[&str; 6]) -> InvalidSchedule {
+    let is_invalid = |at: &usize| {
+        let mut alone = ["*"; 6];
+        alone[*at] = fields[*at];
+        compile(&alone).is_none()
+    };
+    let at = (0..fields.len()).find(is_invalid).unwrap_or_default();
+    InvalidSchedule::Field { text: fields[at].to_owned(), field: FIELDS[at].0, values: FIELDS[at].1 }
+}

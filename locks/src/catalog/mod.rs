@@ -1,0 +1,129 @@
+//! The catalog of schedules: which jobs exist and when they fire. `docs/schedules.md` is the manual.
+//!
+//! Computing fire times needs time zone data, so it is behind the feature `scenario`, which the browser build omits.
+
+mod change;
+#[cfg(feature = "scenario")]
+pub mod crontab;
+#[cfg(feature = "scenario")]
+mod expression;
+pub mod interval;
+#[cfg(all(test, feature = "scenario"))]
+mod tests;
+#[cfg(feature = "scenario")]
+pub mod timetable;
+
+use borsh::{BorshDeserialize, BorshSerialize};
+use serde::{Deserialize, Serialize};
+
+#[cfg(feature = "scenario")]
+pub use crate::scenario::read::schedule::parse;
+pub use crate::scenario::write::catalog as to_toml;
+pub use change::{CatalogError, Change, Edit, apply};
+
+/// Each replica opens its own connections for every schedule, which limits their number.
+pub const MAX_SCHEDULES: usize = 20;
+/// The longest name, in bytes. It must fit into Postgres' `application_name`, after the replica's name.
+pub const MAX_NAME: usize = 30;
+
+/// The names and descriptions of the schedules in a run that defines none.
+const DEFAULTS: [(&str, &str); 3] = [
+    ("settle-invoices", "settles the invoices that are due"),
+    ("dispatch-orders", "hands paid orders to the carrier"),
+    ("send-digests", "mails each customer one digest"),
+];
+
+/// A row of a run's catalog.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
+pub struct Schedule {
+    pub name: String,
+    /// A cron expression or an interval. In a set-up, it is empty for a default schedule that follows `every_s`.
+    pub cron: String,
+    /// The time zone's IANA name, such as `Asia/Tokyo`.
+    pub time_zone: String,
+    /// What the schedule's work does, in a few words.
+    pub handler: String,
+    /// Overrides the run's `work_ms`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub work_ms: Option<u64>,
+    #[serde(default, skip_serializing_if = "Misfire::is_default")]
+    pub misfire: Misfire,
+    /// A paused schedule has no timer, but the `fire` action still works.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub paused: bool,
+}
+
+impl Schedule {
+    /// Creates a schedule in UTC with the default settings.
+    pub fn new(name: &str, cron: &str) -> Schedule {
+        let handler = DEFAULTS.iter().find(|(default, _)| *default == name).map_or("", |(_, handler)| handler);
+        Schedule {
+            name: name.to_owned(),
+            cron: cron.to_owned(),
+            time_zone: "UTC".to_owned(),
+            handler: handler.to_owned(),
+            work_ms: None,
+            misfire: Misfire::default(),
+            paused: false,
+        }
+    }
+
+    pub fn follows_every_s(&self) -> bool {
+        self.cron.is_empty()
+    }
+
+    /// Whether both schedules have the same name and fire at the same times.
+    pub fn has_same_timer(&self, other: &Schedule) -> bool {
+        (&self.name, &self.cron, &self.time_zone, self.paused)
+            == (&other.name, &other.cron, &other.time_zone, other.paused)
+    }
+}
+
+pub fn defaults() -> Vec<Schedule> {
+    DEFAULTS.iter().map(|(name, _)| Schedule::new(name, "")).collect()
+}
+
+/// What a replica does with slots that became due while it was stopped.
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize, BorshSerialize, BorshDeserialize,
+)]
+#[serde(rename_all = "snake_case")]
+pub enum Misfire {
+    #[default]
+    First,
+    All,
+    Skip,
+}
+
+impl Misfire {
+    pub const RULES: [Misfire; 3] = [Misfire::First, Misfire::All, Misfire::Skip];
+
+    /// The name in scenario files.
+    pub fn name(self) -> &'static str {
+        match self {
+            Misfire::First => "first",
+            Misfire::All => "all",
+            Misfire::Skip => "skip",
+        }
+    }
+
+    pub fn description(self) -> &'static str {
+        match self {
+            Misfire::First => "run the first late",
+            Misfire::All => "run all",
+            Misfire::Skip => "skip",
+        }
+    }
+
+    fn is_default(&self) -> bool {
+        *self == Misfire::default()
+    }
+}
+
+/// The result of reading a crontab file.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Imported {
+    pub schedules: Vec<Schedule>,
+    /// The number of each line that was not imported, with the reason.
+    pub skipped: Vec<(usize, String)>,
+}

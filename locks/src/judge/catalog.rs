@@ -1,0 +1,50 @@
+//! Finds slots that a change of the catalog has removed. A replica that has not reloaded the catalog yet still fires
+//! them, but they must not count as missed.
+
+use std::collections::BTreeMap;
+
+use borsh::{BorshDeserialize, BorshSerialize};
+
+use crate::event::{Event, Kind, Schedule, Source};
+use crate::ids::Slot;
+
+#[derive(Clone, Debug, Default, PartialEq, BorshSerialize, BorshDeserialize)]
+pub(super) struct Catalogs {
+    current: Vec<Schedule>,
+    /// Schedules that were edited, paused or deleted, each with the wall-clock time of the change in milliseconds.
+    replaced: Vec<(Schedule, i64)>,
+    /// The catalog that each replica's timers use.
+    bound: BTreeMap<String, Vec<Schedule>>,
+    scripted_ms: Option<i64>,
+}
+
+impl Catalogs {
+    pub fn apply(&mut self, event: &Event, wall_ms: i64) {
+        match (&event.kind, &event.source) {
+            (Kind::Began { catalog, .. } | Kind::CatalogChanged { catalog }, _) => {
+                let now_ms = self.scripted_ms.unwrap_or(wall_ms);
+                let old = std::mem::replace(&mut self.current, catalog.clone());
+                self.replaced.extend(old.into_iter().map(|schedule| (schedule, now_ms)));
+                let is_bound = |old: &Schedule| self.bound.values().any(|bound| has_timer(bound, old));
+                self.replaced.retain(|(old, _)| !has_timer(catalog, old) && is_bound(old));
+            }
+            (Kind::CatalogBound { catalog }, Source::Replica { name, .. }) => {
+                self.bound.insert(name.clone(), catalog.clone());
+            }
+            (Kind::TimeSet { time_ms }, Source::Runner) => self.scripted_ms = Some(*time_ms),
+            _ => {}
+        }
+    }
+
+    /// Whether the replica fired the slot by a timer that had been replaced before the slot's time.
+    pub fn is_removed(&self, replica: &str, slot: &Slot) -> bool {
+        let Some(bound) = self.bound.get(replica) else { return false };
+        self.replaced
+            .iter()
+            .any(|(old, since_ms)| old.name == slot.schedule && slot.fire_ms > *since_ms && has_timer(bound, old))
+    }
+}
+
+fn has_timer(catalog: &[Schedule], schedule: &Schedule) -> bool {
+    catalog.iter().any(|other| other.has_same_timer(schedule))
+}

@@ -1,0 +1,56 @@
+//! Previews for the catalog's editor. They change nothing. The server computes them, because the browser's program has
+//! no time zone data.
+
+use axum::body::Bytes;
+use axum::extract::Query;
+use axum::routing::post;
+use axum::{Form, Json, Router};
+use locks::catalog::timetable::{self, InvalidSchedule, Timetable};
+use locks::catalog::{Imported, crontab};
+use serde::Deserialize;
+
+use super::App;
+use super::problem::ApiError;
+use crate::text;
+
+pub fn router() -> Router<App> {
+    Router::new().route("/api/schedules/preview", post(preview)).route("/api/schedules/crontab", post(read_crontab))
+}
+
+#[derive(Deserialize)]
+struct Preview {
+    cron: String,
+    time_zone: String,
+    /// Empty means now.
+    #[serde(default)]
+    from: String,
+}
+
+/// Returns the next five fire times. An invalid expression is a normal result here, because the user is still typing.
+async fn preview(Form(form): Form<Preview>) -> Json<Result<Vec<String>, String>> {
+    let times = || -> Result<_, InvalidSchedule> {
+        let from_ms = if form.from.is_empty() {
+            chrono::Utc::now().timestamp_millis()
+        } else {
+            timetable::parse_time(&form.from)?
+        };
+        Ok(Timetable::new(&form.cron, &form.time_zone)?.preview(from_ms, 5))
+    };
+    Json(times().map_err(|error| error.to_string()))
+}
+
+#[derive(Deserialize)]
+struct Import {
+    time_zone: String,
+    /// The names of the existing schedules, separated by commas.
+    #[serde(default)]
+    existing: String,
+}
+
+async fn read_crontab(Query(import): Query<Import>, file: Bytes) -> Result<Json<Imported>, ApiError> {
+    timetable::zone(&import.time_zone).map_err(|error| ApiError::Bad(error.to_string()))?;
+    let text = text::decode(&file).map_err(ApiError::Bad)?.into_owned();
+    let read =
+        move || crontab::read(&text, &import.time_zone, &import.existing.split_terminator(',').collect::<Vec<_>>());
+    tokio::task::spawn_blocking(read).await.map(Json).map_err(ApiError::lab)
+}

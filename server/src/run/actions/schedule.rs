@@ -1,0 +1,51 @@
+//! `schedule`: changes the catalog. Returns when the replicas that can reach their stores have bound the new catalog.
+
+use std::time::Duration;
+
+use locks::action::CatalogUpdate;
+use locks::event::Kind;
+use locks::ids::Endpoint;
+use locks::setup::Setup;
+
+use crate::protocol::control::Control;
+use crate::run::environment::Environment;
+use crate::run::error::ActError;
+use crate::run::{catalog, connections};
+
+const BIND_LIMIT: Duration = Duration::from_secs(10);
+
+pub(super) async fn run(env: &Environment, update: &CatalogUpdate) -> Result<(), ActError> {
+    let mut setup = env.state().setup.clone();
+    setup.change_catalog(&update.changes).map_err(|error| ActError::BadValue(error.to_string()))?;
+    update.to.iter().flatten().try_for_each(|name| env.check_not_gone(name))?;
+    env.stores.check_runs(Endpoint::Postgres)?;
+    connections::reserve(&env.reservation, &setup).await?;
+    publish(env, &setup, update.to.as_deref()).await?;
+    env.replicas.wait_all_ready().await
+}
+
+/// Writes the catalog of `setup` to Postgres, and makes the replicas in `to` reload it. `None` means all replicas.
+pub(super) async fn publish(env: &Environment, setup: &Setup, to: Option<&[String]>) -> Result<(), ActError> {
+    let catalog = catalog::with_cadence(setup.catalog(), setup.every_s);
+    env.observer.write_catalog(&catalog).await?;
+    {
+        let mut state = env.state();
+        state.setup.schedules.clone_from(&setup.schedules);
+        state.catalog.clone_from(&catalog);
+        state.fired.retain(|name, _| catalog.iter().any(|schedule| schedule.name == *name));
+    }
+    env.recorder.note(Kind::CatalogChanged { catalog: catalog.clone() });
+    let alive = || env.replicas.alive().into_iter().map(|(name, ..)| name).collect();
+    let names: Vec<String> = to.map_or_else(alive, <[String]>::to_vec);
+    names.iter().try_for_each(|name| env.replicas.tell(name, Control::Rebind))?;
+    let bound = env.state_watch.until(BIND_LIMIT, |run| {
+        let mut reachable =
+            names.iter().filter(|name| env.stores.can_be_ready(run, name)).filter_map(|name| run.replicas.get(name));
+        reachable.all(|replica| !replica.runs() || replica.catalog == catalog).then_some(())
+    });
+    bound.await.ok_or_else(|| {
+        ActError::Inconclusive(format!(
+            "the catalog was changed, but a replica did not reload it within {BIND_LIMIT:?}"
+        ))
+    })
+}

@@ -1,0 +1,54 @@
+//! The catalog's editor in the lab.
+
+use crate::common::served::Served;
+use crate::hand::Hand;
+use crate::learner::Learner;
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the page and a browser: scripts/test runs it"]
+async fn learner_edits_the_catalog_and_sees_an_outdated_replica() {
+    let lab = Served::start();
+    let one = Learner::open(Hand::Mouse, 1440, 1500).await;
+    one.client.goto(&format!("{}/lab", lab.url)).await.unwrap();
+    one.until(
+        "the tab opens",
+        "document.querySelector('#tab-schedules').click(); return document.querySelector('#crontab')",
+    )
+    .await;
+    // Click by script, because the live stage above moves the buttons.
+    let click =
+        async |css: &str| one.until(css, &format!("document.querySelector({css:?}).click(); return true")).await;
+    let write = async |name: &str, text: &str| {
+        let input = format!("const input = document.querySelector('.catalog-tools [name={name}]')");
+        one.script(&format!(
+            "{input}; input.value = {text:?}; input.dispatchEvent(new Event('input', {{ bubbles: true }}))"
+        ))
+        .await
+    };
+    one.until("the form is ready", "return document.querySelector('[name=time_zone]').value === 'UTC'").await;
+
+    write("cron", "0 0 31 2 *").await;
+    one.reads("#fire-times", "never fires").await;
+    for (name, text) in
+        [("name", "mail"), ("cron", "30 2 * * *"), ("time_zone", "Europe/Berlin"), ("from", "2027-03-27")]
+    {
+        write(name, text).await;
+    }
+    one.reads("#fire-times", "2027-03-28 03:00:00 +02:00 (clocks went forward").await;
+    click("#schedule-form .btn-main").await;
+    one.reads("#fire-times", "Type an expression").await;
+
+    let run = one.script("return document.querySelector('a[href^=\"/runs/\"].run-id').pathname").await;
+    one.fetched(&format!("/api{}/actions", run.as_str().unwrap()), "POST", r#"{"pause":"B"}"#).await;
+    click("[aria-label='Delete mail']").await;
+    one.reads("[data-schedule=mail]", "mail (deleted)").await;
+    one.reads("[data-schedule=mail]", "Bstill 30 2 * * * Europe/Berlin").await;
+
+    let file = lab.data.path().join("crontab");
+    std::fs::write(&file, "@daily backup.sh\r\n@<b>bold</b> x\r\n").unwrap();
+    one.give_file("#crontab [type=file]", file.to_str().unwrap()).await;
+    one.reads("#crontab [role=status]", "Line 2: `@<b>bold</b>` is unknown").await;
+    one.reads("[data-schedule=backup]", "Bnot loaded yet").await;
+    assert_eq!(one.accessibility_problems(None).await, Vec::<String>::new());
+    one.close().await;
+}

@@ -1,0 +1,57 @@
+//! Tests of `aegis schedule`.
+
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+use locks::catalog;
+use locks::catalog::timetable::{Timetable, parse_time};
+use sha2::{Digest, Sha256};
+
+use crate::common;
+
+/// Returns the exit code and all output.
+fn schedule(folder: &Path, args: &[&str]) -> (i32, String) {
+    let output = Command::new(common::aegis()).arg("schedule").args(args).current_dir(folder).output().unwrap();
+    (output.status.code().unwrap(), String::from_utf8([output.stdout, output.stderr].concat()).unwrap())
+}
+
+#[test]
+fn imported_crontab_fires_like_cronsim_for_a_year() {
+    let folder = tempfile::tempdir().unwrap();
+    fs::write(folder.path().join("crontab"), include_str!("crontab").replace('\n', "\r\n")).unwrap();
+    let (status, output) = schedule(folder.path(), &["import", "jobs.toml", "crontab"]);
+    assert_eq!(status, 0, "{output}");
+    let catalog = catalog::parse(&fs::read_to_string(folder.path().join("jobs.toml")).unwrap()).unwrap();
+    assert_eq!(catalog.len(), 10);
+
+    let [start_ms, end_ms] = ["2027-01-01", "2028-01-01"].map(|day| parse_time(day).unwrap());
+    let summaries = catalog.iter().map(|schedule| {
+        let timetable = Timetable::new(&schedule.cron, &schedule.time_zone).unwrap();
+        let seconds: Vec<String> =
+            timetable.times_after(start_ms).take_while(|ms| *ms < end_ms).map(|ms| (ms / 1000).to_string()).collect();
+        let hash: String = Sha256::digest(seconds.join(" ")).iter().map(|byte| format!("{byte:02x}")).collect();
+        format!("{} {hash}", seconds.len())
+    });
+    assert_eq!(summaries.collect::<Vec<_>>(), include_str!("fire_times.txt").lines().collect::<Vec<_>>());
+}
+
+#[test]
+fn edits_keep_comments_and_never_leave_an_invalid_file() {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("x.toml");
+    let text = "name = 'x'\ntitle = 'x'\n\n# above\n[[schedule]]\nname = 'a'\ncron = '@daily' # beside\n\n\
+        [[step]]\nfire = { schedule = 'a' }\n";
+    fs::write(&file, text).unwrap();
+    for args in ["add x.toml b --cron @hourly", "edit x.toml a --cron @weekly --work-ms 5", "pause x.toml b"] {
+        let (status, output) = schedule(folder.path(), &args.split(' ').collect::<Vec<_>>());
+        assert_eq!(status, 0, "{output}");
+    }
+    let edited = fs::read_to_string(&file).unwrap();
+    assert!(edited.contains("# above") && edited.contains("cron = \"@weekly\" # beside\nwork_ms = 5"), "{edited}");
+    assert!(catalog::parse(&edited).unwrap()[1].paused);
+
+    let (status, output) = schedule(folder.path(), &["delete", "x.toml", "a"]);
+    assert!(status == 2 && output.contains("no schedule is called `a`"), "{output}");
+    assert_eq!(fs::read_to_string(&file).unwrap(), edited);
+}
