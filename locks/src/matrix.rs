@@ -80,6 +80,18 @@ pub struct Figures {
     /// The id of the stored run in which the fault lasted longer than the lock's limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub limit_run: Option<String>,
+    /// How the adapter of an own lock failed during the run.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub adapter_failures: Vec<String>,
+    /// For an own lock that does not cover the fault: what that costs, and what helps.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub advice: Option<Advice>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Advice {
+    pub cost: String,
+    pub remedy: String,
 }
 
 impl Figures {
@@ -93,8 +105,7 @@ impl Figures {
             takeover_ms: verdict.takeover_ms.iter().flatten().max().copied(),
             missed_slots: verdict.missed_slots.len(),
             undecided: verdict.overlaps.len() + verdict.stale_effects.len() - overlaps - stale_effects,
-            limit: None,
-            limit_run: None,
+            ..Figures::default()
         }
     }
 

@@ -10,6 +10,8 @@ use serde::{Deserialize, Serialize};
 use crate::catalog::{self, CatalogError, Change, Schedule};
 use crate::guard::Guard;
 use crate::ids::{Gate, SinkName};
+use crate::strategy::own::{self, Profile};
+use crate::strategy::{self, Info};
 
 /// A strategy, with an optional variant: `pg-lease` or `pg-lease/no-owner-check`.
 #[derive(
@@ -20,6 +22,13 @@ pub struct StrategyName {
     pub strategy: String,
     /// The name of the strategy's variant. Most variants are deliberately broken.
     pub mutant: Option<String>,
+}
+
+impl StrategyName {
+    /// Returns `NAME` if this is the own lock `own/NAME`.
+    pub fn own(&self) -> Option<&str> {
+        self.mutant.as_deref().filter(|_| self.strategy == own::INFO.name)
+    }
 }
 
 impl fmt::Display for StrategyName {
@@ -211,6 +220,9 @@ pub struct Setup {
     /// If set, timers follow a scripted clock. It starts at this time (RFC 3339), and only `time` steps move it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub start_time: Option<String>,
+    /// The own locks that the run may use, by name. The lab fills this in: a scenario file cannot.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub own_locks: BTreeMap<String, Profile>,
 }
 
 impl Default for Setup {
@@ -240,6 +252,7 @@ impl Default for Setup {
             node: BTreeMap::new(),
             schedules: Vec::new(),
             start_time: None,
+            own_locks: BTreeMap::new(),
         }
     }
 }
@@ -275,6 +288,20 @@ impl Setup {
             setup.strategy = strategy.clone();
         }
         setup
+    }
+
+    /// The run's strategy, followed by those of single replicas.
+    pub fn strategy_names(&self) -> impl Iterator<Item = &StrategyName> {
+        [&self.strategy].into_iter().chain(self.replica.values().filter_map(|own| own.strategy.as_ref()))
+    }
+
+    pub fn profile(&self, name: &StrategyName) -> Option<&Profile> {
+        self.own_locks.get(name.own()?)
+    }
+
+    /// Describes a built-in strategy, or one of this run's own locks.
+    pub fn info(&self, name: &StrategyName) -> Option<Info> {
+        self.profile(name).map(Profile::info).or_else(|| strategy::info(&name.strategy).copied())
     }
 
     /// The run's own schedules, or else the default ones.

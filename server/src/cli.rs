@@ -7,7 +7,7 @@ use clap::{Parser, Subcommand};
 use tracing_subscriber::EnvFilter;
 
 use crate::command::{BAD, GOOD};
-use crate::{cases, doctor, homework, http, matrix, output, replica, run, schedule, warden};
+use crate::{adapter, cases, doctor, homework, http, matrix, output, own, replica, run, schedule, warden};
 
 /// The log levels if `AEGIS_LOG` is not set.
 const LOG_LEVELS: &str = "warn,server=info,sqlx=error";
@@ -35,6 +35,9 @@ enum Command {
     Cases(cases::Args),
     /// Measure which strategy survives which fault.
     Matrix(matrix::cli::Args),
+    /// Write, check and install adapters for your own locks.
+    #[command(subcommand)]
+    Lock(own::cli::Command),
     /// Grade an answer to a homework exercise.
     Grade(homework::cli::Args),
     /// Check this machine: what the lab needs, what is missing, and how to install it.
@@ -45,6 +48,9 @@ enum Command {
     /// Internal: one replica. Reads control lines from standard input and writes event lines to standard output.
     #[command(hide = true)]
     Replica,
+    /// Internal: the protocol check of an adapter.
+    #[command(hide = true)]
+    AdapterCheck,
 }
 
 /// Run the command that the process was started with.
@@ -73,6 +79,8 @@ pub fn main() -> ExitCode {
         Command::Matrix(args) => matrix::cli::main(args),
         Command::Grade(args) => homework::cli::main(args),
         Command::Doctor(args) => doctor::main(args),
+        Command::Lock(command) => own::cli::main(command),
+        Command::AdapterCheck => adapter::check::main(),
         Command::Warden => warden::child::main(),
         Command::Replica => replica::main(),
     }

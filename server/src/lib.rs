@@ -6,11 +6,12 @@
 //! |---|---|
 //! | basics | `clock`, `output`, `text`, `protocol` |
 //! | processes and stores | `warden`, `bank`, `stores`, `error` |
-//! | replicas and their surroundings | `replica`, `link`, `address`, `arena` |
-//! | the lab of one process | `data_dir`, `control`, `lab` |
+//! | replicas and their surroundings | `adapter`, `replica`, `link`, `address`, `arena` |
+//! | the lab of one process | `data_dir`, `control`, `lab`, `own` |
 //! | runs, and what is built on them | `run`, `matrix`, `homework`, `lesson` |
 //! | commands | `cli` calls `http`, `doctor`, `cases` and the others; `command` and `shutdown` are shared by them |
 
+mod adapter;
 mod address;
 pub mod arena;
 pub mod bank;
@@ -31,6 +32,7 @@ pub mod matrix;
 #[cfg(test)]
 mod module_cycles;
 pub mod output;
+pub mod own;
 pub mod protocol;
 pub mod replica;
 pub mod run;

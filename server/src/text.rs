@@ -22,6 +22,13 @@ pub(crate) fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, String> {
     }
 }
 
+/// Cuts untrusted text to `max_chars`, and replaces control characters, which could steer a terminal.
+pub(crate) fn shortened(text: &str, max_chars: usize) -> String {
+    let mut chars = text.chars().map(|c| if c.is_control() { ' ' } else { c });
+    let start: String = chars.by_ref().take(max_chars).collect();
+    if chars.next().is_some() { start + "…" } else { start }
+}
+
 fn utf8(bytes: &[u8]) -> Result<Cow<'_, str>, String> {
     str::from_utf8(bytes).map(Cow::Borrowed).map_err(|error| {
         let (before, wrong) = bytes.split_at(error.valid_up_to());

@@ -24,6 +24,7 @@ mod link;
 mod matrix;
 mod model_and_redis;
 mod model_and_store;
+mod own;
 mod replica;
 mod run;
 mod scenario_manual;

@@ -61,7 +61,7 @@ async fn stored_result_counts_as_covered_only_with_the_current_script_and_withou
     let lab = common::lab(data.path()).await;
     let control = lab.control().await.unwrap();
     let fault = faults::find("pause-past-lease").unwrap();
-    let cell = Cell { fault, strategy: "pg-lease".into(), guard: Some(Guard::CurrentEpoch) };
+    let cell = Cell::new(fault, "pg-lease".into(), Some(Guard::CurrentEpoch));
     let today = cell.trial().unwrap().unwrap().hash();
     let limited = json!({ "limit": { "up-to-leases": 3 } });
     for (hash, figures, covered) in [

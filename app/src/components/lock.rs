@@ -90,7 +90,7 @@ fn LockMachine(lock: Memo<LockCard>) -> impl IntoView {
     let label = move || match (holder.get(), lock.with(|lock| lock.state)) {
         (Some(holder), _) => format!("Lock: held by {holder}."),
         (_, Some(state)) => format!("Lock: {}.", state.name()),
-        (_, None) => "Lock: this strategy uses no store.".to_owned(),
+        (_, None) => "Lock: no store reports it.".to_owned(),
     };
     let state_box = move |(state, x, width): (LockState, u32, u32)| {
         let class = |lit: &'static str, plain| move || if lock.read().state == Some(state) { lit } else { plain };

@@ -72,7 +72,7 @@ fn Settings(setup: Memo<Setup>) -> impl IntoView {
         <Pick
             label="Strategy"
             mono=true
-            groups=strategies()
+            groups=strategies(&setup.read_untracked())
             value=Signal::derive(move || setup.read().strategy.to_string())
             change=|value| json!({ "strategy": value })
         />
@@ -203,8 +203,10 @@ fn handlers() -> Vec<Group> {
     vec![("", all.map(|handler| choice(words::handler(handler), words::handler_text(handler))).into())]
 }
 
-/// All strategies, each followed by its variants.
-fn strategies() -> Vec<Group> {
+/// All strategies, each followed by its variants, and then the own locks.
+fn strategies(setup: &Setup) -> Vec<Group> {
+    let own: Vec<Choice> =
+        setup.own_locks.iter().map(|(name, lock)| choice(format!("own/{name}"), &lock.title)).collect();
     strategy::ALL
         .iter()
         .map(|info| {
@@ -215,6 +217,7 @@ fn strategies() -> Vec<Group> {
             }));
             (info.name, values)
         })
+        .chain((!own.is_empty()).then_some(("your locks", own)))
         .collect()
 }
 

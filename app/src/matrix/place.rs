@@ -20,7 +20,7 @@ impl CellName {
 
     /// The HTML id of the cell's button or link.
     pub(super) fn id(&self) -> String {
-        format!("c-{}-{}", self.strategy, self.fault)
+        format!("c-{}-{}", self.strategy.replace('/', "-"), self.fault)
     }
 }
 
@@ -34,7 +34,7 @@ impl FromStr for CellName {
     type Err = String;
     fn from_str(text: &str) -> Result<CellName, String> {
         let (strategy, fault) = text
-            .split_once('/')
+            .rsplit_once('/')
             .ok_or_else(|| format!("{text:?} is not a cell, use a name like `pg-lease/two-at-once`"))?;
         Ok(CellName::new(strategy, fault))
     }

@@ -67,9 +67,10 @@ fn measured_line(
 }
 
 fn lock_location(strategy: &str) -> String {
-    let Some(info) = strategy::info(strategy) else { return String::new() };
+    let Some(info) = strategy::info(strategy.split('/').next().unwrap_or_default()) else { return String::new() };
     match info.lock_at {
         LockAt::Nowhere => "no coordination".to_owned(),
+        LockAt::Hidden => "your own lock".to_owned(),
         LockAt::LocksRow => "a row with a lease".to_owned(),
         LockAt::SlotRow => "the slot’s row".to_owned(),
         LockAt::RowLock => "a row lock".to_owned(),
@@ -99,7 +100,7 @@ impl RaceVerdict {
             }
             (Coverage::Covered, None) => (limited.unwrap_or_else(|| "No overlap".to_owned()), effects_text(&figures)),
             (Coverage::Inconclusive, _) => ("Inconclusive".to_owned(), "run it again".to_owned()),
-            (Coverage::NotApplicable, _) => ("Not comparable".to_owned(), "a fault had no target".to_owned()),
+            (Coverage::NotApplicable, _) => ("Not comparable".to_owned(), "the script does not apply".to_owned()),
         };
         RaceVerdict { is_harm, title, note }
     }

@@ -6,7 +6,7 @@ use locks::ids::{AttemptId, Endpoint, Slot};
 use locks::log_model::LockReading;
 use locks::machine::TaskState;
 use locks::setup::{Setup, StrategyName};
-use locks::strategy::{self, LockAt};
+use locks::strategy::LockAt;
 
 use super::era::Era;
 use super::replica::{AttemptView, Process, Replica};
@@ -29,6 +29,7 @@ impl Stage {
             Source::Sink(_) => self.push_of_sink(event),
             Source::Link { replica, endpoint } => {
                 self.wire.push_of_link(event);
+                self.wire.push_of_adapter(event, replica, *endpoint, &self.catalog);
                 self.topology.push_of_link(event, replica, *endpoint);
             }
         }
@@ -310,7 +311,7 @@ impl Stage {
 
     /// Records a change of strategy or guard.
     fn begin_era(&mut self, at_us: u64, setup: &Setup) {
-        let at_of = |name: &StrategyName| strategy::info(&name.strategy).map(|info| info.lock_at);
+        let at_of = |name: &StrategyName| setup.info(name).map(|info| info.lock_at);
         if self.setup.strategy != setup.strategy {
             self.strategy_us = at_us;
         }
@@ -330,7 +331,7 @@ impl Stage {
         at_us >= self.store_us
             && match at {
                 Some(LockAt::Keys { .. }) => matches!(endpoint, Endpoint::Redis(_)),
-                Some(LockAt::Nowhere) => false,
+                Some(LockAt::Nowhere | LockAt::Hidden) => false,
                 _ => endpoint == Endpoint::Postgres,
             }
     }

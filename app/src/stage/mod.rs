@@ -24,7 +24,7 @@ use locks::event::{EffectAnswer, EndReason, Event, Kind, Problem, Schedule};
 use locks::ids::{LockName, Slot};
 use locks::judge::{Finding, Judge, Verdict};
 use locks::setup::{Gated, Setup, StrategyName};
-use locks::strategy::{self, Info};
+use locks::strategy::{Info, LockAt};
 
 pub mod era;
 mod fold;
@@ -170,8 +170,24 @@ impl Stage {
     }
 
     /// The description of the strategy. `None`: this build does not contain the strategy.
-    pub fn strategy(&self) -> Option<&'static Info> {
-        strategy::info(&self.setup.strategy.strategy)
+    pub fn strategy(&self) -> Option<Info> {
+        self.setup.info(&self.setup.strategy)
+    }
+
+    /// Whether the log can tell who holds the lock in the store. That is not the case without a lock, and for own locks
+    /// that name no key.
+    pub fn shows_the_lock(&self) -> bool {
+        self.asks_a_store() && self.strategy().is_none_or(|info| info.lock_at != LockAt::Hidden)
+    }
+
+    /// Explains why [`Stage::shows_the_lock`] is false.
+    pub fn no_lock_note(&self) -> String {
+        let strategy = &self.setup.strategy;
+        if self.asks_a_store() {
+            format!("{strategy} names no key to read")
+        } else {
+            format!("{strategy} asks no store")
+        }
     }
 
     /// Whether the strategy uses a store.

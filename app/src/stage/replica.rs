@@ -209,5 +209,8 @@ impl AttemptView {
 
 /// Whether a store's answer to `acquire` means that another attempt holds the lock.
 fn means_busy(reply: &Reply) -> bool {
+    if let Reply::Adapter { line, .. } = reply {
+        return locks::strategy::own::protocol::success("acquire", line) == Some(false);
+    }
     matches!(reply, Reply::Busy | Reply::Rows { affected: 0, .. } | Reply::Redis(Param::Null))
 }

@@ -273,7 +273,8 @@ impl Topology {
     pub(super) fn push_of_replica(&mut self, event: &Event, name: &str, incarnation: u32) {
         let at = event.at_us;
         match &event.kind {
-            Kind::Sent { attempt, lock, command } => {
+            // A request to an adapter stays inside the replica and crosses no link.
+            Kind::Sent { attempt, lock, command } if !locks::strategy::own::is_session(&command.session) => {
                 let StoreCommand { command, name: called, to, text, .. } = command;
                 let packet = self.packet(event, name, incarnation, *to);
                 let (command, verb) = (Some(*command), verb(text, called));

@@ -4,9 +4,10 @@ use borsh::{BorshDeserialize, BorshSerialize};
 use std::collections::VecDeque;
 
 use locks::action::Direction;
-use locks::event::{EffectAnswer, Event, Kind, Param, Reply, Source};
+use locks::event::{EffectAnswer, Event, Kind, Param, Reply, Schedule, Source};
 use locks::ids::{AttemptId, CommandId, Endpoint, SinkName};
 use locks::machine::TaskState;
+use locks::strategy::own;
 
 /// How many rows are kept.
 const MAX_ROWS: usize = 80;
@@ -18,6 +19,14 @@ const SEARCH_EVENTS: usize = 4000;
 pub enum Answer {
     Store(Reply),
     Sink(EffectAnswer),
+}
+
+/// The sender and the receiver of a request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
+pub enum Route {
+    ReplicaToStore,
+    ReplicaToAdapter,
+    AdapterToStore { connection: u64, nth: u64 },
 }
 
 /// One command or effect.
@@ -36,6 +45,7 @@ pub struct WireRow {
     pub command: Option<CommandId>,
     pub name: String,
     pub to: Endpoint,
+    pub route: Route,
     /// The statement or request as it was sent.
     pub text: String,
     pub params: Vec<Param>,
@@ -49,6 +59,30 @@ pub struct WireRow {
     pub machine: String,
     /// The task's state transition after this request, if any, as `(from, to)`.
     pub task: Option<(TaskState, TaskState)>,
+}
+
+impl WireRow {
+    fn new(event: &Event, replica: &str, about: &str) -> WireRow {
+        WireRow {
+            seq: event.seq,
+            at_us: event.at_us,
+            replica: replica.to_owned(),
+            incarnation: 0,
+            attempt: None,
+            about: about.to_owned(),
+            command: None,
+            name: String::new(),
+            to: Endpoint::Bank,
+            route: Route::ReplicaToStore,
+            text: String::new(),
+            params: Vec::new(),
+            answer: None,
+            kept_us: 0,
+            passed_us: None,
+            machine: String::new(),
+            task: None,
+        }
+    }
 }
 
 /// The latest commands and effects.
@@ -82,28 +116,17 @@ impl Wire {
     pub(super) fn push_of_replica(&mut self, event: &Event, name: &str, incarnation: u32, machine: Option<String>) {
         let machine = machine.unwrap_or_default();
         let row = |about: &str, attempt: Option<&AttemptId>| WireRow {
-            seq: event.seq,
-            at_us: event.at_us,
-            replica: name.to_owned(),
             incarnation,
             attempt: attempt.cloned(),
-            about: about.to_owned(),
-            command: None,
-            name: String::new(),
-            to: Endpoint::Bank,
-            text: String::new(),
-            params: Vec::new(),
-            answer: None,
-            kept_us: 0,
-            passed_us: None,
             machine: machine.clone(),
-            task: None,
+            ..WireRow::new(event, name, about)
         };
         match &event.kind {
             Kind::Sent { attempt, lock, command } => self.push(WireRow {
                 command: Some(command.command),
                 name: command.name.clone(),
                 to: command.to,
+                route: if own::is_session(&command.session) { Route::ReplicaToAdapter } else { Route::ReplicaToStore },
                 text: command.text.clone(),
                 params: command.params.clone(),
                 ..row(lock, attempt.as_ref())
@@ -138,6 +161,20 @@ impl Wire {
             }
             _ => {}
         }
+    }
+
+    /// Applies a message between an adapter and a store. It belongs to the schedule that its text names, if any.
+    pub(super) fn push_of_adapter(&mut self, event: &Event, replica: &str, to: Endpoint, catalog: &[Schedule]) {
+        let Kind::AdapterTraffic { connection, nth, direction, text, .. } = &event.kind else { return };
+        let route = Route::AdapterToStore { connection: *connection, nth: *nth };
+        if *direction == Direction::Request {
+            let named = catalog.iter().map(|schedule| schedule.name.as_str()).filter(|name| text.contains(name));
+            let about = named.max_by_key(|name| name.len()).unwrap_or_default();
+            return self.push(WireRow { to, route, text: text.clone(), ..WireRow::new(event, replica, about) });
+        }
+        let sent_us = self.rows.iter().rfind(|row| row.route == route).map_or(event.at_us, |row| row.at_us);
+        let reply = Reply::Adapter { line: text.clone(), valid_until: None };
+        self.answer(|row| row.route == route, Answer::Store(reply), event.at_us.saturating_sub(sent_us));
     }
 
     /// Apply an event of a link.

@@ -3,7 +3,7 @@
 use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
 
-use crate::ids::{CommandId, Endpoint, LockName};
+use crate::ids::{At, CommandId, Endpoint, LockName};
 
 /// A command as it was sent.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
@@ -70,4 +70,11 @@ pub enum Reply {
     NotSent,
     /// Timeout or lost connection. The store may or may not have executed the command.
     Unknown,
+    /// The adapter of an own lock replied.
+    Adapter {
+        line: String,
+        /// The line's `valid_until_ms`, converted to the replica's lease clock.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        valid_until: Option<At>,
+    },
 }

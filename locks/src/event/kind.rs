@@ -286,6 +286,29 @@ pub enum Kind {
         kept_us: u64,
     },
 
+    // Events about the adapters of own locks. Their requests and answers are `sent` and `answered`.
+    /// A link read a message between an adapter and a store.
+    AdapterTraffic {
+        connection: u64,
+        /// Counts the requests of the connection. A reply has the number of its request.
+        nth: u64,
+        direction: Direction,
+        text: String,
+        /// Whether a `hold` fault stops this request or its reply.
+        is_held: bool,
+    },
+    /// An adapter wrote a line that is not an answer, for example to standard error.
+    AdapterOutput {
+        text: String,
+    },
+    /// An adapter broke the protocol, exited, or hangs.
+    AdapterFailed {
+        /// The name of the adapter's replica.
+        name: String,
+        hangs: bool,
+        text: String,
+    },
+
     // Events about the content of the stores.
     /// The state of a lock, read from the store between `at_us` and `until_us`.
     StoreSays {

@@ -306,6 +306,8 @@ fn took_effect(reply: &Reply) -> bool {
     match reply {
         Reply::Rows { affected, .. } => *affected > 0,
         Reply::Redis(answer) => !matches!(answer, Param::Null | Param::Int(0) | Param::Bool(false)),
+        // Only a release counts. A library may wait inside `acquire`, so the grant's own time is more precise.
+        Reply::Adapter { line, .. } => crate::strategy::own::protocol::success("release", line) == Some(true),
         Reply::Busy | Reply::Refused { .. } | Reply::NotSent | Reply::Unknown => false,
     }
 }

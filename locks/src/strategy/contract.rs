@@ -57,6 +57,8 @@ pub trait Op: Clone + Eq + Hash + Debug + Send + 'static {
 /// The language of a command's text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Language {
+    /// A JSON request to the adapter of an own lock, with placeholders.
+    Adapter,
     /// A statement with the placeholders `$1`, `$2` and so on.
     Sql,
     /// A Redis command, split at blanks. A word may be a placeholder: `SET $1 $2 NX PX $3`.

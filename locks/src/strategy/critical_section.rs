@@ -180,6 +180,13 @@ impl CriticalSection {
         }
     }
 
+    /// An adapter reported that its lock is lost. Unlike `grant_lost`, this also applies to a grant without a deadline.
+    pub fn lock_lost<O>(&mut self, out: &mut Vec<Output<O>>) {
+        if !self.stubborn {
+            self.stop_for(GRANT_LOST, out);
+        }
+    }
+
     /// The session that the lock was bound to is lost.
     pub fn session_lost<O>(&mut self, out: &mut Vec<Output<O>>) {
         if !self.stubborn {

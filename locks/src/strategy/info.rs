@@ -74,6 +74,8 @@ pub enum LockAt {
     /// There is no lock.
     #[default]
     Nowhere,
+    /// An own lock that the lab cannot read.
+    Hidden,
     /// A row of the table `locks`, named after the lock.
     LocksRow,
     /// A row of the table `slot_claims`. The row has the lock's name.

@@ -59,12 +59,13 @@ macro_rules! registry {
             $(if info.name == $module::INFO.name {
                 return Ok(visitor.visit::<$module::$machine>(mutant));
             })*
-            Err(Unknown::Strategy { name: name.strategy.clone() })
+            Ok(visitor.visit::<own::OwnLock>(None))
         }
     };
 }
 
 pub mod none;
+pub mod own;
 pub mod pg_claim;
 pub mod pg_lease;
 pub mod pg_row_lock;
@@ -82,7 +83,7 @@ registry! {
 
 /// Looks up a strategy by name. The name must not include a variant.
 pub fn info(name: &str) -> Option<&'static Info> {
-    ALL.iter().copied().find(|info| info.name == name)
+    ALL.iter().copied().chain([&own::INFO]).find(|info| info.name == name)
 }
 
 /// A name that matches no strategy or no variant.
@@ -93,6 +94,8 @@ pub enum Unknown {
         ALL.iter().map(|info| info.name).collect::<Vec<_>>().join(", ")
     )]
     Strategy { name: String },
+    #[error("an own lock is called own/NAME, where NAME has 1 to 30 lower-case letters, digits, `-` and `_`")]
+    OwnName,
     #[error("{strategy} has no mutant {name:?}; {}", variants(allowed))]
     Mutant { strategy: &'static str, name: String, allowed: Vec<&'static str> },
 }
@@ -107,6 +110,9 @@ fn variants(allowed: &[&str]) -> String {
 /// Looks up the strategy and the optional variant that `name` refers to.
 pub fn find(name: &StrategyName) -> Result<(&'static Info, Option<&'static Mutant>), Unknown> {
     let info = info(&name.strategy).ok_or_else(|| Unknown::Strategy { name: name.strategy.clone() })?;
+    if info.name == own::INFO.name {
+        return name.own().filter(|name| own::is_valid_name(name)).map(|_| (info, None)).ok_or(Unknown::OwnName);
+    }
     match &name.mutant {
         None => Ok((info, None)),
         Some(mutant) => match info.mutant(mutant) {

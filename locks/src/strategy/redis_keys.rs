@@ -254,7 +254,7 @@ mod commands {
             Reply::Redis(_) => AcquireReply::Granted(None),
             Reply::Refused { .. } => AcquireReply::NotGranted("the store refused"),
             Reply::NotSent => AcquireReply::NotSent,
-            Reply::Unknown | Reply::Rows { .. } => AcquireReply::Unknown,
+            Reply::Unknown | Reply::Adapter { .. } | Reply::Rows { .. } => AcquireReply::Unknown,
         }
     }
 }

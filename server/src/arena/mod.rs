@@ -255,7 +255,12 @@ impl Arena {
     /// Starts a replica. Its pipes are registered with the tokio runtime that calls this. Its standard error goes to a
     /// log in the arena's folder.
     pub async fn spawn_replica(&self, name: &str, incarnation: u32) -> Result<ReplicaProcess, LabError> {
-        self.replicas.spawn(&self.config, &self.folder, name, incarnation).await
+        self.spawn_command("replica", &format!("{name}.{incarnation}")).await
+    }
+
+    /// Starts a hidden command of `aegis`, which ends with the arena. `name` names its log file.
+    pub async fn spawn_command(&self, command: &str, name: &str) -> Result<ReplicaProcess, LabError> {
+        self.replicas.spawn(&self.config, &self.folder, command, name).await
     }
 
     /// Ends all processes and removes the folder. Only the first call has an effect.

@@ -31,8 +31,8 @@ impl Replicas {
         &self,
         config: &ArenaConfig,
         folder: &Path,
+        command: &str,
         name: &str,
-        incarnation: u32,
     ) -> Result<ReplicaProcess, LabError> {
         let mut env = environment();
         env.extend(std::env::var("AEGIS_LOG").map(|filter| ("AEGIS_LOG".to_owned(), filter)));
@@ -40,13 +40,13 @@ impl Replicas {
             .warden
             .spawn(Spawn {
                 program: config.aegis.clone(),
-                args: vec!["replica".to_owned()],
+                args: vec![command.to_owned()],
                 env,
                 folder: folder.to_owned(),
                 user: None,
                 limits: Limits::default(),
                 io: Io::Pipes,
-                errors: log_file(&folder.join(format!("{name}.{incarnation}.log")))?,
+                errors: log_file(&folder.join(format!("{name}.log")))?,
             })
             .await?;
         let process = spawned.process;

@@ -4,6 +4,7 @@
 //! | route | purpose |
 //! |---|---|
 //! | `GET /matrix?guard=&cell=&race=&strategy=` | the page |
+//! | `GET /matrix/recorded/{name}` | redirects to a run that `aegis matrix` has recorded |
 //! | `POST /matrix?…` | a button of the page |
 //! | `GET /api/matrix/page?…`, `POST /api/matrix/page?…` | the hydrated page's data; one of its buttons |
 //! | `GET /api/matrix?guard=` | the learner's cells |
@@ -15,7 +16,7 @@
 
 use app::Page;
 use app::matrix::{CellName, MatrixPage, Place};
-use axum::extract::{Query, State};
+use axum::extract::{Path, Query, State};
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::{get, post};
@@ -54,6 +55,7 @@ pub fn router() -> Router<App> {
     Router::new()
         .route("/matrix", get(page))
         .route("/api/matrix", get(cells))
+        .route("/matrix/recorded/{name}", get(recorded))
         .route("/api/matrix/page", get(page_data))
         .route("/api/matrix/export", get(export))
         .merge(changes)
@@ -95,7 +97,7 @@ fn cell(text: &str) -> Result<CellName, ApiError> {
 
 /// Checks that `name` is a known strategy. Variants are rejected, because they have no column in the matrix.
 fn check_strategy(name: &str) -> Result<(), ApiError> {
-    if strategy::info(name).is_some() {
+    if matches!(strategy::find(&name.into()), Ok((_, None))) {
         return Ok(());
     }
     let all: Vec<&str> = strategy::ALL.iter().map(|info| info.name).collect();
@@ -126,6 +128,13 @@ async fn page(State(app): State<App>, Query(params): Query<Params>, learner: Lea
     match shown.await {
         Ok(page) => show(Page::Matrix(Box::new(page))),
         Err(error) => problem(error),
+    }
+}
+
+async fn recorded(State(app): State<App>, Path(name): Path<String>, learner: Learner) -> Response {
+    match app.board.store_recorded(&learner.0, &name).await {
+        Ok(id) => Redirect::to(&format!("/runs/{id}")).into_response(),
+        Err(error) => problem(error.into()),
     }
 }
 
@@ -214,7 +223,7 @@ async fn execute(app: &App, learner: &Learner, guard: Option<Guard>, command: Co
             return Ok(0);
         }
         Command::Cancel => return Ok(app.matrix_queue.cancel(learner)),
-        Command::Run(Target::Cell(cell)) => vec![Board::job(&cell, guard)?],
+        Command::Run(Target::Cell(cell)) => vec![board.job(&cell, guard)?],
         Command::Run(Target::Row(fault)) => {
             let fault = Board::fault(&fault)?.name;
             board.unmeasured(learner, guard, |cell| cell.fault == fault).await?

@@ -51,6 +51,8 @@ pub struct Args {
     #[arg(long, env = "AEGIS_SITE", hide = true)]
     pub site_root: Option<PathBuf>,
     #[command(flatten)]
+    pub locks: crate::own::options::LockOptions,
+    #[command(flatten)]
     pub lab: LabConfig,
 }
 
@@ -71,6 +73,10 @@ enum ServeError {
     Io(#[from] io::Error),
     #[error(transparent)]
     Lab(#[from] LabError),
+    #[error("{0}")]
+    Options(String),
+    #[error(transparent)]
+    OwnLock(#[from] crate::own::OwnError),
 }
 
 pub fn main(args: Args) -> ExitCode {
@@ -100,7 +106,12 @@ async fn serve(args: Args, shutdown: CancellationToken) -> Result<(), ServeError
     let address = listener.local_addr()?;
     let names = origin::Names::new(args.host, &args.allowed_hosts);
 
+    let programs = args.locks.programs().map_err(ServeError::Options)?;
     let lab = Lab::open(args.lab).await?;
+    if let Err(error) = crate::own::load_all(&lab, &programs).await {
+        lab.close().await;
+        return Err(error.into());
+    }
     let served = serve_lab(&lab, listener, address, &shutdown, Site::find(args.site_root.as_deref()), names).await;
     lab.close().await;
     served

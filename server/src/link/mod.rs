@@ -6,6 +6,7 @@
 //! | `rules`, `delay` | the faults in force, as plain values |
 //! | `flow` | the queue of one direction of a connection, without I/O or clock |
 //! | `sniffer` | finds out which session a connection belongs to |
+//! | `decoder` | reads the commands of own locks' adapters |
 //! | `pump`, `socket` | reads and writes the sockets |
 //! | `thread` | the thread that all links run on |
 //! | [`cost`] | measures the latency that a link adds |
@@ -14,6 +15,7 @@
 //! the lock that a pump takes to apply them. So a fault is in force when the call returns, even if the thread is busy.
 
 pub mod cost;
+mod decoder;
 mod delay;
 mod flow;
 mod pump;
@@ -31,6 +33,7 @@ use locks::action::Direction;
 use locks::ids::Endpoint;
 use tokio::sync::{mpsc, watch};
 
+pub use decoder::Decoded;
 pub use delay::Delay;
 pub use rules::{Hold, Rules};
 pub use socket::Upstream;
@@ -52,6 +55,8 @@ pub struct Passed {
     pub at_us: u64,
     /// How long the link delayed the message, in microseconds.
     pub kept_us: u64,
+    /// The message's content. Only connections of adapters have it, and they report every command and reply.
+    pub decoded: Option<Decoded>,
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -74,26 +79,14 @@ struct LinkId {
 
 /// Reports each message that a link has forwarded.
 #[derive(Clone)]
-struct Reporter(mpsc::UnboundedSender<Passed>);
-
-impl Reporter {
-    fn report(
-        &self,
-        id: &LinkId,
-        session: Option<&str>,
-        connection: u64,
-        direction: Direction,
-        at_us: u64,
-        kept_us: u64,
-    ) {
-        let LinkId { replica, endpoint } = id.clone();
-        let session = session.map(str::to_owned);
-        // Ignore a failed send: the receiver may be gone.
-        self.0.send(Passed { replica, endpoint, session, connection, direction, at_us, kept_us }).unwrap_or_default();
-    }
+struct Reporter {
+    sender: mpsc::UnboundedSender<Passed>,
+    is_for_adapters: bool,
 }
 
 struct Link {
+    /// A second port with the same faults, for the replica's adapters. Opened on demand.
+    adapter_port: Option<u16>,
     port: u16,
     rules: watch::Sender<Rules>,
     /// Number of connections that may still carry requests.
@@ -117,7 +110,7 @@ impl Links {
         let upstreams = Endpoint::of_replicas().map(|endpoint| (endpoint, upstream(endpoint))).collect();
         let upstreams = Arc::new(Mutex::new(upstreams));
         let (new_links, receiver) = mpsc::unbounded_channel();
-        thread::start(receiver, upstreams.clone(), Reporter(passed))?;
+        thread::start(receiver, upstreams.clone(), passed)?;
         Ok(Links { links: Arc::default(), upstreams, new_links })
     }
 
@@ -142,7 +135,33 @@ impl Links {
         Ok(ports)
     }
 
+    /// Opens a second port for each of a replica's links to a store. The links decode the traffic on these ports.
+    pub fn add_adapter_ports(&self, replica: &str) -> Result<BTreeMap<Endpoint, u16>, LinkError> {
+        let mut ports = BTreeMap::new();
+        for (id, link) in
+            self.lock().iter_mut().filter(|(id, _)| id.replica == replica && id.endpoint != Endpoint::Bank)
+        {
+            if link.adapter_port.is_none() {
+                link.adapter_port = Some(self.listen(id, link.rules.subscribe(), watch::Sender::new(0), true)?);
+            }
+            ports.extend(link.adapter_port.map(|port| (id.endpoint, port)));
+        }
+        Ok(ports)
+    }
+
     fn open_link(&self, id: &LinkId) -> Result<Link, LinkError> {
+        let (sender, rules) = watch::channel(Rules::default());
+        let (count, requesting) = watch::channel(0);
+        Ok(Link { port: self.listen(id, rules, count, false)?, adapter_port: None, rules: sender, requesting })
+    }
+
+    fn listen(
+        &self,
+        id: &LinkId,
+        rules: watch::Receiver<Rules>,
+        requesting: watch::Sender<usize>,
+        is_for_adapters: bool,
+    ) -> Result<u16, LinkError> {
         let bind = || {
             let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
             listener.set_nonblocking(true)?;
@@ -151,12 +170,10 @@ impl Links {
         };
         let (listener, port) =
             bind().map_err(|source| LinkError::Bind { replica: id.replica.clone(), endpoint: id.endpoint, source })?;
-        let (sender, rules) = watch::channel(Rules::default());
-        let (count, requesting) = watch::channel(0);
         self.new_links
-            .send(NewLink { id: id.clone(), listener, rules, requesting: count })
+            .send(NewLink { id: id.clone(), listener, rules, requesting, is_for_adapters })
             .map_err(|_| LinkError::Ended)?;
-        Ok(Link { port, rules: sender, requesting })
+        Ok(port)
     }
 
     /// Waits until the links have forwarded everything that a replica sent before it exited. Skips links that are cut

@@ -12,11 +12,12 @@ use tokio::net::TcpStream;
 use tokio::sync::{Notify, watch};
 use tokio::time::{sleep, timeout};
 
+use super::decoder::{Decoded, Decoder};
 use super::flow::{End, Flow, Next};
-use super::rules::Rules;
+use super::rules::{Hold, Rules};
 use super::sniffer::Sniffer;
 use super::socket::{Socket, Upstream};
-use super::{LinkId, Reporter};
+use super::{LinkId, Passed, Reporter};
 use crate::clock::now_us;
 
 /// The timeout for connecting to a store or the bank. Both are expected on this machine or the local network.
@@ -77,6 +78,8 @@ struct Connection {
     id: LinkId,
     reporter: Reporter,
     conversation: RefCell<Conversation>,
+    /// `None` unless the connection belongs to an adapter.
+    decoder: Option<RefCell<Decoder>>,
     /// Notified when the replica's FIN has been passed on.
     replica_closed: Notify,
 }
@@ -118,7 +121,9 @@ pub(super) async fn serve(
     };
     let conversation = RefCell::new(Conversation { last: None, sniffer: Sniffer::new(id.endpoint) });
     let replica_closed = Notify::new();
-    let connection = Connection { replica, upstream, accepted_at, number, id, reporter, conversation, replica_closed };
+    let decoder = reporter.is_for_adapters.then(|| RefCell::new(Decoder::new(id.endpoint)));
+    let connection =
+        Connection { replica, upstream, accepted_at, number, id, reporter, conversation, decoder, replica_closed };
     let requests = async {
         let ended = connection.pump(Direction::Request, rules.clone()).await;
         drop(requesting);
@@ -181,6 +186,7 @@ impl Connection {
                 Ok(count) => {
                     if direction == Direction::Request {
                         self.conversation.borrow_mut().sniffer.feed(&buffer[..count]);
+                        self.decode(direction, &buffer[..count], rules);
                     }
                     flow.push(&buffer[..count], now_us(), rules);
                 }
@@ -188,6 +194,8 @@ impl Connection {
                 Err(_) => flow.push_end(End::Reset, now_us(), rules),
             }
         }
+        let ignores_hold = self.decoder.as_ref().is_some_and(|decoder| !decoder.borrow().is_writing());
+        let rules = if ignores_hold { &Rules { hold: Hold::default(), ..rules.clone() } } else { rules };
         let mut wait = Wait::default();
         loop {
             let now_us = now_us();
@@ -199,6 +207,9 @@ impl Connection {
                 }
                 Next::Bytes(bytes) => match target.try_write(bytes) {
                     Ok(count) => {
+                        if direction == Direction::Reply {
+                            self.decode(direction, &bytes[..count], rules);
+                        }
                         let kept_us = flow.consume(count, now_us);
                         self.report(direction, now_us, kept_us);
                     }
@@ -241,17 +252,33 @@ impl Connection {
     /// Reports a new message if the traffic has changed direction. `at_us` is taken before the write, so the receiver's
     /// reaction always has a later timestamp.
     fn report(&self, direction: Direction, at_us: u64, kept_us: u64) {
-        let mut conversation = self.conversation.borrow_mut();
-        if conversation.last.replace(direction) != Some(direction) {
-            self.reporter.report(
-                &self.id,
-                conversation.sniffer.session(),
-                self.number.overall,
-                direction,
-                at_us,
-                kept_us,
-            );
+        let last = self.conversation.borrow_mut().last.replace(direction);
+        if last != Some(direction) && self.decoder.is_none() {
+            self.send_report(direction, at_us, kept_us, None);
         }
+    }
+
+    fn decode(&self, direction: Direction, bytes: &[u8], rules: &Rules) {
+        let Some(decoder) = &self.decoder else { return };
+        for message in decoder.borrow_mut().feed(direction, bytes, rules.hold != Hold::default()) {
+            self.send_report(direction, now_us(), 0, Some(message));
+        }
+    }
+
+    fn send_report(&self, direction: Direction, at_us: u64, kept_us: u64, decoded: Option<Decoded>) {
+        let (LinkId { replica, endpoint }, connection) = (self.id.clone(), self.number.overall);
+        let session = self.conversation.borrow().sniffer.session().map(str::to_owned);
+        // Ignore a failed send: the receiver may be gone.
+        _ = self.reporter.sender.send(Passed {
+            replica,
+            endpoint,
+            session,
+            connection,
+            direction,
+            at_us,
+            kept_us,
+            decoded,
+        });
     }
 }
 

@@ -16,7 +16,7 @@ use tokio::time::sleep;
 use super::pump::{self, ConnectionNumber, RequestingConnection};
 use super::rules::Rules;
 use super::socket::Upstream;
-use super::{LinkError, LinkId, Reporter};
+use super::{LinkError, LinkId, Passed, Reporter};
 
 /// The address of each endpoint, for new connections.
 pub(super) type Upstreams = Arc<Mutex<BTreeMap<Endpoint, Upstream>>>;
@@ -25,6 +25,7 @@ pub(super) type Upstreams = Arc<Mutex<BTreeMap<Endpoint, Upstream>>>;
 pub(super) struct NewLink {
     pub(super) id: LinkId,
     pub(super) listener: TcpListener,
+    pub(super) is_for_adapters: bool,
     pub(super) rules: watch::Receiver<Rules>,
     /// Number of connections that may still carry requests.
     pub(super) requesting: watch::Sender<usize>,
@@ -34,7 +35,7 @@ pub(super) struct NewLink {
 pub(super) fn start(
     mut new_links: mpsc::UnboundedReceiver<NewLink>,
     upstreams: Upstreams,
-    reporter: Reporter,
+    passed: mpsc::UnboundedSender<Passed>,
 ) -> Result<(), LinkError> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(LinkError::Start)?;
     std::thread::Builder::new()
@@ -43,7 +44,8 @@ pub(super) fn start(
             LocalSet::new().block_on(&runtime, async move {
                 let accepted = Rc::new(Cell::new(0));
                 while let Some(link) = new_links.recv().await {
-                    spawn_local(accept(link, upstreams.clone(), reporter.clone(), accepted.clone()));
+                    let reporter = Reporter { sender: passed.clone(), is_for_adapters: link.is_for_adapters };
+                    spawn_local(accept(link, upstreams.clone(), reporter, accepted.clone()));
                 }
             });
         })
@@ -53,7 +55,7 @@ pub(super) fn start(
 
 /// Accepts connections until the link is closed.
 async fn accept(link: NewLink, upstreams: Upstreams, reporter: Reporter, accepted: Rc<Cell<u64>>) {
-    let NewLink { id, listener, mut rules, requesting } = link;
+    let NewLink { id, listener, mut rules, requesting, .. } = link;
     let requesting = Rc::new(requesting);
     let listener = match tokio::net::TcpListener::from_std(listener) {
         Ok(listener) => listener,

@@ -13,7 +13,7 @@ use app::stage::view::words;
 use locks::guard::Guard;
 use locks::scenario::Scenario;
 use locks::setup::StrategyName;
-use locks::strategy;
+use locks::strategy::{self, Info};
 use serde_json::{Value, json};
 
 use super::cell;
@@ -26,6 +26,7 @@ use super::today;
 use crate::control::matrix::MeasuredRow;
 use crate::error::LabError;
 use crate::lab::Lab;
+use crate::own;
 use crate::run::live::Sessions;
 use crate::run::script;
 use crate::run::store::{RunStore, RunStoreError};
@@ -73,6 +74,7 @@ struct LearnerData {
     measured: BTreeMap<(String, String, String), Measured>,
     under_way: BTreeMap<Key, UnderWay>,
     learner: String,
+    columns: Vec<(String, Info)>,
 }
 
 impl LearnerData {
@@ -91,8 +93,10 @@ impl LearnerData {
 
     fn rows(&self, guard: Option<Guard>) -> Vec<Row> {
         let cells = |fault: &Fault| {
-            let infos = strategy::ALL.iter();
-            infos.map(|info| self.cell(fault.name, info.name, guard, fault.script(info).is_some())).collect()
+            self.columns
+                .iter()
+                .map(|(name, info)| self.cell(fault.name, name, guard, fault.script(info).is_some()))
+                .collect()
         };
         let row = |fault: &Fault| Row {
             fault: fault.name.to_owned(),
@@ -122,10 +126,17 @@ impl Board {
         faults::find(name).ok_or_else(|| BoardError::NoFault { name: name.to_owned() })
     }
 
+    /// The name and description of each column's strategy. Own locks come first, so that they are always in view.
+    pub fn columns(&self) -> Vec<(String, Info)> {
+        let own = own::all(&self.lab).into_iter().map(|lock| (lock.strategy().to_string(), lock.profile.info()));
+        own.chain(strategy::ALL.iter().map(|info| (info.name.to_owned(), **info))).collect()
+    }
+
     /// The job that measures a cell.
-    pub fn job(name: &CellName, guard: Option<Guard>) -> Result<Job, BoardError> {
+    pub fn job(&self, name: &CellName, guard: Option<Guard>) -> Result<Job, BoardError> {
         let fault = Board::fault(&name.fault)?;
-        let applies = strategy::info(&name.strategy).is_some_and(|info| fault.script(info).is_some());
+        let applies =
+            self.columns().iter().any(|(column, info)| *column == name.strategy && fault.script(info).is_some());
         if !applies {
             return Err(BoardError::NotApplicable { fault: fault.title, strategy: name.strategy.clone() });
         }
@@ -139,7 +150,7 @@ impl Board {
         guard: Option<Guard>,
         covered: bool,
     ) -> Result<(), BoardError> {
-        Board::job(name, guard)?;
+        self.job(name, guard)?;
         let control = self.lab.control().await?;
         let stored = control.predict(learner, &name.fault, &name.strategy, &guard_name(guard), covered).await?;
         stored.then_some(()).ok_or(BoardError::AlreadyShown)
@@ -156,7 +167,7 @@ impl Board {
         let unmeasured = rows.iter().flat_map(|row| {
             row.cells.iter().filter(|cell| cell.needs_run()).map(|cell| CellName::new(&cell.strategy, &row.fault))
         });
-        unmeasured.filter(|name| filter(name)).map(|name| Board::job(&name, guard)).collect()
+        unmeasured.filter(|name| filter(name)).map(|name| self.job(&name, guard)).collect()
     }
 
     /// Returns the jobs for a race, one per strategy that has no result yet. If every strategy has a result, all are
@@ -216,7 +227,7 @@ impl Board {
             Script::Fault(fault) => fault.script(info).is_some(),
             Script::Run { .. } => true,
         };
-        strategy::ALL.iter().map(|info| data.cell(script.name(), info.name, guard, applies(info))).collect()
+        data.columns.iter().map(|(name, info)| data.cell(script.name(), name, guard, applies(info))).collect()
     }
 
     async fn learner_data(&self, learner: &str) -> Result<LearnerData, LabError> {
@@ -229,10 +240,16 @@ impl Board {
         });
         let mut measured = BTreeMap::new();
         for row in control.measured(learner).await? {
-            let (key, row) = read_row(row)?;
+            let (key, row) = read_row(&self.lab, row)?;
             measured.insert(key, row);
         }
-        Ok(LearnerData { predictions: predictions.collect(), measured, under_way, learner: learner.to_owned() })
+        Ok(LearnerData {
+            predictions: predictions.collect(),
+            measured,
+            under_way,
+            learner: learner.to_owned(),
+            columns: self.columns(),
+        })
     }
 
     /// Loads the matrix page for the guard, cell and race that `place` selects.
@@ -244,7 +261,7 @@ impl Board {
             None => None,
         };
         let race = self.race(&data, &place).await?;
-        let strategies = strategy::ALL.iter().map(|info| info.name.to_owned()).collect();
+        let strategies = data.columns.iter().map(|(name, _)| name.clone()).collect();
         Ok(MatrixPage { score: data.score(), place, strategies, rows, opened, race })
     }
 
@@ -319,6 +336,18 @@ impl Board {
         self.cache.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    /// Stores a run that `aegis matrix` has recorded in the data folder, and returns its id.
+    pub async fn store_recorded(&self, learner: &str, stem: &str) -> Result<String, BoardError> {
+        if !stem.chars().all(|c| c.is_ascii_alphanumeric() || "-_.".contains(c)) {
+            return Err(RunStoreError::NotFound.into());
+        }
+        let file = super::cli::default_folder(&self.lab).join(format!("{stem}.json"));
+        let json = tokio::fs::read(file).await.map_err(|_| RunStoreError::NotFound)?;
+        let export =
+            crate::run::export::Export::read(&json).map_err(|error| RunStoreError::Broken(error.to_string()))?;
+        Ok(self.run_store.save(Some(learner), &export.events).await?)
+    }
+
     /// Returns the learner's matrix for `guard` as JSON, for `/api/matrix`.
     pub async fn json(&self, learner: &str, guard: Option<Guard>) -> Result<Value, BoardError> {
         let data = self.learner_data(learner).await?;
@@ -353,7 +382,7 @@ impl Board {
             for cell in row.cells {
                 let Some(measured) = cell.measured else { continue };
                 cells.push(cell::Measured {
-                    cell: cell::Cell { fault, strategy: cell.strategy.as_str().into(), guard },
+                    cell: cell::Cell::new(fault, cell.strategy.as_str().into(), guard),
                     coverage: measured.coverage,
                     why: measured.why,
                     figures: measured.figures,
@@ -363,15 +392,18 @@ impl Board {
                 });
             }
         }
-        let strategies: Vec<StrategyName> = strategy::ALL.iter().map(|info| info.name.into()).collect();
-        Ok(Matrix { strategies, guards: vec![guard], cells })
+        let strategies: Vec<StrategyName> = self.columns().into_iter().map(|(name, _)| name.into()).collect();
+        Ok(Matrix { strategies, guards: vec![guard], cells, ..Matrix::default() })
     }
 }
 
-fn read_row(row: MeasuredRow) -> Result<((String, String, String), Measured), LabError> {
+fn read_row(lab: &Lab, row: MeasuredRow) -> Result<((String, String, String), Measured), LabError> {
     let broken = |error: serde_json::Error| LabError::Lab(error.to_string());
     let figures = row.figures.map(serde_json::from_value).transpose().map_err(broken)?;
-    let outdated = !today::is_todays(&row.script, &row.strategy, &row.guard, row.script_hash.as_deref());
+    let outdated = match own::find(lab, &row.strategy.as_str().into()) {
+        Some(lock) => !today::is_todays_of_own(&row.script, lock, &row.guard, row.script_hash.as_deref()),
+        None => !today::is_todays(&row.script, &row.strategy, &row.guard, row.script_hash.as_deref()),
+    };
     let measured = Measured { coverage: coverage(&row.coverage)?, why: row.why, figures, run: row.run, outdated };
     Ok(((row.script, row.strategy, row.guard), measured))
 }

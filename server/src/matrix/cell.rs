@@ -14,8 +14,11 @@ use tokio_util::sync::CancellationToken;
 
 use super::expected::{self, Expected};
 use super::faults::{self, Fault};
-use super::{limit, machine};
+use super::timing::Timing;
+use super::{advice, limit, machine, own};
 use crate::lab::Lab;
+use crate::own::OwnLock;
+use crate::run::adapters;
 use crate::run::runner::{Outcome, run_cancellable, script_hash};
 
 #[derive(Clone, Debug)]
@@ -24,6 +27,9 @@ pub struct Cell {
     /// The strategy to measure. It may be a mutant (a deliberately broken variant), which has no expected results.
     pub strategy: StrategyName,
     pub guard: Option<Guard>,
+    /// Set if the strategy is an own lock.
+    pub own: Option<Arc<OwnLock>>,
+    pub timing: Timing,
 }
 
 /// The result of a cell.
@@ -76,6 +82,7 @@ pub struct Trial {
     pub has_own_limit: bool,
     /// A variant of the scenario with a longer fault, used to measure the lock's timeout.
     pub longer: Option<Scenario>,
+    pub own: Option<Arc<OwnLock>>,
 }
 
 #[derive(Clone, Debug)]
@@ -92,15 +99,28 @@ pub struct TrialResult {
 }
 
 impl Trial {
-    /// A hash of the scenarios and the version of the judge. A stored result with another hash is outdated.
+    /// A hash of the scenarios, the judge's version and an own lock's program. A stored result with another
+    /// hash is outdated.
     pub fn hash(&self) -> String {
         let longer = self.longer.as_ref().map(|longer| format!("+{}", script_hash(longer)));
-        format!("{}:{}{}", judge::VERSION, script_hash(&self.scenario), longer.unwrap_or_default())
+        let program =
+            self.own.as_ref().map(|lock| format!("@{:x}", crate::own::version(&lock.program))).unwrap_or_default();
+        format!("{}:{}{}{program}", judge::VERSION, script_hash(&self.scenario), longer.unwrap_or_default())
     }
 
     /// Runs the scenario. If the fault is covered by a lock that has a timeout instead of a lease, also measures that
     /// timeout.
     pub async fn run(&self, lab: &Lab, cancel: &CancellationToken) -> Result<TrialResult, CellError> {
+        if let Some(why) = self.own.as_ref().and_then(|lock| own::obstacle(&self.scenario, &lock.profile)) {
+            return Ok(TrialResult {
+                coverage: Coverage::NotApplicable,
+                why: Some(why.to_owned()),
+                figures: Figures::default(),
+                scenario: self.scenario.clone(),
+                events: Vec::new(),
+                longer_run: None,
+            });
+        }
         let mut result = self.run_with_retry(&self.scenario, lab, cancel).await?;
         if result.coverage != Coverage::Covered || !self.has_own_limit {
             return Ok(result);
@@ -149,8 +169,10 @@ impl Trial {
     ) -> Result<TrialResult, CellError> {
         let finished = run_cancellable(lab, scenario, Some(self.tag.clone()), cancel).await;
         let (script, strategy) = (self.script.clone(), self.scenario.setup.strategy.clone());
-        let figures = Figures::of(&finished.verdict);
+        let mut figures =
+            Figures { adapter_failures: adapters::failures(&finished.events), ..Figures::of(&finished.verdict) };
         let (coverage, why) = match finished.outcome {
+            Outcome::Held if own::failed_without_fault(&finished.events) => (Coverage::NotCovered, None),
             Outcome::Held | Outcome::Failed => match machine::too_busy(&finished.events, &figures, self.disconnected) {
                 Some(why) => (Coverage::Inconclusive, Some(why)),
                 None => (figures.coverage(!self.scenario.setup.guard.is_empty()), None),
@@ -161,6 +183,9 @@ impl Trial {
             Outcome::Interrupted => return Err(CellError::Interrupted),
             Outcome::LabFailed(why) => return Err(CellError::Lab { script, strategy, why }),
         };
+        if let (Some(lock), Some(fault), Coverage::NotCovered) = (&self.own, faults::find(&script), coverage) {
+            figures.advice = Some(advice::explain(fault.name, &figures, &lock.profile, &finished.events));
+        }
         Ok(TrialResult {
             coverage,
             why,
@@ -173,15 +198,32 @@ impl Trial {
 }
 
 impl Cell {
+    pub fn new(fault: &'static Fault, strategy: StrategyName, guard: Option<Guard>) -> Cell {
+        Cell { fault, strategy, guard, own: None, timing: Timing::default() }
+    }
+
+    /// The name of the file with the cell's run, without its extension.
+    pub fn file_stem(&self) -> String {
+        format!(
+            "{}--{}--{}",
+            self.fault.name,
+            self.strategy.to_string().replace('/', "."),
+            app::matrix::place::guard_name(self.guard)
+        )
+    }
     /// The tag of the cell's runs.
     pub fn tag(&self) -> String {
         let guard = self.guard.map_or("none".to_owned(), |guard| guard.to_string());
         format!("matrix/{}/{}/{guard}", self.fault.name, self.strategy)
     }
 
-    /// The expected result. `None` for mutants, and if the fault cannot happen to the strategy.
+    /// The expected result. `None` for mutants, own locks, changed timings, and faults that do not apply.
     pub fn expected(&self) -> Option<&'static Expected> {
-        if self.strategy.mutant.is_some() { None } else { expected::of(self.fault.name, &self.strategy.strategy) }
+        if self.strategy.mutant.is_some() || !self.timing.is_default() {
+            None
+        } else {
+            expected::of(self.fault.name, &self.strategy.strategy)
+        }
     }
 
     /// The scenario that measures this cell. `None`: the fault cannot happen to the strategy.
@@ -189,20 +231,29 @@ impl Cell {
         let name = self.fault.name;
         let script = |why| CellError::Script { script: name.to_owned(), strategy: self.strategy.clone(), why };
         let (info, _) = strategy::find(&self.strategy).map_err(|error| script(error.to_string()))?;
-        let of_cell = |read: Result<Scenario, Vec<Problem>>| -> Result<Scenario, CellError> {
+        let info = &self.own.as_ref().map_or(*info, |lock| lock.profile.info());
+        let lease_only = Timing { lease_ms: self.timing.lease_ms, ..Timing::default() };
+        let of_cell = |read: Result<Scenario, Vec<Problem>>, timing: Timing| -> Result<Scenario, CellError> {
             let mut scenario = read.map_err(|problems| script(Problem::render_all(&problems, name)))?;
             scenario.setup.strategy = self.strategy.clone();
             scenario.setup.guard = self.guard.into_iter().collect();
+            timing.apply(name, &mut scenario);
+            if self.own.is_some() {
+                own::adapt(&mut scenario);
+            }
             Ok(scenario)
         };
-        let Some(scenario) = self.fault.script(info).map(of_cell).transpose()? else { return Ok(None) };
+        let Some(scenario) = self.fault.script(info).map(|read| of_cell(read, self.timing)).transpose()? else {
+            return Ok(None);
+        };
         Ok(Some(Trial {
             script: name.to_owned(),
             scenario,
             tag: self.tag(),
             disconnected: self.fault.disconnected,
             has_own_limit: faults::has_own_limit(info),
-            longer: self.fault.longer_script(info).map(of_cell).transpose()?,
+            longer: self.fault.longer_script(info).map(|read| of_cell(read, lease_only)).transpose()?,
+            own: self.own.clone(),
         }))
     }
 
@@ -219,7 +270,7 @@ impl Cell {
             });
         };
         let TrialResult { coverage, why, figures, scenario, events, longer_run } = trial.run(lab, cancel).await?;
-        let run = Some((scenario, events));
+        let run = (!events.is_empty()).then_some((scenario, events));
         Ok(Measured { cell: self, coverage, why, figures: Some(figures), run, longer_run, outdated: false })
     }
 }

@@ -10,7 +10,6 @@ use std::process::ExitCode;
 use std::sync::Arc;
 use std::time::Duration;
 
-use app::matrix::place::guard_name;
 use clap::Args as ClapArgs;
 use indicatif::{ProgressBar, ProgressStyle};
 use locks::guard::Guard;
@@ -24,10 +23,12 @@ use tokio_util::sync::CancellationToken;
 use super::cell::{Cell, CellError, Measured};
 use super::faults::{self, Fault};
 use super::report::Matrix;
+use super::timing::Timing;
 use crate::command::{self, DIFFERS, GOOD, NO_RESULT};
 use crate::lab::{Lab, LabConfig};
-use crate::output;
+use crate::own::options::{LockOptions, Programs};
 use crate::run::export::Export;
+use crate::{output, own};
 
 #[derive(Clone, Debug, ClapArgs)]
 pub struct Args {
@@ -40,6 +41,13 @@ pub struct Args {
     /// Guards at the sink, separated by commas: none, max-seen, current-epoch, unique-slot, or all.
     #[arg(long, value_name = "NAMES", value_delimiter = ',', default_value = "none")]
     guards: Vec<String>,
+    /// Exit with 1 unless these faults are covered. With own locks, this applies only to them. Other faults run only if
+    /// --faults names them.
+    #[arg(long, value_name = "FAULTS", value_delimiter = ',')]
+    require: Vec<String>,
+    /// Also write the results to this file as a JUnit report.
+    #[arg(long, value_name = "FILE")]
+    junit: Option<PathBuf>,
     /// Print one JSON object.
     #[arg(long, conflicts_with = "markdown")]
     json: bool,
@@ -52,6 +60,10 @@ pub struct Args {
     /// How many cells to run in parallel (default: four per core).
     #[arg(long, value_name = "NUMBER")]
     jobs: Option<NonZeroUsize>,
+    #[command(flatten)]
+    locks: LockOptions,
+    #[command(flatten)]
+    timing: Timing,
     #[command(flatten)]
     lab: LabConfig,
 }
@@ -69,14 +81,24 @@ struct Selection {
     strategies: Vec<StrategyName>,
     faults: Vec<&'static Fault>,
     guards: Vec<Option<Guard>>,
+    programs: Programs,
+    timing: Timing,
 }
 
 impl Selection {
     fn read(args: &Args) -> Result<Selection, Vec<String>> {
         let mut problems = Vec::new();
+        let programs = args.locks.programs().map_err(|error| vec![error])?;
         let mut strategies: Vec<StrategyName> = args.strategies.iter().map(|name| name.as_str().into()).collect();
         if strategies.is_empty() {
             strategies = strategy::ALL.iter().map(|info| info.name.into()).collect();
+        }
+        // Measure every lock that was named, unless --strategies selects some of them.
+        if strategies.iter().all(|name| name.own().is_none()) {
+            strategies.extend(programs.keys().map(|name| format!("own/{name}").into()));
+        }
+        for lock in strategies.iter().filter_map(StrategyName::own).filter(|lock| !programs.contains_key(*lock)) {
+            problems.push(format!("--strategies: {}", crate::run::ActError::NoOwnLock(lock.to_owned())));
         }
         for name in &strategies {
             if let Err(error) = strategy::find(name) {
@@ -84,16 +106,18 @@ impl Selection {
             }
         }
         let mut faults: Vec<&Fault> = Vec::new();
-        for name in &args.faults {
+        let required = args.require.iter().map(|name| ("--require", name));
+        for (option, name) in args.faults.iter().map(|name| ("--faults", name)).chain(required) {
             match faults::find(name) {
+                Some(_) if faults.iter().any(|fault| fault.name == name) => {}
                 Some(fault) => faults.push(fault),
                 None => {
                     let names: Vec<_> = faults::ALL.iter().map(|fault| fault.name).collect();
-                    problems.push(format!("--faults: there is no fault {name:?}. Choose from {}", names.join(", ")));
+                    problems.push(format!("{option}: there is no fault {name:?}. Choose from {}", names.join(", ")));
                 }
             }
         }
-        if args.faults.is_empty() {
+        if faults.is_empty() {
             faults.extend(faults::ALL);
         }
         let mut guards = Vec::new();
@@ -107,15 +131,30 @@ impl Selection {
         }
         guards.sort();
         guards.dedup();
-        if problems.is_empty() { Ok(Selection { strategies, faults, guards }) } else { Err(problems) }
+        if let Some(file) = args.junit.as_ref().filter(|_| problems.is_empty())
+            && let Err(error) = std::fs::write(file, "")
+        {
+            problems.push(format!("--junit {}: {error}; choose a writable file", file.display()));
+        }
+        if problems.is_empty() {
+            Ok(Selection { strategies, faults, guards, programs, timing: args.timing })
+        } else {
+            Err(problems)
+        }
     }
 
     /// Returns the selected cells in execution order. Cells that must run alone come last.
-    fn cells(&self) -> Vec<Cell> {
+    fn cells(&self, lab: &Lab) -> Vec<Cell> {
         let mut cells = Vec::new();
         for &guard in &self.guards {
             for &fault in &self.faults {
-                cells.extend(self.strategies.iter().map(|name| Cell { fault, strategy: name.clone(), guard }));
+                cells.extend(self.strategies.iter().map(|name| Cell {
+                    fault,
+                    strategy: name.clone(),
+                    guard,
+                    own: own::find(lab, name),
+                    timing: self.timing,
+                }));
             }
         }
         cells.sort_by_key(|cell| cell.fault.heavy);
@@ -123,12 +162,25 @@ impl Selection {
     }
 }
 
+/// Where the runs of cells are recorded without `--record`.
+pub fn default_folder(lab: &Lab) -> PathBuf {
+    lab.data_dir().root().join("matrix")
+}
+
+/// The start of the URL at which `aegis serve` shows the runs of the default folder.
+pub fn recorded_url() -> String {
+    format!("http://localhost:{}/matrix/recorded/", std::env::var("AEGIS_PORT").as_deref().unwrap_or("3000"))
+}
+
 async fn measure(args: Args, selection: Selection, lab: Arc<Lab>, cancel: CancellationToken) -> u8 {
+    if let Err(status) = own::cli::load_or_close(&lab, &selection.programs, &cancel).await {
+        return status;
+    }
     let cores = std::thread::available_parallelism().map_or(1, NonZeroUsize::get);
     let jobs = args.jobs.map_or(cores * CELLS_PER_CORE, NonZeroUsize::get);
-    let cells = selection.cells();
+    let cells = selection.cells(&lab);
     let mut results = Results {
-        folder: args.record.clone().unwrap_or_else(|| lab.data_dir().root().join("matrix")),
+        folder: args.record.clone().unwrap_or_else(|| default_folder(&lab)),
         bar: progress(cells.len()),
         status: GOOD,
         measured: Vec::new(),
@@ -146,14 +198,40 @@ async fn measure(args: Args, selection: Selection, lab: Arc<Lab>, cancel: Cancel
     }
     lab.close().await;
     results.bar.finish_and_clear();
-    let Results { status, mut measured, .. } = results;
+    let Results { mut status, mut measured, .. } = results;
     let row = |fault: &Fault| faults::ALL.iter().position(|other| other.name == fault.name);
     measured.sort_by_key(|measured| (measured.cell.guard, row(measured.cell.fault)));
-    let matrix = Matrix { strategies: selection.strategies, guards: selection.guards, cells: measured };
+    let matrix = Matrix {
+        strategies: selection.strategies,
+        guards: selection.guards,
+        cells: measured,
+        own_locks: own::all(&lab),
+        required: args.require.iter().filter_map(|name| Some(faults::find(name)?.name)).collect(),
+        link: Some(
+            args.record
+                .as_ref()
+                .map_or_else(|| (recorded_url(), ""), |folder| (folder.join("").display().to_string(), ".json")),
+        ),
+    };
+    if matrix.cells.iter().any(|measured| matrix.misses_requirement(measured)) {
+        status = status.max(DIFFERS);
+    }
+    if let Some(file) = &args.junit
+        && let Err(error) = std::fs::write(file, super::junit::report(&matrix))
+    {
+        output::error(format_args!("{}: {error}", file.display()));
+        status = NO_RESULT;
+    }
     if args.json {
         output::line(matrix.json());
     } else {
         output::line(matrix.markdown().trim_end());
+        if matrix.cells.iter().any(|measured| !matrix.explanation(measured).is_empty()) {
+            output::line(match args.record {
+                Some(_) => "\nTo see a run, import its file on the lab's page /runs.",
+                None => "\nThe links work while `aegis serve` runs with the same data folder.",
+            });
+        }
     }
     status
 }
@@ -230,10 +308,8 @@ fn status_of(measured: &Measured) -> u8 {
 }
 
 /// Write the runs of a cell as files, replacing those of an earlier measurement.
-fn record(folder: &Path, measured: &Measured) -> std::io::Result<()> {
-    let cell = &measured.cell;
-    let strategy = cell.strategy.to_string().replace('/', ".");
-    let name = format!("{}--{strategy}--{}", cell.fault.name, guard_name(cell.guard));
+pub fn record(folder: &Path, measured: &Measured) -> std::io::Result<()> {
+    let name = measured.cell.file_stem();
     for (run, file) in [(&measured.run, format!("{name}.json")), (&measured.longer_run, format!("{name}--beyond.json"))]
     {
         let Some((scenario, events)) = run else { continue };

@@ -3,6 +3,7 @@
 //! In a script, `@lock` stands for the store that holds the lock. If one script does not fit every kind of store, a
 //! fault has several scripts. A fault without a script for a strategy's store cannot happen to that strategy.
 
+use locks::ids::Endpoint;
 use locks::scenario::{Problem, Scenario};
 use locks::strategy::{Info, LockAt};
 
@@ -26,6 +27,11 @@ impl LockLocation {
             LockAt::Nowhere => LockLocation::Nowhere,
             LockAt::Keys { nodes: 1, .. } => LockLocation::OneNode,
             LockAt::Keys { .. } => LockLocation::Quorum,
+            LockAt::Hidden => match info.uses {
+                [Endpoint::Redis(_)] => LockLocation::OneNode,
+                [Endpoint::Redis(_), ..] => LockLocation::Quorum,
+                _ => LockLocation::Postgres,
+            },
             LockAt::SlotRow => LockLocation::Claim,
             LockAt::LocksRow | LockAt::RowLock => LockLocation::Postgres,
         }
@@ -75,7 +81,7 @@ impl Fault {
             return None;
         }
         let (_, text) = self.scripts.iter().find(|(places, _)| places.contains(&place))?;
-        Some(read(text, place))
+        Some(read(super::own::script(self.name, info).unwrap_or(text), place))
     }
 
     /// Parses the script with a longer fault, which measures the timeout of a lock without a lease. Returns `None` if

@@ -50,15 +50,15 @@ pub struct Job {
 }
 
 impl Job {
-    /// The scenario to run. `None`: the fault cannot happen to the strategy.
-    pub fn trial(&self) -> Result<Option<Trial>, CellError> {
+    /// The scenario to run, or `None` if the fault does not apply. `own` is the strategy's lock, if it is an own one.
+    pub fn trial(&self, own: Option<Arc<crate::own::OwnLock>>) -> Result<Option<Trial>, CellError> {
         match &self.script {
-            Script::Fault(fault) => Cell { fault, strategy: self.strategy.clone(), guard: self.guard }.trial(),
+            Script::Fault(fault) => Cell { own, ..Cell::new(fault, self.strategy.clone(), self.guard) }.trial(),
             Script::Run { id, scenario } => {
                 let tag = format!("race/{id}/{}", self.strategy);
                 let scenario = with_strategy(scenario, &self.strategy, self.guard);
                 let script = id.clone();
-                Ok(Some(Trial { script, scenario, tag, disconnected: None, has_own_limit: false, longer: None }))
+                Ok(Some(Trial { script, scenario, tag, disconnected: None, has_own_limit: false, longer: None, own }))
             }
         }
     }

@@ -8,13 +8,16 @@
 //! | [`faults`] | the faults, and their scripts for each kind of store |
 //! | [`expected`] | the expected result of each cell, and why |
 //! | [`cell`] | runs and measures one cell |
+//! | [`timing`] | adapts the scripts to the lease, work and pause lengths of a user's job |
+//! | [`own`], [`advice`] | adapts the scripts to own locks, and explains their results |
 //! | [`limit`] | for how many leases a lock without a lease holds |
 //! | [`machine`] | detects runs that prove nothing because the machine was too busy |
 //! | [`today`] | detects results that were measured with an older script |
 //! | [`job`], [`queue`], [`board`] | the matrix page: what to run, the queue of runs, and the data of the page |
 //! | [`hits`] | which replicas the faults of a race hit |
-//! | [`cli`], [`report`] | `aegis matrix` |
+//! | [`cli`], [`report`], `junit` | `aegis matrix` |
 
+pub mod advice;
 pub mod board;
 pub mod cell;
 pub mod cli;
@@ -22,8 +25,11 @@ pub mod expected;
 pub mod faults;
 pub mod hits;
 pub mod job;
+mod junit;
 pub mod limit;
 pub mod machine;
+pub mod own;
 pub mod queue;
 pub mod report;
+pub mod timing;
 pub mod today;

@@ -19,6 +19,7 @@ use super::job::{Job, Script};
 use crate::control::matrix::MeasuredRow;
 use crate::error::LabError;
 use crate::lab::Lab;
+use crate::own;
 use crate::run::store::{RunStore, RunStoreError};
 
 /// A cell's run mostly sleeps, so one core can handle several. This is lower than in `aegis matrix`, to leave CPU time
@@ -174,7 +175,17 @@ impl Shared {
     }
 
     async fn measure(&self, key: &Key, job: &Job, cancel: &CancellationToken) -> Result<(), RunStoreError> {
-        let trial = job.trial();
+        let trial = match own::find(&self.lab, &job.strategy) {
+            None => job.trial(None),
+            Some(lock) => match own::refreshed(&self.lab, &lock).await {
+                Ok(lock) => job.trial(Some(lock)),
+                Err(error) => Err(CellError::Script {
+                    script: key.script.clone(),
+                    strategy: job.strategy.clone(),
+                    why: error.to_string(),
+                }),
+            },
+        };
         let row = MeasuredRow {
             script: key.script.clone(),
             strategy: key.strategy.clone(),

@@ -2,6 +2,7 @@
 //! of all unexpected, outdated and inconclusive cells.
 
 use std::fmt::{self, Write};
+use std::sync::Arc;
 
 use app::matrix::place::guard_name;
 use locks::guard::Guard;
@@ -11,17 +12,81 @@ use serde_json::{Value, json};
 
 use super::cell::Measured;
 use super::faults::{self, Fault};
+use crate::own::OwnLock;
 
 /// The measured cells, in the order of rows and columns.
+#[derive(Default)]
 pub struct Matrix {
     /// The strategies, one per table column.
     pub strategies: Vec<StrategyName>,
     /// The guards. Each has its own table.
     pub guards: Vec<Option<Guard>>,
     pub cells: Vec<Measured>,
+    pub own_locks: Vec<Arc<OwnLock>>,
+    /// The faults that must be covered: by the own locks if there are any, and otherwise by all strategies.
+    pub required: Vec<&'static str>,
+    /// The text before and after a cell's file name that makes a link to its run.
+    pub link: Option<(String, &'static str)>,
 }
 
 impl Matrix {
+    pub fn is_required(&self, measured: &Measured) -> bool {
+        self.required.contains(&measured.cell.fault.name) && (measured.cell.own.is_some() || self.own_locks.is_empty())
+    }
+
+    /// Whether a required fault is not covered, or could not be tested. A fault that cannot happen to the lock passes.
+    pub fn misses_requirement(&self, measured: &Measured) -> bool {
+        let is_untested = measured.coverage == Coverage::NotApplicable && measured.why.is_some();
+        self.is_required(measured) && (measured.coverage == Coverage::NotCovered || is_untested)
+    }
+
+    /// The explanation of an own lock's result, one sentence or two per line.
+    pub fn explanation(&self, measured: &Measured) -> Vec<String> {
+        let Some(figures) = &measured.figures else { return Vec::new() };
+        let mut lines = figures.adapter_failures.clone();
+        if let Some(advice) = &figures.advice {
+            lines.extend([format!("Cost: {}", advice.cost), format!("What helps: {}", advice.remedy)]);
+        }
+        if !lines.is_empty() {
+            lines.extend(self.link_to(measured).map(|link| format!("Run: {link}")));
+        }
+        lines
+    }
+
+    fn link_to(&self, measured: &Measured) -> Option<String> {
+        let (before, after) = self.link.as_ref().filter(|_| measured.coverage != Coverage::NotApplicable)?;
+        Some(format!("{before}{}{after}", measured.cell.file_stem()))
+    }
+
+    fn write_own_lock(&self, out: &mut String, strategy: &StrategyName) -> fmt::Result {
+        let cells = || self.cells.iter().filter(|measured| measured.cell.strategy == *strategy);
+        let count = |coverage| cells().filter(|measured| measured.coverage == coverage).count();
+        let (covered, not_covered) = (count(Coverage::Covered), count(Coverage::NotCovered));
+        writeln!(out, "## {strategy}: {covered} covered, {not_covered} not covered\n")?;
+        for problem in self.own_locks.iter().filter(|lock| lock.strategy() == *strategy).flat_map(|lock| &lock.problems)
+        {
+            writeln!(out, "- **Found without any fault:** {problem}")?;
+        }
+        for (measured, lines) in
+            cells().map(|measured| (measured, self.explanation(measured))).filter(|(_, lines)| !lines.is_empty())
+        {
+            let Fault { title, name, .. } = measured.cell.fault;
+            writeln!(
+                out,
+                "- **{title}** (`{name}`, guard {}): {}",
+                guard_name(measured.cell.guard),
+                measured.coverage
+            )?;
+            lines.iter().try_for_each(|line| writeln!(out, "  - {line}"))?;
+        }
+        let untested = cells()
+            .filter(|measured| measured.coverage == Coverage::NotApplicable)
+            .filter_map(|measured| measured.why.as_ref());
+        for why in untested.collect::<std::collections::BTreeSet<_>>() {
+            writeln!(out, "- Some cells were not tested: {why}.")?;
+        }
+        writeln!(out)
+    }
     fn cell(&self, fault: &Fault, strategy: &StrategyName, guard: Option<Guard>) -> Option<&Measured> {
         self.cells.iter().find(|measured| {
             let cell = &measured.cell;
@@ -41,10 +106,15 @@ impl Matrix {
         for guard in &self.guards {
             self.write_table(out, *guard)?;
         }
+        for strategy in self.strategies.iter().filter(|name| name.own().is_some()) {
+            self.write_own_lock(out, strategy)?;
+        }
         for measured in &self.cells {
             let cell = &measured.cell;
             let at = format!("{}, {}, guard {}", cell.fault.title, cell.strategy, guard_name(cell.guard));
-            if let (true, Some(expected)) = (measured.differs(), cell.expected()) {
+            if self.misses_requirement(measured) {
+                writeln!(out, "- **{at}**: required, but {}", describe(measured))?;
+            } else if let (true, Some(expected)) = (measured.differs(), cell.expected()) {
                 let wanted = word(expected.behind(cell.guard), expected.limit(cell.guard));
                 writeln!(out, "- **{at}**: {}, expected {wanted} ({})", describe(measured), expected.why)?;
             } else if measured.outdated {
@@ -72,8 +142,17 @@ impl Matrix {
     }
 
     pub fn json(&self) -> Value {
-        let cells: Vec<Value> = self.cells.iter().map(cell_json).collect();
-        json!({ "cells": cells })
+        let cells = self.cells.iter().map(|measured| {
+            let mut cell = cell_json(measured);
+            cell["required"] = json!(self.is_required(measured));
+            cell["run"] = json!(self.link_to(measured));
+            cell
+        });
+        let locks = self
+            .own_locks
+            .iter()
+            .map(|lock| json!({ "strategy": lock.strategy(), "profile": lock.profile, "problems": lock.problems }));
+        json!({ "cells": cells.collect::<Value>(), "own_locks": locks.collect::<Value>() })
     }
 }
 
@@ -107,13 +186,16 @@ fn short(measured: &Measured) -> String {
 }
 
 /// Formats a cell's result, followed by the damage done or the takeover time.
-fn describe(measured: &Measured) -> String {
+pub fn describe(measured: &Measured) -> String {
     let word = word(measured.coverage, measured.limit());
     match (&measured.figures, measured.coverage) {
         (Some(figures), Coverage::NotCovered) => format!("{word}: {}", harm(figures)),
         (Some(Figures { takeover_ms: Some(ms), .. }), Coverage::Covered) => {
             let tenths = (ms + 50) / 100;
             format!("{word}, takeover {}.{} s", tenths / 10, tenths % 10)
+        }
+        (_, Coverage::NotApplicable) if measured.why.is_some() && measured.cell.strategy.own().is_some() => {
+            "not tested".to_owned()
         }
         _ => word,
     }
@@ -138,6 +220,9 @@ fn harm(figures: &Figures) -> String {
     }
     if parts.is_empty() && figures.overlaps > 0 {
         parts.push(format!("{} replicas inside at once", figures.overlaps + 1));
+    }
+    if !figures.adapter_failures.is_empty() {
+        parts.push("adapter failed".to_owned());
     }
     parts.join(", ")
 }

@@ -1,12 +1,13 @@
 //! Detects stored results that are outdated, because the cell's script has changed since they were measured.
 
 use std::collections::BTreeMap;
-use std::sync::{LazyLock, Mutex, PoisonError};
+use std::sync::{Arc, LazyLock, Mutex, PoisonError};
 
 use locks::guard::Guard;
 
 use super::cell::Cell;
 use super::faults;
+use crate::own::OwnLock;
 
 type Key = (&'static str, String, Option<Guard>);
 
@@ -20,10 +21,17 @@ pub fn is_todays(script: &str, strategy: &str, guard: &str, hash: Option<&str>) 
     // A poisoned mutex is safe to use here, because a panic cannot leave an entry half written.
     let mut hashes = HASHES.lock().unwrap_or_else(PoisonError::into_inner);
     let today = hashes.entry(key).or_insert_with_key(|(_, strategy, guard)| {
-        let cell = Cell { fault, strategy: strategy.as_str().into(), guard: *guard };
+        let cell = Cell::new(fault, strategy.as_str().into(), *guard);
         cell.trial().ok().flatten().map(|trial| trial.hash())
     });
     today.is_some() && today.as_deref() == hash
+}
+
+/// Like [`is_todays`], for an own lock. This is not cached, because the lock's author can edit it at any time.
+pub fn is_todays_of_own(script: &str, lock: Arc<OwnLock>, guard: &str, hash: Option<&str>) -> bool {
+    let Some(fault) = faults::find(script) else { return true };
+    let cell = Cell::new(fault, lock.strategy(), guard.parse().ok());
+    Cell { own: Some(lock), ..cell }.trial().ok().flatten().is_some_and(|trial| Some(trial.hash().as_str()) == hash)
 }
 
 #[cfg(test)]
@@ -33,7 +41,7 @@ mod tests {
     #[test]
     fn changed_script_makes_a_result_outdated() {
         let fault = faults::find("two-at-once").unwrap();
-        let cell = Cell { fault, strategy: "pg-lease".into(), guard: None };
+        let cell = Cell::new(fault, "pg-lease".into(), None);
         let today = cell.trial().unwrap().unwrap().hash();
         assert!(is_todays("two-at-once", "pg-lease", "none", Some(&today)));
         assert!(!is_todays("two-at-once", "pg-lease", "none", Some(&"0".repeat(64))));

@@ -21,6 +21,8 @@ pub enum Control {
         ports: BTreeMap<Endpoint, u16>,
         postgres: PostgresLogin,
         redis: RedisLogin,
+        #[serde(default)]
+        adapters: Box<super::adapter::Adapters>,
     },
     /// Starts an attempt at a slot immediately, without waiting for the schedule's timer.
     Fire {

@@ -9,6 +9,7 @@
 //!
 //! The replica answers the server with [`locks::event::Line`], one JSON object per line on standard output.
 
+pub mod adapter;
 pub mod bank;
 pub mod control;
 pub mod session;

@@ -24,6 +24,7 @@ pub(super) struct Context {
     pub(super) incarnation: u32,
     pub(super) postgres: PostgresLogin,
     redis: RedisLogin,
+    pub(super) adapters: crate::protocol::adapter::Adapters,
     /// Held while connecting to Postgres, so that the new socket can be distinguished from others.
     pub(super) connecting: Mutex<()>,
     events: EventWriter,
@@ -52,6 +53,7 @@ impl Context {
             incarnation,
             postgres,
             redis,
+            adapters: Default::default(),
             connecting: Mutex::new(()),
             events,
             ports,

@@ -48,10 +48,13 @@ type Controls = mpsc::UnboundedReceiver<Control>;
 
 /// Runs a replica until it is told to shut down.
 pub(super) async fn run(mut controls: Controls) -> Result<(), Error> {
-    let Some(Control::Hello { name, incarnation, setup, ports, postgres, redis }) = controls.recv().await else {
+    let Some(Control::Hello { name, incarnation, setup, ports, postgres, redis, adapters }) = controls.recv().await
+    else {
         return Err(Error::Hello);
     };
-    let context = Rc::new(Context::new(name, incarnation, setup.seed, ports, postgres, redis, EventWriter::stdout()?));
+    let mut context = Context::new(name, incarnation, setup.seed, ports, postgres, redis, EventWriter::stdout()?);
+    context.adapters = *adapters;
+    let context = Rc::new(context);
     context.set_clock_shift(setup.replica.get(&context.name).and_then(|own| own.clock_shift_ms).unwrap_or_default());
     let scripted_ms = setup.start_time.as_deref().and_then(|time| parse_time(time).ok());
     let timers = Timers::new(&setup, &context.name, context.wall_us() / 1000);

@@ -23,7 +23,7 @@ use super::report;
 use super::runner::{Finished, Outcome, RunScenario};
 use crate::command::{self, BAD, DIFFERS, GOOD, NO_RESULT};
 use crate::lab::{Lab, LabConfig};
-use crate::{output, text};
+use crate::{output, own, text};
 
 /// Options of `aegis run`. The usage is fixed, because clap would list options that are set by environment variables as
 /// required.
@@ -49,12 +49,19 @@ pub struct Args {
     #[arg(long)]
     jobs: Option<NonZeroUsize>,
     #[command(flatten)]
+    locks: own::options::LockOptions,
+    #[command(flatten)]
     lab: LabConfig,
 }
 
 pub fn main(args: Args, run_scenario: RunScenario) -> ExitCode {
-    let (planned, lab) = (read(&args), args.lab.clone());
-    command::run(planned, lab, |planned, lab, cancel| run_all(args, planned, lab, cancel, run_scenario))
+    let input = args.locks.programs().map_err(|error| vec![error]).and_then(|programs| Ok((programs, read(&args)?)));
+    command::run(input, args.lab.clone(), async |(programs, planned), lab, cancel| {
+        match own::cli::load_or_close(&lab, &programs, &cancel).await {
+            Ok(()) => run_all(args, planned, lab, cancel, run_scenario).await,
+            Err(status) => status,
+        }
+    })
 }
 
 struct PlannedRun {

@@ -161,9 +161,12 @@ impl Environment {
     /// Like [`Environment::open`], for a run whose connections are already reserved.
     pub(super) async fn open_reserved(
         lab: &Lab,
-        plan: Plan,
+        mut plan: Plan,
         reservation: Reservation,
     ) -> Result<Environment, ActError> {
+        let own_locks = crate::own::all(lab);
+        plan.setup.own_locks = own_locks.iter().map(|lock| (lock.name.clone(), lock.profile.clone())).collect();
+        super::adapters::check(&plan.setup)?;
         let arena = Arc::new(lab.arena(&plan.setup.node).await.map_err(ActError::arena)?);
         check_observable(&arena, &plan.setup)?;
         let recorder = Recorder::default();
@@ -198,6 +201,7 @@ impl Environment {
             recorder.clone(),
             state_watch.clone(),
             traffic.clone(),
+            own_locks.iter().map(|lock| (lock.name.clone(), lock.program.clone())).collect(),
         );
         let state = Mutex::new(MutableState::new(id, setup.clone(), catalog));
         let env = Environment(Arc::new(EnvironmentParts {
@@ -315,6 +319,16 @@ impl EnvironmentParts {
         };
         let (info, _) = strategy::find(&name).map_err(|error| ActError::BadValue(error.to_string()))?;
         Ok(info.scope.lock_of(slot))
+    }
+
+    /// The lock of the most recently fired slot. Fails if the observer cannot read it.
+    pub fn observed_lock(&self) -> Result<LockName, ActError> {
+        match self.state_watch.look(|run| (run.lock_at, run.latest_lock.clone())) {
+            (strategy::LockAt::Hidden, _) => {
+                Err(ActError::NotApplicable("this step reads the lock, but the lock's adapter names no key"))
+            }
+            (_, lock) => lock.ok_or(ActError::NothingFired),
+        }
     }
 
     /// Records that a fault has begun, unless the same fault is already active.

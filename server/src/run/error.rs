@@ -64,6 +64,8 @@ pub enum ActError {
         /// The names of all existing schedules.
         there: Vec<String>,
     },
+    #[error("the lock own/{0} is not available; name its program with --lock {0}='COMMAND'")]
+    NoOwnLock(String),
     /// The step refers to the latest slot, but none was fired yet.
     #[error("no slot has been fired yet; fire one first")]
     NothingFired,

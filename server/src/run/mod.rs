@@ -23,6 +23,7 @@
 //! | [`error`] | why an action failed |
 
 pub mod actions;
+pub mod adapters;
 pub mod aliases;
 pub mod backends;
 pub mod catalog;

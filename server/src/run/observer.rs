@@ -212,6 +212,7 @@ async fn read_locks(
         if std::mem::replace(&mut last_at, lock_at) != lock_at {
             last.clear();
         }
+        nodes.own_lock = state_watch.look(|run| run.adapters.profile.clone());
         let read = read_from(lock_at, &pool, &mut nodes, &known, &stopped, &state_watch);
         match timeout(READ_LIMIT, read).await {
             Ok(Ok(ReadResult { readings, again, whole })) => {
@@ -219,6 +220,17 @@ async fn read_locks(
                 for mut reading in readings {
                     // Ignore epochs that an earlier strategy has left behind.
                     reading.epoch = reading.epoch.filter(|_| has_epochs);
+                    if nodes.own_lock.is_some() {
+                        let known = last
+                            .get(&reading.lock)
+                            .filter(|before| before.token == reading.token)
+                            .and_then(|before| before.owner.clone());
+                        reading.owner = known.or_else(|| {
+                            state_watch.look(|run| {
+                                Some(run.adapters.owner(&reading.lock, reading.token.as_ref()?)?.to_string())
+                            })
+                        });
+                    }
                     if last.get(&reading.lock).is_none_or(|before| before.differs(&reading)) {
                         reading.record(&recorder, &state_watch);
                         last.insert(reading.lock.clone(), reading);
@@ -255,6 +267,7 @@ async fn read_from(
     let (readings, again) = match lock_at {
         LockAt::Keys { nodes: count, quorum } => return Ok(nodes.read(known, (count, quorum), stopped).await),
         LockAt::Nowhere | LockAt::LocksRow => (read(pool, LOCKS, known).await?, None),
+        LockAt::Hidden => (Vec::new(), None),
         LockAt::SlotRow => (read(pool, CLAIMS, known).await?, None),
         LockAt::RowLock => row_locks::read(pool, known, state_watch).await?,
     };

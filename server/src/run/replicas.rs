@@ -24,11 +24,14 @@ use super::traffic::Traffic;
 use crate::arena::Arena;
 use crate::clock;
 use crate::link::Links;
+use crate::protocol::adapter::{Adapters, Addresses, Program};
 use crate::protocol::control::{Control, REFUSED};
 use crate::warden::{Exit, Process};
 
 /// How long a replica may take to report that it is ready.
 const READY_LIMIT: Duration = Duration::from_secs(30);
+/// The same limit in a lab with own locks. Fifty interpreters can take that long to start on a small machine.
+const READY_LIMIT_WITH_ADAPTERS: Duration = Duration::from_secs(120);
 /// How long a replica may take to shut down before it is killed.
 const SHUTDOWN_LIMIT: Duration = Duration::from_secs(2);
 /// How long to wait for in-flight network messages after a replica has exited.
@@ -43,6 +46,8 @@ pub struct Replicas {
     recorder: Recorder,
     state_watch: Arc<StateWatch>,
     traffic: Arc<Traffic>,
+    /// The adapters of the lab's own locks, by the locks' names.
+    programs: BTreeMap<String, Program>,
     handles: Mutex<BTreeMap<String, Handle>>,
     /// The latest incarnation number of each replica name, including removed replicas. Numbering continues if a name is
     /// reused, so attempt ids stay unique.
@@ -68,9 +73,10 @@ impl Replicas {
         recorder: Recorder,
         state_watch: Arc<StateWatch>,
         traffic: Arc<Traffic>,
+        programs: BTreeMap<String, Program>,
     ) -> Replicas {
         let (handles, incarnations) = (Mutex::default(), Mutex::default());
-        Replicas { arena, links, stores, recorder, state_watch, traffic, handles, incarnations }
+        Replicas { arena, links, stores, recorder, state_watch, traffic, programs, handles, incarnations }
     }
 
     /// Starts a replica and waits until it is ready. Skips the wait if a store is down or unreachable, because the
@@ -89,6 +95,7 @@ impl Replicas {
             ports,
             postgres: self.arena.postgres_login(),
             redis: self.arena.redis_login(),
+            adapters: Box::new(self.adapters(name)?),
         };
         control.send(hello).map_err(ActError::lab)?;
         tokio::spawn(write_controls(spawned.stdin, messages));
@@ -111,6 +118,15 @@ impl Replicas {
         if can_be_ready { self.wait_ready(name).await } else { Ok(()) }
     }
 
+    fn adapters(&self, name: &str) -> Result<Adapters, ActError> {
+        if self.programs.is_empty() {
+            return Ok(Adapters::default());
+        }
+        let ports = self.links.add_adapter_ports(name).map_err(ActError::lab)?;
+        let addresses = Addresses { ports, database: self.arena.postgres_login().database };
+        Ok(Adapters { programs: self.programs.clone(), addresses })
+    }
+
     fn next_incarnation(&self, name: &str) -> u32 {
         let mut all = self.incarnations.lock().unwrap_or_else(PoisonError::into_inner);
         let incarnation = all.entry(name.to_owned()).or_default();
@@ -123,15 +139,16 @@ impl Replicas {
             let replica = run.replicas.get(name)?;
             (replica.is_ready() || replica.process == Some(ProcessState::Gone)).then_some(replica.is_ready())
         };
+        let limit = if self.programs.is_empty() { READY_LIMIT } else { READY_LIMIT_WITH_ADAPTERS };
         let ready = tokio::select! {
-            ready = self.state_watch.until(READY_LIMIT, look) => ready,
+            ready = self.state_watch.until(limit, look) => ready,
             why = self.stores.wait_for_crash() => return Err(ActError::Lab(why)),
         };
         match ready {
             Some(true) => Ok(()),
             Some(false) if self.has_refused(name) => Ok(()),
             Some(false) => Err(ActError::Lab(format!("{name} ended before it was ready"))),
-            None => Err(ActError::Lab(format!("{name} was not ready within {READY_LIMIT:?}"))),
+            None => Err(ActError::Lab(format!("{name} was not ready within {limit:?}"))),
         }
     }
 
@@ -192,6 +209,10 @@ impl Replicas {
         let handle = self.handle(name)?;
         handle.ending.store(true, Ordering::Release);
         let asked_us = clock::now_us();
+        if !self.programs.is_empty() {
+            // Freeze the adapters first. They would otherwise see the end of their input, and could release their locks.
+            _ = handle.process.stop().await;
+        }
         handle.process.kill().await.map_err(ActError::lab)?;
         self.wait_drained(name, handle).await?;
         Ok(asked_us)

@@ -31,6 +31,9 @@ fn write_text(out: &mut String, file: &str, run: &Finished) -> fmt::Result {
     if !run.events.is_empty() && run.scenario.homework.is_none() {
         writeln!(out, "    {}", figures(&run.verdict))?;
     }
+    for failure in super::adapters::failures(&run.events) {
+        writeln!(out, "    {failure}")?;
+    }
     for check in &run.checks {
         let mark = if check.holds { "ok  " } else { "FAIL" };
         writeln!(out, "    {mark} {}: wanted {}, observed {}", check.what, check.expected, check.observed)?;
@@ -64,6 +67,7 @@ pub fn json(file: &str, run: &Finished) -> Value {
         "outcome": self::word(run).replace(' ', "_"),
         "why": why,
         "verdict": run.verdict,
+        "adapter_failures": super::adapters::failures(&run.events),
         "checks": run.checks.iter().map(|check| json!({
             "what": check.what,
             "wanted": check.expected,

@@ -110,11 +110,15 @@ pub async fn run_cancellable(
         Err(error @ ActError::NotApplicable(_)) => {
             return not_started(scenario, Outcome::NotApplicable(error.to_string()));
         }
+        Err(error @ ActError::NoOwnLock(_)) => return not_started(scenario, Outcome::BadScenario(error.to_string())),
         Err(error) => return not_started(scenario, Outcome::LabFailed(error.to_string())),
     };
     let played = cancel.run_until_cancelled(play(&env, scenario)).await;
     let interrupted = played.is_none();
     let (stopped, failed_asserts) = played.unwrap_or_default();
+    if !interrupted {
+        super::adapters::log_open_requests(&env);
+    }
     env.end(if interrupted { EndReason::Interrupted } else { end_reason(stopped.as_ref()) }).await;
     let events = env.recorder.log().after(0);
     let verdict = judged(&events);
@@ -166,6 +170,13 @@ async fn play(env: &Environment, scenario: &Scenario) -> (Option<ActError>, Vec<
                 // Point to the `step_ended` event, which describes the failed assertion.
                 first_event: Some(env.recorder.log().newest()),
             }),
+            // An adapter that hangs or crashes is a result of the run, so the other replicas continue.
+            Err(
+                ActError::NoFurther(_)
+                | ActError::NotRunning { .. }
+                | ActError::NotPaused { .. }
+                | ActError::Inconclusive(_),
+            ) if env.state_watch.look(|run| run.adapters.has_failed) => {}
             Err(error) => return (Some(error), failed_asserts),
         }
     }

@@ -13,7 +13,7 @@ use locks::ids::{AttemptId, Endpoint, Gate, LockName, Slot, Token};
 use locks::log_model::token_in;
 use locks::machine::{LockState, Outcome};
 use locks::setup::Setup;
-use locks::strategy::{self, LockAt};
+use locks::strategy::LockAt;
 
 use crate::protocol::session::NOT_NEEDED;
 
@@ -33,6 +33,7 @@ pub struct RunState {
     pub has_epochs: bool,
     /// The lock that protects the most recently fired slot.
     pub latest_lock: Option<LockName>,
+    pub adapters: super::adapters::AdapterState,
     setup: Setup,
     /// Counts the stops at gates. The count gives each stop a unique id, because an attempt may reach a gate twice.
     gates: u64,
@@ -136,6 +137,7 @@ impl ReplicaState {
 impl RunState {
     /// Applies an event to the state. Events must be pushed in arrival order.
     pub fn push(&mut self, event: &Event) {
+        self.adapters.push(event);
         match &event.kind {
             Kind::Process { process: ProcessName::Replica(name), incarnation, state, .. } => {
                 let replica = self.replicas.entry(name.clone()).or_default();
@@ -153,7 +155,7 @@ impl RunState {
                 self.stores.insert(*endpoint, *state);
             }
             Kind::Began { setup, .. } | Kind::Set { setup, .. } => {
-                let info = strategy::info(&setup.strategy.strategy);
+                let info = setup.info(&setup.strategy);
                 self.lock_at = info.map_or(LockAt::Nowhere, |info| info.lock_at);
                 self.has_epochs = info.is_some_and(|info| info.has_epochs(setup));
                 self.setup = (**setup).clone();
@@ -302,7 +304,7 @@ impl RunState {
 
     /// Whether all running replicas are idle until the next action.
     pub fn is_at_rest(&self) -> bool {
-        self.replicas.values().filter(|replica| replica.runs()).all(ReplicaState::is_at_rest)
+        self.replicas.iter().all(|(name, replica)| !replica.runs() || replica.is_at_rest() || self.adapters.hangs(name))
     }
 }
 

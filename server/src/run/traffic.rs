@@ -17,13 +17,14 @@ use crate::protocol::session::SessionName;
 pub struct Traffic {
     recorder: Recorder,
     correlator: Mutex<Correlator>,
+    of_adapters: Mutex<super::adapters::AdapterTraffic>,
     /// Wakes [`Traffic::run`] when a message is buffered because it matches no command yet.
     waiting: Notify,
 }
 
 impl Traffic {
     pub fn new(recorder: Recorder) -> Traffic {
-        Traffic { recorder, correlator: Mutex::default(), waiting: Notify::new() }
+        Traffic { recorder, correlator: Mutex::default(), of_adapters: Mutex::default(), waiting: Notify::new() }
     }
 
     /// Records an event that a replica has reported.
@@ -36,7 +37,14 @@ impl Traffic {
     }
 
     /// Logs a message that a link has forwarded. The message is buffered until it can be matched to a command.
-    pub fn record_passed(&self, passed: Passed) {
+    pub fn record_passed(&self, mut passed: Passed) {
+        if let Some(decoded) = passed.decoded.take() {
+            return self.of_adapters.lock().unwrap_or_else(PoisonError::into_inner).record(
+                &self.recorder,
+                passed,
+                decoded,
+            );
+        }
         let mut correlator = self.lock();
         let now_us = clock::now_us();
         correlator.add_message(now_us, passage(passed));

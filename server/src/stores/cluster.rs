@@ -25,7 +25,7 @@ pub const PORT: u16 = 5432;
 
 /// Entries of `pg_hba.conf` for arenas and the control plane: roles with few rights log in without a password, all
 /// others need one.
-pub const LAB_LOGINS: &str = "local all aegis_replica,aegis_reader trust\nlocal all all scram-sha-256";
+pub const LAB_LOGINS: &str = "local all aegis_replica,aegis_reader,aegis_adapter trust\nlocal all all scram-sha-256";
 
 const INITDB_LIMIT: Duration = Duration::from_secs(60);
 /// Time limit for an immediate shutdown.

@@ -66,6 +66,7 @@ impl Harness {
         };
         replica
             .send(&Control::Hello {
+                adapters: Box::default(),
                 name: name.to_owned(),
                 incarnation: 1,
                 setup: Box::new(setup.clone()),

@@ -116,11 +116,18 @@ fn fact_value(icon: &'static str, text: String, class: &'static str) -> AnyView 
 }
 
 fn explanation(opened: &OpenedCell, result: &Measured) -> AnyView {
+    let advice = result.figures.as_ref().and_then(|figures| figures.advice.as_ref());
     let texts = [
-        result
-            .outdated
-            .then(|| "The script for this fault has changed since this result was measured. Run it again.".to_owned()),
-        result.why.as_ref().map(|why| format!("Inconclusive: {why}. Run it again.")),
+        result.outdated.then(|| {
+            "The fault's script or the lock has changed since this result was measured. Run it again.".to_owned()
+        }),
+        result.why.as_ref().map(|why| match result.coverage {
+            Coverage::NotApplicable => format!("Not measured: {why}."),
+            _ => format!("Inconclusive: {why}. Run it again."),
+        }),
+        result.figures.as_ref().map(|figures| figures.adapter_failures.join(" ")).filter(|text| !text.is_empty()),
+        advice.map(|advice| advice.cost.clone()),
+        advice.map(|advice| format!("What helps: {}", advice.remedy)),
         opened.expected.as_ref().map(|expected| expected.why.clone()),
     ];
     view! {

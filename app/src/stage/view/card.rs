@@ -183,8 +183,8 @@ fn idle_bound_ms(stage: &Stage) -> Option<u64> {
 }
 
 fn store_says(stage: &Stage, lock: Option<&Lock>, attempt: Option<&AttemptView>, name: &str, now_us: u64) -> Witness {
-    if !stage.asks_a_store() {
-        return witness(None, "not asked", format!("{} asks no store", stage.setup.strategy));
+    if !stage.shows_the_lock() {
+        return witness(None, "not asked", stage.no_lock_note());
     }
     let Some(lock) = lock else { return witness(None, "free", "no holder seen yet") };
     let expired_here = lock.before.as_ref().filter(|before| {
@@ -230,7 +230,7 @@ fn first_joint(
     let is_inside = attempt.is_some_and(AttemptView::is_inside);
     let denied = if is_inside && inside > 1 { Joint::Harm } else { Joint::Differs };
     // There is nothing to compare with if the strategy uses no store, or if the grant predates a strategy change.
-    if !stage.asks_a_store() || attempt.is_some_and(|attempt| believes && !stage.concerns(attempt)) {
+    if !stage.shows_the_lock() || attempt.is_some_and(|attempt| believes && !stage.concerns(attempt)) {
         return match (is_inside, inside) {
             (true, 2..) => Joint::Harm,
             (true, _) => Joint::Open,

@@ -43,7 +43,7 @@ pub enum Transition {
 /// Compute the panel of a schedule's lock.
 pub fn lock_card(stage: &Stage, schedule: &str, now_us: u64) -> LockCard {
     let name = stage.lock_of(schedule);
-    let asked = stage.asks_a_store();
+    let asked = stage.shows_the_lock();
     let lock = stage.locks.get(&name).filter(|_| asked);
     let default = crate::stage::lock::Lock::default();
     let shown = lock.or_else(|| asked.then_some(&default));
@@ -75,7 +75,7 @@ pub fn lock_card(stage: &Stage, schedule: &str, now_us: u64) -> LockCard {
     };
     LockCard {
         source: match (asked, lock.and_then(|lock| lock.endpoint)) {
-            (false, _) => format!("{} asks no store", stage.setup.strategy),
+            (false, _) => stage.no_lock_note(),
             (true, None) => "never taken".to_owned(),
             (true, Some(endpoint)) => match &nodes {
                 Some((_, all, having)) if !having.is_empty() => format!("by {} of {all} nodes", having.len()),
@@ -115,7 +115,11 @@ fn was_taken(stage: &Stage, before: &PreviousHold) -> bool {
 fn nodes(stage: &Stage, lock: &str, token: Option<&Token>) -> Option<(u8, u8, Vec<String>)> {
     let LockAt::Keys { nodes: all @ 2.., quorum } = stage.strategy()?.lock_at else { return None };
     let Some(token) = token else { return Some((quorum, all, Vec::new())) };
-    let key = format!("{}{lock}", Param::KEY);
+    let key = stage
+        .setup
+        .profile(&stage.setup.strategy)
+        .and_then(|own| own.key_of(lock))
+        .unwrap_or_else(|| format!("{}{lock}", Param::KEY));
     let has = |node: &u8| {
         let keys = stage.tables.keys.get(&Endpoint::Redis(*node));
         keys.is_some_and(|keys| keys.iter().any(|(name, read)| name.ends_with(&key) && read.value == token.0))

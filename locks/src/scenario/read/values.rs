@@ -228,6 +228,7 @@ pub(crate) fn strategy_name(node: &Node, problems: &mut Problems) -> Option<Stra
         Ok(_) => Some(name),
         Err(unknown) => {
             let (what, names): (_, Vec<&str>) = match &unknown {
+                strategy::Unknown::OwnName => (unknown.to_string(), vec!["own/mine"]),
                 strategy::Unknown::Strategy { name } => {
                     (format!("no strategy is called {name:?}"), strategy::ALL.iter().map(|info| info.name).collect())
                 }

@@ -108,7 +108,7 @@ pub(super) fn read_change_reply(reply: &Reply) -> ChangeReply {
         Reply::Rows { affected: 0, .. } | Reply::Redis(Param::Int(0) | Param::Null) => ChangeReply::NotOwner,
         Reply::Rows { .. } | Reply::Redis(_) => ChangeReply::Applied,
         Reply::Busy | Reply::Refused { .. } | Reply::NotSent => ChangeReply::NotExecuted,
-        Reply::Unknown => ChangeReply::Unknown,
+        Reply::Unknown | Reply::Adapter { .. } => ChangeReply::Unknown,
     }
 }
 

@@ -251,7 +251,7 @@ impl PgClaim {
                 Reply::Rows { .. } | Reply::Busy => "busy",
                 Reply::Refused { .. } => return Some((Outcome::Skipped, "the store refused")),
                 Reply::NotSent => "not sent",
-                Reply::Unknown | Reply::Redis(_) => "no answer",
+                Reply::Unknown | Reply::Adapter { .. } | Reply::Redis(_) => "no answer",
             };
             return self.wait(attempt, now, why);
         };
@@ -308,7 +308,7 @@ impl PgClaim {
             }
             Reply::Refused { .. } => Some((Outcome::Skipped, "the store refused")),
             Reply::NotSent | Reply::Redis(_) => cancelled.or(Some((Outcome::Skipped, "not sent"))),
-            Reply::Unknown => {
+            Reply::Unknown | Reply::Adapter { .. } => {
                 out.push(Output::Discard { session: SESSION });
                 attempt.lease_end = sent.plus(self.settings.lease_ms);
                 let command = PendingCommand::InFlight(self.send(attempt, ClaimAction::Look, true, out));

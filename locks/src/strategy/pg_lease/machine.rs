@@ -80,7 +80,7 @@ impl LeaseStrategy for PgLeaseCommands {
             }),
             Reply::Refused { .. } => AcquireReply::NotGranted("the store refused"),
             Reply::NotSent => AcquireReply::NotSent,
-            Reply::Unknown | Reply::Redis(_) => AcquireReply::Unknown,
+            Reply::Unknown | Reply::Adapter { .. } | Reply::Redis(_) => AcquireReply::Unknown,
         }
     }
 

@@ -70,7 +70,7 @@ fn failure(reply: &Reply) -> Option<AttemptEnd> {
         Reply::Busy => Some((Outcome::Skipped, "busy")),
         Reply::Refused { .. } => Some((Outcome::Skipped, "the store refused")),
         Reply::NotSent => Some((Outcome::Skipped, "not sent")),
-        Reply::Unknown | Reply::Redis(_) => Some((Outcome::Skipped, "no answer")),
+        Reply::Unknown | Reply::Adapter { .. } | Reply::Redis(_) => Some((Outcome::Skipped, "no answer")),
     }
 }
 
@@ -219,7 +219,7 @@ impl PgRowLock {
                 Some((Outcome::Skipped, "unhandled error: the loop has ended"))
             }
             Reply::Busy => self.roll_back(attempt, None, "busy", out),
-            Reply::Unknown => failure(reply),
+            Reply::Unknown | Reply::Adapter { .. } => failure(reply),
             Reply::Refused { .. } | Reply::NotSent | Reply::Redis(_) => {
                 self.roll_back(attempt, failure(reply), "", out)
             }

@@ -45,6 +45,7 @@ impl Replica {
             ..Setup::default()
         };
         let hello = Control::Hello {
+            adapters: Box::default(),
             name: name.to_owned(),
             incarnation: 1,
             setup: Box::new(setup),

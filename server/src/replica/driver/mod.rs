@@ -76,6 +76,7 @@ pub(super) enum Message {
 }
 
 enum Store {
+    Adapter(session::adapter::AdapterSession),
     Postgres(session::Session<Postgres>),
     Redis(session::Session<Redis>),
 }

@@ -7,7 +7,7 @@ use locks::event::{EffectAnswer, Kind, Param, Reply, StoreCommand, WorkEnd};
 use locks::ids::{At, AttemptId, CommandId, Endpoint, Gate};
 use locks::machine::TaskState;
 use locks::setup::Handler;
-use locks::strategy::{Input, Op, Output, Session, Strategy};
+use locks::strategy::{Input, Language, Op, Output, Session, Strategy, own};
 use tokio::time::Instant;
 
 use super::{Driver, Message, Store, Waiting};
@@ -161,7 +161,7 @@ impl<S: Strategy> Driver<S> {
             Output::Discard { session } => match self.stores.get(&session) {
                 Some(Store::Postgres(store)) => store.discard(),
                 Some(Store::Redis(store)) => store.discard(),
-                None => {}
+                Some(Store::Adapter(_)) | None => {}
             },
             Output::Enter { attempt, not_after, .. } if has_passed(not_after) => {
                 self.inputs.push_back(Input::EnterRefused { attempt });
@@ -214,6 +214,8 @@ impl<S: Strategy> Driver<S> {
         };
         let keys = wire.params.iter().filter(|param| matches!(param, Param::Key(_))).count();
         let params: Vec<Param> = wire.params.into_iter().map(fill_in).collect();
+        let request = (wire.language == Language::Adapter).then(|| own::protocol::request(wire.text, &params));
+        let params = if request.is_some() { Vec::new() } else { params };
         self.has_sent = true;
         let sent_us = context.emit_buffered(Kind::Sent {
             attempt: attempt.clone(),
@@ -223,7 +225,7 @@ impl<S: Strategy> Driver<S> {
                 name: wire.name.to_owned(),
                 to,
                 session: format!("{}/{}", self.schedule, session.0),
-                text: wire.text.to_owned(),
+                text: request.clone().unwrap_or_else(|| wire.text.to_owned()),
                 params: params.clone(),
                 timeout_ms,
             },
@@ -245,6 +247,7 @@ impl<S: Strategy> Driver<S> {
                 let call = redis::Call { language: wire.language, text: wire.text, params, keys };
                 store.call(call, deadline, answered);
             }
+            Some(Store::Adapter(adapter)) => adapter.call(wire.name, request.unwrap_or_default(), answered),
             None => answered(Reply::NotSent),
         }
     }

@@ -83,6 +83,12 @@ impl Visitor for Spec {
                 settings: from_strategy.iter().map(|(name, value)| ((*name).to_owned(), value.clone())).collect(),
                 on_lost: Box::new(move || drop(lost.send(Message::SessionLost(session)))),
             };
+            if let Some(lock) = own.strategy.own().filter(|_| locks::strategy::own::is_session(&name)) {
+                let (adapter, first) = session::adapter::AdapterSession::start(context.clone(), lock.to_owned(), spec);
+                openings.push(Opening { first, limit: None });
+                stores.insert(session, Store::Adapter(adapter));
+                continue;
+            }
             if matches!(to, Endpoint::Redis(_)) {
                 let client = Redis::new(&context, to, &name, prepare, needs_all_keys).ok_or(Error::NoLink(to))?;
                 let (store, first) = Session::start(context.clone(), client, spec);

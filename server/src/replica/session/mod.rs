@@ -2,6 +2,7 @@
 //! connection was lost or discarded. It never repeats a call. If a call was sent but not answered, its result is
 //! unknown, and the caller decides what to do.
 
+pub(super) mod adapter;
 pub(super) mod bank;
 mod peer;
 pub(super) mod postgres;

@@ -140,6 +140,7 @@ impl Client for Redis {
                 return reply(conn.redis.send_packed_command(&command(text, &params)).await);
             }
             Language::Lua => true,
+            Language::Adapter => return Ok(Reply::NotSent),
             Language::LuaByHash => false,
         };
         // A script that was not preloaded gets an empty hash, so Redis replies with `NOSCRIPT`.

@@ -31,7 +31,12 @@ pub(super) async fn run(env: &Environment, advance: &Advance) -> Result<(), ActE
     let mut advancing = JoinSet::new();
     for name in &advance.replica {
         let (env, name, advance) = (env.clone(), name.clone(), advance.clone());
-        advancing.spawn(async move { advance_one(&env, &name, &advance).await });
+        advancing.spawn(async move {
+            tokio::select! {
+                done = advance_one(&env, &name, &advance) => done,
+                hang = crate::run::adapters::hang_of(&env, &name) => Err(hang),
+            }
+        });
     }
     while let Some(done) = advancing.join_next().await {
         done.map_err(ActError::lab)??;

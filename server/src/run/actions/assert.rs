@@ -34,7 +34,7 @@ pub(super) async fn run(env: &Environment, assert: &Assert) -> Result<(), ActErr
 
 /// Reads the lock of the most recently fired slot from the store. Returns the lock's name, state and holder.
 async fn latest_lock(env: &Environment) -> Result<(String, (LockState, Option<String>)), ActError> {
-    let lock = env.state_watch.look(|state| state.latest_lock.clone()).ok_or(ActError::NothingFired)?;
+    let lock = env.observed_lock()?;
     env.observer.read_now().await?;
     let found = env.state_watch.look(|state| {
         let lock = state.locks.get(&lock);

@@ -20,6 +20,13 @@ select case when table_name in ('audit', 'ledger') then 'truncate ' else 'delete
  where table_schema = 'public' and table_type = 'BASE TABLE' and table_name not in ('schedules', '_sqlx_migrations')
  order by table_name";
 
+const RECREATE_ADAPTER_SCHEMA: &str = "\
+do $$ begin
+    drop schema aegis_adapter cascade;
+    create schema aegis_adapter;
+    grant usage, create on schema aegis_adapter to aegis_adapter;
+end $$";
+
 pub(super) async fn run(env: &Environment) -> Result<(), ActError> {
     for name in env.replicas.names() {
         env.replicas.discard(&name).await?;
@@ -65,6 +72,7 @@ async fn empty_stores(env: &Environment) -> Result<(), ActError> {
         env.observer.execute(&statement).await?;
         outsider::note(env, Endpoint::Postgres, statement, "done");
     }
+    env.observer.execute(RECREATE_ADAPTER_SCHEMA).await?;
     env.bank.clear().await.map_err(ActError::lab)?;
     let nodes: BTreeSet<Endpoint> = (1..=Endpoint::REDIS_NODES).map(Endpoint::Redis).collect();
     for node in nodes {

@@ -19,6 +19,7 @@ pub(super) async fn run(env: &Environment, change: &SetupChange) -> Result<(), A
     let mut setup = env.state().setup.clone();
     setup.apply(change);
     check_together(&setup)?;
+    crate::run::adapters::check(&setup)?;
     check_observable(&env.arena, &setup)?;
     // Changing `every_s` rewrites the catalog in Postgres. If Postgres is down, fail before changing anything.
     if change.every_s.is_some() {

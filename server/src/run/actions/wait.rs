@@ -38,7 +38,7 @@ async fn wait_for_lock(env: &Environment, states: &[LockState], limit_ms: u64) -
         sleep(Duration::from_millis(leases.unwrap_or(setup.lease_ms).min(limit_ms))).await;
         return Ok(());
     }
-    let lock = env.state_watch.look(|state| state.latest_lock.clone()).ok_or(ActError::NothingFired)?;
+    let lock = env.observed_lock()?;
     // Refresh the lock state, because the previous step may have changed it.
     env.observer.read_now().await?;
     let limit = Duration::from_millis(limit_ms);

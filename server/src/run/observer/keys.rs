@@ -80,12 +80,14 @@ async fn read(
     known: &mut BTreeSet<String>,
 ) -> Result<(), LabError> {
     let before_us = clock::now_us();
-    let read = redis::pipe().get(key).pttl(key).query_async::<(Option<String>, i64)>(reading).await;
+    let read = redis::pipe().get(key).pttl(key).query_async::<(Option<Vec<u8>>, i64)>(reading).await;
     let after_us = clock::now_us();
     match read {
         Ok((value, pttl_ms)) => {
             // The key may have expired between `GET` and `PTTL`.
-            let value = value.filter(|_| pttl_ms != GONE);
+            let value = value
+                .filter(|_| pttl_ms != GONE)
+                .map(|bytes| crate::text::shortened(&String::from_utf8_lossy(&bytes), 1000));
             match value {
                 Some(_) => known.insert(key.to_owned()),
                 None => known.remove(key),

@@ -72,6 +72,8 @@ pub(super) struct ReadResult {
 }
 
 pub(super) struct Reader {
+    /// The current strategy, if it is an own lock. Such a lock names its keys itself.
+    pub(super) own_lock: Option<locks::strategy::own::Profile>,
     arena: Arc<Arena>,
     pool: PgPool,
     expired: Arc<Expired>,
@@ -86,6 +88,7 @@ pub(super) struct Reader {
 impl Reader {
     pub(super) fn new(arena: Arc<Arena>, pool: PgPool, expired: Arc<Expired>) -> Reader {
         Reader {
+            own_lock: None,
             arena,
             pool,
             expired,
@@ -143,7 +146,8 @@ impl Reader {
     }
 
     fn key_of(&self, lock: &str) -> String {
-        format!("{}{}{lock}", self.arena.key_prefix(), Param::KEY)
+        let own_key = self.own_lock.as_ref().and_then(|profile| profile.key_of(lock));
+        own_key.unwrap_or_else(|| format!("{}{}{lock}", self.arena.key_prefix(), Param::KEY))
     }
 
     fn take(&mut self, node: u8, known: &[LockName], began: Instant, values: Vec<(Option<String>, i64)>) {

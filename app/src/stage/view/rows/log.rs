@@ -85,6 +85,15 @@ fn describe(kind: &Kind) -> (&'static str, String) {
         }
         Kind::GateReached { attempt, gate, .. } => ("gate reached", format!("{attempt}: {gate}")),
         Kind::GatePassed { attempt, gate } => ("gate passed", format!("{attempt}: {gate}")),
+        Kind::AdapterTraffic { direction: locks::action::Direction::Request, text, .. } => {
+            ("adapter sent", text.clone())
+        }
+        Kind::AdapterTraffic { text, .. } => ("store replied", text.clone()),
+        Kind::AdapterOutput { text } => ("adapter wrote", text.clone()),
+        Kind::AdapterFailed { text, .. } => ("adapter failed", text.clone()),
+        Kind::Sent { command, .. } if locks::strategy::own::is_session(&command.session) => {
+            ("adapter asked", command.text.clone())
+        }
         Kind::Sent { command, .. } => ("command sent", format!("{} to {}", command.name, command.to)),
         Kind::Answered { name, reply, took_us, .. } => {
             let reply = result(&Answer::Store(reply.clone()));

@@ -4,7 +4,7 @@ use locks::event::{EffectAnswer, Param, Reply};
 
 use crate::stage::Stage;
 use crate::stage::view::words;
-use crate::stage::wire::{Answer, WireRow};
+use crate::stage::wire::{Answer, Route, WireRow};
 
 /// One row of the Wire tab: a request and its reply.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -37,7 +37,8 @@ pub struct WireLine {
 
 /// The latest `max` commands and effects, newest first.
 pub fn wire(stage: &Stage, schedule: Option<&str>, now_us: u64, max: usize) -> Vec<WireLine> {
-    let is_wanted = |row: &&WireRow| schedule.is_none_or(|schedule| schedule_of(row) == schedule);
+    let is_wanted =
+        |row: &&WireRow| schedule.is_none_or(|schedule| row.about.is_empty() || schedule_of(row) == schedule);
     stage.wire.rows.iter().rev().filter(is_wanted).take(max).map(|row| wire_line(stage, row, now_us)).collect()
 }
 
@@ -51,7 +52,7 @@ fn wire_line(stage: &Stage, row: &WireRow, now_us: u64) -> WireLine {
         seq: row.seq,
         at: words::seconds(row.at_us.saturating_sub(stage.origin_us)),
         replica: row.replica.clone(),
-        to: row.to.to_string(),
+        to: if row.route == Route::ReplicaToAdapter { "adapter".to_owned() } else { row.to.to_string() },
         text: row.text.clone(),
         params: params(&row.params),
         result: row.answer.as_ref().map_or_else(|| "unanswered".to_owned(), |(what, _)| result(what)),
@@ -99,6 +100,7 @@ pub fn result(what: &Answer) -> String {
         Answer::Store(Reply::Rows { row, .. }) => row.iter().map(param_words).collect::<Vec<_>>().join(", "),
         Answer::Store(Reply::Redis(Param::Null)) => "(nil)".to_owned(),
         Answer::Store(Reply::Redis(param)) => param_words(param),
+        Answer::Store(Reply::Adapter { line, .. }) => line.clone(),
         Answer::Store(Reply::Busy) => "busy".to_owned(),
         Answer::Store(Reply::Refused { code, message }) => format!("refused {code}: {message}"),
         Answer::Store(Reply::NotSent) => "not sent".to_owned(),

@@ -62,7 +62,7 @@ pub fn ground(stage: &Stage, scale: &Scale, lanes: &Lanes, window: (f64, f64)) -
         line(y - 0.5);
     }
     let middle = lanes.store + lanes.store_height / 2.0;
-    if stage.asks_a_store() {
+    if stage.shows_the_lock() {
         _ = write!(svg, r#"<path d="M{left:.0} {middle:.1}H{right:.0}" class="lk-free"/>"#);
     }
     svg

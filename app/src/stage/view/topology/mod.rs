@@ -42,9 +42,7 @@ pub fn is_used(stage: &Stage, endpoint: Endpoint) -> bool {
         // The audit is always in Postgres.
         Endpoint::Postgres => true,
         Endpoint::Bank => setup.sink == SinkName::Bank,
-        Endpoint::Redis(_) => {
-            names.filter_map(|name| locks::strategy::info(&name.strategy)).any(|info| info.uses.contains(&endpoint))
-        }
+        Endpoint::Redis(_) => names.filter_map(|name| setup.info(name)).any(|info| info.uses.contains(&endpoint)),
         Endpoint::RedisReplica(node) => is_used(stage, Endpoint::Redis(node)),
     }
 }

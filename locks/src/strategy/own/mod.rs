@@ -1,0 +1,111 @@
+//! `own/NAME`: a user's lock, which runs in a separate program called its adapter. `docs/own-lock.md` describes the
+//! protocol. The strategy is not in the registry, because it exists only if the command line names an adapter.
+
+use borsh::{BorshDeserialize, BorshSerialize};
+use serde::{Deserialize, Serialize};
+
+use super::{Epochs, Info, LockAt, LockScope, epochs, redlock};
+use crate::ids::Endpoint;
+
+#[cfg(feature = "strategies")]
+mod machine;
+pub mod protocol;
+#[cfg(all(test, feature = "strategies"))]
+mod tests;
+
+#[cfg(feature = "strategies")]
+pub use machine::OwnLock;
+
+/// The name of the session whose commands go to the adapter instead of a store.
+pub const SESSION: &str = "adapter";
+
+/// Whether a session's name in the log, such as `mail/adapter`, is that of an adapter.
+pub fn is_session(name: &str) -> bool {
+    name.rsplit('/').next() == Some(SESSION)
+}
+
+/// A lock's name becomes part of URLs and file names.
+pub fn is_valid_name(name: &str) -> bool {
+    (1..=30).contains(&name.len()) && name.chars().all(|c| matches!(c, 'a'..='z' | '0'..='9' | '-' | '_'))
+}
+
+/// What the protocol check found out about an adapter. Runs store this in their log, but never the command.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
+pub struct Profile {
+    /// The adapter's own description, such as `redis-py 8.2.1`.
+    pub title: String,
+    /// The stores that the adapter uses. The first one keeps the lock.
+    pub uses: Vec<Endpoint>,
+    /// The lock's Redis key, with the placeholder `{lock}`. `None` if the lab cannot read the lock.
+    pub key: Option<String>,
+    pub has_lease: bool,
+    /// Whether grants come with `valid_until_ms`.
+    pub has_deadline: bool,
+    pub has_fence: bool,
+}
+
+impl Profile {
+    pub fn info(&self) -> Info {
+        let (uses, keys): (&[Endpoint], _) = match self.uses.first() {
+            Some(Endpoint::Redis(_)) if self.uses.contains(&Endpoint::Redis(2)) => {
+                (redlock::INFO.uses, redlock::INFO.lock_at)
+            }
+            Some(Endpoint::Redis(_)) => (&[Endpoint::Redis(1)], LockAt::Keys { nodes: 1, quorum: 1 }),
+            _ => (&[Endpoint::Postgres], LockAt::Hidden),
+        };
+        Info {
+            uses,
+            lock_at: if self.key.is_some() { keys } else { LockAt::Hidden },
+            has_lease: self.has_lease,
+            epochs: if self.has_fence { Epochs::Minted } else { Epochs::None },
+            ..INFO
+        }
+    }
+
+    pub fn key_of(&self, lock: &str) -> Option<String> {
+        Some(self.key.as_ref()?.replace("{lock}", lock))
+    }
+}
+
+/// What all own locks have in common. [`Profile::info`] describes a particular one.
+pub const INFO: Info = Info {
+    name: "own",
+    text: "Your own lock. Each replica asks your adapter program to acquire, renew and release it.",
+    mutants: &[],
+    scope: LockScope::Schedule,
+    has_lease: false,
+    epochs: Epochs::None,
+    lock_at: LockAt::Hidden,
+    uses: &[],
+    transitions: &[
+        ("idle", "slot due", "acquiring"),
+        ("acquiring", "granted, and a guard needs the fence", "publishing"),
+        ("acquiring", "granted", "entering"),
+        ("acquiring", "granted after cancellation", "releasing"),
+        ("acquiring", "refused, or an error", "idle"),
+        ("publishing", "fence published", "entering"),
+        ("publishing", "not published, or cancelled", "releasing"),
+        ("entering", "entered", "working"),
+        ("entering", "entered after the lock was lost", "stopping"),
+        ("entering", "grant expired, or cancelled", "releasing"),
+        ("working", "work done", "effecting"),
+        ("working", "lock lost, or cancelled", "stopping"),
+        ("working", "handler failed", "leaving"),
+        ("stopping", "handler stopped", "leaving"),
+        ("effecting", "effect sent", "effect sent"),
+        ("effecting", "lock lost, or cancelled", "leaving"),
+        ("effect sent", "answered, or lock lost", "leaving"),
+        ("leaving", "left", "releasing"),
+        ("releasing", "release answered", "idle"),
+        ("releasing", "the effect is still unanswered", "settling"),
+        ("settling", "effect answered", "idle"),
+    ],
+    commands: &[
+        ("acquire", protocol::ACQUIRE),
+        ("renew", protocol::RENEW),
+        ("release", protocol::RELEASE),
+        ("publish", epochs::PUBLISH),
+    ],
+    expected: "",
+    about: "",
+};

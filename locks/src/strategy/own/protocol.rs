@@ -1,0 +1,99 @@
+//! The JSON lines that a replica exchanges with an adapter.
+
+use serde_json::{Value, json};
+
+use crate::event::Param;
+
+pub const ACQUIRE: &str = r#"{"op":"acquire","lock":$1,"lease_ms":$2,"wait_ms":$3,"renew":$4}"#;
+pub const RENEW: &str = r#"{"op":"renew","lock":$1,"lease_ms":$2}"#;
+pub const RELEASE: &str = r#"{"op":"release","lock":$1}"#;
+
+/// The year 2001 in milliseconds. A smaller `valid_until_ms` is probably a duration, or a time in seconds.
+const EARLIEST_TIME_MS: u64 = 1_000_000_000_000;
+
+/// Replaces the placeholders of a request, in order, with JSON values.
+pub fn request(template: &str, params: &[Param]) -> String {
+    let mut parts = template.split('$');
+    let mut line = parts.next().unwrap_or_default().to_owned();
+    for (part, param) in parts.zip(params) {
+        let value = match param {
+            Param::Text(text) => json!(text),
+            Param::Int(number) => json!(number),
+            Param::Bool(flag) => json!(flag),
+            _ => Value::Null,
+        };
+        line += &format!("{value}{}", &part[1..]);
+    }
+    line
+}
+
+/// An adapter's answer to any request.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Answer {
+    /// The value of `ok`, `granted`, `held` or `released`. `None` after an error, or if the adapter does not know.
+    pub success: Option<bool>,
+    pub is_error: bool,
+    pub is_unsupported: bool,
+    pub valid_until_ms: Option<u64>,
+    pub fence: Option<u64>,
+    /// The lease that the library really asked for, if the adapter reports one.
+    pub lease_ms: Option<u64>,
+    pub never_expires: bool,
+    /// Whether the library renews the lock by itself.
+    pub renews: bool,
+}
+
+impl Answer {
+    /// Parses the answer to the request `op`. The error describes the expected line.
+    pub fn parse(op: &str, line: &str) -> Result<Answer, String> {
+        let value: Value = serde_json::from_str(line).unwrap_or_default();
+        let (field, expected) = expected(op);
+        // Accept fractions, because many languages compute times as floating-point numbers.
+        let number = |name: &str| match &value[name] {
+            Value::Null => Ok(None),
+            found => found
+                .as_u64()
+                .or(found.as_f64().filter(|number| *number >= 0.0).map(|number| number as u64))
+                .filter(|number| i64::try_from(*number).is_ok())
+                .map(Some)
+                .ok_or_else(|| format!("\"{name}\" as a positive number below 2^63, without quotes")),
+        };
+        let is_error = !value["error"].is_null() && value["error"] != "";
+        let is_unsupported = op == "renew" && value["unsupported"] == true;
+        let success = match value.get(field) {
+            _ if is_error || is_unsupported => return Ok(Answer { is_error, is_unsupported, ..Answer::default() }),
+            Some(Value::Bool(true)) => Some(true),
+            Some(Value::Bool(false)) => return Ok(Answer { success: Some(false), ..Answer::default() }),
+            Some(Value::Null) if op == "release" => None,
+            _ => return Err(expected.to_owned()),
+        };
+        let valid_until_ms = number("valid_until_ms")?;
+        if valid_until_ms.is_some_and(|ms| !(EARLIEST_TIME_MS..10 * EARLIEST_TIME_MS).contains(&ms)) {
+            return Err("\"valid_until_ms\" as a time in milliseconds since 1970, not a duration".to_owned());
+        }
+        Ok(Answer {
+            success,
+            valid_until_ms,
+            fence: number("fence")?,
+            lease_ms: number("lease_ms")?,
+            never_expires: value.get("lease_ms") == Some(&Value::Null),
+            renews: value["renews"] == true,
+            ..Answer::default()
+        })
+    }
+}
+
+/// Returns the field that answers the request `op`, and examples of valid answers.
+pub fn expected(op: &str) -> (&'static str, &'static str) {
+    match op {
+        "hello" => ("ok", r#"{"ok":true,"lock":"my lock","uses":["redis-1"]}"#),
+        "acquire" => ("granted", r#"{"granted":true} or {"granted":false}"#),
+        "renew" => ("held", r#"{"held":true}, {"held":false} or {"unsupported":true}"#),
+        _ => ("released", r#"{"released":true}, {"released":false} or {"released":null}"#),
+    }
+}
+
+/// Whether `line` reports success or failure of the request `op`. `None` if it reports neither.
+pub fn success(op: &str, line: &str) -> Option<bool> {
+    Answer::parse(op, line).ok()?.success
+}

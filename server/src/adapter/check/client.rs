@@ -1,0 +1,98 @@
+//! One adapter process in the protocol check. Remembers the latest exchange, to show it with a mistake.
+
+use std::time::Duration;
+
+use locks::event::Param;
+use locks::strategy::own::protocol::{self, Answer, expected};
+use tokio::time::timeout;
+
+use crate::adapter::{Adapter, Failure, Message};
+use crate::protocol::adapter::{Addresses, Program};
+use crate::text::shortened;
+
+pub(super) const LOCK: &str = "settle-invoices";
+/// How long an answer may take, in addition to `wait_ms`.
+const ANSWER_LIMIT: Duration = Duration::from_secs(5);
+/// The additional time for starting the program, in milliseconds.
+const START_MS: u64 = 10_000;
+
+pub(super) struct Client {
+    pub(super) adapter: Adapter,
+    sent: String,
+    pub(super) received: String,
+    /// Other lines that the adapter wrote since the latest request.
+    output: Vec<String>,
+}
+
+impl Client {
+    pub(super) async fn start(name: &str, program: &Program, addresses: &Addresses) -> Result<Client, String> {
+        let adapter = Adapter::start(program).map_err(|failure| format!("The adapter {failure}."))?;
+        let mut client = Client { adapter, sent: String::new(), received: String::new(), output: Vec::new() };
+        match client.ask("hello", addresses.hello(name, name), START_MS).await?.success {
+            Some(true) => Ok(client),
+            _ => Err(client.mistake("The adapter did not accept hello.", expected("hello").1)),
+        }
+    }
+
+    pub(super) async fn acquire(&mut self, lease_ms: u64, wait_ms: u64) -> Result<Answer, String> {
+        let params = [lock(), int(lease_ms), int(wait_ms), Param::Bool(false)];
+        self.ask("acquire", protocol::request(protocol::ACQUIRE, &params), wait_ms).await
+    }
+
+    pub(super) async fn renew(&mut self, lease_ms: u64) -> Result<Answer, String> {
+        self.ask("renew", protocol::request(protocol::RENEW, &[lock(), int(lease_ms)]), 0).await
+    }
+
+    pub(super) async fn release(&mut self) -> Result<Answer, String> {
+        self.ask("release", protocol::request(protocol::RELEASE, &[lock()]), 0).await
+    }
+
+    async fn ask(&mut self, op: &'static str, request: String, wait_ms: u64) -> Result<Answer, String> {
+        self.adapter.send(op, &request).await;
+        (self.sent, self.received, self.output) = (request, "no answer".to_owned(), Vec::new());
+        let limit = ANSWER_LIMIT + Duration::from_millis(wait_ms);
+        let text = match timeout(limit, self.answer()).await {
+            Ok(Ok(answer)) => return Ok(answer),
+            Ok(Err(Failure::WrongAnswer { line, expected, .. })) => {
+                self.received = line;
+                let text = "The adapter gave a wrong answer, or answered out of turn. Write one JSON line per request, \
+                            and write logs to standard error.";
+                return Err(self.mistake(text, &expected));
+            }
+            Ok(Err(failure)) => format!("The adapter {failure}"),
+            Err(_) => format!(
+                "The adapter hangs: it did not answer {op} within {limit:?}. Write each answer as one line of JSON, and flush the output."
+            ),
+        };
+        Err(self.mistake(&text, expected(op).1))
+    }
+
+    async fn answer(&mut self) -> Result<Answer, Failure> {
+        loop {
+            match self.adapter.receive().await? {
+                Message::Answer { line, answer } => {
+                    self.received = line;
+                    return Ok(answer);
+                }
+                Message::Output(line) => self.output.push(line),
+                Message::Lost => {}
+            }
+        }
+    }
+
+    pub(super) fn mistake(&self, text: &str, expected: &str) -> String {
+        let (sent, received) = (&self.sent, shortened(&self.received, 500));
+        let mut output = self.output.clone();
+        output.dedup();
+        let output: String = output.iter().map(|line| format!("\n    output:   {line}")).collect();
+        format!("{text}\n    sent:     {sent}\n    received: {received}\n    expected: {expected}{output}")
+    }
+}
+
+fn lock() -> Param {
+    Param::Text(LOCK.to_owned())
+}
+
+fn int(ms: u64) -> Param {
+    Param::Int(ms.cast_signed())
+}

@@ -1,0 +1,194 @@
+//! The protocol check: takes two processes of an adapter through all requests, without faults. It runs as the hidden
+//! command `aegis adapter-check` under the warden, which kills whatever the adapter leaves behind.
+
+mod client;
+
+use std::process::ExitCode;
+use std::time::{Duration, Instant};
+
+use locks::ids::Endpoint;
+use locks::strategy::own::Profile;
+use locks::strategy::own::protocol::{Answer, expected};
+use nix::sys::signal::Signal;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use self::client::{Client, LOCK};
+use crate::output;
+use crate::protocol::adapter::{Addresses, Program};
+use crate::text::shortened;
+use crate::warden::processes;
+
+/// A lease that outlasts the check.
+const LONG_MS: u64 = 30_000;
+const SHORT_MS: u64 = 1000;
+const GRANTED: &str = r#"{"granted":true}"#;
+const REFUSED: &str = r#"{"granted":false}"#;
+
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Report {
+    pub profile: Profile,
+    pub passed: Vec<String>,
+    /// Mistakes that do not prevent a measurement.
+    pub problems: Vec<String>,
+    /// The mistake that ended the check. The lab cannot run such an adapter.
+    pub failure: Option<String>,
+}
+
+/// Reads one JSON line with the program, the adapter's addresses and the check's own addresses. Prints the [`Report`].
+pub fn main() -> ExitCode {
+    let run = || -> std::io::Result<String> {
+        let mut line = String::new();
+        std::io::stdin().read_line(&mut line)?;
+        let (program, addresses, for_reading) = serde_json::from_str(&line)?;
+        let mut report = Report::default();
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+        report.failure = runtime.block_on(report.check(&program, &addresses, &for_reading)).err();
+        Ok(serde_json::to_string(&report)?)
+    };
+    run().map(output::line).map_err(output::error).map_or(ExitCode::FAILURE, |()| ExitCode::SUCCESS)
+}
+
+impl Report {
+    async fn check(&mut self, program: &Program, addresses: &Addresses, for_reading: &Addresses) -> Result<(), String> {
+        let mut a = Client::start("A", program, addresses).await?;
+        self.profile = profile(&a)?;
+        let mut b = Client::start("B", program, addresses).await?;
+        self.passed.push(format!("hello: {}", self.profile.title));
+
+        let first = a.acquire(LONG_MS, 0).await?;
+        if first.success != Some(true) {
+            return Err(a.mistake("A did not get the lock, although it was free.", GRANTED));
+        }
+        self.passed.push("A acquires the free lock".to_owned());
+        self.profile.has_lease = !first.never_expires;
+        self.profile.has_deadline = first.valid_until_ms.is_some();
+        self.profile.has_fence = first.fence.is_some();
+        let first_token = self.stored_token(for_reading).await;
+        self.check_busy(&mut b).await?;
+
+        let renewed = a.renew(LONG_MS).await?;
+        let mistake = a.mistake("A could not renew its own lock.", r#"{"held":true} or {"unsupported":true}"#);
+        self.expect(renewed.success == Some(true) || renewed.is_unsupported, "A answers renew", mistake);
+        let released = a.release().await?;
+        let mistake = a.mistake("A could not release its own lock.", r#"{"released":true}"#);
+        self.expect(released.success != Some(false) && !released.is_error, "A releases the lock", mistake);
+
+        let second = b.acquire(LONG_MS, 0).await?;
+        if second.success != Some(true) {
+            return Err(b.mistake("B did not get the lock after A had released it.", GRANTED));
+        }
+        self.passed.push("B acquires the released lock".to_owned());
+        if let Some(fence) = first.fence {
+            let mistake =
+                b.mistake("The fence did not grow with the second grant.", &format!("a \"fence\" above {fence}"));
+            self.expect(second.fence > first.fence, "the fence grows", mistake);
+        }
+        // If the key has the same value for every holder, it does not tell who holds the lock.
+        if self.stored_token(for_reading).await == first_token {
+            self.profile.key = None;
+        }
+        b.release().await?;
+        self.check_expiry(&mut a, &mut b, &second).await?;
+        self.check_exit(a, b).await;
+        Ok(())
+    }
+
+    fn expect(&mut self, holds: bool, passed: &str, mistake: String) {
+        if holds { self.passed.push(passed.to_owned()) } else { self.problems.push(mistake) }
+    }
+
+    /// Reads the key that the adapter named. If it has no text, reports that and stops using the key.
+    async fn stored_token(&mut self, addresses: &Addresses) -> Option<String> {
+        let key = self.profile.key_of(LOCK)?;
+        let mut token = None;
+        // A quorum lock may answer before its command has reached every node.
+        for node in 1..=Endpoint::REDIS_NODES {
+            let mut connection =
+                redis::Client::open(addresses.redis_url(node)).ok()?.get_multiplexed_async_connection().await.ok()?;
+            token = token.or(redis::cmd("GET").arg(&key).query_async::<String>(&mut connection).await.ok());
+        }
+        if token.is_none() {
+            self.profile.key = None;
+            self.problems.push(format!("The lock is held, but the Redis key {key:?} has no text value. Correct or remove \"keys\" in the answer to hello."));
+        }
+        token
+    }
+
+    async fn check_busy(&mut self, b: &mut Client) -> Result<(), String> {
+        let granted = b.acquire(LONG_MS, 0).await?.success;
+        let mistake = b.mistake("B was not refused while A held the lock.", REFUSED);
+        self.expect(granted == Some(false), "B is refused while A holds the lock", mistake);
+        if granted == Some(true) {
+            return b.release().await.map(drop);
+        }
+        let began = Instant::now();
+        if b.acquire(LONG_MS, SHORT_MS).await?.success == Some(true) {
+            self.problems.push(b.mistake("B got the lock by waiting, although A still held it.", REFUSED));
+            return b.release().await.map(drop);
+        }
+        if began.elapsed() < Duration::from_millis(SHORT_MS / 3) {
+            return Err(b.mistake(
+                "B gave up at once. Keep trying until wait_ms has passed.",
+                &format!("{REFUSED} after about {SHORT_MS} ms"),
+            ));
+        }
+        self.passed.push("B keeps trying for wait_ms".to_owned());
+        Ok(())
+    }
+
+    async fn check_expiry(&mut self, a: &mut Client, b: &mut Client, earlier: &Answer) -> Result<(), String> {
+        if earlier.never_expires || earlier.renews {
+            return Ok(());
+        }
+        let short = a.acquire(SHORT_MS, 0).await?;
+        if short.success != Some(true) {
+            return Err(a.mistake("A did not get the free lock a second time.", GRANTED));
+        }
+        if short.lease_ms > Some(2 * SHORT_MS) {
+            // The library has no leases that are short enough to wait for.
+            return a.release().await.map(drop);
+        }
+        let has_expired = b.acquire(LONG_MS, 4 * SHORT_MS).await?.success == Some(true);
+        let text =
+            "A's lease of one second did not expire. If the lock has no lease, add \"lease_ms\":null to a grant.";
+        self.expect(has_expired, "B takes over an expired lease", b.mistake(text, GRANTED));
+        a.release().await?;
+        if has_expired {
+            let is_kept = a.acquire(LONG_MS, 0).await?.success != Some(true);
+            let text = "A's late release freed B's lock. Release only if the store still has your own token.";
+            self.expect(is_kept, "A's late release leaves B's lock alone", a.mistake(text, REFUSED));
+            b.release().await?;
+        }
+        Ok(())
+    }
+
+    async fn check_exit(&mut self, a: Client, b: Client) {
+        let (signal, _) = tokio::join!(a.adapter.close(), b.adapter.close());
+        let ignores = if signal == Some(Signal::SIGKILL) { ", and it ignores SIGTERM" } else { "" };
+        let mistake = format!("The adapter does not exit at the end of its input{ignores}. The lab kills it.");
+        self.expect(signal.is_none(), "the adapter exits at the end of its input", mistake);
+        let is_alive = |pid: &u32| processes::stat(*pid).is_some_and(|stat| stat.state != 'Z');
+        if processes::descendants_of(std::process::id()).iter().any(is_alive) {
+            self.problems.push("The adapter leaves child processes behind. The lab kills them.".to_owned());
+        }
+    }
+}
+
+/// Reads the client's answer to `hello`.
+fn profile(client: &Client) -> Result<Profile, String> {
+    let hello: Value = serde_json::from_str(&client.received).unwrap_or_default();
+    let uses: Vec<Endpoint> = serde_json::from_value(hello["uses"].clone()).unwrap_or_default();
+    let nodes: Vec<u8> = (1..=Endpoint::REDIS_NODES).filter(|node| uses.contains(&Endpoint::Redis(*node))).collect();
+    let is_supported = match uses.first() {
+        Some(Endpoint::Redis(_)) => nodes == [1] || nodes.len() == usize::from(Endpoint::REDIS_NODES),
+        store => store == Some(&Endpoint::Postgres),
+    };
+    if !is_supported {
+        let text = "\"uses\" must list the lock's store: \"postgres\", \"redis-1\", or \"redis-1\" to \"redis-5\".";
+        return Err(client.mistake(text, expected("hello").1));
+    }
+    let title = shortened(hello["lock"].as_str().unwrap_or("unnamed lock"), 80);
+    let key = hello["keys"][0].as_str().filter(|_| !nodes.is_empty()).map(|key| shortened(key, 200));
+    Ok(Profile { title, uses, key, ..Profile::default() })
+}

@@ -1,0 +1,42 @@
+//! Splits a pipe into lines. Unlike `BufReader::lines`, this accepts any bytes and exposes an unfinished line.
+
+use tokio::io::{AsyncRead, AsyncReadExt};
+use tokio_util::bytes::BytesMut;
+
+pub(super) struct Lines<R> {
+    pipe: R,
+    buffer: BytesMut,
+    /// The length of the buffer's prefix that is known to have no newline.
+    searched: usize,
+    pub(super) bytes_read: usize,
+    pub(super) is_closed: bool,
+}
+
+impl<R: AsyncRead + Unpin> Lines<R> {
+    pub(super) fn new(pipe: R) -> Lines<R> {
+        Lines { pipe, buffer: BytesMut::new(), searched: 0, bytes_read: 0, is_closed: false }
+    }
+
+    pub(super) async fn read(&mut self) {
+        self.buffer.reserve(8192);
+        let count = self.pipe.read_buf(&mut self.buffer).await.unwrap_or(0);
+        self.bytes_read += count;
+        self.is_closed = count == 0;
+    }
+
+    pub(super) fn next_line(&mut self) -> Option<String> {
+        let from = std::mem::replace(&mut self.searched, self.buffer.len());
+        let end = from + self.buffer[from..].iter().position(|byte| *byte == b'\n')?;
+        self.searched = 0;
+        Some(
+            String::from_utf8_lossy(&self.buffer.split_to(end + 1))
+                .trim_start_matches('\u{feff}')
+                .trim_end()
+                .to_owned(),
+        )
+    }
+
+    pub(super) fn unfinished(&self) -> &[u8] {
+        &self.buffer
+    }
+}

@@ -1,0 +1,179 @@
+//! Runs the adapter of an own lock as a child process, and exchanges JSON lines with it. An adapter is a user's
+//! unfinished program, so nothing that it writes or omits may harm the caller.
+
+pub mod check;
+mod lines;
+
+use std::process::Stdio;
+use std::time::Duration;
+
+use locks::strategy::own::protocol::Answer;
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
+use serde_json::{Map, Value};
+use tokio::io::AsyncWriteExt;
+use tokio::process::{Child, ChildStderr, ChildStdin, ChildStdout, Command};
+use tokio::time::{sleep, timeout};
+
+use self::lines::Lines;
+use crate::protocol::adapter::Program;
+use crate::text::shortened;
+use crate::warden::processes;
+
+/// The most bytes that an adapter may write between two requests.
+const MAX_OUTPUT: usize = 1 << 20;
+/// The most lines of other output that are logged per request.
+const MAX_LOGGED_LINES: usize = 30;
+/// The longest answer, in bytes. Answers are written to the event log.
+const MAX_ANSWER: usize = 16 << 10;
+/// An unfinished line is an error after this many ticks. Unlike a deadline, ticks stop while the replica is paused.
+const HALF_LINE_TICKS: u32 = 20;
+const TICK: Duration = Duration::from_millis(100);
+/// How long an adapter may take to exit.
+const EXIT_LIMIT: Duration = Duration::from_secs(3);
+
+/// How an adapter broke the protocol. Each message continues the sentence "The adapter ...".
+#[derive(Debug, thiserror::Error)]
+pub enum Failure {
+    #[error("cannot be started: {0}: {1}")]
+    Start(String, std::io::Error),
+    #[error("exited by itself ({0})")]
+    Exited(std::process::ExitStatus),
+    #[error("closed its standard output")]
+    Closed,
+    #[error("floods its output: it wrote more than 1 MB for one request, or an answer of more than 16 kB")]
+    Flood,
+    #[error("wrote half a line, without a newline: {0}")]
+    HalfLine(String),
+    #[error("answered out of turn, when no request was open: {0}")]
+    OutOfTurn(String),
+    #[error("gave a wrong answer to {op}, or answered out of turn: {line} (expected {expected})")]
+    WrongAnswer { op: &'static str, line: String, expected: String },
+}
+
+pub enum Message {
+    Answer {
+        line: String,
+        answer: Answer,
+    },
+    /// The library has noticed that the lock is lost.
+    Lost,
+    /// A line that is not part of the protocol.
+    Output(String),
+}
+
+pub struct Adapter {
+    child: Child,
+    stdin: ChildStdin,
+    stdout: Lines<ChildStdout>,
+    stderr: Lines<ChildStderr>,
+    /// The request that has no answer yet.
+    open_request: Option<&'static str>,
+    /// Lines of other output since the latest request.
+    output_lines: usize,
+}
+
+impl Adapter {
+    pub fn start(program: &Program) -> Result<Adapter, Failure> {
+        let failed = |error| Failure::Start(program.command.clone(), error);
+        // Adopt the adapter's orphans, so that they are paused and killed together with this process.
+        processes::become_subreaper().map_err(failed)?;
+        let mut command = Command::new(&program.command);
+        command.args(&program.args).current_dir(&program.folder).env_clear().envs(program.env.iter().cloned());
+        let mut child =
+            command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().map_err(failed)?;
+        let (Some(stdin), Some(stdout), Some(stderr)) = (child.stdin.take(), child.stdout.take(), child.stderr.take())
+        else {
+            return Err(Failure::Closed);
+        };
+        Ok(Adapter {
+            child,
+            stdin,
+            stdout: Lines::new(stdout),
+            stderr: Lines::new(stderr),
+            open_request: None,
+            output_lines: 0,
+        })
+    }
+
+    pub async fn send(&mut self, op: &'static str, line: &str) {
+        (self.open_request, self.output_lines) = (Some(op), 0);
+        (self.stdout.bytes_read, self.stderr.bytes_read) = (0, 0);
+        // If the adapter is gone, `receive` reports that with its exit status.
+        _ = self.stdin.write_all(format!("{line}\n").as_bytes()).await;
+    }
+
+    /// Waits for the adapter's next line, without a time limit. Cancel-safe.
+    pub async fn receive(&mut self) -> Result<Message, Failure> {
+        let mut ticks = 0;
+        loop {
+            if self.stdout.bytes_read + self.stderr.bytes_read > MAX_OUTPUT {
+                return Err(Failure::Flood);
+            }
+            let output = match self.stdout.next_line() {
+                Some(line) => match serde_json::from_str::<Map<String, Value>>(&line) {
+                    Ok(object) if object.get("lost") == Some(&Value::Bool(true)) => return Ok(Message::Lost),
+                    Ok(_) => return self.answer(line),
+                    Err(_) => Some(line),
+                },
+                None => self.stderr.next_line(),
+            };
+            if let Some(line) = output {
+                self.output_lines += 1;
+                if self.output_lines <= MAX_LOGGED_LINES {
+                    return Ok(Message::Output(shortened(&line, 300)));
+                }
+                continue;
+            }
+            let has_half_line = self.stdout.unfinished().starts_with(b"{");
+            let is_stuck = has_half_line || self.stdout.is_closed;
+            tokio::select! {
+                biased;
+                () = self.stderr.read(), if !self.stderr.is_closed => {}
+                () = self.stdout.read(), if !self.stdout.is_closed => {}
+                status = self.child.wait() => return Err(status.map_or(Failure::Closed, Failure::Exited)),
+                () = sleep(TICK), if is_stuck => ticks += 1,
+            }
+            if ticks == HALF_LINE_TICKS {
+                let text = shortened(&String::from_utf8_lossy(self.stdout.unfinished()), 300);
+                return Err(if has_half_line { Failure::HalfLine(text) } else { Failure::Closed });
+            }
+        }
+    }
+
+    fn answer(&mut self, line: String) -> Result<Message, Failure> {
+        let op = self.open_request.take().ok_or_else(|| Failure::OutOfTurn(shortened(&line, 300)))?;
+        match Answer::parse(op, &line) {
+            _ if line.len() > MAX_ANSWER => Err(Failure::Flood),
+            Ok(answer) => Ok(Message::Answer { line, answer }),
+            Err(expected) => Err(Failure::WrongAnswer { op, line: shortened(&line, 300), expected }),
+        }
+    }
+
+    /// The adapter's descendants, each with its start time, which tells it from a later process with the same pid.
+    pub fn descendants(&self) -> Vec<(u32, u64)> {
+        let pids = self.child.id().map(processes::descendants_of).unwrap_or_default();
+        pids.into_iter().filter_map(|pid| Some((pid, processes::started(pid)?))).collect()
+    }
+
+    /// Closes the adapter's input, and makes sure that it exits. Returns the signal that was needed, if any.
+    pub async fn close(mut self) -> Option<Signal> {
+        drop(self.stdin);
+        let mut needed = None;
+        for signal in [Signal::SIGTERM, Signal::SIGKILL] {
+            if timeout(EXIT_LIMIT, self.child.wait()).await.is_ok() {
+                return needed;
+            }
+            needed = Some(signal);
+            _ = kill(Pid::from_raw(self.child.id()?.cast_signed()), signal);
+        }
+        _ = self.child.wait().await;
+        needed
+    }
+}
+
+pub fn kill_all(pids: impl IntoIterator<Item = u32>) {
+    for pid in pids {
+        _ = kill(Pid::from_raw(pid.cast_signed()), Signal::SIGKILL);
+    }
+}

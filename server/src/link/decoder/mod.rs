@@ -1,0 +1,144 @@
+//! Reads the traffic between an adapter and a store, for the event log and for `hold` faults.
+//!
+//! Many libraries connect inside `acquire`. A `hold` that stopped the handshake would never reach the lock's command.
+//! So on an adapter's connections, a `hold` only stops requests that may write, and their replies.
+
+mod postgres;
+mod redis;
+#[cfg(test)]
+mod tests;
+
+use locks::action::Direction;
+use locks::ids::Endpoint;
+
+use crate::text::shortened;
+
+/// The decoder gives up on a connection if one message is longer than this.
+const MAX_MESSAGE: usize = 256 << 10;
+
+/// A request or a reply as text.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Decoded {
+    /// Counts the connection's requests. A reply has the number of its request.
+    pub nth: u64,
+    pub text: String,
+    /// Whether this is the request at which a `hold` fault stops the connection.
+    pub is_held: bool,
+}
+
+#[derive(Clone, Copy, Debug)]
+enum Unreadable {
+    Incomplete,
+    Invalid,
+}
+
+/// The unread part of a buffer.
+struct Cursor<'a>(&'a [u8]);
+
+impl<'a> Cursor<'a> {
+    fn bytes(&mut self, count: usize) -> Result<&'a [u8], Unreadable> {
+        self.0.split_off(..count).ok_or(Unreadable::Incomplete)
+    }
+
+    /// Reads a big-endian signed integer of `size` bytes.
+    fn int(&mut self, size: usize) -> Result<i64, Unreadable> {
+        let bytes = self.bytes(size)?;
+        Ok(bytes.iter().skip(1).fold(i64::from(bytes[0].cast_signed()), |sum, byte| sum << 8 | i64::from(*byte)))
+    }
+
+    /// Reads text up to the byte `end`, and skips that byte.
+    fn until(&mut self, end: u8) -> Result<String, Unreadable> {
+        let length = self.0.iter().position(|byte| *byte == end).ok_or(Unreadable::Incomplete)?;
+        Ok(String::from_utf8_lossy(&self.bytes(length + 1)?[..length]).trim().to_owned())
+    }
+}
+
+struct Request {
+    text: String,
+    may_write: bool,
+}
+
+/// Each method reads one protocol message. It returns `None` if more messages belong to the same request or reply.
+trait Protocol {
+    fn request(&mut self, input: &mut Cursor) -> Result<Option<Request>, Unreadable>;
+    fn reply(&mut self, input: &mut Cursor) -> Result<Option<String>, Unreadable>;
+}
+
+pub(super) struct Decoder {
+    /// `None` after the decoder has given up.
+    protocol: Option<Box<dyn Protocol>>,
+    /// The unread bytes of requests, and of replies.
+    unread: [Vec<u8>; 2],
+    requests: u64,
+    replies: u64,
+    /// The number of the latest request that may write.
+    last_write: u64,
+}
+
+impl Decoder {
+    pub(super) fn new(endpoint: Endpoint) -> Decoder {
+        let protocol: Box<dyn Protocol> = match endpoint {
+            Endpoint::Postgres => Box::<postgres::Postgres>::default(),
+            _ => Box::new(redis::Redis),
+        };
+        Decoder { protocol: Some(protocol), unread: Default::default(), requests: 0, replies: 0, last_write: 0 }
+    }
+
+    /// Whether a `hold` applies now, because a request that may write has no reply yet.
+    pub(super) fn is_writing(&self) -> bool {
+        self.last_write > self.replies
+    }
+
+    /// Returns the messages that `bytes` complete. `has_hold` tells whether the link has a `hold` fault.
+    pub(super) fn feed(&mut self, direction: Direction, bytes: &[u8], has_hold: bool) -> Vec<Decoded> {
+        let side = usize::from(direction == Direction::Reply);
+        let unread = [&std::mem::take(&mut self.unread[side]), bytes].concat();
+        let (mut input, mut messages) = (Cursor(&unread), Vec::new());
+        while let Some(protocol) = &mut self.protocol {
+            let rest = input.0;
+            let message = match direction {
+                Direction::Request => {
+                    protocol.request(&mut input).map(|request| Some(self.count_request(request?, has_hold)))
+                }
+                Direction::Reply => protocol.reply(&mut input).map(|reply| self.count_reply(&reply?)),
+            };
+            match message {
+                Ok(message) => messages.extend(message),
+                Err(Unreadable::Incomplete) if rest.len() <= MAX_MESSAGE => {
+                    self.unread[side] = rest.to_vec();
+                    return messages;
+                }
+                Err(_) => self.protocol = None,
+            }
+        }
+        let text = format!("({} bytes that the lab cannot read)", bytes.len());
+        messages.extend(match direction {
+            Direction::Request if self.is_writing() => None,
+            Direction::Request => Some(self.count_request(Request { text, may_write: true }, has_hold)),
+            Direction::Reply => self.count_reply(&text),
+        });
+        messages
+    }
+
+    fn count_request(&mut self, request: Request, has_hold: bool) -> Decoded {
+        let is_held = has_hold && request.may_write && !self.is_writing();
+        self.requests += 1;
+        if request.may_write {
+            self.last_write = self.requests;
+        }
+        Decoded { nth: self.requests, text: shortened(&request.text, 1500), is_held }
+    }
+
+    /// Ignores messages that answer no request, such as notifications.
+    fn count_reply(&mut self, text: &str) -> Option<Decoded> {
+        (self.replies < self.requests).then(|| {
+            self.replies += 1;
+            Decoded { nth: self.replies, text: shortened(text, 80), is_held: false }
+        })
+    }
+}
+
+/// Puts a script or a statement on one line.
+fn one_line(text: &str) -> String {
+    shortened(&text.split_whitespace().collect::<Vec<_>>().join(" "), 600)
+}

@@ -1,0 +1,62 @@
+use locks::action::Direction::{Reply, Request};
+use locks::ids::Endpoint;
+use proptest::prelude::*;
+use proptest::test_runner::RngSeed;
+
+use super::{Decoder, Direction};
+
+/// Feeds `bytes` in chunks, during a `hold`.
+fn feed(decoder: &mut Decoder, direction: Direction, bytes: &[u8], chunk: usize) -> Vec<String> {
+    let messages = bytes.chunks(chunk).flat_map(|chunk| decoder.feed(direction, chunk, true));
+    messages.map(|message| format!("{}{}", message.text, if message.is_held { " (held)" } else { "" })).collect()
+}
+
+fn message(kind: &str, body: &str) -> Vec<u8> {
+    [kind.as_bytes(), &(body.len() as u32 + 4).to_be_bytes(), body.as_bytes()].concat()
+}
+
+#[test]
+fn hold_waits_for_the_first_redis_write_however_the_bytes_arrive() {
+    for chunk in 1..50 {
+        let decoder = &mut Decoder::new(Endpoint::Redis(1));
+        let requests = b"*2\r\n$5\r\nHELLO\r\n$1\r\n3\r\nget a\r\n*3\r\n$3\r\nSET\r\n$1\r\na\r\n$3\r\nx\ny\r\n";
+        assert_eq!(feed(decoder, Request, requests, chunk), ["HELLO 3", "get a", "SET a x y (held)"]);
+        assert_eq!(feed(decoder, Reply, b"%1\r\n+proto\r\n:3\r\n$-1\r\n", chunk), ["proto 3", "(nil)"]);
+        assert!(decoder.is_writing());
+        assert_eq!(feed(decoder, Reply, b"+OK\r\n+unasked\r\n", chunk), ["OK"]);
+        assert!(!decoder.is_writing());
+    }
+}
+
+#[test]
+fn postgres_statements_are_shown_with_their_parameters() {
+    for chunk in 1..50 {
+        let decoder = &mut Decoder::new(Endpoint::Postgres);
+        let requests = [
+            message("", "\0\x03\0\0user\0a\0\0"),
+            message("P", "s\0select pg_advisory_lock($1)\0\0\0"),
+            message("B", "\0s\0\0\0\0\x01\0\0\0\x02\0\x07"),
+            message("S", ""),
+        ];
+        assert_eq!(
+            feed(decoder, Request, &requests.concat(), chunk),
+            ["(connect)", "select pg_advisory_lock($1) -- 7 (held)"]
+        );
+        let replies = [message("Z", "I"), message("E", "SERROR\0Mtimeout\0\0"), message("Z", "I")];
+        assert_eq!(feed(decoder, Reply, &replies.concat(), chunk), ["ready", "error: timeout"]);
+    }
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
+
+    #[test]
+    fn any_bytes_give_printable_text(bytes in "(\0\0\0\x08\0\x03\0\0)?([QPBSDEZ]\0\0\0[\0-\x0c]|[*$%:][-0-9]{1,2}\r\n|[\0-\x03é]){0,40}") {
+        for endpoint in [Endpoint::Postgres, Endpoint::Redis(1)] {
+            let decoder = &mut Decoder::new(endpoint);
+            for direction in [Request, Reply] {
+                prop_assert!(!feed(decoder, direction, bytes.as_bytes(), 7).concat().contains(char::is_control));
+            }
+        }
+    }
+}

@@ -1,0 +1,63 @@
+//! Explains a fault that an own lock does not cover: what the run showed, and the smallest change that helps.
+
+use std::sync::Arc;
+
+use locks::event::{Event, Kind};
+use locks::matrix::{Advice, Figures};
+use locks::strategy::own::Profile;
+
+const REPAIR: &str =
+    "Repair the adapter first: it failed although no fault was active. The run's log shows its output.";
+const TIMEOUT: &str = "Give each store command a timeout that is well below the lease. Without one, a single silent \
+    connection blocks the library.";
+const EXPIRY: &str = "Let the store end the lock of a silent holder, with a lease or a session timeout. The holder must \
+    stop working before that time.";
+const KEEP_TRYING: &str = "Make sure that the lock always expires, and keep trying until wait_ms has passed. With several \
+    nodes, count a failed node as one missing vote, not as a failed acquire.";
+const ATOMIC: &str = "Check and take the lock in one atomic command, such as SET NX or an UPDATE with a condition. Use a new \
+    token for each acquisition.";
+const DEADLINE: &str = "Read the clock before you send the acquire or renew command. Stop working at that time plus the \
+    lease, minus a margin. The adapter reports this time as valid_until_ms.";
+const WATCH_SESSION: &str = "Stop working as soon as the session is in doubt, before the store ends it. The adapter reports \
+    that as {\"lost\":true}.";
+const OWN_TOKEN: &str =
+    "Release only if the store still has your token, in one atomic command, and never reuse a token.";
+const IDEMPOTENT: &str = "A lock cannot know that the effect has already happened. Let the receiver accept one effect per \
+    slot, for example with a unique key (--guards unique-slot).";
+const RENEW: &str = "Renew the lease during the work and stop if a renewal fails, or use a lease that is longer than the \
+    longest run (--lease-ms, --work-ms). This script does not renew.";
+
+pub fn explain(fault: &str, figures: &Figures, profile: &Profile, events: &[Arc<Event>]) -> Advice {
+    let hangs = events.iter().any(|event| matches!(event.kind, Kind::AdapterFailed { hangs: true, .. }));
+    let is_only_missed = figures.missed_slots > 0 && figures.overlaps == 0;
+    let add_fence = if profile.has_fence { "" } else { "report a fence (a number that grows with each grant), and " };
+    let remedy = match fault {
+        _ if super::own::failed_without_fault(events) => REPAIR.to_owned(),
+        _ if is_only_missed && !profile.has_lease => EXPIRY.to_owned(),
+        _ if is_only_missed => if hangs { TIMEOUT } else { KEEP_TRYING }.to_owned(),
+        "two-at-once" | "fifty-waiters" | "crash-while-holding" => ATOMIC.to_owned(),
+        "crash-behind-effect" | "crash-behind-effect-ledger" => IDEMPOTENT.to_owned(),
+        "work-longer-than-lease" => RENEW.to_owned(),
+        "cut-off" | "cut-from-store-only" if !profile.has_lease => WATCH_SESSION.to_owned(),
+        "cut-off" | "cut-from-store-only" | "pause-while-acquiring" | "lost-reply-to-acquire" => DEADLINE.to_owned(),
+        "lost-reply-to-release" => OWN_TOKEN.to_owned(),
+        "pause-past-lease" | "late-effect" => format!(
+            "No check in the holder can prevent this. To close the gap, {add_fence}let the receiver reject old fences \
+             (--guards current-epoch). A unique key per slot at least prevents the duplicate."
+        ),
+        _ => "The store lost the lock while its holder was working. Keep the lock in durable, synchronously replicated data, \
+              or let the receiver prevent duplicates with a unique key per slot.".to_owned(),
+    };
+    Advice { cost: cost(figures), remedy }
+}
+
+fn cost(figures: &Figures) -> String {
+    let costs = [
+        (figures.overlaps > 0, "Two replicas worked on the job at the same time."),
+        (figures.effects_per_slot > 1, "The job's effect was duplicated: a payment would go out twice."),
+        (figures.stale_effects > 0, "A replica wrote after it had lost the lock, so it could overwrite newer data."),
+        (figures.missed_slots > 0, "The job did not run at all."),
+    ];
+    let seen: Vec<&str> = costs.iter().filter(|(is_seen, _)| *is_seen).map(|(_, text)| *text).collect();
+    if seen.is_empty() { "A replica could not do its work.".to_owned() } else { seen.join(" ") }
+}

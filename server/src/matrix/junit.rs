@@ -1,0 +1,43 @@
+//! Formats the matrix as a JUnit report, which continuous integration services can display.
+
+use app::matrix::place::guard_name;
+use html_escape::encode_double_quoted_attribute as escape;
+use locks::matrix::Coverage;
+
+use super::cell::Measured;
+use super::report::{Matrix, describe};
+use crate::text::shortened;
+
+pub(super) fn report(matrix: &Matrix) -> String {
+    let count = |name| matrix.cells.iter().filter(|measured| element(matrix, measured) == name).count();
+    let (tests, failures, errors, skipped) = (matrix.cells.len(), count("failure"), count("error"), count("skipped"));
+    let mut xml = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n".to_owned();
+    xml += &format!(
+        r#"<testsuite name="aegis" tests="{tests}" failures="{failures}" errors="{errors}" skipped="{skipped}">"#
+    );
+    for measured in &matrix.cells {
+        let (cell, element) = (&measured.cell, element(matrix, measured));
+        let lines = [describe(measured)].into_iter().chain(measured.why.clone()).chain(matrix.explanation(measured));
+        // XML cannot contain control characters, not even escaped ones.
+        let lines: Vec<String> = lines.map(|line| escape(&shortened(&line, 2000)).into_owned()).collect();
+        let message = if element == "system-out" { String::new() } else { format!(" message=\"{}\"", lines[0]) };
+        xml += &format!(
+            "\n  <testcase classname=\"{}\" name=\"{}, guard {}\">",
+            cell.strategy,
+            cell.fault.name,
+            guard_name(cell.guard)
+        );
+        xml += &format!("<{element}{message}>{}</{element}></testcase>", lines.join("\n"));
+    }
+    xml + "\n</testsuite>\n"
+}
+
+/// The XML element that reports a cell. A fault that is neither covered nor required must not look like a pass.
+fn element(matrix: &Matrix, measured: &Measured) -> &'static str {
+    match measured.coverage {
+        _ if measured.differs() || matrix.misses_requirement(measured) => "failure",
+        Coverage::Inconclusive => "error",
+        Coverage::NotApplicable | Coverage::NotCovered => "skipped",
+        Coverage::Covered => "system-out",
+    }
+}

@@ -1,0 +1,63 @@
+//! Adapts the matrix to own locks. The lab knows neither their commands nor their rows, so their scripts wait for what
+//! the links see.
+
+use std::sync::Arc;
+
+use locks::action::{Action, NodeAction, PostgresAction};
+use locks::event::{Event, Kind};
+use locks::guard::Guard;
+use locks::scenario::{Scenario, Step};
+use locks::strategy::Info;
+use locks::strategy::own::{INFO, Profile};
+
+/// Added to the timeout of each `advance`, so that a hanging adapter is detected before the step times out.
+const EXTRA_LIMIT_MS: u64 = 20_000;
+
+/// The script that replaces the fault's usual one if `info` is an own lock.
+pub(super) fn script(fault: &str, info: &Info) -> Option<&'static str> {
+    match fault {
+        _ if info.name != INFO.name => None,
+        "two-at-once" => Some(include_str!("../../matrix/two-at-once.own.toml")),
+        "pause-while-acquiring" => Some(include_str!("../../matrix/pause-while-acquiring.own.toml")),
+        "lost-reply-to-acquire" => Some(include_str!("../../matrix/lost-reply-to-acquire.own.toml")),
+        "lost-reply-to-release" => Some(include_str!("../../matrix/lost-reply-to-release.own.toml")),
+        _ => None,
+    }
+}
+
+/// Why the lab cannot measure an own lock with this scenario, or `None` if it can.
+pub(super) fn obstacle(scenario: &Scenario, profile: &Profile) -> Option<&'static str> {
+    if scenario.setup.guard.iter().copied().any(Guard::needs_epoch) && !profile.has_fence {
+        return Some("this guard compares epochs, but the adapter reports no fence");
+    }
+    let shifts_a_clock = scenario.setup.replica.values().any(|replica| replica.clock_shift_ms.is_some());
+    shifts_a_clock.then_some("the lab cannot shift the clock of an adapter")
+}
+
+pub(super) fn adapt(scenario: &mut Scenario) {
+    // Each schedule costs one adapter process per replica, and the scripts fire only the first.
+    scenario.setup.schedules = locks::catalog::defaults()[..1].to_vec();
+    for mut step in std::mem::take(&mut scenario.steps) {
+        if let Action::Advance(advance) = &mut step.action {
+            advance.limit_ms += EXTRA_LIMIT_MS;
+        }
+        let breaks_connections = matches!(
+            step.action,
+            Action::Node(NodeAction::Start(_)) | Action::Failover(_) | Action::Postgres(PostgresAction::Restart)
+        );
+        scenario.steps.push(step);
+        // Give B new connections. Otherwise its first command could fail, which would look as if the lock had held.
+        if breaks_connections {
+            scenario.steps.extend(
+                [Action::Kill, Action::Start].map(|action| Step { span: 0..0, action: action(vec!["B".to_owned()]) }),
+            );
+        }
+    }
+}
+
+/// Whether an adapter failed before the first fault. The other replica may then have run the job alone, which must
+/// not count as surviving the fault.
+pub(super) fn failed_without_fault(events: &[Arc<Event>]) -> bool {
+    let mut healthy = events.iter().take_while(|event| !matches!(event.kind, Kind::FaultBegan { .. }));
+    healthy.any(|event| matches!(event.kind, Kind::AdapterFailed { .. }))
+}

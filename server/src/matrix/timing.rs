@@ -1,0 +1,80 @@
+//! Adapts the matrix scripts to the lease, work and pause lengths of a user's job.
+
+use clap::value_parser;
+use locks::action::{Action, NodeAction};
+use locks::scenario::Scenario;
+
+/// The lease of scripts that wait for it to end. Scripts with a longer one rely on it not ending.
+const SCRIPT_LEASE_MS: u64 = 3000;
+const MAX_MS: u64 = 600_000;
+/// Work must end this long before the lease in scripts that test something other than long work.
+const WORK_MARGIN_MS: u64 = 700;
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, clap::Args)]
+pub struct Timing {
+    /// The lease in milliseconds, from 1000 to 600000 (default: 3000).
+    #[arg(long, value_name = "MS", value_parser = value_parser!(u64).range(1000..=MAX_MS))]
+    pub lease_ms: Option<u64>,
+    /// How long the job works (default: 200, and 4/3 of the lease in work-longer-than-lease).
+    #[arg(long, value_name = "MS", value_parser = value_parser!(u64).range(1..=MAX_MS))]
+    pub work_ms: Option<u64>,
+    /// The longest pause of a replica (default: longer than the lease).
+    #[arg(long, value_name = "MS", value_parser = value_parser!(u64).range(1..=MAX_MS))]
+    pub pause_ms: Option<u64>,
+}
+
+impl Timing {
+    pub fn is_default(self) -> bool {
+        self == Timing::default()
+    }
+
+    pub(super) fn apply(self, fault: &str, scenario: &mut Scenario) {
+        if let Some(lease_ms) = self.lease_ms {
+            scale_to_lease(scenario, lease_ms);
+        }
+        let setup = &mut scenario.setup;
+        // In these scripts, A's fault ends when B gets the lock or stops waiting. So B's timeout sets the fault's length.
+        let fault_ms = match fault {
+            "work-longer-than-lease" => self.work_ms,
+            "pause-past-lease" | "pause-while-acquiring" => self.pause_ms,
+            _ => None,
+        };
+        if fault_ms.is_some() {
+            setup.replica.entry("B".to_owned()).or_default().acquire_timeout_ms = fault_ms;
+        }
+        match (fault, self.work_ms) {
+            ("fifty-waiters", _) | (_, None) => {}
+            ("work-longer-than-lease", work_ms) => setup.replica.entry("A".to_owned()).or_default().work_ms = work_ms,
+            (_, Some(work_ms)) => {
+                let longest_ms = self.lease_ms.unwrap_or(SCRIPT_LEASE_MS) - WORK_MARGIN_MS;
+                setup.replica.entry("A".to_owned()).or_default().work_ms.get_or_insert(work_ms.min(longest_ms));
+            }
+        }
+        for step in &mut scenario.steps {
+            if let Action::Advance(advance) = &mut step.action {
+                advance.limit_ms += self.work_ms.unwrap_or(0) + self.pause_ms.unwrap_or(0);
+            }
+        }
+    }
+}
+
+/// Changes the lease, and all times that the script chose relative to it.
+fn scale_to_lease(scenario: &mut Scenario, lease_ms: u64) {
+    let old_ms = scenario.setup.lease_ms;
+    let new_ms = if old_ms > SCRIPT_LEASE_MS { lease_ms.max(old_ms) } else { lease_ms };
+    let scale = |ms: u64| ms * new_ms / old_ms;
+    let scale_shift = |ms: i64| ms * new_ms.cast_signed() / old_ms.cast_signed();
+    scenario.setup.lease_ms = new_ms;
+    for replica in scenario.setup.replica.values_mut() {
+        replica.work_ms = replica.work_ms.map(scale);
+        replica.acquire_timeout_ms = replica.acquire_timeout_ms.map(scale);
+        replica.clock_shift_ms = replica.clock_shift_ms.map(scale_shift);
+    }
+    for step in &mut scenario.steps {
+        match &mut step.action {
+            Action::Advance(advance) => advance.limit_ms = advance.limit_ms.max(scale(advance.limit_ms)),
+            Action::Node(NodeAction::ClockShift { ms, .. }) => *ms = scale_shift(*ms),
+            _ => {}
+        }
+    }
+}

@@ -1,0 +1,54 @@
+//! What a process needs to know to start the adapter of an own lock.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+use locks::ids::Endpoint;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Program {
+    pub command: String,
+    pub args: Vec<String>,
+    /// The working directory.
+    pub folder: PathBuf,
+    /// The complete environment.
+    pub env: Vec<(String, String)>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Adapters {
+    /// The programs, by the names of their locks.
+    pub programs: BTreeMap<String, Program>,
+    pub addresses: Addresses,
+}
+
+/// Where an adapter reaches the stores.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Addresses {
+    /// The ports of the links on 127.0.0.1.
+    pub ports: BTreeMap<Endpoint, u16>,
+    pub database: String,
+}
+
+impl Addresses {
+    /// The first request to an adapter. `session` names its Postgres connections, so that faults can find them.
+    pub fn hello(&self, replica: &str, session: &str) -> String {
+        let postgres = format!(
+            "postgres://aegis_adapter@{}/{}?sslmode=disable&application_name={session}",
+            self.of(Endpoint::Postgres),
+            self.database
+        );
+        let redis: Vec<String> = (1..=Endpoint::REDIS_NODES).map(|node| self.redis_url(node)).collect();
+        json!({ "op": "hello", "protocol": 1, "replica": replica, "postgres": postgres, "redis": redis }).to_string()
+    }
+
+    pub fn redis_url(&self, node: u8) -> String {
+        format!("redis://{}", self.of(Endpoint::Redis(node)))
+    }
+
+    fn of(&self, endpoint: Endpoint) -> String {
+        format!("127.0.0.1:{}", self.ports.get(&endpoint).copied().unwrap_or_default())
+    }
+}

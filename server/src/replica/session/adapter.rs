@@ -1,0 +1,106 @@
+//! The session of an own lock: a child process instead of a connection. If the adapter exits or breaks the protocol,
+//! the replica ends, as if the library had crashed it.
+
+use std::rc::Rc;
+
+use locks::event::{Kind, Reply};
+use locks::ids::At;
+use tokio::sync::{mpsc, oneshot};
+
+use super::Spec;
+use crate::adapter::{Adapter, Message, kill_all};
+use crate::replica::context::{Context, now};
+use crate::text::shortened;
+use crate::warden::processes;
+
+struct Request {
+    op: &'static str,
+    line: String,
+    answer: Box<dyn FnOnce(Reply)>,
+}
+
+/// Dropping the session ends the adapter.
+pub(in crate::replica) struct AdapterSession(mpsc::UnboundedSender<Request>);
+
+impl AdapterSession {
+    /// Starts the adapter of the lock `own/{lock}`. The returned receiver completes when it has answered `hello`.
+    pub(in crate::replica) fn start(
+        context: Rc<Context>,
+        lock: String,
+        spec: Spec,
+    ) -> (AdapterSession, oneshot::Receiver<()>) {
+        let ((requests, inbox), (opened, first)) = (mpsc::unbounded_channel(), oneshot::channel());
+        let session = AdapterSession(requests);
+        let hello = context.adapters.addresses.hello(&context.name, &context.session_name(&spec.name));
+        session.call("hello", hello, move |_| _ = opened.send(()));
+        tokio::task::spawn_local(async move {
+            let Some(program) = context.adapters.programs.get(&lock) else {
+                crash(&context, "was not named with --lock")
+            };
+            let mut adapter = Adapter::start(program).unwrap_or_else(|failure| crash(&context, failure));
+            serve(&context, &mut adapter, inbox, &spec).await;
+            let children = adapter.descendants();
+            adapter.close().await;
+            kill_all(
+                children.into_iter().filter(|(pid, at)| processes::started(*pid) == Some(*at)).map(|(pid, _)| pid),
+            );
+        });
+        (session, first)
+    }
+
+    pub(in crate::replica) fn call(&self, op: &'static str, line: String, answer: impl FnOnce(Reply) + 'static) {
+        // The session's task receives until this handle is dropped.
+        _ = self.0.send(Request { op, line, answer: Box::new(answer) });
+    }
+}
+
+async fn serve(context: &Context, adapter: &mut Adapter, mut inbox: mpsc::UnboundedReceiver<Request>, spec: &Spec) {
+    let (mut open, mut is_lost) = (None::<Request>, false);
+    loop {
+        let message = tokio::select! {
+            biased;
+            message = adapter.receive() => message.unwrap_or_else(|failure| crash(context, failure)),
+            request = inbox.recv(), if open.is_none() => {
+                let Some(request) = request else { return };
+                adapter.send(request.op, &request.line).await;
+                open = Some(request);
+                continue;
+            }
+        };
+        match message {
+            Message::Output(text) => _ = context.emit(Kind::AdapterOutput { text }),
+            Message::Lost if is_lost => {}
+            Message::Lost => {
+                is_lost = true;
+                context.emit(Kind::AdapterOutput { text: r#"{"lost":true}"#.to_owned() });
+                (spec.on_lost)();
+            }
+            Message::Answer { line, answer } => {
+                let Some(request) = open.take() else { continue };
+                if request.op == "hello" {
+                    let text = shortened(&line, 300);
+                    if answer.success != Some(true) {
+                        crash(context, format!("did not accept hello: {text}"));
+                    }
+                    context.emit(Kind::AdapterOutput { text });
+                }
+                is_lost = false;
+                (request.answer)(Reply::Adapter { line, valid_until: answer.valid_until_ms.map(on_lease_clock) });
+            }
+        }
+    }
+}
+
+/// Converts a time of the machine's wall clock. The adapter does not see a shift of the replica's clock.
+fn on_lease_clock(wall_ms: u64) -> At {
+    // Read the lease clock first. A pause between the two readings then cannot extend the lease.
+    now().plus(wall_ms).minus(chrono::Utc::now().timestamp_millis().unsigned_abs())
+}
+
+fn crash(context: &Context, failure: impl std::fmt::Display) -> ! {
+    let text = format!("The adapter of {} {failure}.", context.name);
+    context.emit(Kind::AdapterFailed { name: context.name.clone(), hangs: false, text: text.clone() });
+    // Kill the adapters before their input closes. Otherwise they could release their locks, which a crash never does.
+    kill_all(processes::descendants_of(std::process::id()));
+    context.refuse(text)
+}

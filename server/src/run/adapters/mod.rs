@@ -1,0 +1,82 @@
+//! The parts of a run that only own locks need.
+
+mod state;
+mod traffic;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use locks::event::{Event, Kind};
+use locks::setup::Setup;
+
+pub use self::state::AdapterState;
+pub(super) use self::traffic::AdapterTraffic;
+use super::environment::Environment;
+use super::error::ActError;
+use super::state::RunState;
+use crate::clock::now_us;
+
+/// A script waits this long for an adapter's answer, in addition to `wait_ms`. Then it continues without the answer.
+const PATIENCE: Duration = Duration::from_secs(8);
+const FOREVER: Duration = Duration::from_secs(365 * 86_400);
+
+/// Checks that the lab has each own lock of the set-up, and that the guards can work with it.
+pub(super) fn check(setup: &Setup) -> Result<(), ActError> {
+    for name in setup.strategy_names() {
+        match (name.own(), setup.profile(name)) {
+            (Some(lock), None) => return Err(ActError::NoOwnLock(lock.to_owned())),
+            (_, Some(profile)) if setup.needs_epochs() && !profile.has_fence => {
+                return Err(ActError::NotApplicable(
+                    "this guard compares epochs, but the lock's adapter reports no fence",
+                ));
+            }
+            _ => {}
+        }
+    }
+    Ok(())
+}
+
+/// Completes when the replica has been blocked by its adapter for too long, and logs that.
+pub(super) async fn hang_of(env: &Environment, name: &str) -> ActError {
+    let blocking = |run: &RunState| run.adapters.blocking(run, name).cloned();
+    loop {
+        let Some(request) = env.state_watch.until(FOREVER, blocking).await else { continue };
+        let limit = PATIENCE + Duration::from_micros(request.due_us.saturating_sub(now_us()));
+        if env.state_watch.until(limit, |run| (blocking(run).as_ref() != Some(&request)).then_some(())).await.is_none()
+        {
+            return ActError::NoFurther(log_hang(env, name, &request.op));
+        }
+    }
+}
+
+/// Logs the requests that are overdue at the end of the run.
+pub(super) fn log_open_requests(env: &Environment) {
+    for name in env.replicas.names() {
+        let open = env
+            .state_watch
+            .look(|run| run.adapters.blocking(run, &name).filter(|_| !run.adapters.hangs(&name)).cloned());
+        if let Some(request) = open.filter(|request| request.due_us < now_us()) {
+            log_hang(env, &name, &request.op);
+        }
+    }
+}
+
+/// The first few messages about failed adapters in a log.
+pub fn failures(events: &[Arc<Event>]) -> Vec<String> {
+    let mut texts = Vec::new();
+    for event in events {
+        if let Kind::AdapterFailed { text, .. } = &event.kind
+            && texts.len() < 3
+            && !texts.contains(text)
+        {
+            texts.push(text.clone());
+        }
+    }
+    texts
+}
+
+fn log_hang(env: &Environment, name: &str, op: &str) -> String {
+    let text = format!("The adapter of {name} hangs: it did not answer {op}.");
+    env.recorder.note(Kind::AdapterFailed { name: name.to_owned(), hangs: true, text: text.clone() });
+    text
+}

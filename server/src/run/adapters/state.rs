@@ -1,0 +1,81 @@
+//! What the event log tells about the adapters of a run.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+
+use locks::action::Direction;
+use locks::event::{Event, Kind, ProcessName, ProcessState, Reply, Source};
+use locks::ids::{AttemptId, LockName};
+use locks::strategy::own::{self, Profile};
+
+use crate::run::state::RunState;
+
+#[derive(Clone, Debug, Default)]
+pub struct AdapterState {
+    /// The run's own lock, if its strategy is one.
+    pub profile: Option<Profile>,
+    /// Whether any adapter has exited, hung or broken the protocol.
+    pub has_failed: bool,
+    open: BTreeMap<AttemptId, OpenRequest>,
+    hanging: BTreeSet<String>,
+    /// The latest attempt for each replica and lock.
+    latest: BTreeMap<(String, LockName), AttemptId>,
+    /// The replica that first sent each word to a store. A library's token is one of these words.
+    senders: HashMap<String, String>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct OpenRequest {
+    pub(super) op: String,
+    /// When the request's `wait_ms` ends.
+    pub(super) due_us: u64,
+}
+
+impl AdapterState {
+    pub fn push(&mut self, event: &Event) {
+        match (&event.kind, &event.source) {
+            (Kind::Began { setup, .. } | Kind::Set { setup, .. }, _) => {
+                self.profile = setup.profile(&setup.strategy).cloned()
+            }
+            (Kind::Sent { attempt: Some(attempt), lock, command }, _) if own::is_session(&command.session) => {
+                let request = OpenRequest { op: command.name.clone(), due_us: event.at_us + command.timeout_ms * 1000 };
+                self.open.insert(attempt.clone(), request);
+                self.latest.insert((attempt.replica.clone(), lock.clone()), attempt.clone());
+            }
+            (Kind::Answered { attempt: Some(attempt), reply: Reply::Adapter { .. }, .. }, _) => {
+                self.open.remove(attempt);
+                self.hanging.remove(&attempt.replica);
+            }
+            (Kind::Process { process: ProcessName::Replica(name), state: ProcessState::Started, .. }, _) => {
+                self.hanging.remove(name);
+            }
+            (Kind::AdapterFailed { name, hangs, .. }, _) => {
+                self.has_failed = true;
+                self.hanging.extend(hangs.then(|| name.clone()));
+            }
+            (Kind::AdapterTraffic { direction: Direction::Request, text, .. }, Source::Link { replica, .. }) => {
+                for word in text.split(' ') {
+                    self.senders.entry(word.to_owned()).or_insert_with(|| replica.clone());
+                }
+            }
+            _ => {}
+        }
+    }
+
+    pub fn hangs(&self, replica: &str) -> bool {
+        self.hanging.contains(replica)
+    }
+
+    /// The latest attempt at `lock` by the replica that sent `token` to the store.
+    pub fn owner(&self, lock: &str, token: &str) -> Option<&AttemptId> {
+        let replica = self.senders.get(token.split_whitespace().max_by_key(|word| word.len())?)?;
+        self.latest.get(&(replica.clone(), lock.to_owned()))
+    }
+
+    /// The unanswered request that a running replica is waiting for. A renewal during the work blocks nothing.
+    pub(super) fn blocking(&self, run: &RunState, replica: &str) -> Option<&OpenRequest> {
+        let attempts = run.replicas.get(replica).filter(|replica| replica.runs())?.attempts.iter();
+        attempts
+            .filter(|(_, attempt)| attempt.at.is_empty() && attempt.works_until_us.is_none())
+            .find_map(|(id, _)| self.open.get(id))
+    }
+}

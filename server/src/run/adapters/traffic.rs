@@ -1,0 +1,48 @@
+//! Logs the messages between adapters and stores. Their rate is limited, because a library that polls for a busy lock
+//! would fill the log.
+
+use std::collections::HashSet;
+
+use locks::action::Direction;
+use locks::event::{Kind, Source};
+
+use crate::link::{Decoded, Passed};
+use crate::run::log::Recorder;
+
+/// After a burst of `BURST` requests, one request per `INTERVAL_US` is logged.
+const BURST: u64 = 2000;
+const INTERVAL_US: u64 = 10_000;
+
+#[derive(Default)]
+pub struct AdapterTraffic {
+    /// When the logged requests would have ended, had they come at the permitted rate.
+    busy_until_us: u64,
+    /// The connection and number of each logged request whose reply is missing.
+    unanswered: HashSet<(u64, u64)>,
+    has_dropped: bool,
+}
+
+impl AdapterTraffic {
+    pub fn record(&mut self, recorder: &Recorder, passed: Passed, Decoded { nth, text, is_held }: Decoded) {
+        let Passed { replica, endpoint, connection, direction, at_us, .. } = passed;
+        let is_logged = match direction {
+            Direction::Reply => self.unanswered.remove(&(connection, nth)),
+            Direction::Request if !is_held && self.busy_until_us > at_us + BURST * INTERVAL_US => false,
+            Direction::Request => {
+                self.busy_until_us = self.busy_until_us.max(at_us) + INTERVAL_US;
+                self.unanswered.insert((connection, nth))
+            }
+        };
+        if is_logged {
+            recorder.record(
+                at_us,
+                None,
+                Source::Link { replica, endpoint },
+                Kind::AdapterTraffic { connection, nth, direction, text, is_held },
+            );
+        } else if !std::mem::replace(&mut self.has_dropped, true) {
+            let text = "The adapters send more than 100 commands a second. The log omits the rest.".to_owned();
+            recorder.note(Kind::AdapterOutput { text });
+        }
+    }
+}

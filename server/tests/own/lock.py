@@ -1,0 +1,89 @@
+# A correct lock on one Redis node. Its arguments switch on defects and features for the tests.
+import json
+import os
+import signal
+import socket
+import subprocess
+import sys
+import time
+import uuid
+from urllib.parse import urlparse
+
+flags = set(sys.argv[1:])
+IF_OURS = "return redis.call('get', KEYS[1]) == ARGV[1] and redis.call(%s) or 0"
+
+
+def redis(*words):
+    """Connects for each command and sends PING first, as a lazy client with a handshake does."""
+    with socket.create_connection(address) as connection, connection.makefile("rwb") as server:
+        for command in (["PING"], words):
+            parts = "".join(f"${len(str(word))}\r\n{word}\r\n" for word in command)
+            server.write(f"*{len(command)}\r\n{parts}".encode())
+            server.flush()
+            answer = server.readline().decode().strip()
+    return answer
+
+
+def hello(ask):
+    global address
+    url = urlparse(ask["redis"][0])
+    address = (url.hostname, url.port)
+    assert "AEGIS_TEST_SECRET" not in os.environ
+    # Only replica A of a real run misbehaves, so that the adapter passes the protocol check.
+    if "later" in flags and "A.1/" not in ask["postgres"]:
+        flags.clear()
+    return {"ok": True, "lock": "<b>test lock</b>", "uses": ["redis-1"], "keys": ["my:{lock}"]}
+
+
+def misbehave():
+    if "exits" in flags:
+        sys.exit("library gave up")
+    while "floods" in flags:
+        print("x" * 1000)
+    if "half-line" in flags:
+        print('{"granted": tr', end="", flush=True)
+    if "out-of-turn" in flags:
+        print('{"granted": true}\n{"granted": true}', flush=True)
+    if flags & {"hangs", "half-line", "out-of-turn"}:
+        signal.pause()
+    if "stubborn" in flags:
+        signal.signal(signal.SIGTERM, signal.SIG_IGN)
+        subprocess.run("sleep 600 &", shell=True, start_new_session=True)
+
+
+def acquire(ask):
+    global token
+    misbehave()
+    token, give_up = uuid.uuid4().int, time.time() + ask["wait_ms"] / 1000
+    command = ["SET", key, token, "PX", ask["lease_ms"]]
+    while True:
+        until = deadline(ask)
+        if (redis("EXISTS", key) == ":0" and redis(*command) if "two-steps" in flags else redis(*command, "NX")) == "+OK":
+            fence = int(redis("INCR", "fence")[1:]) if "fence" in flags else None
+            return {"granted": True, "valid_until_ms": deadline(ask) if "late-count" in flags else until, "fence": fence}
+        if time.time() >= give_up:
+            return {"granted": False}
+        time.sleep(0.2)
+
+
+def deadline(ask):
+    return time.time() * 1000 + ask["lease_ms"] * 0.8
+
+
+def renew(ask):
+    until = deadline(ask)
+    held = redis("EVAL", IF_OURS % "'pexpire', KEYS[1], ARGV[2]", 1, key, token, ask["lease_ms"]) == ":1"
+    return {"held": held, "valid_until_ms": until}
+
+
+def release(ask):
+    answer = redis("DEL", key) if "plain-del" in flags else redis("EVAL", IF_OURS % "'del', KEYS[1]", 1, key, token)
+    return {"released": answer == ":1"}
+
+
+for line in sys.stdin:
+    ask = json.loads(line)
+    key = "my:" + ask.get("lock", "")
+    print(json.dumps(globals()[ask["op"]](ask)), flush=True)
+if "stubborn" in flags:
+    signal.pause()

@@ -1,0 +1,155 @@
+//! Own locks, tested through the command line with the adapter `lock.py`.
+
+mod pages;
+
+use std::fs;
+use std::process::Command;
+
+use serde_json::Value;
+use tempfile::TempDir;
+
+use crate::common;
+
+/// A data folder that is also the working directory, and contains `lock.py`.
+struct Folder(TempDir);
+
+impl Folder {
+    fn new() -> Folder {
+        let folder = common::data_dir();
+        fs::write(folder.path().join("lock.py"), include_str!("lock.py")).unwrap();
+        Folder(folder)
+    }
+
+    fn command(&self, args: &str) -> Command {
+        let mut command = Command::new(common::aegis());
+        command.args(shlex::split(args).unwrap()).current_dir(self.0.path());
+        command.env("AEGIS_DATA_DIR", self.0.path()).env("AEGIS_TEST_SECRET", "1").env("AEGIS_LOG", "error");
+        command
+    }
+
+    /// Runs `aegis`, and returns its output. Checks the exit code, and that no process is left.
+    fn run(&self, status: i32, args: &str) -> String {
+        let output = self.command(args).output().unwrap();
+        let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+        assert_eq!(output.status.code(), Some(status), "{args}\n{text}");
+        assert_eq!(common::processes_of(self.0.path()), [], "{args}");
+        text
+    }
+
+    /// Measures `lock.py` with `flags`, and returns the cells of the JSON report.
+    fn cells(&self, status: i32, flags: &str, options: &str) -> Vec<Value> {
+        let text =
+            self.run(status, &format!("matrix --json --lock x='python3 lock.py {flags}' --strategies own/x {options}"));
+        serde_json::from_str::<Value>(&text).unwrap()["cells"].as_array().unwrap().clone()
+    }
+}
+
+fn results(cells: &[Value]) -> Vec<&str> {
+    cells.iter().map(|cell| cell["measured"].as_str().unwrap()).collect()
+}
+
+#[test]
+fn example_passes_the_check() {
+    let folder = Folder::new();
+    fs::write(folder.0.path().join("mine.py"), folder.run(0, "lock example")).unwrap();
+    assert!(folder.run(0, "lock check -- python3 mine.py").contains("late release leaves B's lock alone"));
+}
+
+const DEFECTS: [(&str, &str); 5] = [
+    ("hangs", "hangs"),
+    ("exits", "exited by itself"),
+    ("floods", "floods its output"),
+    ("half-line", "half a line"),
+    ("out-of-turn", "out of turn"),
+];
+
+#[test]
+fn check_names_each_defect_and_shows_the_lines() {
+    let folder = Folder::new();
+    for (flag, message) in DEFECTS.into_iter().chain([("plain-del", "late release freed B's lock")]) {
+        let text = folder.run(1, &format!("lock check -- python3 lock.py {flag}"));
+        assert!([message, r#"sent:     {"op":"#, "expected: {"].iter().all(|part| text.contains(part)), "{text}");
+    }
+}
+
+#[test]
+fn adapter_that_fails_during_a_run_is_named_and_not_covered() {
+    let folder = Folder::new();
+    for (flag, message) in DEFECTS {
+        let cells = folder.cells(1, &format!("later {flag}"), "--require crash-while-holding");
+        assert!(cells[0]["figures"]["adapter_failures"].to_string().contains(message), "{}", cells[0]);
+    }
+}
+
+#[test]
+fn adapter_that_ignores_signals_and_leaves_children_is_named_and_killed() {
+    let text = Folder::new()
+        .run(0, "matrix --lock x='python3 lock.py stubborn' --strategies own/x --require crash-while-holding");
+    assert!(text.contains("ignores SIGTERM") && text.contains("leaves child processes behind"), "{text}");
+}
+
+#[test]
+fn held_links_find_races_behind_a_handshake() {
+    let folder = Folder::new();
+    let options = "--require two-at-once,pause-while-acquiring,lost-reply-to-acquire --junit report.xml";
+    assert_eq!(results(&folder.cells(0, "", options)), ["covered"; 3]);
+    let cells = folder.cells(1, "two-steps late-count", options);
+    assert_eq!(results(&cells), ["not-covered"; 3]);
+    let report = fs::read_to_string(folder.0.path().join("report.xml")).unwrap();
+    assert!(
+        ["failures=\"3\"", "one atomic command", "valid_until_ms"].iter().all(|part| report.contains(part)),
+        "{report}"
+    );
+}
+
+#[test]
+fn epoch_guard_works_only_with_a_fence() {
+    let folder = Folder::new();
+    let options = "--faults pause-past-lease --guards none,current-epoch";
+    assert_eq!(results(&folder.cells(0, "fence", options)), ["not-covered", "covered"]);
+    let cells = folder.cells(1, "", "--require pause-past-lease --guards current-epoch");
+    assert!(cells[0].to_string().contains("reports no fence"), "{}", cells[0]);
+}
+
+#[test]
+fn lengths_of_the_users_job_decide_the_result() {
+    let folder = Folder::new();
+    let faults = "--faults pause-past-lease,work-longer-than-lease";
+    assert_eq!(
+        results(&folder.cells(0, "", &format!("{faults} --lease-ms 30000 --work-ms 4000 --pause-ms 4000"))),
+        ["covered"; 2]
+    );
+    assert_eq!(results(&folder.cells(0, "", &format!("{faults} --lease-ms 4000"))), ["not-covered"; 2]);
+}
+
+#[test]
+fn scenario_needs_the_lock_from_the_command_line_and_sees_its_holder() {
+    let folder = Folder::new();
+    let scenario = r#"name = "x"
+        title = "x"
+        setup = { strategy = "own/x", lease_ms = 60000 }
+        step = [
+            { fire = { schedule = "settle-invoices" } },
+            { advance = { replica = "B", until = "effect", limit_ms = 30000 } },
+            { wait = { event = { kind = "adapter_traffic", replica = "B", text = "OK" } } },
+            { assert = { lock = { holder = "B" } } },
+        ]"#;
+    fs::write(folder.0.path().join("x.toml"), scenario).unwrap();
+    assert!(folder.run(2, "run x.toml").contains("--lock x="));
+    fs::write(folder.0.path().join("locks.toml"), "\u{feff}[locks]\r\nX = 'python3 lock.py'\r\n").unwrap();
+    folder.run(0, "run x.toml --locks locks.toml");
+}
+
+#[tokio::test]
+async fn adapter_may_create_tables_but_cannot_read_those_of_the_lab() {
+    use sqlx::ConnectOptions;
+    let data = common::data_dir();
+    let lab = common::lab(data.path()).await;
+    let arena = lab.arena(&Default::default()).await.unwrap();
+    let mut connection = arena.postgres_options().username("aegis_adapter").password("").connect().await.unwrap();
+    sqlx::raw_sql("create table locks (id int); insert into locks values (1)").execute(&mut connection).await.unwrap();
+    let error = sqlx::raw_sql("select from public.lock_epochs").execute(&mut connection).await.unwrap_err();
+    assert!(error.to_string().contains("permission denied"), "{error}");
+    arena.close().await;
+    lab.close().await;
+}

@@ -1,0 +1,46 @@
+//! Own locks in `aegis serve`.
+
+use std::time::Duration;
+
+use serde_json::json;
+
+use super::Folder;
+use crate::common::learner::Learner;
+use crate::common::served::Served;
+use crate::common::until;
+
+#[test]
+fn recorded_run_opens_where_the_program_is_missing() {
+    let folder = Folder::new();
+    let cells = folder.cells(0, "", "--faults crash-behind-effect");
+    let path = cells[0]["run"].as_str().unwrap().strip_prefix("http://localhost:3000").unwrap();
+    let export = std::fs::read_to_string(folder.0.path().join("matrix/crash-behind-effect--own.x--none.json")).unwrap();
+    assert!(!export.contains("lock.py"));
+
+    let lab = Served::spawn(&mut folder.command("serve --port 0"), folder.0);
+    let learner = Learner::new(&lab);
+    let page = learner.page(lab.get(path).header("location").unwrap());
+    assert!(page.contains("own/x") && page.contains("→ adapter") && !page.contains("<b>test lock"));
+    assert_eq!(learner.ask("POST", "/api/runs/import", "application/json", &export).status, 201);
+    assert_eq!(lab.get("/matrix/recorded/..%2Fmatrix%2Fcrash-behind-effect--own.x--none").status, 404);
+
+    let answer =
+        learner.post(&format!("/api/runs/{}/actions", learner.live_run()), &json!({ "set": { "strategy": "own/x" } }));
+    assert!(answer.status == 409 && answer.body.contains("--lock x="), "{}", answer.body);
+}
+
+#[tokio::test]
+async fn matrix_page_explains_a_cell_and_notices_an_edited_adapter() {
+    let folder = Folder::new();
+    let lab = Served::spawn(&mut folder.command("serve --port 0 --lock x='python3 lock.py two-steps'"), folder.0);
+    let learner = Learner::new(&lab);
+    assert_eq!(learner.post("/api/matrix/runs", &json!({ "cell": "own/x/two-at-once" })).status, 202);
+    until("the cell is measured", Duration::from_secs(90), || learner.page("/api/matrix").contains("not-covered"))
+        .await;
+    assert!(learner.page("/matrix?cell=own/x/two-at-once").contains("What helps: Check and take the lock"));
+
+    let is_outdated = || learner.page("/api/matrix").contains("\"outdated\":true");
+    assert!(!is_outdated());
+    std::fs::write(lab.data.path().join("lock.py"), "").unwrap();
+    assert!(is_outdated());
+}
