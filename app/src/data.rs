@@ -5,8 +5,8 @@ use borsh::{BorshDeserialize, BorshSerialize};
 use locks::event::{EndReason, Event, Whose};
 use serde::{Deserialize, Serialize};
 
+use crate::homework::replay::{self, StepLine};
 use crate::stage::Stage;
-use crate::stage::view::sessions;
 
 /// The data of a run's page: the run's state and the user's permissions.
 #[derive(Clone, Debug, PartialEq, BorshSerialize, BorshDeserialize)]
@@ -32,10 +32,16 @@ pub enum Heading {
         previous_run: String,
     },
     /// Title, strategies and verdict of a run that has ended.
-    Verdict,
+    Verdict {
+        /// The slug of the exercise that the run was graded for, if any.
+        exercise: Option<String>,
+    },
     /// The steps of a test case that graded a homework submission. Such a run has no replicas, so most panels are
     /// hidden.
-    Homework(Vec<sessions::Step>),
+    Homework {
+        exercise: Option<String>,
+        steps: Vec<StepLine>,
+    },
 }
 
 impl RunPage {
@@ -47,7 +53,11 @@ impl RunPage {
             return RunPage { id, stage, live, owner, at: None, heading: Heading::None };
         }
         let at = stage.opening(events.clone());
-        let heading = sessions::steps(events).map_or(Heading::Verdict, Heading::Homework);
+        let exercise = events.clone().next().and_then(replay::exercise_of);
+        let heading = match replay::steps(events) {
+            Some(steps) => Heading::Homework { exercise, steps },
+            None => Heading::Verdict { exercise },
+        };
         RunPage { id, stage, live, owner, at, heading }
     }
 }

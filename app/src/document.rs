@@ -45,8 +45,12 @@ impl Page {
             Page::Run(run) => ("/runs", "Run", stage("Run", *run)),
             Page::Lesson(lesson) => ("/lesson", lesson.title(), lesson.main().to_html()),
             Page::Matrix(matrix) => ("/matrix", "Matrix", crate::matrix::ROOT.render(*matrix).to_html()),
-            Page::Homework(HomeworkPage::List(standing)) => ("/homework", "Homework", homework::list::main(&standing)),
-            Page::Homework(HomeworkPage::Exercise(of)) => ("/homework", of.exercise.title, homework::page::main(&of)),
+            Page::Homework(HomeworkPage::List(standing)) => {
+                ("/homework", "Homework", homework::list::main(&standing).to_html())
+            }
+            Page::Homework(HomeworkPage::Exercise(of)) => {
+                ("/homework", of.exercise.title, homework::page::main(&of).to_html())
+            }
             Page::Runs(runs) => ("/runs", "Runs", page::runs::ROOT.render(runs).to_html()),
             Page::Compare(runs) => ("/runs", "Two runs", page::compare::page(*runs).to_html()),
             Page::CompareWith(run, others) => {
@@ -69,7 +73,7 @@ pub fn document(page: Page) -> String {
     let program = match &page {
         Page::Start | Page::Run(_) | Page::Matrix(_) | Page::Runs(_) => PROGRAM.to_owned(),
         Page::Lesson(lesson) if lesson.is_interactive() => PROGRAM.to_owned(),
-        Page::Homework(HomeworkPage::Exercise(_)) => HOMEWORK.to_owned(),
+        Page::Homework(_) => PROGRAM.to_owned(),
         _ => String::new(),
     };
     let owner = Owner::new();
@@ -95,9 +99,4 @@ const HEAD: &str = r#"<!DOCTYPE html><html lang="en"><head><meta charset="utf-8"
 const PROGRAM: &str = r#"<link rel="modulepreload" href="/pkg/aegis.js">
 <link rel="preload" href="/pkg/aegis.wasm" as="fetch" type="application/wasm" crossorigin>
 <script type="module" src="/hydrate.js"></script>
-"#;
-
-/// Highlights the code in the editor, saves it while the learner types, and submits without reloading the page. The
-/// page works without this script.
-const HOMEWORK: &str = r#"<script type="module" src="/homework.js"></script>
 "#;

@@ -1,6 +1,6 @@
 //! A small writer for markup, which escapes text by default. Pictures that are redrawn at frame rate (timeline and map)
 //! are written as strings, because Leptos views need almost three times as long (14 ms instead of 5 ms for 200 marks).
-//! The pages of the homework use this writer too. Use components for everything else.
+//! Use components for everything else.
 
 use crate::stage::view::hue;
 

@@ -8,7 +8,7 @@
 //! | [`stage`] | the state of a run, computed from its event log; pure, tested without a browser |
 //! | [`scenes`] | a lesson step as scenes: predict, watch, answer, keep |
 //! | [`matrix`] | the matrix page and the race |
-//! | `homework` | texts and pages of the homework; server only |
+//! | [`homework`] | texts and pages of the homework |
 //! | `lesson` | texts and pages of the lesson; server only |
 //! | [`machine`] | a strategy's state machine as a picture, with the replicas' positions |
 //! | [`steps`] | the next step of each replica, in a run that is stepped by hand |
@@ -17,7 +17,7 @@
 //! | `document` | the document around every page; server only |
 //! | `root` | renders an interactive part of a page with its data, and hydrates it |
 //! | `components` | the components of the stage |
-//! | [`html`] | writes markup as a string, for the homework and for pictures that are redrawn at frame rate |
+//! | [`html`] | writes markup as a string, for pictures that are redrawn at frame rate |
 //! | [`client`] | requests, event streams and animation; browser only |
 //!
 //! # How to build a page
@@ -39,7 +39,6 @@ mod components;
 pub mod data;
 #[cfg(feature = "ssr")]
 mod document;
-#[cfg(feature = "ssr")]
 pub mod homework;
 pub mod html;
 #[cfg(feature = "ssr")]
@@ -58,6 +57,7 @@ pub mod steps;
 pub fn hydrate() {
     components::run_view::hydrate();
     scenes::hydrate();
+    homework::view::ROOT.hydrate();
     matrix::ROOT.hydrate();
     page::runs::ROOT.hydrate();
     page::start::ROOT.hydrate();

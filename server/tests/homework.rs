@@ -17,7 +17,7 @@ use server::stores::programs::find_redis;
 /// Defines a test for each exercise that runs on a store. `$check` gets the exercise and the text of its
 /// `answers.toml`. There is one test per exercise, and not a loop, because each takes minutes.
 macro_rules! test_store_exercises {
-    ($check:ident) => { test_store_exercises! { $check: release lease claim fence } };
+    ($check:ident) => { test_store_exercises! { $check: release lease claim fence renew rescue pay } };
     ($check:ident: $($slug:ident)*) => {
         $(
             #[tokio::test(flavor = "multi_thread")]
@@ -146,4 +146,24 @@ fn summary(graded: &Graded) -> String {
         }
         Graded::LabFailed { why } => format!("the lab failed: {why}"),
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_failed_random_series_is_reduced_to_the_steps_that_matter() {
+    let folder = data_dir();
+    let lab = lab(folder.path()).await;
+    // Only the random series find these mistakes.
+    for (slug, right, wrong) in [
+        ("renew", "'PEXPIRE', KEYS[1]", "'PEXPIRE', 'lock:settle'"),
+        ("pay", "returning customer", "returning lower(customer)"),
+    ] {
+        let exercise = locks::homework::exercise(slug).unwrap();
+        let graded = grade(&lab, exercise, exercise.model.replace(right, wrong).as_bytes()).await;
+        let Graded::Failed(failure) = graded else { panic!("{graded:?}") };
+        assert!(failure.title.contains("reduced from"), "{}", failure.title);
+        let count = failure.steps.matches("[[step]]").count();
+        assert_eq!(count, 4, "{}", failure.steps);
+        assert_eq!(app::homework::replay::steps(failure.evidence.iter()).unwrap().len(), count);
+    }
+    lab.close().await;
 }

@@ -56,7 +56,10 @@ async fn data_of_the_first_release_is_complete() {
     let learner = Learner { lab: &served, cookie: format!("aegis_learner={LEARNER}") };
 
     // Check that the learner's lesson progress is unchanged.
-    assert_eq!(json(&learner.page("/api/lesson/progress")), json(&stored("progress.json")));
+    let mut progress = json(&learner.page("/api/lesson/progress"));
+    let homework = progress.as_object_mut().unwrap().remove("homework").unwrap();
+    assert_eq!(homework["lease"]["draft"], "-- a draft\nselect 1");
+    assert_eq!(progress, json(&stored("progress.json")));
 
     // Check that the run has all its events, and a verdict of the current judge.
     let written = json(&stored("run.json.gz"));

@@ -16,6 +16,7 @@ pub(crate) type Fields = Vec<(String, String)>;
 pub(crate) enum Body<'a> {
     Empty,
     Json(&'a str),
+    Text(&'a str),
     Form(&'a Fields),
     /// A JSON file that the reader chose. The bytes are sent unchanged, so that the server can detect their encoding.
     File(&'a web_sys::File),
@@ -65,6 +66,7 @@ fn request(method: &str, path: &str, body: Body<'_>) -> Result<web_sys::Request,
     let content = match body {
         Body::Empty => None,
         Body::Json(text) => Some((JSON, JsValue::from_str(text))),
+        Body::Text(text) => Some(("text/plain; charset=utf-8", JsValue::from_str(text))),
         Body::File(file) => Some((JSON, file.into())),
         Body::Form(fields) => {
             let form = web_sys::UrlSearchParams::new()?;

@@ -2,11 +2,11 @@
 //! [`view_state::ViewState`] when the reader clicks something.
 
 pub(crate) mod announce;
-mod badge;
+pub(crate) mod badge;
 pub(crate) mod caption;
 pub(crate) mod card;
 pub(crate) mod draw_schedule;
-mod event_link;
+pub(crate) mod event_link;
 mod figures;
 mod guards;
 mod heading;
@@ -29,7 +29,7 @@ mod witnesses;
 
 /// Renders a view to static HTML, without Leptos's hydration markers.
 #[cfg(feature = "ssr")]
-fn static_html(view: impl FnOnce() -> leptos::prelude::AnyView) -> String {
+pub(crate) fn static_html(view: impl FnOnce() -> leptos::prelude::AnyView) -> String {
     use leptos::prelude::{Owner, RenderHtml};
     Owner::new().with(|| view().to_html()).replace("<!>", "")
 }

@@ -25,7 +25,7 @@ const ROOT: &str = "stage";
 #[cfg(feature = "ssr")]
 pub(crate) fn render(page: RunPage) -> String {
     let data = crate::data::embed(&page);
-    let class = if matches!(page.heading, crate::data::Heading::Homework(_)) { "root told" } else { "root" };
+    let class = if matches!(page.heading, crate::data::Heading::Homework { .. }) { "root told" } else { "root" };
     let stage = run_view(page).to_html();
     format!("<div id=\"{ROOT}\" class=\"{class}\">{stage}</div>{data}")
 }
@@ -45,6 +45,7 @@ pub fn hydrate() {
 
 fn run_view(page: RunPage) -> AnyView {
     let (at, heading) = (page.at, page.heading.clone());
+    let is_sandbox = matches!(heading, crate::data::Heading::Homework { .. });
     let steps = page.owner && page.live && page.stage.is_gated();
     let state = ViewState::new(page);
     provide_context(state);
@@ -68,7 +69,7 @@ fn run_view(page: RunPage) -> AnyView {
             </div>
             <LockColumn />
             <TimelinePanel />
-            <Inspector />
+            <Inspector is_sandbox />
         </div>
         <Menu />
         <Announce />

@@ -1,60 +1,56 @@
 //! The list of exercises with the learner's progress (`/homework`).
 
+use leptos::prelude::*;
 use locks::homework::{EXERCISES, Exercise, Language};
 
 use super::content::Text;
 use super::state::{Passed, Stand, Standing};
-use crate::html::Html;
+use super::view::number_mark;
+use crate::scenes::import::PROGRESS;
 
-pub(crate) fn main(standing: &Standing) -> String {
-    let mut html = Html::new();
-    html.class("main", "plain agenda").attr("id", "main").element("h1", "", "Homework");
-    html.element(
-        "p",
-        "ink2",
-        "Write a lock, and test it with forced races on real Postgres and Redis, with every interleaving of a model, \
-         and with faults. The result is either \u{201c}no violation in N schedules\u{201d}, or the schedule (the \
-         order of events) that broke your lock.",
-    );
-    html.class("p", "row");
-    if let Some(next) = standing.next() {
-        let begun = standing.exercises.values().any(|stand| stand.attempts > 0);
-        let says = if begun { format!("Continue with exercise {}", next.number) } else { "Begin".to_owned() };
-        html.class("a", "btn btn-main btn-l").attr("href", &format!("/homework/{}", next.slug)).text(&says).close();
+pub(crate) fn main(standing: &Standing) -> AnyView {
+    let next = standing.next().map(|next| {
+        let has_begun = standing.exercises.values().any(|stand| stand.attempts > 0);
+        let label = if has_begun { format!("Continue with exercise {}", next.number) } else { "Begin".to_owned() };
+        view! { <a class="btn btn-main btn-l" href=format!("/homework/{}", next.slug)>{label}</a> }
+    });
+    view! {
+        <main class="plain agenda" id="main">
+            <h1>"Homework"</h1>
+            <p class="ink2">
+                "Write a lock, and test it with forced races on real Postgres and Redis, with every interleaving of a \
+                 model, and with faults. The result is either “no violation in N schedules”, or the schedule (the order \
+                 of events) that broke your lock."
+            </p>
+            <p class="row">
+                {next}
+                <a class="btn" href="/lesson/certificate">"What you proved"</a>
+                <span class="muted num">{format!("{} of {} passed", standing.passed(), EXERCISES.len())}</span>
+            </p>
+            <ol class="agenda-l">{EXERCISES.iter().map(|exercise| row(exercise, &standing.of(exercise))).collect_view()}</ol>
+            <p class="ink2">"To continue in another browser, export your homework and lesson progress as one file."</p>
+            {PROGRESS.render(())}
+        </main>
     }
-    html.class("a", "btn").attr("href", "/lesson/certificate").text("What you proved").close();
-    let passed = format!("{} of {} passed", standing.passed(), EXERCISES.len());
-    html.element("span", "muted num", &passed).close();
-    html.class("ol", "agenda-l");
-    for exercise in EXERCISES {
-        row(&mut html, exercise, &standing.of(exercise));
-    }
-    html.finish()
+    .into_any()
 }
 
-fn row(html: &mut Html, exercise: &Exercise, stand: &Stand) {
-    html.class("li", "panel");
-    number(html, exercise.number, stand.passed.is_some());
-    html.class("div", "grow").open("h2").open("a").attr("href", &format!("/homework/{}", exercise.slug));
-    html.text(exercise.title).close().close();
-    let question = Text::of(exercise.slug).map_or("", |text| text.plain.as_str());
-    html.element("p", "ink2", question).close();
-    html.class("span", "hw-s num").element("span", "", &says(stand));
-    html.element("span", "muted", written_in(exercise.language)).close().close();
-}
-
-/// The exercise's number, or a check mark if it is passed.
-pub(super) fn number(html: &mut Html, number: u8, passed: bool) {
-    html.class("span", if passed { "sn done" } else { "sn" });
-    match passed {
-        true => html.icon("check", false).element("span", "sr", &format!("{number}, passed")),
-        false => html.text(&number.to_string()),
-    };
-    html.close();
+fn row(exercise: &Exercise, stand: &Stand) -> AnyView {
+    view! {
+        <li class="panel">
+            {number_mark(exercise.number, stand.passed.is_some())}
+            <div class="grow">
+                <h2><a href=format!("/homework/{}", exercise.slug)>{exercise.title}</a></h2>
+                <p class="ink2">{Text::of(exercise.slug).map(|text| text.plain.as_str())}</p>
+            </div>
+            <span class="hw-s num"><span>{status(stand)}</span><span class="muted">{written_in(exercise.language)}</span></span>
+        </li>
+    }
+    .into_any()
 }
 
 /// Formats the learner's progress on an exercise, such as "passed, 2 attempts".
-fn says(stand: &Stand) -> String {
+fn status(stand: &Stand) -> String {
     let attempts = match stand.attempts {
         0 => String::new(),
         1 => ", 1 attempt".to_owned(),

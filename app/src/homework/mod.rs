@@ -1,48 +1,51 @@
-//! The pages of the homework. They are rendered on the server only, from the texts in `locks::homework`.
-//!
-//! The server loads the learner's submissions and results. All pages work with plain links and forms. `homework.js`
-//! adds syntax highlighting, saves drafts, and avoids reloading the page.
+//! The pages of the homework. They work with plain links and forms. In the browser, an exercise's page also highlights
+//! code, saves drafts, and shows the progress of grading.
 //!
 //! | module | what it holds |
 //! |---|---|
-//! | [`content`] | the parsed texts of all exercises |
-//! | [`state`] | the learner's submissions and progress |
-//! | `list` | the list of exercises |
-//! | [`page`] | the page of an exercise |
-//! | `editor` | the editor for the learner's code |
-//! | `result` | the result of a submission |
-//! | `schedules` | everything that is checked, and which of it passed |
-//! | `trace` | a violation of exercise `keep`, as a picture and as a table |
+//! | `content` | the parsed texts of all exercises; server only |
+//! | `state` | the learner's submissions and progress; server only |
+//! | `list` | the list of exercises; server only |
+//! | `page`, `result`, `trace` | prepare [`data`] from an exercise and its submissions; server only |
+//! | [`data`] | what the page of an exercise shows |
+//! | `view` | the components of that page |
+//! | `session` | that page's state in the browser, and its requests |
+//! | `highlight`, `indent` | the editor's text functions |
+//! | [`replay`] | the steps, commands and rows of a failed schedule |
 
+#[cfg(feature = "ssr")]
 pub mod content;
-mod editor;
+pub mod data;
+pub(crate) mod highlight;
+mod indent;
+#[cfg(feature = "ssr")]
 pub(crate) mod list;
+#[cfg(feature = "ssr")]
 pub mod page;
+pub mod replay;
+#[cfg(feature = "ssr")]
 mod result;
-mod schedules;
+mod session;
+#[cfg(feature = "ssr")]
 pub mod state;
-#[cfg(test)]
+#[cfg(all(test, feature = "ssr"))]
 mod tests;
+#[cfg(feature = "ssr")]
 mod trace;
+pub(crate) mod view;
 
+#[cfg(feature = "ssr")]
 pub use page::ExercisePage;
+#[cfg(feature = "ssr")]
 pub(crate) use result::passed_in_a_line;
+#[cfg(feature = "ssr")]
 pub use state::{Passed, Stand, Standing, SubmissionView};
 
+#[cfg(feature = "ssr")]
 #[derive(Clone, Debug)]
 pub enum HomeworkPage {
     /// `/homework`
     List(Standing),
     /// `/homework/{slug}`
     Exercise(Box<ExercisePage>),
-}
-
-/// Writes text as HTML, turning spans in backticks into `<code>` elements.
-fn worded(html: &mut crate::html::Html, words: &str) {
-    for (at, part) in words.split('`').enumerate() {
-        match at % 2 {
-            0 => html.text(part),
-            _ => html.element("code", "", part),
-        };
-    }
 }

@@ -3,8 +3,10 @@
 use locks::homework::{EXERCISES, Exercise, Failure, Graded, Mistake, exercise};
 
 use super::content::{self, Text};
+use super::data::{Grading, RunningSchedule};
 use super::page::{self, ExercisePage};
 use super::state::{Passed, Stand, Standing, SubmissionView};
+use crate::components::static_html;
 
 fn shown(slug: &str, text: &str, graded: Option<Graded>) -> ExercisePage {
     let exercise = exercise(slug).unwrap();
@@ -19,8 +21,13 @@ fn shown(slug: &str, text: &str, graded: Option<Graded>) -> ExercisePage {
         kept_ms: None,
         attempts: shown.clone().into_iter().collect(),
         shown,
-        error: None,
+        steps: Vec::new(),
+        grading: None,
     }
+}
+
+fn render(page: &ExercisePage) -> String {
+    static_html(|| page::main(page))
 }
 
 fn failure() -> Failure {
@@ -73,24 +80,24 @@ fn no_text_calls_something_safe_or_correct() {
 
 #[test]
 fn each_result_is_shown_with_its_own_words() {
-    let page = |graded| page::main(&shown("release", "return 1", Some(graded)));
+    let page = |graded| render(&shown("release", "return 1", Some(graded)));
     let passed = page(Graded::passed(212));
     assert!(passed.contains("No violation in 212 schedules.") && passed.contains("Model answer"), "{passed}");
     let failed = page(Graded::Failed(Box::new(failure())));
     assert!(failed.contains("href=\"/runs/d90a?at=57\"") && failed.contains("1 &lt;b&gt;"), "{failed}");
     assert!(failed.contains("class=\"fail\"") && failed.contains("not run"), "{failed}");
     let mistake = Mistake { message: "')' expected".to_owned(), line: Some(4), ..Mistake::default() };
-    let error = page(Graded::YourError(mistake));
-    assert!(error.contains("Line 4.") && error.contains("data-line=\"4\""), "{error}");
+    let error = render(&shown("release", "a\nb\nc\nd", Some(Graded::YourError(mistake))));
+    assert!(error.contains("Line 4.") && error.contains("ln mark\">4<"), "{error}");
     let lab = page(Graded::LabFailed { why: "redis-server did not start".to_owned() });
     assert!(lab.contains("Not your fault. The attempt is not counted"), "{lab}");
-    // Each result label also appears once in the "Possible results" legend.
+    // The legend names every result once. The page's own result also has a label and a screen reader announcement.
     for (html, word) in
         [(&passed, "Passed"), (&failed, "Failed"), (&error, "Error in your code"), (&lab, "The lab failed")]
     {
         for other in ["Passed", "Failed", "Error in your code", "The lab failed"] {
             let times = html.matches(&format!(">{other}<")).count();
-            assert_eq!(times, if other == word { 2 } else { 1 }, "{other} on the page of {word}");
+            assert_eq!(times, if other == word { 3 } else { 1 }, "{other} on the page of {word}");
         }
     }
     for html in [&failed, &error, &lab] {
@@ -102,7 +109,7 @@ fn each_result_is_shown_with_its_own_words() {
 fn a_violation_of_keep_is_shown_as_picture_and_table() {
     let starter = exercise("keep").unwrap().starter;
     let graded = locks::homework::keep::grade(starter);
-    let html = page::main(&shown("keep", starter, Some(graded)));
+    let html = render(&shown("keep", starter, Some(graded)));
     assert!(html.contains("<svg width=\"472\"") && html.contains("8 moves"), "{html}");
     assert_eq!(html.matches("<td class=\"num\">").count(), 16, "eight moves, with number and tick");
     assert!(html.contains("A reads <code>zero</code>: it continues in Holding"), "{html}");
@@ -111,15 +118,48 @@ fn a_violation_of_keep_is_shown_as_picture_and_table() {
 #[test]
 fn the_list_shows_the_progress() {
     let mut standing = Standing::default();
-    let html = super::list::main(&standing);
-    assert!(
-        html.contains("href=\"/homework/release\">Begin") && html.contains(&format!("0 of {} passed", EXERCISES.len())),
-        "{html}"
-    );
+    let html = static_html(|| super::list::main(&standing));
+    assert!(html.contains(">Begin<") && html.contains(&format!("0 of {} passed", EXERCISES.len())), "{html}");
     standing.exercises.insert("release".to_owned(), Stand { attempts: 2, passed: Some(Passed::default()) });
     let passed = Some(Passed { score: Some(9), ..Passed::default() });
     standing.exercises.insert("break".to_owned(), Stand { attempts: 1, passed });
-    let html = super::list::main(&standing);
-    assert!(html.contains("href=\"/homework/lease\">Continue with exercise 2"), "{html}");
+    let html = static_html(|| super::list::main(&standing));
+    assert!(html.contains(">Continue with exercise 2"), "{html}");
     assert!(html.contains("passed, 2 attempts") && html.contains("passed, best 9, 1 attempt"), "{html}");
+}
+
+#[test]
+fn a_result_says_when_it_is_for_another_text() {
+    let page = shown("release", "return 1", Some(Graded::passed(1)));
+    assert!(!render(&page).contains("for an earlier text"));
+    assert!(render(&ExercisePage { text: "return 2".to_owned(), ..page }).contains("for an earlier text"));
+}
+
+#[test]
+fn progress_replaces_the_previous_result() {
+    let running = vec![RunningSchedule { name: "10-2".to_owned(), title: "two locks".to_owned() }];
+    let grading = Some(Grading { running, done: 11, total: 225, is_reducing: false });
+    let html = render(&ExercisePage { grading, ..shown("release", "return 1", Some(Graded::passed(1))) });
+    assert!(html.contains("Running: two locks") && html.contains("214 of 225 left"), "{html}");
+    assert_eq!((html.matches(">running<").count(), html.matches("chip-solid").count()), (1, 0));
+}
+
+#[test]
+fn a_pass_links_to_the_next_open_exercise() {
+    let next_after_lease = |open: &[&str]| {
+        let mut page = shown("lease", "", Some(Graded::passed(1)));
+        for exercise in EXERCISES.iter().filter(|exercise| !open.contains(&exercise.slug)) {
+            page.standing.exercises.entry(exercise.slug.to_owned()).or_default().passed = Some(Passed::default());
+        }
+        page.results().shown.unwrap().links.remove(0).0
+    };
+    assert_eq!(next_after_lease(&["release", "fence"]), "/homework/fence");
+    assert_eq!(next_after_lease(&["release"]), "/homework/release");
+    assert_eq!(next_after_lease(&[]), "/lesson/certificate");
+}
+
+#[test]
+fn the_page_source_has_no_solution_before_a_pass_and_no_markup_from_the_learner() {
+    let html = render(&shown("release", "</textarea></script><img>", Some(Graded::mistake("<img>"))));
+    assert!(!html.contains("<img>") && !html.contains("Redis runs a script whole"), "{html}");
 }

@@ -3,60 +3,65 @@
 
 use std::fmt::Write;
 
+use leptos::prelude::*;
 use locks::homework::keep::explain::{TraceLine, trace_lines};
 use locks::homework::keep::search::{self, Trace, search};
 use locks::homework::keep::state::{Phase, Row, State};
 use locks::homework::keep::table::Table;
 
-use super::page::ExercisePage;
-use super::state::SubmissionView;
-use crate::html::{Html, Size, escaped};
+use super::view::with_code;
+use crate::components::badge::Badge;
+use crate::components::static_html;
+use crate::html::escaped;
 
 /// The width of one move's column, in pixels.
 const WIDE: usize = 58;
 const AXIS: usize = 18;
 const LANE: usize = 32;
 
-/// Draws the submission's counterexample. Returns `false` if there is none to draw.
-pub(super) fn draw(html: &mut Html, page: &ExercisePage, attempt: &SubmissionView) -> bool {
-    if page.exercise.slug != "keep" {
-        return false;
-    }
-    let Ok(table) = Table::read(&attempt.text) else { return false };
-    let search::Outcome::Violation(_, trace) = search(&table) else { return false };
+/// Renders the counterexample for a submitted table as HTML. Returns `None` if there is none.
+pub(super) fn html(submission: &str) -> Option<String> {
+    let table = Table::read(submission).ok()?;
+    let search::Outcome::Violation(_, trace) = search(&table) else { return None };
     let lines = trace_lines(&trace, &table);
-    html.class("div", "tl tr-p").class("div", "tl-lanes").attr("aria-hidden", "true");
-    html.class("div", "ln-axis").close();
-    for name in ["A", "B"] {
-        html.class("div", "ln-rep").badge(Some(name), Size::Normal).close();
-    }
-    html.class("div", "ln-rep").element("span", "nm", "store").close().close();
-    html.class("div", "tl-scroll").attr("tabindex", "0").attr("role", "group");
-    html.attr("aria-label", "The moves that lead to the violation; scrolls sideways")
-        .raw(&picture(&trace, &lines))
-        .close()
-        .close();
-    moves(html, &lines);
-    true
+    let label = "The moves that lead to the violation; scrolls sideways";
+    Some(static_html(|| {
+        view! {
+            <div class="tl tr-p">
+                <div class="tl-lanes" aria-hidden="true">
+                    <div class="ln-axis"></div>
+                    {["A", "B"].map(|name| view! { <div class="ln-rep"><Badge name=name.to_owned() /></div> })}
+                    <div class="ln-rep"><span class="nm">"store"</span></div>
+                </div>
+                <div class="tl-scroll" tabindex="0" role="group" aria-label=label inner_html=picture(&trace, &lines)></div>
+            </div>
+            {moves(&lines)}
+        }
+        .into_any()
+    }))
 }
 
-fn moves(html: &mut Html, lines: &[TraceLine]) {
-    html.class("div", "scroll-x").attr("tabindex", "0").attr("role", "group").attr("aria-label", "The moves");
-    html.class("table", "rows tr-t").attr("id", "h-moves").open("thead").open("tr");
-    for head in ["move", "tick", "what happens", "A", "store's row", "B"] {
-        html.element("th", "", head);
+fn moves(lines: &[TraceLine]) -> AnyView {
+    let rows = (1..).zip(lines).map(|(number, line): (usize, _)| {
+        view! {
+            <tr class:fail=number == lines.len()>
+                <td class="num">{number}</td>
+                <td class="num">{line.tick}</td>
+                <td class="w">{with_code(&line.what)}</td>
+                <td>{line.a.clone()}</td>
+                <td>{line.row.clone()}</td>
+                <td>{line.is_b_inside.then_some("inside")}</td>
+            </tr>
+        }
+        .into_any()
+    });
+    let heads = ["move", "tick", "what happens", "A", "store's row", "B"].map(|head| view! { <th>{head}</th> });
+    view! {
+        <div class="scroll-x" tabindex="0" role="group" aria-label="The moves">
+            <table class="rows tr-t" id="h-moves"><thead><tr>{heads}</tr></thead><tbody>{rows.collect_view()}</tbody></table>
+        </div>
     }
-    html.close().close().open("tbody");
-    let last = lines.len();
-    for (n, line) in (1..).zip(lines) {
-        html.class("tr", if n == last { "fail" } else { "" });
-        html.element("td", "num", &n.to_string()).element("td", "num", &line.tick.to_string());
-        html.class("td", "w");
-        super::worded(html, &line.what);
-        html.close().element("td", "", &line.a).element("td", "", &line.row);
-        html.element("td", "", if line.is_b_inside { "inside" } else { "" }).close();
-    }
-    html.close().close().close();
+    .into_any()
 }
 
 /// Groups consecutive equal values. Returns start index, end index and value of each group.

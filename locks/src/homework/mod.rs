@@ -4,10 +4,10 @@
 //! | module | what it holds |
 //! |---|---|
 //! | [`result`] | the possible results of grading |
-//! | [`mod@release`], [`lease`], [`claim`], [`fence`] | exercises that run on a store in a sandbox |
+//! | [`mod@release`], [`lease`], [`claim`], [`fence`], [`renew`], [`rescue`], [`pay`] | exercises that run in a sandbox |
 //! | [`keep`], [`redlock`], [`break_it`], [`choose`] | exercises that need no sandbox |
 //! | [`schedule`] | the test steps that a submission is run through |
-//! | [`sql`] | what the exercises in SQL have in common |
+//! | [`sql`], [`lua`] | what the exercises in SQL, or in Lua, have in common |
 //! | [`reason`] | names the mistake behind a broken rule |
 //!
 //! To add an exercise, add its folder and its lines in this file.
@@ -18,9 +18,13 @@ pub mod claim;
 pub mod fence;
 pub mod keep;
 pub mod lease;
+pub mod lua;
+pub mod pay;
 pub mod reason;
 pub mod redlock;
 pub mod release;
+pub mod renew;
+pub mod rescue;
 pub mod result;
 pub mod schedule;
 pub mod sql;
@@ -28,7 +32,7 @@ pub mod sql;
 pub use result::{Failure, Graded, Mistake};
 
 /// All exercises, in order.
-pub const EXERCISES: [&Exercise; 8] = [
+pub const EXERCISES: [&Exercise; 11] = [
     &release::EXERCISE,
     &lease::EXERCISE,
     &keep::EXERCISE,
@@ -37,6 +41,9 @@ pub const EXERCISES: [&Exercise; 8] = [
     &redlock::EXERCISE,
     &break_it::EXERCISE,
     &choose::EXERCISE,
+    &renew::EXERCISE,
+    &rescue::EXERCISE,
+    &pay::EXERCISE,
 ];
 
 /// The language in which the learner writes a submission.

@@ -26,6 +26,10 @@ impl Schedule {
     pub fn new(name: impl Into<String>, title: impl Into<String>, steps: Vec<Step>) -> Schedule {
         Schedule { name: name.into(), title: title.into(), steps }
     }
+
+    pub fn is_random(&self) -> bool {
+        self.name.starts_with("seed-")
+    }
 }
 
 /// What all schedules of an exercise have in common.

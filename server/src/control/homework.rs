@@ -89,12 +89,7 @@ impl Control {
         graded: Graded,
         run: Option<&str>,
     ) -> Result<i64, LabError> {
-        let score = match &graded {
-            Graded::Passed { score, .. } => score.and_then(|score| i32::try_from(score).ok()),
-            _ => None,
-        };
-        let result = graded.name();
-        let graded = serde_json::to_string(&graded.kept_as(None)).map_err(|error| LabError::Lab(error.to_string()))?;
+        let (score, result) = (score(&graded), graded.name());
         sqlx::query(SEEN).bind(learner).execute(self.pool()).await?;
         Ok(sqlx::query_scalar(
             "insert into homework_submissions (learner, exercise, text, result, graded, run, score) \
@@ -104,8 +99,7 @@ impl Control {
         .bind(exercise)
         .bind(storable(text))
         .bind(result)
-        // Replace NUL, the only character that `jsonb` cannot store.
-        .bind(graded.replace("\\u0000", "\\ufffd"))
+        .bind(storable_result(graded)?)
         .bind(run)
         .bind(score)
         .fetch_one(self.pool())
@@ -152,6 +146,19 @@ impl Control {
         .fetch_all(self.pool())
         .await?)
     }
+}
+
+pub(super) fn score(graded: &Graded) -> Option<i32> {
+    match graded {
+        Graded::Passed { score, .. } => score.and_then(|score| i32::try_from(score).ok()),
+        _ => None,
+    }
+}
+
+/// Serializes a result without its event log. Replaces NUL, the only character that `jsonb` cannot store.
+pub(super) fn storable_result(graded: Graded) -> Result<String, LabError> {
+    let json = serde_json::to_string(&graded.kept_as(None)).map_err(|error| LabError::Lab(error.to_string()))?;
+    Ok(json.replace("\\u0000", "\\ufffd"))
 }
 
 fn read(stored: Stored) -> Result<Submission, LabError> {

@@ -10,6 +10,7 @@ use sqlx::query::Query;
 use sqlx::{FromRow, Postgres};
 
 use super::Control;
+use super::homework_file::{self, SavedHomework};
 use crate::error::LabError;
 
 /// A learner's answer to a question.
@@ -85,14 +86,15 @@ impl Control {
         Ok(value.and_then(|value| serde_json::from_value(value).ok()).unwrap_or_default())
     }
 
-    /// Imports lesson progress in one transaction, keeping existing answers and proofs. Each JSON object in `values` is
+    /// Imports a progress file in one transaction, keeping existing answers and proofs. Each JSON object in `values` is
     /// merged into the object stored under the same key. Stored fields win on conflict.
-    pub async fn add_lesson(
+    pub async fn import_progress(
         &self,
         learner: &str,
         answers: &[AnswerRow],
         proofs: &[ProofRow],
         values: &[(String, Value)],
+        homework: &SavedHomework,
     ) -> Result<(), LabError> {
         let mut transaction = self.pool().begin().await?;
         sqlx::query(SEEN).bind(learner).execute(&mut *transaction).await?;
@@ -123,6 +125,7 @@ impl Control {
             .execute(&mut *transaction)
             .await?;
         }
+        homework_file::import(&mut transaction, learner, homework).await?;
         Ok(transaction.commit().await?)
     }
 

@@ -13,6 +13,7 @@
 
 mod cluster;
 pub mod homework;
+pub mod homework_file;
 pub mod learners;
 pub mod lesson;
 pub mod matrix;

@@ -10,18 +10,20 @@ use locks::homework::{Failure, Graded, Mistake};
 use locks::judge::Verdict;
 use locks::scenario::Scenario;
 
+use super::Progress;
 use crate::lab::Lab;
 use crate::run::runner::{Finished, Outcome, run};
 
 /// Grades all three parts. Parts 1 and 2 run as scenarios. Part 3 asks why a guard defeats the moves of part 1, so
 /// those moves run again with the guard.
-pub(super) async fn grade(lab: &Lab, text: &str) -> Graded {
+pub(super) async fn grade(lab: &Lab, text: &str, progress: &Progress) -> Graded {
     let answer = match Answer::read(text) {
         Ok(answer) => answer,
         Err(mistake) => return Graded::YourError(mistake),
     };
     let guarded = behind_guard(&answer);
-    let (played, guarded_run) = tokio::join!(play_both(lab, &answer), play(lab, &guarded, "part3"));
+    progress.set_total(PARTS.len() + 1);
+    let (played, guarded_run) = tokio::join!(play_both(lab, &answer, progress), play(lab, &guarded, "part3", progress));
     let (mut score, mut details) = (0, Vec::new());
     for ((part, (scenario, moves)), finished) in PARTS.iter().zip(&answer.parts).zip(played) {
         if let Some(graded) = missed_goal(part, scenario, finished) {
@@ -64,14 +66,15 @@ pub(super) async fn grade(lab: &Lab, text: &str) -> Graded {
 }
 
 /// Plays parts 1 and 2 at the same time.
-async fn play_both(lab: &Lab, answer: &Answer) -> [Finished; 2] {
-    let part = |index: usize| play(lab, &answer.parts[index].0, PARTS[index].name);
+async fn play_both(lab: &Lab, answer: &Answer, progress: &Progress) -> [Finished; 2] {
+    let part = |index: usize| play(lab, &answer.parts[index].0, PARTS[index].name, progress);
     let (first, second) = tokio::join!(part(0), part(1));
     [first, second]
 }
 
-async fn play(lab: &Lab, scenario: &Scenario, part: &str) -> Finished {
-    run(lab, scenario, Some(format!("homework/break/{part}"))).await
+async fn play(lab: &Lab, scenario: &Scenario, part: &str, progress: &Progress) -> Finished {
+    let played = Box::pin(run(lab, scenario, Some(format!("homework/break/{part}"))));
+    progress.track(part.trim_start_matches("part"), &scenario.title, played).await
 }
 
 /// The scenario of part 1 with the guard `current-epoch`.

@@ -13,6 +13,7 @@ use locks::scenario::{Problem, Scenario};
 use locks::strategy;
 use tokio::sync::Semaphore;
 
+use super::Progress;
 use crate::lab::Lab;
 use crate::run::runner::{Finished, Outcome, run};
 
@@ -32,15 +33,19 @@ struct Violation {
 }
 
 /// Tests the learner's lock set-up for every use case in `STORIES`, and reports the first failure.
-pub(super) async fn grade(lab: &Lab, text: &str) -> Graded {
+pub(super) async fn grade(lab: &Lab, text: &str, progress: &Progress) -> Graded {
     let choices = match read(text) {
         Ok(choices) => choices,
         Err(mistake) => return Graded::YourError(mistake),
     };
+    progress.set_total(STORIES.len());
     let permits = Semaphore::new(CONCURRENT_RUNS);
     let stories = STORIES.iter().zip(&choices).enumerate().map(|(index, (story, choice))| {
         let (permits, number) = (&permits, index + 1);
-        async move { play_story(lab, permits, number, story, choice).await }
+        async move {
+            let played = Box::pin(play_story(lab, permits, number, story, choice));
+            progress.track(&number.to_string(), story.title, played).await
+        }
     });
     let mut played = 0;
     for result in futures_util::future::join_all(stories).await {

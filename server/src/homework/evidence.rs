@@ -143,6 +143,10 @@ impl Evidence {
         self.runner(Kind::StepBegan { step, action });
     }
 
+    pub fn steps_begun(&self) -> usize {
+        self.steps as usize
+    }
+
     pub fn step_ended(&mut self) {
         let step = self.steps;
         self.runner(Kind::StepEnded { step, problem: None });

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use super::play_sql::{Answer, Change, Judge, Observation, RowMap, plain_text};
+use super::play_sql::{Answer, Change, Judge, Observation, RowMap, column};
 use super::sql::row_in_words;
 use super::stop::Violation;
 use locks::homework::schedule::{Arg, Session, Step, learner};
@@ -45,7 +45,7 @@ pub struct Model {
 impl Judge for Model {
     fn check(&mut self, step: &Step, seen: &Observation) -> Result<(), Violation> {
         if let Some(state) = &seen.state {
-            let newest = |row| Some((text(row, "name"), (row.get("epoch")?.as_i64()?, text(row, "holder"))));
+            let newest = |row| Some((column(row, "name"), (row.get("epoch")?.as_i64()?, column(row, "holder"))));
             self.newest = state.iter().filter_map(newest).collect();
         }
         self.changes.extend(seen.changes.iter().cloned());
@@ -107,10 +107,10 @@ impl Model {
                 Ok(())
             }
             (true, []) => Err(Violation::new("rejected", format!("accepted: {what}"), "no row")),
-            (false, rows) => Err(Violation::new(
+            (false, [row, ..]) => Err(Violation::new(
                 "accepted",
                 format!("no row: {what}"),
-                format!("accepted, with {} rows", rows.len()),
+                format!("accepted: the statement returned {}", row_in_words(row)),
             )),
             (true, rows) => Err(Violation::new("answer", "one row: the id", format!("{} rows", rows.len()))),
         }
@@ -141,12 +141,8 @@ impl Model {
     }
 }
 
-fn text(row: &RowMap, column: &str) -> String {
-    row.get(column).map(plain_text).unwrap_or_default()
-}
-
 fn entry(row: &RowMap) -> Entry {
-    let of = |column| text(row, column);
+    let of = |name| column(row, name);
     let (id, lock, slot, epoch) = (of("id"), of("lock"), of("slot"), of("epoch"));
     Entry { id, lock, slot, epoch, cents: of("cents"), replica: of("replica") }
 }

@@ -36,7 +36,7 @@ pub fn steps(scenario: &Scenario, known: &Known) -> Result<Vec<Step>, String> {
 
 /// Checks that a session reads each reply before it sends its next statement. `waiting` tracks the sessions with an
 /// unread reply.
-fn check_order(step: &Step, waiting: &mut BTreeSet<Session>) -> Result<(), String> {
+pub(super) fn check_order(step: &Step, waiting: &mut BTreeSet<Session>) -> Result<(), String> {
     let (by, sends, reads) = match step {
         Step::Send(by, ..) => (learner(by), true, false),
         Step::SendOwn(by, _) => (grader(by), true, false),

@@ -1,32 +1,47 @@
-//! Grades the learner's Redis scripts for exercise `release`. Runs the test schedules in order until one fails.
+//! Grades the learner's Redis scripts.
 
 use locks::event::Event;
-use locks::homework::release::{ENVIRONMENT, EXERCISE, reason, schedules};
+use locks::homework::lua::LuaExercise;
 use locks::homework::schedule::Schedule;
 use locks::homework::{Graded, Mistake};
 
+use super::Progress;
 use super::evidence::Evidence;
 use super::graded::{Watch, result_of, within_limit};
-use super::play_lua::{Scripts, play};
-use super::release::Model;
+use super::play_lua::{Judge, Scripts, play};
 use super::sandbox::redis::{Sandbox, Workshop};
+use super::series::{Played, Player, play_all};
 use super::stop::Stop;
 use crate::error::LabError;
 use crate::lab::Lab;
 
+/// A Lua exercise and the model that judges its submissions.
+pub struct Task {
+    pub lua: &'static LuaExercise,
+    /// Creates a model in its initial state.
+    pub model: fn() -> Box<dyn Judge>,
+}
+
 /// Runs the learner's scripts through all test schedules.
-pub(super) async fn grade(lab: &Lab, workshop: &Workshop, text: &str) -> Result<Graded, LabError> {
-    let scripts = match Scripts::read(text) {
-        Ok(scripts) => scripts,
+pub(super) async fn grade(
+    lab: &Lab,
+    workshop: &Workshop,
+    task: &Task,
+    text: &str,
+    progress: &Progress,
+) -> Result<Graded, LabError> {
+    let schedules = match Scripts::of(task.lua, text) {
+        Ok(scripts) => (task.lua.schedules)(scripts.len()),
         Err(mistake) => return Ok(Graded::YourError(mistake)),
     };
     let watch = Watch::default();
     let mut sandbox = Sandbox::open(lab, workshop).await?;
-    let graded = within_limit(&watch, play_all(&mut sandbox, &scripts, text, &watch)).await;
+    let mut player = LuaPlayer { sandbox: &mut sandbox, task, text, watch: &watch };
+    let graded = within_limit(&watch, play_all(&mut player, schedules, task.lua.reason, progress)).await;
     sandbox.close().await;
     match graded {
         Ok(graded) => Ok(graded),
-        Err(schedule) => blame_for_crash(lab, workshop, &schedule).await,
+        Err(schedule) => blame_for_crash(lab, workshop, task, &schedule).await,
     }
 }
 
@@ -34,56 +49,53 @@ pub(super) async fn grade(lab: &Lab, workshop: &Workshop, text: &str) -> Result<
 pub(super) async fn grade_schedule(
     lab: &Lab,
     workshop: &Workshop,
+    task: &Task,
     text: &str,
     schedule: Schedule,
 ) -> Result<(Graded, Vec<Event>), LabError> {
-    let scripts = match Scripts::read(text) {
-        Ok(scripts) => scripts,
-        Err(mistake) => return Ok((Graded::YourError(mistake), Vec::new())),
-    };
     let mut sandbox = Sandbox::open(lab, workshop).await?;
-    let (played, evidence) = play_once(&mut sandbox, &scripts, text, &schedule, &Watch::default()).await;
+    let (played, evidence) = play_once(&mut sandbox, task, text, &schedule, &Watch::default()).await;
     sandbox.close().await;
     if played.is_ok() {
         return Ok((Graded::passed(1), evidence.finish()));
     }
-    Ok(match result_of(played, schedule, evidence, reason) {
+    Ok(match result_of(played, schedule, evidence, task.lua.reason) {
         Ok(graded) => (graded.unwrap_or(Graded::passed(1)), Vec::new()),
-        Err(schedule) => (blame_for_crash(lab, workshop, &schedule).await?, Vec::new()),
+        Err(schedule) => (blame_for_crash(lab, workshop, task, &schedule).await?, Vec::new()),
     })
 }
 
-/// Runs the test schedules until one fails. If Redis crashes, returns the current schedule as `Err`.
-async fn play_all(sandbox: &mut Sandbox, scripts: &Scripts, text: &str, watch: &Watch) -> Result<Graded, Schedule> {
-    let schedules = schedules(scripts.len());
-    let count = schedules.len() as u32;
-    for schedule in schedules {
-        let (played, evidence) = play_once(sandbox, scripts, text, &schedule, watch).await;
-        if let Some(graded) = result_of(played, schedule, evidence, reason)? {
-            return Ok(graded);
-        }
-    }
-    Ok(Graded::passed(count))
+struct LuaPlayer<'a> {
+    sandbox: &'a mut Sandbox,
+    task: &'a Task,
+    text: &'a str,
+    watch: &'a Watch,
 }
 
-async fn play_once(
-    sandbox: &mut Sandbox,
-    scripts: &Scripts,
-    text: &str,
-    schedule: &Schedule,
-    watch: &Watch,
-) -> (Result<(), Stop>, Evidence) {
-    let mut evidence = Evidence::new(&EXERCISE, schedule, &ENVIRONMENT, text, watch);
-    let played = play(sandbox, scripts, &schedule.steps, &mut Model::default(), &mut evidence).await;
+impl Player for LuaPlayer<'_> {
+    async fn play_submission(&mut self, schedule: &Schedule) -> Played {
+        play_once(self.sandbox, self.task, self.text, schedule, self.watch).await
+    }
+
+    async fn play_model_answer(&mut self, schedule: &Schedule) -> Played {
+        play_once(self.sandbox, self.task, self.task.lua.exercise.model, schedule, &Watch::default()).await
+    }
+}
+
+async fn play_once(sandbox: &mut Sandbox, task: &Task, text: &str, schedule: &Schedule, watch: &Watch) -> Played {
+    let mut evidence = Evidence::new(task.lua.exercise, schedule, &task.lua.environment, text, watch);
+    let played = match Scripts::of(task.lua, text) {
+        Ok(scripts) => play(sandbox, task.lua, &scripts, &schedule.steps, &mut *(task.model)(), &mut evidence).await,
+        Err(mistake) => Err(Stop::Mistake(mistake)),
+    };
     (played, evidence)
 }
 
 /// Decides whether the learner's script crashed Redis. The script is blamed if the reference solution passes the same
 /// test schedule on a fresh server.
-async fn blame_for_crash(lab: &Lab, workshop: &Workshop, schedule: &Schedule) -> Result<Graded, LabError> {
+async fn blame_for_crash(lab: &Lab, workshop: &Workshop, task: &Task, schedule: &Schedule) -> Result<Graded, LabError> {
     let mut sandbox = Sandbox::open(lab, workshop).await?;
-    let (model, watch) = (Scripts::one(EXERCISE.model), Watch::default());
-    let (played, _) = play_once(&mut sandbox, &model, EXERCISE.model, schedule, &watch).await;
+    let (played, _) = play_once(&mut sandbox, task, task.lua.exercise.model, schedule, &Watch::default()).await;
     sandbox.close().await;
     Ok(match played {
         Ok(()) => Graded::YourError(Mistake {

@@ -9,9 +9,10 @@
 //!
 //! | module | what it holds |
 //! |---|---|
-//! | `claim`, `fence`, `lease`, `release` | the model that judges answers to the exercise of the same name |
+//! | `claim`, `fence`, `lease`, `pay`, `release`, `renew`, `rescue` | the model that judges answers to that exercise |
 //! | `keep`, `redlock`, `break_it`, `choose` | grading of the exercise of the same name |
 //! | `sql`, `lua` | grading of SQL statements and Redis scripts |
+//! | `series`, `progress` | plays all schedules, reduces a random one that failed, and reports progress |
 //! | `play_sql`, `play_lua` | plays one schedule in a store |
 //! | `sandbox` | the store of one submission |
 //! | `evidence` | writes a schedule down as an event log |
@@ -32,12 +33,17 @@ mod graded;
 mod keep;
 mod lease;
 mod lua;
+mod pay;
 mod play_lua;
 mod play_sql;
+mod progress;
 mod redlock;
 mod release;
+mod renew;
 mod replay;
+mod rescue;
 mod sandbox;
+mod series;
 mod sql;
 mod stop;
 mod submission;
@@ -49,6 +55,7 @@ use tokio::sync::{OnceCell, Semaphore};
 
 use crate::error::LabError;
 use crate::lab::Lab;
+pub use progress::Progress;
 pub use replay::run_scenario;
 use sandbox::{postgres, redis};
 pub use submission::store_submission;
@@ -59,10 +66,18 @@ const MAX_GRADING: usize = 2;
 const MAX_QUEUED: usize = 20;
 
 /// The SQL exercises, each with the model that judges its submissions.
-const SQL_TASKS: [sql::Task; 3] = [
+const SQL_TASKS: [sql::Task; 5] = [
     sql::Task { sql: &locks::homework::lease::SQL, model: || Box::<lease::Model>::default() },
     sql::Task { sql: &locks::homework::claim::SQL, model: || Box::<claim::Model>::default() },
     sql::Task { sql: &locks::homework::fence::SQL, model: || Box::<fence::Model>::default() },
+    sql::Task { sql: &locks::homework::rescue::SQL, model: || Box::<rescue::Model>::default() },
+    sql::Task { sql: &locks::homework::pay::SQL, model: || Box::<pay::Model>::default() },
+];
+
+/// The Lua exercises, each with the model that judges its submissions.
+const LUA_TASKS: [lua::Task; 2] = [
+    lua::Task { lua: &locks::homework::release::LUA, model: || Box::<release::Model>::default() },
+    lua::Task { lua: &locks::homework::renew::LUA, model: || Box::<renew::Model>::default() },
 ];
 
 /// The grader's per-lab state: the submission queue, and the programs and template that all sandboxes share.
@@ -81,23 +96,32 @@ impl Default for Homework {
 }
 
 pub async fn grade(lab: &Arc<Lab>, exercise: &'static Exercise, submission: &[u8]) -> Graded {
+    grade_with_progress(lab, exercise, submission, &Progress::default()).await
+}
+
+pub async fn grade_with_progress(
+    lab: &Arc<Lab>,
+    exercise: &'static Exercise,
+    submission: &[u8],
+    progress: &Progress,
+) -> Graded {
     let text = match decode(exercise, submission) {
         Ok(text) => text,
         Err(mistake) => return Graded::YourError(mistake),
     };
-    match grade_text(lab, exercise, text).await {
+    match grade_text(lab, exercise, text, progress).await {
         Graded::YourError(mistake) => Graded::YourError(mistake.explain_curly_quotes(text)),
         graded => graded,
     }
 }
 
-async fn grade_text(lab: &Arc<Lab>, exercise: &'static Exercise, text: &str) -> Graded {
+async fn grade_text(lab: &Arc<Lab>, exercise: &'static Exercise, text: &str, progress: &Progress) -> Graded {
     // Submissions to these exercises are data, not code for a store, so they need no sandbox.
     match exercise.slug {
         "keep" => return keep::grade(text),
-        "redlock" => return redlock::grade(lab, text).await,
-        "break" => return break_it::grade(lab, text).await,
-        "choose" => return choose::grade(lab, text).await,
+        "redlock" => return redlock::grade(lab, text, progress).await,
+        "break" => return break_it::grade(lab, text, progress).await,
+        "choose" => return choose::grade(lab, text, progress).await,
         _ => {}
     }
     let failed = |why: String| Graded::LabFailed { why };
@@ -106,9 +130,9 @@ async fn grade_text(lab: &Arc<Lab>, exercise: &'static Exercise, text: &str) -> 
         return failed(format!("{MAX_QUEUED} submissions are already being graded or waiting. Try again shortly"));
     };
     let Ok(_permit) = homework.grading.acquire().await else { return failed("the lab is shutting down".to_owned()) };
-    let (lab, text) = (lab.clone(), text.to_owned());
+    let (lab, text, progress) = (lab.clone(), text.to_owned(), progress.clone());
     // Grade in a separate task, so that the sandbox is removed even if this future is dropped.
-    match tokio::spawn(async move { grade_in_sandbox(&lab, exercise, &text).await }).await {
+    match tokio::spawn(async move { grade_in_sandbox(&lab, exercise, &text, &progress).await }).await {
         Ok(Ok(graded)) => graded,
         Ok(Err(error)) => failed(error.to_string()),
         Err(error) => failed(format!("grading failed: {error}")),
@@ -120,11 +144,21 @@ fn sql_task(exercise: &Exercise) -> Option<&'static sql::Task> {
     SQL_TASKS.iter().find(|task| task.sql.exercise.slug == exercise.slug)
 }
 
-async fn grade_in_sandbox(lab: &Lab, exercise: &'static Exercise, text: &str) -> Result<Graded, LabError> {
+fn lua_task(exercise: &Exercise) -> Result<&'static lua::Task, LabError> {
+    let task = LUA_TASKS.iter().find(|task| task.lua.exercise.slug == exercise.slug);
+    task.ok_or_else(|| LabError::Lab(format!("the exercise {} does not run on a store", exercise.slug)))
+}
+
+async fn grade_in_sandbox(
+    lab: &Lab,
+    exercise: &'static Exercise,
+    text: &str,
+    progress: &Progress,
+) -> Result<Graded, LabError> {
     let homework = lab.extension::<Homework>();
     match sql_task(exercise) {
-        Some(task) => sql::grade(lab, homework.postgres(lab).await?, task, text).await,
-        None => lua::grade(lab, homework.redis().await?, text).await,
+        Some(task) => sql::grade(lab, homework.postgres(lab).await?, task, text, progress).await,
+        None => lua::grade(lab, homework.redis().await?, lua_task(exercise)?, text, progress).await,
     }
 }
 
@@ -191,7 +225,9 @@ mod tests {
         for task in &super::SQL_TASKS {
             check(task.sql.exercise, (task.sql.schedules)(), &task.sql.environment);
         }
-        check(&release::EXERCISE, release::schedules(Scripts::MAX), &release::ENVIRONMENT);
+        for task in &super::LUA_TASKS {
+            check(task.lua.exercise, (task.lua.schedules)(Scripts::MAX), &task.lua.environment);
+        }
         assert!(count > 300, "{count}");
     }
 
@@ -207,8 +243,10 @@ mod tests {
             let text = allowed(slug);
             assert!(text.contains(rights) && text.contains(super::play_sql::FUNCTIONS), "{slug}: {text}");
         }
-        let (text, commands) = (allowed("release"), super::redis::commands());
-        assert!(text.ends_with(&commands), "{text}: {commands}");
+        for task in &super::LUA_TASKS {
+            let (text, commands) = (allowed(task.lua.exercise.slug), super::redis::commands());
+            assert!(text.ends_with(&commands), "{text}: {commands}");
+        }
     }
 
     #[test]
@@ -221,8 +259,10 @@ mod tests {
         for task in &super::SQL_TASKS {
             check(task.sql.exercise.slug, (task.sql.schedules)().len());
         }
-        check(release::EXERCISE.slug, release::schedules(1).len());
+        for task in &super::LUA_TASKS {
+            check(task.lua.exercise.slug, (task.lua.schedules)(1).len());
+        }
         // Each additional script in a submission adds one test schedule.
-        assert_eq!(release::schedules(3).len(), release::schedules(1).len() + 2);
+        assert_eq!((release::LUA.schedules)(3).len(), (release::LUA.schedules)(1).len() + 2);
     }
 }

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use locks::event::{Param, Reply};
 use locks::homework::Mistake;
+use locks::homework::lua::LuaExercise;
 use locks::homework::schedule::{Arg, Replica, Step, command_line, escape};
 use tokio::time::timeout;
 
@@ -35,6 +36,10 @@ pub struct Observation {
     pub keys: Keys,
     /// Whether any key expired during the step. Deleted keys do not count.
     pub has_expired: bool,
+    /// When the step began, in Unix milliseconds.
+    pub began_ms: i64,
+    /// When the keys were read after the step, in Unix milliseconds.
+    pub ended_ms: i64,
 }
 
 /// Decides whether each step of a schedule followed the exercise's rules.
@@ -54,7 +59,7 @@ impl Scripts {
     pub const MAX: usize = 4;
 
     /// Splits a submission into its scripts, at lines with `---`.
-    pub fn read(text: &str) -> Result<Scripts, Mistake> {
+    fn read(text: &str) -> Result<Scripts, Mistake> {
         let mut parts = vec![(String::new(), 1)];
         for (line, number) in text.split_inclusive('\n').zip(1..) {
             match parts.last_mut() {
@@ -69,9 +74,8 @@ impl Scripts {
         Ok(Scripts { parts })
     }
 
-    /// The whole text as a single script.
-    pub fn one(text: &str) -> Scripts {
-        Scripts { parts: vec![(text.to_owned(), 1)] }
+    pub fn of(lua: &LuaExercise, text: &str) -> Result<Scripts, Mistake> {
+        if lua.allows_several_scripts { Scripts::read(text) } else { Ok(Scripts { parts: vec![(text.to_owned(), 1)] }) }
     }
 
     pub fn len(&self) -> usize {
@@ -79,10 +83,10 @@ impl Scripts {
     }
 }
 
-/// A lock release whose scripts have not all run yet.
+/// A call whose scripts have not all run yet.
 struct Pending {
-    key: Vec<u8>,
-    token: Vec<u8>,
+    /// The key, followed by the values of `ARGV`.
+    args: Vec<Vec<u8>>,
     /// The index of the next script.
     next: usize,
     /// The previous script's return value, which is passed to the next script.
@@ -91,6 +95,7 @@ struct Pending {
 
 struct Play<'a> {
     sandbox: &'a mut Sandbox,
+    lua: &'a LuaExercise,
     scripts: &'a Scripts,
     evidence: &'a mut Evidence,
     learner: Option<Resp>,
@@ -103,13 +108,14 @@ struct Play<'a> {
 /// Runs a test schedule, stopping at the first step that fails.
 pub async fn play(
     sandbox: &mut Sandbox,
+    lua: &LuaExercise,
     scripts: &Scripts,
     steps: &[Step],
     judge: &mut dyn Judge,
     evidence: &mut Evidence,
 ) -> Result<(), Stop> {
     let (pending, keys) = (BTreeMap::new(), Keys::new());
-    let mut play = Play { sandbox, scripts, evidence, learner: None, pending, keys, expired: 0 };
+    let mut play = Play { sandbox, lua, scripts, evidence, learner: None, pending, keys, expired: 0 };
     for empty in [vec!["SCRIPT", "FLUSH", "SYNC"], vec!["FLUSHALL"]] {
         let parts: Vec<Vec<u8>> = empty.into_iter().map(|word| word.as_bytes().to_vec()).collect();
         play.admin(&parts).await?;
@@ -126,6 +132,7 @@ pub async fn play(
 
 impl Play<'_> {
     async fn step(&mut self, step: &Step) -> Result<Observation, Stop> {
+        let began_ms = chrono::Utc::now().timestamp_millis();
         let mut answer = None;
         match step {
             Step::Submit(by, args) => {
@@ -146,10 +153,10 @@ impl Play<'_> {
             Step::Wait(ms) => tokio::time::sleep(Duration::from_millis(*ms)).await,
             _ => return Err(Stop::Lab("this exercise uses Redis, so it has no Postgres sessions".to_owned())),
         }
-        self.read_keys().await?;
+        let ended_ms = self.read_keys().await?;
         let expired = self.count_expired().await?;
         let before = std::mem::replace(&mut self.expired, expired);
-        Ok(Observation { answer, keys: self.keys.clone(), has_expired: self.expired > before })
+        Ok(Observation { answer, keys: self.keys.clone(), has_expired: self.expired > before, began_ms, ended_ms })
     }
 
     /// The number of expired keys, as the server counts them.
@@ -162,9 +169,8 @@ impl Play<'_> {
     }
 
     fn begin(&mut self, by: Replica, args: &[Arg]) {
-        let mut args = args.iter().map(Arg::bytes);
-        let (key, token) = (args.next().unwrap_or_default(), args.next().unwrap_or_default());
-        self.pending.insert(by, Pending { key, token, next: 0, previous_answer: Vec::new() });
+        let args = args.iter().map(Arg::bytes).collect();
+        self.pending.insert(by, Pending { args, next: 0, previous_answer: Vec::new() });
     }
 
     /// Runs a replica's remaining scripts up to index `end` (exclusive), and returns the last reply.
@@ -192,10 +198,15 @@ impl Play<'_> {
         }
         self.evidence.session_opened(by, "submission", self.sandbox.pid());
         let Some(learner) = &mut self.learner else { return Ok(Response::Nil) };
-        let name = if pending.next == 0 { "release".to_owned() } else { format!("release-{}", pending.next + 1) };
-        let params = [&pending.key, &pending.token, &pending.previous_answer].map(|part| Param::Text(escape(part)));
-        self.evidence.command_sent(by, &name, text, params.to_vec(), SCRIPT_LIMIT.as_millis() as u64);
-        let parts = [&b"EVAL"[..], text.as_bytes(), b"1", &pending.key, &pending.token, &pending.previous_answer];
+        let slug = self.lua.exercise.slug;
+        let name = if pending.next == 0 { slug.to_owned() } else { format!("{slug}-{}", pending.next + 1) };
+        let mut args: Vec<&[u8]> = pending.args.iter().map(Vec::as_slice).collect();
+        if self.lua.allows_several_scripts {
+            args.push(&pending.previous_answer);
+        }
+        let params = args.iter().map(|arg| Param::Text(escape(arg))).collect();
+        self.evidence.command_sent(by, &name, text, params, SCRIPT_LIMIT.as_millis() as u64);
+        let parts = [vec![&b"EVAL"[..], text.as_bytes(), b"1"], args].concat();
         let cpu_time = CpuTime::of(self.sandbox.pid());
         let response = timeout(SCRIPT_LIMIT, learner.request(&parts)).await;
         let reply = match &response {
@@ -216,7 +227,7 @@ impl Play<'_> {
                          script that has written data",
                         SCRIPT_LIMIT.as_secs()
                     ),
-                    still_running: Some(format!("script {} of {by}'s release", pending.next + 1)),
+                    still_running: Some(format!("script {} of {by}'s {slug}", pending.next + 1)),
                     ..Mistake::default()
                 }))
             }
@@ -278,8 +289,8 @@ impl Play<'_> {
         Ok(())
     }
 
-    /// Reads all keys and logs the ones that changed.
-    async fn read_keys(&mut self) -> Result<(), Stop> {
+    /// Reads all keys and logs the ones that changed. Returns the time of reading, in Unix milliseconds.
+    async fn read_keys(&mut self) -> Result<i64, Stop> {
         let mut all = redis::cmd("KEYS");
         all.arg("*");
         let mut keys = Keys::new();
@@ -314,7 +325,7 @@ impl Play<'_> {
             }
         }
         self.keys = keys;
-        Ok(())
+        Ok(now_ms)
     }
 }
 
@@ -351,6 +362,18 @@ fn mistake(words: &str, first_line: u32) -> Mistake {
         line: line.map(|line| line + first_line - 1),
         code: words.split(' ').next().map(truncated),
         ..Mistake::default()
+    }
+}
+
+/// Formats a script's reply for a message to the learner.
+pub fn reply_in_words(answer: Option<&Response>) -> String {
+    match answer {
+        Some(Response::Int(number)) => format!("the integer {number}"),
+        Some(Response::Nil) | None => "nil".to_owned(),
+        Some(Response::Text(text)) => format!("the string `{}`", escape(text)),
+        Some(Response::Other(what)) => what.clone(),
+        Some(Response::Error(words)) => words.clone(),
+        Some(Response::TooLong | Response::Closed) => "none".to_owned(),
     }
 }
 

@@ -4,7 +4,7 @@
 //! A [`Judge`] checks the replies and changes. This module itself reports only statements that fail, time out, or begin
 //! or end a transaction.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use chrono::{DateTime, Datelike, Utc};
@@ -428,9 +428,13 @@ impl Play<'_> {
         Ok(changes)
     }
 
-    /// Logs the rows that the grader inserted or changed.
+    /// Logs the rows that the grader inserted, changed or removed.
     fn note_rows(&mut self, state: &[RowMap]) {
         let Some((table, _)) = self.tables.keys.first() else { return };
+        let present: BTreeSet<String> = state.iter().map(|row| key(self.tables, table, Some(row))).collect();
+        for ((_, key), _) in self.logged.extract_if(.., |(name, key), _| name == table && !present.contains(key)) {
+            self.evidence.row(table, &key, None);
+        }
         for row in state {
             let key = key(self.tables, table, Some(row));
             let logged = self.logged.get(&((*table).to_owned(), key.clone()));
@@ -457,6 +461,11 @@ fn key(tables: &Tables, table: &str, row: Option<&RowMap>) -> String {
 /// The wall clock in microseconds since the Unix epoch. The database runs on this machine and has the same clock.
 pub fn now_us() -> i64 {
     chrono::Utc::now().timestamp_micros()
+}
+
+/// The value of a column as text. Empty if the row has no such column.
+pub fn column(row: &RowMap, name: &str) -> String {
+    row.get(name).map(plain_text).unwrap_or_default()
 }
 
 /// A JSON value as text, without quotes.

@@ -12,6 +12,7 @@ use locks::homework::{Failure, Graded};
 use locks::judge::Verdict;
 use locks::scenario::{Problem, Scenario};
 
+use super::Progress;
 use super::cli::commented;
 use crate::lab::Lab;
 use crate::run::runner::{Finished, Outcome, run};
@@ -23,12 +24,18 @@ const LEASE_MS: u64 = 1500;
 /// Caps the learner's node timeout in real runs. A longer timeout would only make the run slower.
 const MAX_NODE_TIMEOUT_MS: u64 = 5000;
 
-pub(super) async fn grade(lab: &Lab, text: &str) -> Graded {
+pub(super) async fn grade(lab: &Lab, text: &str, progress: &Progress) -> Graded {
     let graded = redlock::grade(text);
     let Ok(answer) = Answer::read(text) else { return graded };
+    progress.set_total(1);
+    progress.track("real", "a run on five real nodes", Box::pin(confirm(lab, graded, &answer))).await
+}
+
+/// Adds a run on real nodes to the result of the property checks.
+async fn confirm(lab: &Lab, graded: Graded, answer: &Answer) -> Graded {
     match graded {
-        Graded::Failed(failure) => Graded::Failed(Box::new(with_run(lab, *failure, &answer).await)),
-        Graded::Passed { schedules, score, details } => match check_against_pause(lab, &answer).await {
+        Graded::Failed(failure) => Graded::Failed(Box::new(with_run(lab, *failure, answer).await)),
+        Graded::Passed { schedules, score, details } => match check_against_pause(lab, answer).await {
             Ok(more) => {
                 let details = details.map(|details| format!("{details} {more}"));
                 Graded::Passed { schedules: schedules + 1, score, details }

@@ -1,7 +1,7 @@
 //! Judges submissions to exercise `release`. The model knows all keys with their tokens and expiries. A release must
 //! delete its own key and change nothing else.
 
-use super::play_lua::{Judge, Keys, Observation};
+use super::play_lua::{Judge, Keys, Observation, reply_in_words};
 use super::sandbox::resp::Response;
 use super::stop::Violation;
 use locks::homework::schedule::{Arg, Step, escape};
@@ -68,7 +68,7 @@ impl Model {
         let expected = i64::from(freed);
         match &seen.answer {
             Some(Response::Int(answer)) if *answer == expected => Ok(()),
-            answer => Err(Violation::new("answer", format!("the integer {expected}"), in_words(answer.as_ref()))),
+            answer => Err(Violation::new("answer", format!("the integer {expected}"), reply_in_words(answer.as_ref()))),
         }
     }
 
@@ -95,7 +95,8 @@ impl Model {
                     return Err(Violation::new("extended", "A's lease does not become longer", observed));
                 }
                 Some((_, now)) if now != expires && !is_own => {
-                    let at = |at: &Option<i64>| at.map_or("never".to_owned(), |at| format!("at {at} ms"));
+                    let at =
+                        |at: &Option<i64>| at.map_or("never".to_owned(), |at| format!("in {} ms", at - seen.ended_ms));
                     let expected = format!("{} still expires {}", escape(name), at(expires));
                     return Err(Violation::new("lease", expected, format!("it expires {}", at(now))));
                 }
@@ -116,22 +117,11 @@ impl Model {
             Some((value, _)) => format!("{} holds {}", escape(key), escape(value)),
             None => format!("{} is gone", escape(key)),
         };
-        format!("{key_is}; the answer was {}", in_words(seen.answer.as_ref()))
+        format!("{key_is}; the answer was {}", reply_in_words(seen.answer.as_ref()))
     }
 }
 
 /// Whether the expiry `now` is later than the expiry `before`. `None` means that the key never expires.
 fn lasts_longer(now: Option<i64>, before: Option<i64>) -> bool {
     before.is_some_and(|before| now.is_none_or(|now| now > before))
-}
-
-fn in_words(answer: Option<&Response>) -> String {
-    match answer {
-        Some(Response::Int(number)) => format!("the integer {number}"),
-        Some(Response::Nil) | None => "nil".to_owned(),
-        Some(Response::Text(text)) => format!("the string `{}`", escape(text)),
-        Some(Response::Other(what)) => what.clone(),
-        Some(Response::Error(words)) => words.clone(),
-        Some(Response::TooLong | Response::Closed) => "none".to_owned(),
-    }
 }

@@ -6,13 +6,13 @@ use std::sync::Arc;
 use futures_util::future::{BoxFuture, FutureExt};
 use locks::event::Event;
 use locks::homework::schedule::Schedule;
-use locks::homework::{Exercise, Graded, exercise, release};
+use locks::homework::{Exercise, Graded, exercise};
 use locks::scenario::{self, Checked, Scenario};
 use tokio_util::sync::CancellationToken;
 
 use super::from_file::{self, Known};
 use super::play_lua::Scripts;
-use super::{Homework, decode, lua, sql, sql_task};
+use super::{Homework, decode, lua, lua_task, sql, sql_task};
 use crate::error::LabError;
 use crate::lab::Lab;
 use crate::run::export::judged;
@@ -51,7 +51,10 @@ fn read_schedule(scenario: &Scenario, homework: &scenario::Homework) -> Result<(
     decode(exercise, homework.answer.as_bytes()).map_err(|mistake| mistake.message)?;
     let (environment, schedules) = match sql_task(exercise) {
         Some(task) => (&task.sql.environment, (task.sql.schedules)()),
-        None => (&release::ENVIRONMENT, release::schedules(Scripts::MAX)),
+        None => {
+            let lua = lua_task(exercise).map_err(|error| error.to_string())?.lua;
+            (&lua.environment, (lua.schedules)(Scripts::MAX))
+        }
     };
     let steps = from_file::steps(scenario, &Known { environment, schedules: &schedules })?;
     Ok((exercise, Schedule { name: homework.schedule.clone(), title: scenario.title.clone(), steps }))
@@ -69,7 +72,7 @@ async fn grade(
     let _permit = homework.grading.acquire().await;
     match sql_task(exercise) {
         Some(task) => sql::grade_schedule(lab, homework.postgres(lab).await?, task, answer, schedule).await,
-        None => lua::grade_schedule(lab, homework.redis().await?, answer, schedule).await,
+        None => lua::grade_schedule(lab, homework.redis().await?, lua_task(exercise)?, answer, schedule).await,
     }
 }
 

@@ -7,11 +7,13 @@ use locks::homework::schedule::Schedule;
 use locks::homework::sql::SqlExercise;
 use locks::homework::{Graded, Mistake};
 
+use super::Progress;
 use super::evidence::{Evidence, truncated};
 use super::graded::{Watch, result_of, within_limit};
 use super::play_sql::{Judge, play};
 use super::sandbox::postgres::{Sandbox, Workshop};
-use super::stop::Stop;
+use super::series::{Played, Player, play_all};
+
 use crate::error::LabError;
 use crate::lab::Lab;
 
@@ -31,10 +33,17 @@ pub struct Task {
 }
 
 /// Runs the learner's statement through all test schedules of the exercise.
-pub async fn grade(lab: &Lab, workshop: &Workshop, task: &Task, text: &str) -> Result<Graded, LabError> {
+pub async fn grade(
+    lab: &Lab,
+    workshop: &Workshop,
+    task: &Task,
+    text: &str,
+    progress: &Progress,
+) -> Result<Graded, LabError> {
     let watch = Watch::default();
     let mut sandbox = Sandbox::open(lab, workshop, task.sql.tables.schema).await?;
-    let graded = within_limit(&watch, play_all(&mut sandbox, task, text, &watch)).await;
+    let mut player = SqlPlayer { sandbox: &mut sandbox, task, text, watch: &watch };
+    let graded = within_limit(&watch, play_all(&mut player, (task.sql.schedules)(), task.sql.reason, progress)).await;
     sandbox.close().await;
     match graded {
         Ok(graded) => Ok(graded),
@@ -62,31 +71,30 @@ pub async fn grade_schedule(
     })
 }
 
-/// Runs the test schedules until one fails. If Postgres crashes, returns the current schedule as `Err`.
-async fn play_all(sandbox: &mut Sandbox, task: &Task, text: &str, watch: &Watch) -> Result<Graded, Schedule> {
-    let schedules = (task.sql.schedules)();
-    let count = schedules.len() as u32;
-    for schedule in schedules {
-        let (played, evidence) = play_promptly(sandbox, task, text, &schedule, watch).await;
-        if let Some(graded) = result_of(played, schedule, evidence, task.sql.reason)? {
-            return Ok(graded);
-        }
+struct SqlPlayer<'a> {
+    sandbox: &'a mut Sandbox,
+    task: &'a Task,
+    text: &'a str,
+    watch: &'a Watch,
+}
+
+impl Player for SqlPlayer<'_> {
+    async fn play_submission(&mut self, schedule: &Schedule) -> Played {
+        play_promptly(self.sandbox, self.task, self.text, schedule, self.watch).await
     }
-    Ok(Graded::passed(count))
+
+    async fn play_model_answer(&mut self, schedule: &Schedule) -> Played {
+        play_once(self.sandbox, self.task, self.task.sql.exercise.model, schedule, &Watch::default()).await
+    }
 }
 
 /// Runs a test schedule, and retries if a slow statement may have spoiled the timing. See [`PROMPT`].
-async fn play_promptly(
-    sandbox: &mut Sandbox,
-    task: &Task,
-    text: &str,
-    schedule: &Schedule,
-    watch: &Watch,
-) -> (Result<(), Stop>, Evidence) {
+async fn play_promptly(sandbox: &mut Sandbox, task: &Task, text: &str, schedule: &Schedule, watch: &Watch) -> Played {
     let mut tries = 1;
     loop {
         let (played, evidence) = play_once(sandbox, task, text, schedule, watch).await;
-        let may_have_missed = schedule.steps.len() <= MAX_SHORT_STEPS && evidence.slowest > PROMPT;
+        let may_have_missed =
+            !schedule.is_random() && schedule.steps.len() <= MAX_SHORT_STEPS && evidence.slowest > PROMPT;
         if played.is_err() || !may_have_missed || tries == MAX_TRIES {
             return (played, evidence);
         }
@@ -94,13 +102,7 @@ async fn play_promptly(
     }
 }
 
-async fn play_once(
-    sandbox: &mut Sandbox,
-    task: &Task,
-    text: &str,
-    schedule: &Schedule,
-    watch: &Watch,
-) -> (Result<(), Stop>, Evidence) {
+async fn play_once(sandbox: &mut Sandbox, task: &Task, text: &str, schedule: &Schedule, watch: &Watch) -> Played {
     let mut evidence = Evidence::new(task.sql.exercise, schedule, &task.sql.environment, text, watch);
     let mut model = (task.model)();
     let played = play(sandbox, &task.sql.tables, text, &schedule.steps, &mut *model, &mut evidence).await;

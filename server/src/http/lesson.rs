@@ -20,7 +20,7 @@ use app::lesson::step::fragment;
 use app::scenes::data::Learned;
 use app::scenes::decision::Decision;
 use axum::body::Bytes;
-use axum::extract::{Path, Query, State};
+use axum::extract::{DefaultBodyLimit, Path, Query, State};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{Html, IntoResponse, Redirect, Response};
 use axum::routing::{get, post};
@@ -43,6 +43,9 @@ use crate::text;
 const PER_SECOND: u64 = 10;
 const BURST: u32 = 40;
 
+/// The largest progress file, in bytes. It contains homework submissions.
+const PROGRESS_LIMIT: usize = 16 * 1024 * 1024;
+
 /// The header of requests that expect an HTML fragment instead of a redirect.
 const PARTS: &str = "x-parts";
 
@@ -50,7 +53,7 @@ pub fn router() -> Router<App> {
     let changes = Router::new()
         .route("/lesson/{step}", post(press))
         .route("/lesson/guide", post(decide))
-        .route("/api/lesson/progress", post(import));
+        .route("/api/lesson/progress", post(import).layer(DefaultBodyLimit::max(PROGRESS_LIMIT)));
     let limit = GovernorConfigBuilder::default().per_millisecond(1000 / PER_SECOND).burst_size(BURST).finish();
     let changes = match limit {
         Some(limit) => changes.layer(GovernorLayer::new(limit).error_handler(too_many)),

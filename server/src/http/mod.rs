@@ -63,7 +63,7 @@ use crate::matrix::queue::MatrixQueue;
 use crate::run::live::Sessions;
 use crate::run::store::RunStore;
 
-/// The longest request body in bytes. Importing a run has its own limit.
+/// The longest request body in bytes. Imports have their own limits.
 const BODY_LIMIT: usize = 64 * 1024;
 /// How long a client may pause while it sends a request body.
 const BODY_IDLE_LIMIT: Duration = Duration::from_secs(10);

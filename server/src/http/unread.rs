@@ -61,7 +61,8 @@ fn detail(status: StatusCode, text: &str) -> String {
             "This address does not support this method. The header `Allow` lists the supported ones.".to_owned()
         }
         StatusCode::PAYLOAD_TOO_LARGE => {
-            "The body is too long. The limit is 64 MB for importing a run, and 64 kB for everything else.".to_owned()
+            "The body is too long. The limit is 64 MB for a run, 16 MB for a progress file, and 64 kB otherwise."
+                .to_owned()
         }
         StatusCode::UNSUPPORTED_MEDIA_TYPE => {
             "Send the body as JSON, with the header `Content-Type: application/json`.".to_owned()

@@ -6,11 +6,13 @@ use app::lesson::{Known, Lesson, ProofAt};
 use app::scenes::data::StoredResult;
 use app::scenes::decision::Decision;
 use chrono::{DateTime, Datelike, Utc};
+use locks::homework::Graded;
 use locks::lesson::{Check, STEPS};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use crate::control::Control;
+use crate::control::homework_file::{MAX_SUBMISSIONS, SavedExercise, SavedHomework};
 use crate::control::lesson::{AnswerRow, ProofRow};
 use crate::error::LabError;
 
@@ -31,7 +33,7 @@ pub(super) fn results_key(step: u8) -> String {
 }
 
 /// The contents of an exported progress file.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct File {
     version: u32,
@@ -42,6 +44,8 @@ pub struct File {
     results: BTreeMap<u8, Results>,
     #[serde(default, skip_serializing_if = "Decision::is_empty")]
     decision: Decision,
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    homework: SavedHomework,
 }
 
 /// Why a file cannot be imported.
@@ -66,7 +70,8 @@ impl File {
         }
         results.retain(|_, results| !results.is_empty());
         let decision = control.lesson_value(learner, DECISION).await?;
-        Ok(File { version: VERSION, answers, proofs, results, decision })
+        let homework = control.export_homework(learner).await?;
+        Ok(File { version: VERSION, answers, proofs, results, decision, homework })
     }
 
     /// Parses and validates a progress file. Rejects questions, tasks and runs that the lesson does not have.
@@ -92,6 +97,7 @@ impl File {
         self.answers.iter().try_for_each(check_answer)?;
         self.results.iter().try_for_each(|(step, results)| check_results(*step, results))?;
         self.decision.check().map_err(|error| BadFile(error.to_string()))?;
+        self.homework.iter().try_for_each(|(slug, saved)| check_homework(slug, saved))?;
         self.proofs.iter().try_for_each(check_proof)
     }
 
@@ -99,7 +105,7 @@ impl File {
     pub async fn add(&self, control: &Control, learner: &str) -> Result<(), LabError> {
         let results = self.results.iter().map(|(step, results)| (results_key(*step), json!(results)));
         let values: Vec<_> = results.chain([(DECISION.to_owned(), json!(self.decision))]).collect();
-        control.add_lesson(learner, &self.answers, &self.proofs, &values).await
+        control.import_progress(learner, &self.answers, &self.proofs, &values, &self.homework).await
     }
 }
 
@@ -149,6 +155,25 @@ fn check_results(step: u8, results: &Results) -> Result<(), BadFile> {
         }
     }
     Ok(())
+}
+
+fn check_homework(slug: &str, saved: &SavedExercise) -> Result<(), BadFile> {
+    let exercise =
+        locks::homework::exercise(slug).ok_or_else(|| BadFile(format!("The homework has no exercise {slug:?}.")))?;
+    let is_valid_text = |text: &str| text.len() <= exercise.language.max_bytes() && !text.contains('\0');
+    let are_submissions_valid = saved.submissions.iter().all(|submission| {
+        // The database reads the number of schedules as a signed integer.
+        let overflows =
+            matches!(submission.graded, Graded::Passed { schedules, .. } if i32::try_from(schedules).is_err());
+        is_valid_text(&submission.text) && is_plausible(&submission.submitted_at) && !overflows
+    });
+    if are_submissions_valid
+        && saved.submissions.len() <= MAX_SUBMISSIONS
+        && saved.draft.as_deref().is_none_or(is_valid_text)
+    {
+        return Ok(());
+    }
+    Err(BadFile(format!("The homework for exercise {slug:?} is damaged. Export the progress again.")))
 }
 
 fn is_run_id(text: &str) -> bool {

@@ -102,6 +102,18 @@ async fn exercise_can_be_done_by_keyboard_only() {
     area.send_keys(CONTROL_ENTER).await.unwrap();
     chrome.until("the answer failed", "return document.querySelector('#h-result .viol-chip') !== null").await;
 
+    // Tab indents a selection, the browser can undo that, and Enter keeps the indentation.
+    chrome.write("a\n  b").await;
+    for (keys, expected) in [
+        ("\u{e009}a\u{e000}\u{e004}", "  a\n    b"),          // Ctrl+A, Tab
+        ("\u{e009}z", "a\n  b"),                              // Ctrl+Z
+        ("\u{e009}\u{e010}\u{e000}\u{e007}c", "a\n  b\n  c"), // Ctrl+End, Enter, c
+    ] {
+        area.send_keys(keys).await.unwrap();
+        chrome.until(expected, &format!("return document.getElementById('h-text').value === {expected:?}")).await;
+    }
+    chrome.press("Starter").await;
+
     // Tab indents. After Escape, Tab moves the focus out of the editor.
     area.click().await.unwrap();
     chrome.script("document.getElementById('h-text').setSelectionRange(0, 0)").await;
@@ -121,6 +133,7 @@ async fn exercise_can_be_done_by_keyboard_only() {
         .until("the draft is restored", "return document.getElementById('h-text').value.startsWith('  quorum')")
         .await;
 
+    chrome.until("the editor", LIVE).await;
     chrome.write(redlock::EXERCISE.model).await;
     let area = chrome.client.wait().for_element(Locator::Id("h-text")).await.unwrap();
     area.send_keys(CONTROL_ENTER).await.unwrap();
@@ -146,6 +159,7 @@ async fn exercise_on_a_real_store_fails_then_passes() {
     chrome
         .until("the third schedule failed", "return document.querySelector('.sched .fail .n')?.textContent === '3'")
         .await;
+    chrome.until("the failing step", "return document.querySelector('#h-result #sessions .fail') !== null").await;
     chrome.keep("homework-release-failed").await;
 
     // The failure links to a run, which opens at the event that broke the rule.
@@ -154,12 +168,17 @@ async fn exercise_on_a_real_store_fails_then_passes() {
         .until("the run", "return location.pathname.startsWith('/runs/') && location.search.startsWith('?at=')")
         .await;
     chrome.until("the run's sessions", SESSIONS).await;
+    let in_full = "return document.querySelector('td.cmd')?.textContent.includes(`KEYS[1] = 'lock:settle'`)";
+    chrome.until("the parameters as the exercise names them", in_full).await;
     chrome.keep("homework-release-run").await;
     chrome.client.back().await.unwrap();
     chrome.until("the editor again", LIVE).await;
 
     chrome.write(release::EXERCISE.model).await;
-    chrome.press("Grade").await;
+    chrome.until("the result is marked as old", "return document.querySelector('.res-old') !== null").await;
+    // Grading continues without the page that started it.
+    chrome.fetched("/api/homework/release/grading", "POST", release::EXERCISE.model).await;
+    chrome.refresh().await;
     let passed = "return document.querySelector('#h-result .chip-solid')?.textContent === 'Passed'";
     chrome.until_within(GRADED, "the answer passed", passed).await;
     let listed = release::EXERCISE.text.split(":::").find_map(|part| {
@@ -169,6 +188,8 @@ async fn exercise_on_a_real_store_fails_then_passes() {
     let all = format!("return document.querySelectorAll('.sched .r').length === {}", listed.unwrap());
     chrome.until("all schedules are listed", &all).await;
     chrome.keep("homework-release-passed").await;
+    chrome.press("Next exercise").await;
+    chrome.until("the next exercise", "return location.pathname === '/homework/lease'").await;
     chrome.close().await;
 }
 
@@ -222,9 +243,9 @@ async fn check_run_of_sessions(chrome: &Chrome) {
     chrome.keep("homework-run-of-sessions").await;
     // A click on a step's number moves the playhead to that step.
     let before = "document.querySelector('#sessions [data-seq]').click();
-        return document.querySelector('#stage td.cmd') === null";
-    chrome.until("before anything was sent", before).await;
-    chrome.client.back().await.unwrap();
+        return document.querySelectorAll('#stage td.cmd').length === 1";
+    chrome.until("only the command of the first step", before).await;
+    chrome.press("Back to the exercise").await;
     chrome.until("the editor again", LIVE).await;
 }
 
@@ -254,7 +275,7 @@ async fn exercise_works_without_scripts() {
 const SESSIONS: &str = "return location.pathname.startsWith('/runs/') && document.getElementById('sessions') !== null
     && document.querySelector('#stage td.cmd') !== null";
 
-/// Condition: the editor's script has highlighted the code.
+/// Condition: the editor is hydrated.
 const LIVE: &str = "return document.querySelector('.editor.live .paint .ln') !== null";
 
 impl Chrome {

@@ -182,3 +182,26 @@ fn submissions_have_a_rate_limit() {
     // The rate limit on submissions does not block page loads.
     learner.page("/homework/keep");
 }
+
+#[test]
+fn the_progress_file_moves_homework_to_another_browser() {
+    const PATH: &str = "/api/lesson/progress";
+    let lab = Served::start();
+    let (learner, other) = (Learner::new(&lab), Learner::new(&lab));
+    // Make the file larger than an ordinary request may be.
+    for _ in 0..5 {
+        learner.grade("keep", &"#".repeat(16_000));
+    }
+    learner.grade("keep", keep::EXERCISE.model);
+    learner.draft("lease", "exported draft");
+    other.draft("keep", "own draft");
+    let file = learner.page(PATH);
+    let import = |file: &str| other.ask("POST", PATH, "application/json", file).status;
+    assert_eq!(import(&file.replace("\"lease\"", "\"unknown\"")), 422);
+    assert_eq!(import(&file.replace("exported draft", "\\u0000")), 422);
+    assert!(!other.page("/homework").contains("attempts"), "a refused file adds nothing");
+    assert_eq!([import(&file), import(&file)], [204, 204]);
+    assert!(other.page("/homework").contains(">passed, 6 attempts"));
+    assert!(other.page("/homework/lease").contains("exported draft"));
+    assert!(other.page("/homework/keep").contains("own draft"));
+}

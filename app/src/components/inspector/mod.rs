@@ -47,7 +47,11 @@ impl Tab {
 }
 
 #[component]
-pub(crate) fn Inspector() -> impl IntoView {
+pub(crate) fn Inspector(
+    /// Whether the run is a homework schedule that ran in a sandbox.
+    #[prop(optional)]
+    is_sandbox: bool,
+) -> impl IntoView {
     let state = view_state_of(Part::Inspector);
     let tab = RwSignal::new(Tab::Wire);
     let count = move |of: Tab| match of {
@@ -103,9 +107,9 @@ pub(crate) fn Inspector() -> impl IntoView {
             </div>
             <div class="tab-p" id="tab-panel" role="tabpanel" aria-labelledby=move || tab.get().id()>
                 {move || match tab.get() {
-                    Tab::Wire => view! { <wire::Wire tab /> }.into_any(),
+                    Tab::Wire => view! { <wire::Wire tab is_sandbox /> }.into_any(),
                     Tab::Machine => view! { <machine::Machine /> }.into_any(),
-                    Tab::Sheets => view! { <sheets::Sheets /> }.into_any(),
+                    Tab::Sheets => view! { <sheets::Sheets is_sandbox /> }.into_any(),
                     Tab::Log => view! { <log::Log /> }.into_any(),
                     Tab::Scenario => view! { <scenario::Scenario /> }.into_any(),
                 }}

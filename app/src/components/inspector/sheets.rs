@@ -5,19 +5,21 @@ use leptos::prelude::*;
 use crate::components::badge::Badge;
 use crate::components::icons::Icon;
 use crate::components::view_state::{Part, view_state_of};
+use crate::homework::replay;
 use crate::stage::view::rows::{self, Cell, Sheet};
 
 #[component]
-pub(super) fn Sheets() -> impl IntoView {
+pub(super) fn Sheets(is_sandbox: bool) -> impl IntoView {
     let state = view_state_of(Part::Inspector);
     let sheets = Memo::new(move |_| {
         let schedule = (!state.all_schedules.get()).then(|| state.schedule.get());
-        state.with(|stage| rows::sheets(stage, schedule.as_deref()))
+        state.with(|stage| if is_sandbox { replay::sheets(stage) } else { rows::sheets(stage, schedule.as_deref()) })
     });
     view! {
         <div class="rk">
             <For each=move || sheets.get() key=Sheet::clone children=|sheet| view! { <SheetTable sheet /> } />
         </div>
+        {move || sheets.read().is_empty().then(|| view! { <p class="empty">"The store is empty at this event."</p> })}
         <p class="foot">
             "The newest rows of each table. Rows written by the current event are highlighted. Every value was read from the store, nothing is computed."
         </p>

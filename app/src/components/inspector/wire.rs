@@ -6,6 +6,7 @@ use super::Tab;
 use crate::components::badge::Badge;
 use crate::components::event_link::EventLink;
 use crate::components::view_state::{Part, view_state, view_state_of};
+use crate::homework::{highlight, replay};
 use crate::stage::view::rows::{self, WireLine};
 use crate::stage::view::sql::{self, Piece};
 
@@ -16,14 +17,17 @@ const MAX_LINES: usize = 40;
 const FIRST_LINES: usize = 15;
 
 #[component]
-pub(super) fn Wire(tab: RwSignal<Tab>) -> impl IntoView {
+pub(super) fn Wire(tab: RwSignal<Tab>, is_sandbox: bool) -> impl IntoView {
     let state = view_state_of(Part::Inspector);
     let max_lines = RwSignal::new(FIRST_LINES);
     let show_all = move |_| max_lines.set(MAX_LINES);
     let rows = Memo::new(move |_| {
         let schedule = (!state.all_schedules.get()).then(|| state.schedule.get());
         let now = state.now.get();
-        state.with(|stage| rows::wire(stage, schedule.as_deref(), now, max_lines.get()))
+        state.with(|stage| match is_sandbox {
+            true => replay::wire(stage, now, max_lines.get()),
+            false => rows::wire(stage, schedule.as_deref(), now, max_lines.get()),
+        })
     });
     view! {
         <div class="scroll-x tab-s" tabindex="0" role="group" aria-label="Commands, scrolls" on:scroll=show_all>
@@ -41,7 +45,7 @@ pub(super) fn Wire(tab: RwSignal<Tab>) -> impl IntoView {
                     </tr>
                 </thead>
                 <tbody>
-                    <For each=move || rows.get() key=WireLine::clone children=move |line| view! { <WireRow line tab /> } />
+                    <For each=move || rows.get() key=WireLine::clone children=move |line| view! { <WireRow line tab is_sandbox /> } />
                 </tbody>
             </table>
             <Show when=move || rows.read().is_empty()>
@@ -59,8 +63,14 @@ pub(super) fn Wire(tab: RwSignal<Tab>) -> impl IntoView {
 }
 
 #[component]
-fn WireRow(line: WireLine, tab: RwSignal<Tab>) -> impl IntoView {
+fn WireRow(line: WireLine, tab: RwSignal<Tab>, is_sandbox: bool) -> impl IntoView {
     let WireLine { seq, replica, machine, .. } = line;
+    let command = if is_sandbox {
+        let code = highlight::html(if line.to == "postgres" { "sql" } else { "lua" }, &line.text);
+        view! { <td class="cmd"><pre class="b">{line.params}</pre><pre inner_html=code></pre></td> }.into_any()
+    } else {
+        view! { <CommandCell text=line.text params=line.params /> }.into_any()
+    };
     let class = if line.current { Some("cur") } else { line.open.then_some("open") };
     let state = (!machine.is_empty()).then(|| view! { <StateLink seq replica=replica.clone() name=machine tab /> });
     view! {
@@ -72,7 +82,7 @@ fn WireRow(line: WireLine, tab: RwSignal<Tab>) -> impl IntoView {
             <td class="num r">{line.latency}</td>
             <td class="ink2">{state}</td>
             <td class="ink2">{line.task}</td>
-            <CommandCell text=line.text params=line.params />
+            {command}
         </tr>
     }
     .into_any()

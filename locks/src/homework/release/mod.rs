@@ -4,9 +4,7 @@
 mod reasons;
 mod schedules;
 
-pub use reasons::reason;
-pub use schedules::schedules;
-
+use super::lua::LuaExercise;
 use super::schedule::Environment;
 use super::{Exercise, Language};
 use crate::ids::Endpoint;
@@ -27,5 +25,15 @@ pub const EXERCISE: Exercise = Exercise {
     ],
 };
 
-pub const ENVIRONMENT: Environment =
-    Environment { strategy: "redis-set-nx", replicas: &["A", "B", "C"], endpoint: Endpoint::Redis(1), lock: "settle" };
+pub const LUA: LuaExercise = LuaExercise {
+    exercise: &EXERCISE,
+    environment: Environment {
+        strategy: "redis-set-nx",
+        replicas: &["A", "B", "C"],
+        endpoint: Endpoint::Redis(1),
+        lock: "settle",
+    },
+    allows_several_scripts: true,
+    schedules: schedules::schedules,
+    reason: reasons::reason,
+};

@@ -31,12 +31,15 @@ pub fn reason(broken: &BrokenRule) -> Reason {
              free the lock.",
         ),
         ("10" | "10-2", "freed") => ("freed another lock", "The script freed a lock that it was not asked to free."),
+        (_, "freed") if broken.kind() == "seed" => {
+            ("freed another's", "The release freed a lock that held another token.")
+        }
         (_, "freed") => ("freed another's", "A's lease had expired and B held the lock. A's release freed B's lock."),
         (_, "lease") => {
-            ("changed another's lease", "B still holds the lock, but your script changed when B's lease expires.")
+            ("changed another's lease", "Your script changed the expiry of a lock that is not the caller's.")
         }
         (_, "made") => ("made a key", "A release must not create keys."),
-        (_, "not freed") => ("own lock not freed", "A held the lock, but its release did not free it."),
+        (_, "not freed") => ("own lock not freed", "The replica held the lock, but its release did not free it."),
         _ => (
             "answer",
             "Return the integer 1 if the script freed the lock, and the integer 0 otherwise. Do not return nil, a \

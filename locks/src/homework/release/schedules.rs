@@ -1,3 +1,4 @@
+use crate::homework::lua::acquire;
 use crate::homework::schedule::{Arg, Random, Replica, Schedule, Step, learner};
 
 /// The lock key that most schedules use.
@@ -8,15 +9,6 @@ const UNUSUAL_LEASE_MS: u64 = 47_123;
 const LEASE_MS: u64 = 60_000;
 /// The number of randomly generated schedules.
 const SEEDS: u64 = 200;
-
-/// Acquires the lock in the grader's connection. Without `lease_ms`, the lock never expires.
-fn acquire(key: &str, token: &[u8], lease_ms: Option<u64>) -> Step {
-    let mut parts = vec![b"SET".to_vec(), key.as_bytes().to_vec(), token.to_vec(), b"NX".to_vec()];
-    if let Some(ms) = lease_ms {
-        parts.extend([b"PX".to_vec(), ms.to_string().into_bytes()]);
-    }
-    Step::Redis(parts)
-}
 
 fn args(key: &str, token: &[u8]) -> Vec<Arg> {
     vec![Arg::Bytes(key.as_bytes().to_vec()), Arg::Bytes(token.to_vec())]

@@ -28,17 +28,19 @@ pub fn read(body: &[u8], exercise: &Exercise) -> Result<HomeworkForm, String> {
         Some(b"keep") => false,
         _ => return Err("This page has no such button.".to_owned()),
     };
-    // Browsers send form fields with CRLF line ends.
-    let text = check(&text, exercise)?.replace("\r\n", "\n");
-    if grade && text.trim().is_empty() {
-        return Err("The answer is empty.".to_owned());
-    }
+    let text = if grade { submission(&text, exercise) } else { draft(&text, exercise) }?;
     Ok(HomeworkForm { text, grade })
 }
 
-/// Check a draft, which is sent as plain text.
+/// Checks a text that is to be graded.
+pub fn submission(body: &[u8], exercise: &Exercise) -> Result<String, String> {
+    let text = draft(body, exercise)?;
+    if text.trim().is_empty() { Err("The answer is empty.".to_owned()) } else { Ok(text) }
+}
+
+/// Checks a draft, and replaces the CRLF line ends that browsers send in forms.
 pub fn draft(body: &[u8], exercise: &Exercise) -> Result<String, String> {
-    check(body, exercise).map(str::to_owned)
+    check(body, exercise).map(|text| text.replace("\r\n", "\n"))
 }
 
 fn check<'a>(bytes: &'a [u8], exercise: &Exercise) -> Result<&'a str, String> {

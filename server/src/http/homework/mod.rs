@@ -1,6 +1,5 @@
 //! Handlers of the homework's pages. The pages are plain HTML forms, so they work without JavaScript. With JavaScript,
-//! the page sends the header `X-Parts`, replaces only the parts that changed, and saves the draft while the learner
-//! types.
+//! they use the routes below `/api`.
 //!
 //! | route | purpose |
 //! |---|---|
@@ -8,6 +7,9 @@
 //! | `GET /homework/{exercise}?attempt=N`, `?text=starter` | the page with an earlier attempt or the original text |
 //! | `POST /homework/{exercise}` | a form with `text` and `do`: `grade`, or `keep` to save the draft |
 //! | `PUT /api/homework/{exercise}/draft` | save the body (UTF-8 text) as the draft |
+//! | `POST /api/homework/{exercise}/grading` | start grading the body (UTF-8 text) |
+//! | `GET /api/homework/{exercise}/grading` | the progress of the grading, or `null` when it has ended |
+//! | `GET /api/homework/{exercise}/results` | the latest result and the list of attempts |
 
 mod form;
 mod submissions;
@@ -16,13 +18,15 @@ pub use submissions::Submissions;
 
 use app::Page;
 use app::homework::content::Text;
+use app::homework::data::{Grading, Results};
+use app::homework::replay;
 use app::homework::{ExercisePage, HomeworkPage, Passed, Stand, Standing, SubmissionView};
-use axum::Router;
 use axum::body::Bytes;
 use axum::extract::{Path, Query, State};
-use axum::http::{HeaderMap, StatusCode};
+use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{Html, IntoResponse, Redirect, Response};
 use axum::routing::{get, post, put};
+use axum::{Json, Router};
 use locks::homework::{Exercise, Graded, exercise};
 use serde::Deserialize;
 use tower_governor::GovernorLayer;
@@ -51,7 +55,9 @@ const MAX_ATTEMPTS: u32 = 50;
 const PARTS: &str = "x-parts";
 
 pub fn router() -> Router<App> {
-    let submissions = Router::new().route("/homework/{exercise}", post(press));
+    let submissions = Router::new()
+        .route("/homework/{exercise}", post(press))
+        .route("/api/homework/{exercise}/grading", post(start_grading));
     let limit = GovernorConfigBuilder::default().per_millisecond(SUBMISSION_MS).burst_size(SUBMISSIONS).finish();
     let submissions = match limit {
         Some(limit) => submissions.layer(GovernorLayer::new(limit).error_handler(too_many)),
@@ -66,6 +72,8 @@ pub fn router() -> Router<App> {
     Router::new()
         .route("/homework", get(list))
         .route("/homework/{exercise}", get(page))
+        .route("/api/homework/{exercise}/grading", get(grading))
+        .route("/api/homework/{exercise}/results", get(results))
         .merge(submissions)
         .merge(drafts)
 }
@@ -75,7 +83,6 @@ impl From<HandInError> for ApiError {
         match error {
             HandInError::UnderWay(_) => ApiError::Conflict(error.to_string()),
             HandInError::Lab(error) => ApiError::lab(error),
-            HandInError::Shelf(error) => error.into(),
         }
     }
 }
@@ -122,7 +129,11 @@ async fn page(
         }
     };
     match page.await {
-        Ok(page) => show(Page::Homework(HomeworkPage::Exercise(Box::new(page)))),
+        Ok(page) => {
+            let page = Page::Homework(HomeworkPage::Exercise(Box::new(with_steps(&app, page).await)));
+            // Without `no-store`, the browser's Back button shows a cached page with an outdated draft.
+            ([(header::CACHE_CONTROL, "no-store")], show(page)).into_response()
+        }
         Err(error) => problem(error),
     }
 }
@@ -143,10 +154,7 @@ async fn press(
             store_draft(&app, &learner, exercise, &form.text).await?;
             return Ok(Redirect::to(&format!("/homework/{name}")).into_response());
         }
-        // Grade in a separate task, so that the result is stored even if the client disconnects.
-        let (state, owner) = (app.clone(), learner.clone());
-        let grading =
-            tokio::spawn(async move { state.homework.hand_in(&state.run_store, &owner.0, exercise, &form.text).await });
+        let grading = app.homework.hand_in(app.run_store.clone(), &learner.0, exercise, form.text).await?;
         grading.await.map_err(ApiError::lab)??;
         match parts_only {
             true => Ok(Html(load(&app, &learner, exercise).await.map_err(ApiError::lab)?.parts()).into_response()),
@@ -158,6 +166,46 @@ async fn press(
         Err(error) if parts_only => error.into_response(),
         Err(error) => problem(error),
     }
+}
+
+async fn start_grading(
+    State(app): State<App>,
+    Path(name): Path<String>,
+    learner: Learner,
+    body: Bytes,
+) -> Result<StatusCode, ApiError> {
+    let exercise = find_exercise(&name)?;
+    let text = form::submission(&body, exercise).map_err(ApiError::Bad)?;
+    app.homework.hand_in(app.run_store.clone(), &learner.0, exercise, text).await?;
+    Ok(StatusCode::ACCEPTED)
+}
+
+async fn grading(
+    State(app): State<App>,
+    Path(name): Path<String>,
+    learner: Learner,
+) -> Result<Json<Option<Grading>>, ApiError> {
+    Ok(Json(app.homework.progress(&learner.0, find_exercise(&name)?)))
+}
+
+async fn results(
+    State(app): State<App>,
+    Path(name): Path<String>,
+    learner: Learner,
+) -> Result<Json<Results>, ApiError> {
+    let page = load(&app, &learner, find_exercise(&name)?).await.map_err(ApiError::lab)?;
+    Ok(Json(with_steps(&app, page).await.results()))
+}
+
+/// Adds the steps of the displayed failure. If its run cannot be loaded, the page shows the scenario file instead.
+async fn with_steps(app: &App, mut page: ExercisePage) -> ExercisePage {
+    if let Some(SubmissionView { graded: Graded::Failed(failure), .. }) = &page.shown
+        && let Some(run) = &failure.run
+        && let Ok(log) = app.run_store.log(run).await
+    {
+        page.steps = replay::steps(log.after(0).iter().map(|event| &**event)).unwrap_or_default();
+    }
+    page
 }
 
 async fn save_draft(
@@ -200,6 +248,8 @@ fn to_standing(rows: Vec<Row>) -> Standing {
 
 /// Loads an exercise page with the learner's draft and latest submission.
 async fn load(app: &App, learner: &Learner, exercise: &'static Exercise) -> Result<ExercisePage, LabError> {
+    // Read the progress first. If grading ends during the queries below, the page then still asks for the result.
+    let grading = app.homework.progress(&learner.0, exercise);
     let control = app.homework.control().await?;
     let draft = control.draft(&learner.0, exercise.slug).await?;
     let rows = control.homework(&learner.0).await?;
@@ -224,6 +274,7 @@ async fn load(app: &App, learner: &Learner, exercise: &'static Exercise) -> Resu
         text: draft.map_or_else(|| exercise.starter.to_owned(), |draft| draft.text),
         shown: attempts.first().cloned(),
         attempts,
-        error: None,
+        grading,
+        steps: Vec::new(),
     })
 }

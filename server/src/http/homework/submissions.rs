@@ -5,18 +5,20 @@ use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 use std::sync::{Arc, Mutex, PoisonError};
 
+use app::homework::data::Grading;
 use locks::homework::Exercise;
+use tokio::task::JoinHandle;
 
 use crate::control::Control;
 use crate::error::LabError;
-use crate::homework;
+use crate::homework::{self, Progress};
 use crate::lab::Lab;
 use crate::run::store::{RunStore, RunStoreError};
 
 pub struct Submissions {
     lab: Arc<Lab>,
-    /// Maps each learner with a pending submission to the title of the exercise being graded.
-    grading: Mutex<BTreeMap<String, &'static str>>,
+    /// The submission that is being graded, by learner.
+    grading: Mutex<BTreeMap<String, (&'static Exercise, Progress)>>,
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -26,17 +28,15 @@ pub enum HandInError {
          the draft."
     )]
     UnderWay(&'static str),
-    /// The control plane failed, so the draft or the result could not be stored.
+    /// The control plane failed, so the draft could not be stored.
     #[error(transparent)]
     Lab(#[from] LabError),
-    #[error(transparent)]
-    Shelf(#[from] RunStoreError),
 }
 
 /// A learner's entry in [`Submissions::grading`]. Removed when dropped.
-struct Grading<'a>(&'a Submissions, String);
+struct GradingGuard(Arc<Submissions>, String);
 
-impl Drop for Grading<'_> {
+impl Drop for GradingGuard {
     fn drop(&mut self) {
         self.0.grading.lock().unwrap_or_else(PoisonError::into_inner).remove(&self.1);
     }
@@ -51,23 +51,35 @@ impl Submissions {
         self.lab.control().await
     }
 
-    /// Grade a submission and store the result. The text also becomes the draft.
+    /// Returns `None` unless the learner's submission to this exercise is being graded.
+    pub fn progress(&self, learner: &str, exercise: &Exercise) -> Option<Grading> {
+        let grading = self.grading.lock().unwrap_or_else(PoisonError::into_inner);
+        grading.get(learner).filter(|(graded, _)| graded.slug == exercise.slug).map(|(_, progress)| progress.get())
+    }
+
+    /// Saves the text as the draft, and starts a task that grades it. The task stores the result even if the client
+    /// disconnects.
     pub async fn hand_in(
-        &self,
-        run_store: &RunStore,
+        self: &Arc<Self>,
+        run_store: RunStore,
         learner: &str,
         exercise: &'static Exercise,
-        text: &str,
-    ) -> Result<(), HandInError> {
+        text: String,
+    ) -> Result<JoinHandle<Result<(), RunStoreError>>, HandInError> {
         // Save the draft first, so that the text is not lost if another submission is still being graded.
-        self.control().await?.save_draft(learner, exercise.slug, text).await?;
+        self.control().await?.save_draft(learner, exercise.slug, &text).await?;
+        let progress = Progress::default();
         match self.grading.lock().unwrap_or_else(PoisonError::into_inner).entry(learner.to_owned()) {
-            Entry::Occupied(other) => return Err(HandInError::UnderWay(other.get())),
-            Entry::Vacant(place) => _ = place.insert(exercise.title),
+            Entry::Occupied(other) => return Err(HandInError::UnderWay(other.get().0.title)),
+            Entry::Vacant(place) => _ = place.insert((exercise, progress.clone())),
         }
-        let _grading = Grading(self, learner.to_owned());
-        let graded = homework::grade(&self.lab, exercise, text.as_bytes()).await;
-        homework::store_submission(&self.lab, run_store, learner, exercise, text, graded).await?;
-        Ok(())
+        let guard = GradingGuard(self.clone(), learner.to_owned());
+        Ok(tokio::spawn(async move {
+            let (lab, learner) = (&guard.0.lab, &guard.1);
+            let graded = homework::grade_with_progress(lab, exercise, text.as_bytes(), &progress).await;
+            let stored = homework::store_submission(lab, &run_store, learner, exercise, &text, graded).await;
+            drop(guard);
+            stored.map(drop).inspect_err(|error| tracing::error!(%error, "a homework result could not be stored"))
+        }))
     }
 }

@@ -1,0 +1,138 @@
+//! What the page of an exercise shows, ready for display. In texts, backticks mark code.
+
+use serde::{Deserialize, Serialize};
+
+use super::replay::StepLine;
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct ExerciseData {
+    pub task: Task,
+    /// The text in the editor.
+    pub text: String,
+    /// When the draft was saved, in milliseconds since the Unix epoch.
+    pub saved_ms: Option<i64>,
+    pub grading: Option<Grading>,
+    pub results: Results,
+}
+
+/// The parts of an exercise that are the same for every learner.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Task {
+    pub slug: String,
+    /// The title, question, task and contract.
+    pub description_html: String,
+    /// The key and title of each check.
+    pub checks: Vec<(String, String)>,
+    /// Whether all checks run at once instead of in order.
+    pub checks_together: bool,
+    pub hints: Vec<String>,
+    pub starter: String,
+    /// The file extension of the exercise's language.
+    pub extension: String,
+    pub max_bytes: usize,
+}
+
+/// Whether a schedule such as `5-2` belongs to the check with this key.
+pub(super) fn belongs_to(schedule: &str, key: &str) -> bool {
+    schedule.strip_prefix(key).is_some_and(|rest| rest.is_empty() || rest.starts_with('-'))
+}
+
+/// The progress of a submission that is being graded.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Grading {
+    pub running: Vec<RunningSchedule>,
+    pub done: usize,
+    /// The number of schedules, or 0 before the first one starts.
+    pub total: usize,
+    /// Whether a random schedule has failed, and the grader is removing its unnecessary steps.
+    pub is_reducing: bool,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct RunningSchedule {
+    pub name: String,
+    pub title: String,
+}
+
+/// Everything that a new submission can change.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Results {
+    pub exercises: Vec<ExerciseLink>,
+    pub shown: Option<Report>,
+    /// `None` until the learner has passed.
+    pub solution: Option<Solution>,
+    /// Newest first.
+    pub attempts: Vec<AttemptLine>,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct ExerciseLink {
+    pub number: u8,
+    pub slug: String,
+    pub title: String,
+    pub is_passed: bool,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Solution {
+    pub code: String,
+    pub discussion_html: String,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct AttemptLine {
+    pub number: u32,
+    pub name: String,
+    pub date: String,
+    pub summary: String,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub enum ResultKind {
+    Passed,
+    Failed,
+    YourError,
+    #[default]
+    LabFailed,
+}
+
+/// The result of one submission.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Report {
+    /// The submission's number, as used in `?attempt=`.
+    pub number: u32,
+    /// A label such as "attempt 3".
+    pub name: String,
+    /// The text that was graded.
+    pub text: String,
+    pub kind: ResultKind,
+    pub headline: String,
+    /// The sentence after the headline, such as the title of the failed schedule.
+    pub context: String,
+    /// The error message of the store, the parser or the lab.
+    pub message: Option<String>,
+    pub notes: Vec<String>,
+    pub error_line: Option<usize>,
+    pub counterexample: Option<Counterexample>,
+    /// The buttons below the result, as `(address, label)`.
+    pub links: Vec<(String, String)>,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Counterexample {
+    /// The index of the failed check in [`Task::checks`].
+    pub check: Option<usize>,
+    pub expected: String,
+    pub observed: String,
+    pub evidence: Evidence,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub enum Evidence {
+    /// The steps of a schedule that ran in a sandbox.
+    Steps(Vec<StepLine>),
+    /// The model checker's trace as a picture and a table, in HTML.
+    Trace(String),
+    /// A scenario file, or steps in words. May be empty.
+    Text(String),
+}

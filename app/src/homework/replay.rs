@@ -1,0 +1,114 @@
+//! Formats a schedule that ran in a sandbox. The list of steps, the Wire tab and the rows use the same words and show
+//! every value in full, because a failure often depends on one character of a token.
+
+use borsh::{BorshDeserialize, BorshSerialize};
+use locks::event::{Event, Kind, Param, Reply};
+use locks::ids::Endpoint;
+use serde::{Deserialize, Serialize};
+
+use crate::stage::Stage;
+use crate::stage::view::rows::{self, Sheet, WireLine};
+use crate::stage::view::sessions;
+use crate::stage::wire::{Answer, WireRow};
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
+pub struct StepLine {
+    /// The step's last event. At this event, the inspector shows the step's reply and changes.
+    pub seq: u64,
+    /// `None` for the grader's own steps.
+    pub replica: Option<String>,
+    pub action: String,
+    pub replies: Vec<String>,
+    pub changes: Vec<String>,
+    /// The rule that this step broke.
+    pub violation: Option<String>,
+}
+
+/// Returns `None` unless the events are from a schedule that ran in a sandbox.
+pub fn steps<'a>(events: impl Iterator<Item = &'a Event> + Clone) -> Option<Vec<StepLine>> {
+    let steps = sessions::steps(events.clone())?;
+    let mut events = events.filter(|event| !matches!(event.kind, Kind::Ended { .. })).peekable();
+    let lines = steps.into_iter().map(|sessions::Step { mut seq, session, action, changes, violation, .. }| {
+        let (began, mut command, mut replies) = (seq, "", Vec::new());
+        while let Some(event) =
+            events.next_if(|event| event.seq <= began || !matches!(event.kind, Kind::StepBegan { .. }))
+        {
+            seq = event.seq;
+            match &event.kind {
+                Kind::Sent { command: sent, .. } => command = &sent.text,
+                Kind::Answered { reply, .. } => replies.push(reply_text(command, reply)),
+                Kind::Outsider { answer, .. } => replies.push(answer.clone()),
+                _ => {}
+            }
+        }
+        StepLine { seq, replica: session, action, replies, changes, violation }
+    });
+    Some(lines.collect())
+}
+
+/// The slug of the exercise that a run was graded for, from the run's first event.
+pub(crate) fn exercise_of(first: &Event) -> Option<String> {
+    let Kind::Began { tag: Some(tag), .. } = &first.kind else { return None };
+    tag.strip_prefix("homework/")?.split('/').next().map(str::to_owned)
+}
+
+/// The latest `max` commands, newest first. Parameters have the names that the exercise uses.
+pub(crate) fn wire(stage: &Stage, now_us: u64, max: usize) -> Vec<WireLine> {
+    let mut lines = rows::wire(stage, None, now_us, max);
+    for (line, row) in lines.iter_mut().zip(stage.wire.rows.iter().rev()) {
+        line.params = parameters(row);
+        if let Some((Answer::Store(reply), _)) = &row.answer {
+            line.result = reply_text(&row.text, reply);
+        }
+    }
+    lines
+}
+
+/// The sandbox's tables and keys. It has no audit table and no bank, so their empty sheets are left out.
+pub(crate) fn sheets(stage: &Stage) -> Vec<Sheet> {
+    let mut sheets = rows::sheets(stage, None);
+    sheets.retain(|sheet| !sheet.rows.is_empty());
+    let key_rows = sheets.iter_mut().filter(|sheet| sheet.table == "keys").flat_map(|sheet| &mut sheet.rows);
+    for ((_, cells), key) in key_rows.zip(stage.tables.keys.values().flat_map(|keys| keys.values())) {
+        if let [_, value, ..] = cells.as_mut_slice() {
+            value.text.clone_from(&key.value);
+        }
+    }
+    sheets
+}
+
+fn parameters(row: &WireRow) -> String {
+    let named = row.params.iter().enumerate().map(|(index, param)| match (row.to, index) {
+        (Endpoint::Redis(_), 0) => format!("KEYS[1] = '{}'", value(param)),
+        (Endpoint::Redis(_), _) => format!("ARGV[{index}] = '{}'", value(param)),
+        _ => format!("${} = '{}'", index + 1, value(param)),
+    });
+    named.collect::<Vec<_>>().join(", ")
+}
+
+fn reply_text(command: &str, reply: &Reply) -> String {
+    let values = |row: &[Param]| row.iter().map(value).collect::<Vec<_>>().join(", ");
+    match reply {
+        Reply::Rows { .. } if matches!(command, "begin" | "commit" | "rollback") || command.starts_with("set ") => {
+            "done".to_owned()
+        }
+        Reply::Rows { affected: 0, row } if row.is_empty() => "no row".to_owned(),
+        Reply::Rows { affected, row } if row.is_empty() => format!("no row ({affected} written)"),
+        Reply::Rows { affected: 0 | 1, row } => format!("row ({})", values(row)),
+        Reply::Rows { affected, row } => format!("{affected} rows, first ({})", values(row)),
+        Reply::Redis(Param::Null) => "nil".to_owned(),
+        Reply::Redis(Param::Text(text)) => format!("'{text}'"),
+        Reply::Redis(param) => value(param),
+        Reply::Refused { code, message } => format!("{code}: {message}"),
+        _ => "no reply".to_owned(),
+    }
+}
+
+/// A sandbox logs only texts, integers and nulls.
+fn value(param: &Param) -> String {
+    match param {
+        Param::Text(text) => text.clone(),
+        Param::Int(number) => number.to_string(),
+        _ => "null".to_owned(),
+    }
+}

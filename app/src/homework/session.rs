@@ -1,0 +1,183 @@
+//! The state of an exercise's page in the browser. Saves the draft, submits it, and follows the grading.
+
+use leptos::prelude::*;
+use leptos::task::{spawn_local, tick};
+use wasm_bindgen::{JsCast, JsValue};
+
+use super::data::{ExerciseData, Grading, Results, Task};
+use crate::client::http::{self, Body};
+use crate::client::{reveal, sleep};
+use crate::components::view_state::Notice;
+
+const SAVE_DELAY_MS: i32 = 500;
+const POLL_MS: i32 = 200;
+const RETRY_MS: i32 = 2000;
+
+#[derive(Clone, Copy)]
+pub(super) struct Session {
+    pub task: StoredValue<Task>,
+    /// A copy of the editor's text. It is never written back, because that would clear the browser's undo history.
+    pub text: RwSignal<String>,
+    /// When the draft was saved, in milliseconds since the Unix epoch. `None` while it has unsaved changes.
+    pub saved_ms: RwSignal<Option<i64>>,
+    pub save_error: RwSignal<Option<String>>,
+    pub grading_error: RwSignal<Option<String>>,
+    pub grading: RwSignal<Option<Grading>>,
+    pub is_grading: Memo<bool>,
+    pub results: RwSignal<Results>,
+    /// Whether the displayed result is for a different text than the one in the editor.
+    pub is_outdated: Memo<bool>,
+    is_saving: StoredValue<bool>,
+}
+
+impl Session {
+    pub fn new(data: ExerciseData) -> Session {
+        let (text, results, grading) =
+            (RwSignal::new(data.text), RwSignal::new(data.results), RwSignal::new(data.grading));
+        Session {
+            task: StoredValue::new(data.task),
+            text,
+            saved_ms: RwSignal::new(data.saved_ms),
+            save_error: RwSignal::new(None),
+            grading_error: RwSignal::new(None),
+            grading,
+            is_grading: Memo::new(move |_| grading.read().is_some()),
+            results,
+            is_outdated: Memo::new(move |_| {
+                results.read().shown.as_ref().is_some_and(|shown| shown.text != *text.read())
+            }),
+            is_saving: StoredValue::new(false),
+        }
+    }
+
+    pub fn path(self) -> String {
+        format!("/homework/{}", self.task.read_value().slug)
+    }
+
+    fn api(self, name: &str) -> String {
+        format!("/api{}/{name}", self.path())
+    }
+
+    fn storage_key(self) -> String {
+        format!("draft/{}", self.task.read_value().slug)
+    }
+
+    /// The text that the learner typed on an earlier visit, if it never reached the server.
+    pub fn unsaved_draft(self) -> Option<String> {
+        // A query string asks for the starter or an earlier attempt instead of the draft.
+        window().location().search().ok().filter(String::is_empty)?;
+        storage()?.get_item(&self.storage_key()).ok()?
+    }
+
+    /// Records an edit. The browser keeps a copy until the server has saved the text.
+    pub fn edit(self, text: String) {
+        _ = storage().map(|storage| storage.set_item(&self.storage_key(), &text));
+        self.text.set(text);
+        self.saved_ms.set(None);
+        self.clear_query();
+        if !self.is_saving.get_value() {
+            self.is_saving.set_value(true);
+            spawn_local(self.save());
+        }
+    }
+
+    /// Makes a reload show the draft, and not the starter or an earlier attempt.
+    fn clear_query(self) {
+        if window().location().search().is_ok_and(|query| !query.is_empty()) {
+            _ = window()
+                .history()
+                .and_then(|history| history.replace_state_with_url(&JsValue::NULL, "", Some(&self.path())));
+        }
+    }
+
+    /// Sends one request at a time, so that an older text cannot overwrite a newer one.
+    async fn save(self) {
+        let response = loop {
+            sleep(SAVE_DELAY_MS).await;
+            let text = self.text.get_untracked();
+            let response = http::send("PUT", &self.api("draft"), Body::Text(&text)).await;
+            if text == *self.text.read_untracked() {
+                break response;
+            }
+        };
+        if response.is_ok() {
+            _ = storage().map(|storage| storage.remove_item(&self.storage_key()));
+            self.saved_ms.set(Some(js_sys::Date::now() as i64));
+        }
+        self.save_error.set(response.err().map(|why| explain("Not saved", &why)));
+        self.is_saving.set_value(false);
+    }
+
+    pub fn submit(self) {
+        if self.is_grading.get_untracked() {
+            return;
+        }
+        self.grading.set(Some(Grading::default()));
+        self.grading_error.set(None);
+        spawn_local(async move {
+            match http::send("POST", &self.api("grading"), Body::Text(&self.text.get_untracked())).await {
+                Ok(_) => {
+                    self.clear_query();
+                    self.save_error.set(None);
+                    reveal("#h-result");
+                    self.follow_grading().await;
+                }
+                Err(why) => {
+                    self.grading.set(None);
+                    self.grading_error.set(Some(explain("Not graded", &why)));
+                }
+            }
+        });
+    }
+
+    /// Shows the progress until the grading ends, and then the result.
+    pub async fn follow_grading(self) {
+        let submitted = self.text.get_untracked();
+        let results = loop {
+            match self.wait_for_results().await {
+                Ok(results) => break results,
+                Err(why) => self.grading_error.set(Some(explain("No result yet", &why))),
+            }
+            sleep(RETRY_MS).await;
+        };
+        let is_lost = results.attempts.is_empty()
+            || (results.attempts == self.results.read_untracked().attempts
+                && self.grading_error.read_untracked().is_some());
+        self.grading_error
+            .set(is_lost.then(|| "The lab stopped before it had a result. Grade your answer again.".to_owned()));
+        self.results.set(results);
+        self.grading.set(None);
+        // Do not take the focus from a learner who has continued typing.
+        if submitted == *self.text.read_untracked() {
+            tick().await;
+            focus_result();
+        }
+    }
+
+    async fn wait_for_results(self) -> Result<Results, Notice> {
+        while let Some(grading) = http::json("GET", &self.api("grading"), Body::Empty).await? {
+            self.grading.set(Some(grading));
+            self.grading_error.set(None);
+            sleep(POLL_MS).await;
+        }
+        http::json("GET", &self.api("results"), Body::Empty).await
+    }
+}
+
+fn focus_result() {
+    if let Some(result) = document().get_element_by_id("h-result") {
+        let options = web_sys::FocusOptions::new();
+        options.set_prevent_scroll(true);
+        _ = result.unchecked_into::<web_sys::HtmlElement>().focus_with_options(&options);
+        reveal("#h-result");
+    }
+}
+
+/// Returns `None` if the browser has disabled local storage.
+fn storage() -> Option<web_sys::Storage> {
+    window().local_storage().ok()?
+}
+
+fn explain(consequence: &str, why: &Notice) -> String {
+    format!("{consequence}. {}. {}", why.title, why.detail)
+}

@@ -1,0 +1,70 @@
+//! The list of an exercise's checks. It marks which check is running, and which checks passed or failed.
+
+use leptos::prelude::*;
+
+use super::with_code;
+use crate::components::icons::Icon;
+use crate::homework::data::{ResultKind, belongs_to};
+use crate::homework::session::Session;
+
+#[derive(Clone, Copy, PartialEq)]
+enum Status {
+    Unknown,
+    Running,
+    Passed,
+    Failed,
+    NotRun,
+}
+
+#[component]
+pub(super) fn Checks(session: Session) -> impl IntoView {
+    let task = session.task.read_value();
+    let rows = task.checks.iter().enumerate().map(|(index, (key, title))| row(session, index, key.clone(), title));
+    let note =
+        move || (session.is_outdated.get() && !session.is_grading.get()).then_some(" (results before your changes)");
+    view! {
+        <section id="h-sched">
+            <h2>{if task.checks_together { "What must hold" } else { "Checked, in this order" }}{note}</h2>
+            <ol class="sched">{rows.collect_view()}</ol>
+        </section>
+    }
+    .into_any()
+}
+
+fn row(session: Session, index: usize, key: String, title: &str) -> AnyView {
+    // Keys that are not numbers are internal.
+    let number = key.starts_with(|c: char| c.is_ascii_digit()).then(|| key.clone());
+    let look = Memo::new(move |_| match status(session, index, &key) {
+        Status::Unknown => ("", None, ""),
+        Status::Running => ("running", Some("play"), "running"),
+        Status::Passed => ("", Some("check"), "passed"),
+        Status::Failed => ("fail", Some("oct"), "failed"),
+        Status::NotRun => ("", None, "not run"),
+    });
+    view! {
+        <li class=move || look.get().0>
+            <span class="row">{move || look.get().1.map(|name| view! { <Icon name /> })}</span>
+            <span class="n num">{number}</span>
+            <span>{with_code(title)}</span>
+            <span class="r">{move || look.get().2}</span>
+        </li>
+    }
+    .into_any()
+}
+
+fn status(session: Session, index: usize, key: &str) -> Status {
+    if let Some(grading) = &*session.grading.read() {
+        let is_running = grading.running.iter().any(|schedule| belongs_to(&schedule.name, key));
+        return if is_running { Status::Running } else { Status::Unknown };
+    }
+    let results = session.results.read();
+    let Some(report) = &results.shown else { return Status::Unknown };
+    match report.counterexample.as_ref().and_then(|found| found.check) {
+        None if report.kind == ResultKind::Passed => Status::Passed,
+        None => Status::Unknown,
+        Some(failed) if failed == index => Status::Failed,
+        Some(_) if session.task.read_value().checks_together => Status::Unknown,
+        Some(failed) if index < failed => Status::Passed,
+        Some(_) => Status::NotRun,
+    }
+}

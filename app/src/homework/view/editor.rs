@@ -1,0 +1,169 @@
+//! The editor: a plain text area in a form. In the browser its text is transparent, above a highlighted copy.
+
+use leptos::ev::{KeyboardEvent, MouseEvent, SubmitEvent};
+use leptos::html::{Pre, Textarea};
+use leptos::prelude::*;
+use wasm_bindgen::prelude::wasm_bindgen;
+use web_sys::HtmlTextAreaElement;
+
+use crate::homework::highlight;
+use crate::homework::indent::{self, Key};
+use crate::homework::session::Session;
+use crate::html::escaped;
+use crate::stage::view::words;
+
+const MIN_ROWS: usize = 10;
+
+#[wasm_bindgen]
+extern "C" {
+    /// The only browser function that edits a text area and keeps its undo history.
+    #[wasm_bindgen(js_namespace = document, js_name = execCommand)]
+    fn exec_command(command: &str, show_ui: bool, value: &str);
+}
+
+#[component]
+pub(super) fn Editor(session: Session) -> impl IntoView {
+    let area = NodeRef::<Textarea>::new();
+    let file = session.task.with_value(|task| format!("{}.{}", task.slug, task.extension));
+    let command = format!("aegis grade {} {file}", session.task.read_value().slug);
+    let submit = move |event: SubmitEvent| {
+        event.prevent_default();
+        session.submit();
+    };
+    let restore_starter = move |event: MouseEvent| {
+        let Some(area) = area.get_untracked() else { return };
+        event.prevent_default();
+        _ = area.focus();
+        area.select();
+        replace_selection(&session.task.read_value().starter);
+    };
+    let starter = format!("{}?text=starter", session.path());
+    view! {
+        <section class="panel" aria-labelledby="h-file">
+            <form method="post" action=format!("{}#h-result", session.path()) id="h-form" on:submit=submit>
+                <header class="panel-h">
+                    <h2 id="h-file"><label for="h-text"><code>{file}</code></label></h2>
+                    <span class="grow"></span>
+                    <a class="btn btn-quiet btn-s" id="h-starter" href=starter on:click=restore_starter>"Starter"</a>
+                </header>
+                <CodeArea session area />
+                <Footer session command />
+            </form>
+        </section>
+    }
+    .into_any()
+}
+
+#[component]
+fn CodeArea(session: Session, area: NodeRef<Textarea>) -> impl IntoView {
+    let (copy, is_hydrated, tab_leaves) = (NodeRef::<Pre>::new(), RwSignal::new(false), StoredValue::new(false));
+    area.on_load(move |area| {
+        // The learner may have typed before the page was hydrated.
+        if area.value() != *session.text.read_untracked() {
+            session.edit(area.value());
+        } else if let Some(draft) = session.unsaved_draft() {
+            area.set_value(&draft);
+            session.edit(draft);
+        }
+        is_hydrated.set(true);
+    });
+    let scroll = move |_| {
+        if let Some((area, copy)) = area.get_untracked().zip(copy.get_untracked()) {
+            copy.set_scroll_left(area.scroll_left());
+        }
+    };
+    let line_count = move || session.text.read().split('\n').count();
+    let numbers = move || lines_html(session, (1..=line_count()).map(|number| number.to_string()));
+    let code = move || {
+        let html = highlight::html(&session.task.read_value().extension, &session.text.read());
+        lines_html(session, html.split('\n').map(str::to_owned))
+    };
+    // Browsers drop the first line break in a text area.
+    let initial = format!("\n{}", escaped(&session.text.read_untracked()));
+    view! {
+        <div class="editor" class:live=is_hydrated>
+            <div class="lns" aria-hidden="true" inner_html=numbers></div>
+            <pre class="paint" aria-hidden="true" node_ref=copy inner_html=code></pre>
+            <textarea
+                id="h-text"
+                name="text"
+                rows=move || (line_count() + 1).max(MIN_ROWS)
+                spellcheck="false"
+                autocomplete="off"
+                autocapitalize="off"
+                wrap="off"
+                aria-describedby="h-keys"
+                node_ref=area
+                on:input=move |event| session.edit(event_target_value(&event))
+                on:keydown=move |event| handle_key(session, tab_leaves, &event)
+                on:scroll=scroll
+                inner_html=initial
+            ></textarea>
+        </div>
+        <p class="sr" id="h-keys">
+            "Tab indents. To leave the editor with Tab, press Escape first. Control and Enter submit the answer."
+        </p>
+    }
+    .into_any()
+}
+
+/// Wraps each line of HTML in an element, and marks the line with the error.
+fn lines_html(session: Session, lines: impl Iterator<Item = String>) -> String {
+    let error_line = session.results.read().shown.as_ref().and_then(|shown| shown.error_line);
+    let marked = error_line.filter(|_| !session.is_outdated.get());
+    let class = |number| if marked == Some(number) { "ln mark" } else { "ln" };
+    lines.zip(1..).map(|(line, number)| format!("<span class=\"{}\">{line}</span>", class(number))).collect()
+}
+
+/// `tab_leaves` is set by Escape, so that keyboard users can leave the editor.
+fn handle_key(session: Session, tab_leaves: StoredValue<bool>, event: &KeyboardEvent) {
+    let (name, leaves) = (event.key(), tab_leaves.get_value());
+    if name != "Shift" {
+        tab_leaves.set_value(name == "Escape");
+    }
+    match (name.as_str(), event.ctrl_key() || event.meta_key()) {
+        _ if event.is_composing() || event.alt_key() => return,
+        ("Enter", true) => session.submit(),
+        ("Enter", false) => apply(&event_target(event), Key::Enter),
+        ("Tab", false) if !leaves => {
+            apply(&event_target(event), if event.shift_key() { Key::ShiftTab } else { Key::Tab })
+        }
+        _ => return,
+    }
+    event.prevent_default();
+}
+
+fn apply(area: &HtmlTextAreaElement, key: Key) {
+    let (Ok(Some(start)), Ok(Some(end))) = (area.selection_start(), area.selection_end()) else { return };
+    let Some(edit) = indent::edit(&area.value(), start as usize..end as usize, key) else { return };
+    _ = area.set_selection_range(edit.replaced.start as u32, edit.replaced.end as u32);
+    replace_selection(&edit.inserted);
+    _ = area.set_selection_range(edit.selection.start as u32, edit.selection.end as u32);
+}
+
+fn replace_selection(text: &str) {
+    exec_command(if text.is_empty() { "delete" } else { "insertText" }, false, text);
+}
+
+#[component]
+fn Footer(session: Session, command: String) -> impl IntoView {
+    let max_bytes = session.task.read_value().max_bytes;
+    let bytes = move || session.text.read().len();
+    let size = move || format!("{} of {} bytes", words::grouped(bytes() as u64), words::grouped(max_bytes as u64));
+    let is_too_long = move || bytes() > max_bytes;
+    let saved = move || session.saved_ms.get().map(|ms| format!("Draft saved {} UTC", words::clock(ms / 1000 * 1000)));
+    let is_disabled = move || session.is_grading.get().then_some("true");
+    view! {
+        <p class="bad" id="h-error" role="alert">{move || session.grading_error.get().or(session.save_error.get())}</p>
+        <footer class="ed-f">
+            <span class="hide-s"><code>{command}</code></span>
+            <span class="num hide-s" class:bad=is_too_long id="h-size">{size}</span>
+            <span class="num grow" id="h-kept">{saved}</span>
+            <button class="btn without-scripts" name="do" value="keep">"Save the draft"</button>
+            <button class="btn btn-main" name="do" value="grade" id="h-grade" aria-disabled=is_disabled>
+                "Grade"<kbd class="hide-s">"Ctrl ↵"</kbd>
+            </button>
+        </footer>
+    }
+    .into_any()
+}

@@ -1,0 +1,146 @@
+//! The page of an exercise: the task in one column, and the editor with the result in the other.
+
+use leptos::prelude::*;
+
+use super::data::{AttemptLine, ExerciseData, ExerciseLink, Solution};
+use super::highlight;
+use super::session::Session;
+use crate::components::icons::Icon;
+use crate::root::Root;
+
+mod checks;
+mod editor;
+mod result;
+mod steps;
+
+use checks::Checks;
+use editor::Editor;
+use result::{ResultLegend, ResultPanel};
+pub(crate) use steps::StepTable;
+
+pub(crate) const ROOT: Root<ExerciseData> = Root { id: "exercise", view: exercise_page };
+
+fn exercise_page(data: ExerciseData) -> AnyView {
+    let (description, hints) = (data.task.description_html.clone(), data.task.hints.clone());
+    let session = Session::new(data);
+    Effect::new(move |_| {
+        if session.is_grading.get_untracked() {
+            leptos::task::spawn_local(session.follow_grading());
+        }
+    });
+    view! {
+        <ExerciseBar session />
+        <main class="hw" id="main">
+            <article class="hw-t">
+                <div class="hw-d" inner_html=description></div>
+                <Checks session />
+                <Hints hints />
+            </article>
+            <div class="hw-w"><Editor session /><Outcome session /><ResultLegend /></div>
+        </main>
+    }
+    .into_any()
+}
+
+#[cfg(feature = "ssr")]
+pub(super) fn changed_parts(data: ExerciseData) -> AnyView {
+    let session = Session::new(data);
+    view! { <div id="h-parts"><ExerciseBar session /><Checks session /><Outcome session /></div> }.into_any()
+}
+
+#[component]
+fn ExerciseBar(session: Session) -> impl IntoView {
+    let link = move |ExerciseLink { number, slug, title, is_passed }| {
+        let current = (slug == session.task.read_value().slug).then_some("page");
+        let tooltip = title.clone();
+        view! {
+            <li>
+                <a href=format!("/homework/{slug}") aria-current=current title=tooltip>
+                    {number_mark(number, is_passed)}
+                    <span class=if current.is_some() { "st" } else { "sr" }>{title}</span>
+                </a>
+            </li>
+        }
+        .into_any()
+    };
+    let links = move || session.results.read().exercises.iter().cloned().map(link).collect_view();
+    view! { <nav class="steps" id="h-bar" aria-label="Exercises"><ol>{links}</ol></nav> }.into_any()
+}
+
+/// The exercise's number, or a check mark if the exercise is passed.
+pub(super) fn number_mark(number: u8, is_passed: bool) -> AnyView {
+    if !is_passed {
+        return view! { <span class="sn">{number.to_string()}</span> }.into_any();
+    }
+    let label = format!("{number}, passed");
+    view! { <span class="sn done"><Icon name="check" /><span class="sr">{label}</span></span> }.into_any()
+}
+
+#[component]
+fn Hints(hints: Vec<String>) -> impl IntoView {
+    let hints = ["A nudge", "A pointer", "Nearly the answer"].into_iter().zip(hints).map(|(name, hint)| {
+        view! { <details><summary><Icon name="right" /><span>{name}</span></summary><p>{hint}</p></details> }
+    });
+    view! { <section class="hints"><h2>"Hints"</h2>{hints.collect_view()}</section> }.into_any()
+}
+
+#[component]
+fn Outcome(session: Session) -> impl IntoView {
+    let solution = move || session.results.read().solution.clone().map(|solution| model_answer(session, solution));
+    view! {
+        <ResultPanel session />
+        <div id="h-after">{solution}</div>
+        <div id="h-attempts">{move || attempts(session)}</div>
+    }
+    .into_any()
+}
+
+fn model_answer(session: Session, solution: Solution) -> AnyView {
+    view! {
+        <section class="panel hw-a" aria-labelledby="h-after-h">
+            <header class="panel-h"><h2 id="h-after-h">"Model answer and discussion"</h2></header>
+            {code_block("Model answer", &session.task.read_value().extension, &solution.code)}
+            <div class="prose" inner_html=solution.discussion_html></div>
+        </section>
+    }
+    .into_any()
+}
+
+fn attempts(session: Session) -> Option<AnyView> {
+    let results = session.results.read();
+    let lines = results.attempts.iter().cloned().map(|AttemptLine { number, name, date, summary }| {
+        let current = results.shown.as_ref().is_some_and(|shown| shown.number == number).then_some("true");
+        view! {
+            <li>
+                <span class="num muted">{date}</span>
+                <a href=format!("{}?attempt={number}#h-result", session.path()) aria-current=current>{name}</a>
+                <span class="ink2">{summary}</span>
+            </li>
+        }
+        .into_any()
+    });
+    let (count, lines) = (lines.len(), lines.collect_view());
+    let list = view! {
+        <details class="panel hw-l">
+            <summary><h2>"Earlier attempts"</h2><span class="num muted">{count}</span><Icon name="down" /></summary>
+            <ol>{lines}</ol>
+        </details>
+    };
+    (count > 0).then(|| list.into_any())
+}
+
+fn code_block(label: &'static str, extension: &str, code: &str) -> AnyView {
+    let html = highlight::html(extension, code);
+    view! { <pre class="code" tabindex="0" role="group" aria-label=label><code inner_html=html></code></pre> }
+        .into_any()
+}
+
+/// Shows text, with the parts between backticks as code.
+pub(super) fn with_code(text: &str) -> AnyView {
+    let parts = text.split('`').map(str::to_owned).enumerate().filter(|(_, part)| !part.is_empty());
+    let parts = parts.map(|(index, part)| match index % 2 {
+        0 => part.into_any(),
+        _ => view! { <code>{part}</code> }.into_any(),
+    });
+    parts.collect_view().into_any()
+}

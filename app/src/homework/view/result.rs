@@ -1,0 +1,128 @@
+//! The progress of grading, and then its result. Each kind of result has its own colour, icon and name.
+
+use leptos::prelude::*;
+
+use super::{StepTable, code_block, with_code};
+use crate::components::icons::Icon;
+use crate::homework::data::{Counterexample, Evidence, Grading, Report, ResultKind};
+use crate::homework::session::Session;
+use crate::page::agreement::{Agreement, AgreementSign};
+
+/// The CSS class, icon and name of a result's label.
+fn label(kind: ResultKind) -> (&'static str, &'static str, &'static str) {
+    match kind {
+        ResultKind::Passed => ("chip chip-solid", "check", "Passed"),
+        ResultKind::Failed => ("viol-chip", "oct", "Failed"),
+        ResultKind::YourError => ("chip", "file", "Error in your code"),
+        ResultKind::LabFailed => ("chip", "sliders", "The lab failed"),
+    }
+}
+
+#[component]
+pub(super) fn ResultPanel(session: Session) -> impl IntoView {
+    let progress = move || session.grading.get().map(progress);
+    let shown = move || session.results.read().shown.clone().filter(|_| !session.is_grading.get());
+    let announcement = move || match session.is_grading.get() {
+        true => Some("Grading"),
+        false => session.results.read().shown.as_ref().map(|shown| label(shown.kind).2),
+    };
+    view! {
+        <div id="h-result" tabindex="-1">{progress}{move || shown().map(|shown| report(session, shown))}</div>
+        <p class="sr" role="status">{announcement}</p>
+    }
+    .into_any()
+}
+
+fn progress(Grading { running, done, total, is_reducing }: Grading) -> AnyView {
+    let activity = match running.first() {
+        _ if is_reducing => "A random series failed. Removing the steps that do not matter …".to_owned(),
+        Some(schedule) => format!("Running: {}", schedule.title),
+        None if done == 0 => "Waiting for the stores …".to_owned(),
+        None => "Saving the result …".to_owned(),
+    };
+    let remaining = (total > 0 && !is_reducing).then(|| format!("{} of {total} left", total.saturating_sub(done)));
+    view! {
+        <section class="panel res" id="h-grading" aria-label="Grading">
+            <header class="res-h">
+                <span class="chip"><Icon name="clock" />"Grading"</span>
+                <p>{activity}<span class="without-scripts">" (reload this page to see the result)"</span></p>
+                <span class="num nw">{remaining}</span>
+            </header>
+            <progress aria-label="Schedules done" max=total.max(1) value=done></progress>
+        </section>
+    }
+    .into_any()
+}
+
+fn report(session: Session, report: Report) -> AnyView {
+    let Report { kind, name, headline, context, message, notes, counterexample, links, .. } = report;
+    let (class, icon, kind_name) = label(kind);
+    let warning = "This result is for an earlier text. Grade again to check your changes.";
+    let outdated =
+        move || session.is_outdated.get().then(|| view! { <p class="res-old"><Icon name="clock" />{warning}</p> });
+    let notes = notes.iter().map(|note| view! { <p class="ink2">{with_code(note)}</p> }).collect_view();
+    let button = if kind == ResultKind::Passed { "btn btn-main" } else { "btn" };
+    let links = links.into_iter().map(|(href, text)| view! { <a class=button href=href>{text}</a> }).collect_view();
+    view! {
+        <section class=if kind == ResultKind::Failed { "panel res harm" } else { "panel res" } aria-label="Result">
+            {outdated}
+            <header class="res-h">
+                <span class=class><Icon name=icon />{kind_name}</span>
+                <p><b class="b">{with_code(&headline)}</b>" "<span class="ink2">{context}</span></p>
+                <span class="muted num nw hide-s">{name}</span>
+            </header>
+            <div class="res-m">{message.map(|message| view! { <samp>{message}</samp> })}{notes}</div>
+            {counterexample.map(failure)}
+            <footer class="res-f">{links}</footer>
+        </section>
+    }
+    .into_any()
+}
+
+fn failure(Counterexample { expected, observed, evidence, .. }: Counterexample) -> AnyView {
+    let evidence = match evidence {
+        Evidence::Steps(steps) => view! { <StepTable steps links_events=false /> }.into_any(),
+        Evidence::Trace(html) => view! { <div inner_html=html></div> }.into_any(),
+        Evidence::Text(text) if text.is_empty() => ().into_any(),
+        Evidence::Text(text) => view! { <h3>"The schedule"</h3>{code_block("The schedule", "toml", &text)} }.into_any(),
+    };
+    view! {
+        <div class="res-b">
+            <div class="res-w">{evidence}</div>
+            <div class="res-x">
+                <div class="xo"><h3>"expected"</h3><p>{with_code(&expected)}</p></div>
+                <div class="xo">
+                    <AgreementSign agreement=Agreement::Differs is_harm=true />
+                    <h3>"observed"</h3>
+                    <p>{with_code(&observed)}</p>
+                </div>
+            </div>
+        </div>
+    }
+    .into_any()
+}
+
+#[component]
+pub(super) fn ResultLegend() -> impl IntoView {
+    let kinds = [
+        (ResultKind::Passed, "No schedule broke a rule. The result says how many were tried, never “correct”."),
+        (ResultKind::Failed, "One schedule broke a rule. You get its steps, what was expected and what was observed."),
+        (ResultKind::YourError, "Your answer was refused. You get the error message, with the line if it is known."),
+        (ResultKind::LabFailed, "Not your fault. The attempt is not counted, and your draft is saved."),
+    ];
+    let kinds = kinds.map(|(kind, meaning)| {
+        let (_, icon, name) = label(kind);
+        view! { <li><h3 class:bad=kind == ResultKind::Failed><Icon name=icon />{name}</h3>{meaning}</li> }.into_any()
+    });
+    view! {
+        <section class="panel" aria-labelledby="h-kinds">
+            <header class="panel-h">
+                <h2 id="h-kinds">"Possible results"</h2>
+                <span class="grow"></span>
+                <span class="src hide-s">"the same submission always gets the same result"</span>
+            </header>
+            <ul class="kinds">{kinds}</ul>
+        </section>
+    }
+    .into_any()
+}

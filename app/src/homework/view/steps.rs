@@ -1,0 +1,57 @@
+//! The steps of a failed schedule as a table. The table starts scrolled to its last row, which broke the rule.
+
+use leptos::prelude::*;
+
+use super::with_code;
+use crate::components::badge::Badge;
+use crate::components::event_link::EventLink;
+use crate::components::icons::Icon;
+use crate::homework::replay::StepLine;
+
+/// A step can insert thousands of rows. Only this many changes are listed.
+const MAX_CHANGES: usize = 4;
+
+#[component]
+pub(crate) fn StepTable(
+    steps: Vec<StepLine>,
+    /// Whether the table is on the run's page, where event numbers move the playhead.
+    links_events: bool,
+) -> impl IntoView {
+    let heads = ["event", "who", "step", "reply", "changes"].map(|head| view! { <th>{head}</th> });
+    view! {
+        <div class="scroll-x sess-t" tabindex="0" role="group" aria-label="The steps">
+            <table class="rows tr-t" id="sessions">
+                <thead><tr>{heads}</tr></thead>
+                <tbody>{steps.into_iter().map(|step| row(step, links_events)).collect_view()}</tbody>
+            </table>
+        </div>
+    }
+    .into_any()
+}
+
+fn row(step: StepLine, links_events: bool) -> AnyView {
+    let StepLine { seq, replica, action, replies, mut changes, violation } = step;
+    let event = if links_events { view! { <EventLink seq /> }.into_any() } else { format!("#{seq}").into_any() };
+    let who = match replica {
+        Some(name) => view! { <Badge name /> }.into_any(),
+        None => view! { <span class="ink2">"grader"</span> }.into_any(),
+    };
+    if changes.len() > MAX_CHANGES {
+        let hidden = changes.split_off(MAX_CHANGES).len();
+        changes.push(format!("and {hidden} more"));
+    }
+    let class = if violation.is_some() { "fail" } else { "" };
+    // On the exercise's page, the explanation is already above the table.
+    let violation = violation.map(|why| with_code(if links_events { &why } else { "This step broke the rule." }));
+    let violation = violation.map(|why| view! { <p class="viol"><Icon name="oct" small=true /><span>{why}</span></p> });
+    view! {
+        <tr class=class>
+            <td class="num">{event}</td>
+            <td>{who}</td>
+            <td class="w">{action}{violation}</td>
+            <td>{replies.join("; ")}</td>
+            <td class="w">{changes.join("\n")}</td>
+        </tr>
+    }
+    .into_any()
+}

@@ -1,0 +1,27 @@
+//! Code shared by the exercises in which the learner submits Redis scripts.
+
+use super::Exercise;
+use super::reason::{BrokenRule, Reason};
+use super::schedule::{Environment, Schedule, Step};
+
+/// An exercise in which the learner submits Redis scripts. The first parameter of a step is `KEYS[1]`, and the others
+/// are `ARGV`.
+pub struct LuaExercise {
+    pub exercise: &'static Exercise,
+    pub environment: Environment,
+    /// Whether a submission may contain several scripts, separated by lines with `---`. Each script then gets the
+    /// previous script's reply as its last parameter.
+    pub allows_several_scripts: bool,
+    /// Builds all test schedules for a submission with the given number of scripts.
+    pub schedules: fn(usize) -> Vec<Schedule>,
+    pub reason: fn(&BrokenRule) -> Reason,
+}
+
+/// Acquires a lock in the grader's connection. Without `lease_ms`, the lock never expires.
+pub(super) fn acquire(key: &str, token: &[u8], lease_ms: Option<u64>) -> Step {
+    let mut parts = vec![b"SET".to_vec(), key.as_bytes().to_vec(), token.to_vec(), b"NX".to_vec()];
+    if let Some(ms) = lease_ms {
+        parts.extend([b"PX".to_vec(), ms.to_string().into_bytes()]);
+    }
+    Step::Redis(parts)
+}

@@ -1,0 +1,81 @@
+//! The exercise about an idempotency key, which makes a payment happen once although its transaction is repeated.
+
+mod schedules;
+
+use super::reason::{BrokenRule, Reason};
+use super::schedule::Environment;
+use super::sql::{SqlExercise, Tables};
+use super::{Exercise, Language};
+use crate::ids::Endpoint;
+
+pub const EXERCISE: Exercise = Exercise {
+    number: 11,
+    slug: "pay",
+    title: "Pay once through a crash",
+    language: Language::Sql,
+    starter: include_str!("starter.sql"),
+    model: include_str!("model.sql"),
+    text: include_str!("text.md"),
+    hints: [
+        "The crash undoes everything that your statement wrote. What does the next attempt still have in common with \
+         the first?",
+        "Build the key only from what identifies the invoice. Two different invoices must never get the same key.",
+        "update invoice set paid = true where ... and not paid returning customer || '/' || number, cents",
+    ],
+};
+
+pub const SQL: SqlExercise = SqlExercise {
+    exercise: &EXERCISE,
+    environment: Environment {
+        strategy: "pg-row-lock",
+        replicas: &["A", "B"],
+        endpoint: Endpoint::Postgres,
+        lock: "invoice",
+    },
+    tables: Tables {
+        schema: include_str!("schema.sql"),
+        clear: "truncate invoice, audit.change restart identity",
+        read: "select to_jsonb(invoice)::text from invoice order by id",
+        elapse: "", // Nothing in this table expires.
+        keys: &[("invoice", "id")],
+        rights: "select from `invoice`, and update its `paid`",
+    },
+    schedules: schedules::schedules,
+    reason,
+};
+
+fn reason(broken: &BrokenRule) -> Reason {
+    match (broken.kind(), broken.rule) {
+        ("4", "new key") => (
+            "key changes with the row",
+            "The invoice was imported again after the crash, with a new id and amount. Your key changed with the \
+             row, so the bank paid the same invoice twice.",
+        ),
+        (_, "new key") => (
+            "paid twice",
+            "The bank had paid before the crash, and the rollback did not undo that. The next attempt used another \
+             key, so the bank paid again.",
+        ),
+        (_, "shared key") => (
+            "two invoices, one key",
+            "Two different invoices got the same key. The bank took the second for a retry, and never paid it.",
+        ),
+        ("7", "not open") => (
+            "checked before it waited",
+            "A paid the invoice while B's statement waited for the row. Check `paid` in the update itself, or in a \
+             select that locks the row.",
+        ),
+        (_, "not open") => (
+            "paid without an open invoice",
+            "The invoice is already paid, or does not exist. The bank forgets keys after a day, so the key alone \
+             does not prevent a second payment.",
+        ),
+        (_, "skipped") => {
+            ("not paid", "The invoice is open and no other replica is paying it, but your statement returned no row.")
+        }
+        (_, "written") => {
+            ("not written", "After the commit, exactly the invoice that was sent to the bank must be marked as paid.")
+        }
+        _ => ("answer", "Return one row with two columns: a key that is not empty, and the invoice's amount in cents."),
+    }
+}

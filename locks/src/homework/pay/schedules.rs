@@ -1,0 +1,85 @@
+//! The bank pays as soon as the learner's statement returns a row. A rollback after that stands for a crash.
+
+use crate::homework::schedule::{Arg, Random, Replica, Schedule, Step, learner};
+
+/// An invoice's customer and number.
+type Invoice = (&'static str, i64);
+
+const INVOICE: Invoice = ("acme", 7);
+const RANDOM_SCHEDULES: u64 = 10;
+
+/// Builds a schedule in which every attempt has its own token.
+#[derive(Default)]
+struct Steps(Vec<Step>);
+
+impl Steps {
+    fn with(invoices: &[Invoice]) -> Steps {
+        let insert = |(customer, number): &Invoice| {
+            Step::Sql(format!("insert into invoice values (default, '{customer}', {number}, 1200, false)"))
+        };
+        Steps(invoices.iter().map(insert).collect())
+    }
+
+    fn then(mut self, step: Step) -> Steps {
+        self.0.push(step);
+        self
+    }
+
+    fn args(&self, by: Replica, (customer, number): Invoice) -> Vec<Arg> {
+        vec![Arg::text(customer), Arg::Int(number), Arg::Text(format!("{by}-{}", self.0.len()))]
+    }
+
+    fn begin(self, by: Replica, invoice: Invoice) -> Steps {
+        let args = self.args(by, invoice);
+        self.then(Step::Begin(learner(by))).then(Step::Submit(by, args))
+    }
+
+    fn pay(self, by: Replica, invoice: Invoice) -> Steps {
+        self.begin(by, invoice).then(Step::Commit(learner(by)))
+    }
+
+    fn crash(self, by: Replica, invoice: Invoice) -> Steps {
+        self.begin(by, invoice).then(Step::Rollback(learner(by)))
+    }
+}
+
+/// B tries to pay while A's transaction is open. The step `end` ends A's transaction.
+fn race(end: Step) -> Steps {
+    let (mut steps, b) = (Steps::with(&[INVOICE]).begin("A", INVOICE), learner("B"));
+    let send = Step::Send("B", steps.args("B", INVOICE), None);
+    steps.0.extend([Step::Begin(b), send, Step::Settle(b), end, Step::Answer(b), Step::Commit(b)]);
+    steps.pay("B", INVOICE)
+}
+
+fn pay_all(invoices: &[Invoice]) -> Steps {
+    invoices.iter().fold(Steps::with(invoices), |steps, invoice| steps.pay("A", *invoice))
+}
+
+pub(super) fn schedules() -> Vec<Schedule> {
+    let crashed = || Steps::with(&[INVOICE]).crash("A", INVOICE);
+    let import = Step::Sql("update invoice set id = default, cents = 1250".to_owned());
+    let fixed = [
+        ("1", "A pays and commits", pay_all(&[INVOICE])),
+        ("2", "B tries an invoice that is paid", pay_all(&[INVOICE]).pay("B", INVOICE)),
+        ("2-2", "A tries an invoice that does not exist", Steps::default().pay("A", INVOICE)),
+        ("3", "A pays and crashes, so its transaction rolls back; B tries again", crashed().pay("B", INVOICE)),
+        ("4", "the invoice is imported again after A's crash", crashed().then(import).pay("B", INVOICE)),
+        ("5", "invoices with the same customer or number", pay_all(&[INVOICE, ("acme", 8), ("zeta", 7)])),
+        ("6", "customers whose names end with digits", pay_all(&[("shop1", 12), ("shop11", 2)])),
+        ("6-2", "customers whose names begin with digits", pay_all(&[("24shop", 1), ("4shop", 12)])),
+        ("7", "A and B pay at the same time, and A commits", race(Step::Commit(learner("A")))),
+        ("7-2", "A and B pay at the same time, and A crashes", race(Step::Rollback(learner("A")))),
+    ];
+    let fixed = fixed.into_iter().map(|(name, title, steps)| Schedule::new(name, title, steps.0));
+    fixed.chain((1..=RANDOM_SCHEDULES).map(random_series)).collect()
+}
+
+fn random_series(seed: u64) -> Schedule {
+    const INVOICES: [Invoice; 4] = [INVOICE, ("ACME", 7), ("acme", 70), ("acme-east", 7)];
+    let mut random = Random::from_seed(seed);
+    let steps = (0..8).fold(Steps::with(&INVOICES), |steps, _| {
+        let (by, invoice) = (random.choose(&["A", "B"]), random.choose(&INVOICES));
+        if random.percent(50) { steps.crash(by, invoice) } else { steps.pay(by, invoice) }
+    });
+    Schedule::new(format!("seed-{seed}"), "a random series", steps.0)
+}

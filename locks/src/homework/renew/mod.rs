@@ -1,0 +1,79 @@
+//! The exercise about a Redis script that renews a lease, when requests and replies can be late.
+
+mod schedules;
+
+use super::lua::LuaExercise;
+use super::reason::{BrokenRule, Reason};
+use super::schedule::Environment;
+use super::{Exercise, Language};
+use crate::ids::Endpoint;
+
+pub const EXERCISE: Exercise = Exercise {
+    number: 9,
+    slug: "renew",
+    title: "Renew when the reply is late",
+    language: Language::Lua,
+    starter: include_str!("starter.lua"),
+    model: include_str!("model.lua"),
+    text: include_str!("text.md"),
+    hints: [
+        "A request can arrive twice, after a newer request, or after the lease has ended. What must happen in each \
+         case?",
+        "Compare the token first. PTTL then tells you whether the key already lasts longer than this request asks \
+         for.",
+        "Return 0 unless GET equals ARGV[1]. Call PEXPIRE only if PTTL is less than ARGV[2]. Return ARGV[3] + \
+         ARGV[2].",
+    ],
+};
+
+pub const LUA: LuaExercise = LuaExercise {
+    exercise: &EXERCISE,
+    environment: Environment {
+        strategy: "redis-set-nx",
+        replicas: &["A", "B"],
+        endpoint: Endpoint::Redis(1),
+        lock: "settle",
+    },
+    allows_several_scripts: false,
+    schedules: schedules::schedules,
+    reason,
+};
+
+fn reason(broken: &BrokenRule) -> Reason {
+    match (broken.kind(), broken.rule) {
+        (_, "foreign") => (
+            "changed another's lock",
+            "The key did not hold the caller's token, but your script changed the key or its expiry.",
+        ),
+        (_, "created") => (
+            "created a key",
+            "A renewal must not create a key. After a lease has ended, another replica may have taken the lock, done \
+             the work and released the lock.",
+        ),
+        (_, "lost") => ("lost its own lock", "After a renewal, the key must still hold the caller's token."),
+        (_, "shortened") => (
+            "shortened the lease",
+            "The key already lasted longer than this request asks for. The replica trusts that longer lease, so a \
+             late request must not shorten it.",
+        ),
+        (_, "short") => ("not renewed", "After a renewal, the key must last for at least the requested lease."),
+        ("2", "long") => (
+            "retries add up",
+            "The first reply was late, so A sent its request again. Each copy made the lease longer. If A crashes \
+             now, all other replicas wait longer than one lease.",
+        ),
+        (_, "long") => (
+            "lease too long",
+            "The key lasts longer than requested. If the holder crashes, all other replicas wait too long.",
+        ),
+        (_, "refusal") => (
+            "no refusal",
+            "The caller does not hold the lock. Return the integer 0, so that the caller stops its work.",
+        ),
+        _ => (
+            "wrong deadline",
+            "Return a time on the replica's clock, counted from when the request was sent. A duration or a plain yes \
+             is no longer true when the reply arrives late.",
+        ),
+    }
+}

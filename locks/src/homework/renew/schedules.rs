@@ -1,0 +1,83 @@
+//! All times are whole minutes, so no key expires by itself while a schedule runs.
+
+use crate::homework::lua;
+use crate::homework::schedule::{Arg, Random, Replica, Schedule, Step};
+
+const KEY: &str = "lock:settle";
+const MINUTE_MS: i64 = 60_000;
+/// The replicas' clocks when a schedule begins.
+const START_MS: i64 = 5_000_000;
+const RANDOM_SCHEDULES: u64 = 40;
+
+fn acquire(key: &str, token: &str, lease_min: i64) -> Step {
+    lua::acquire(key, token.as_bytes(), Some((lease_min * MINUTE_MS).unsigned_abs()))
+}
+
+fn elapse(minutes: i64) -> Step {
+    Step::Elapse(minutes * MINUTE_MS)
+}
+
+/// A renewal arrives at Redis. It was sent `sent_min` minutes after the schedule began.
+fn renew(by: Replica, key: &str, token: &str, lease_min: i64, sent_min: i64) -> Step {
+    let (lease, sent) = (Arg::Int(lease_min * MINUTE_MS), Arg::Int(START_MS + sent_min * MINUTE_MS));
+    Step::Submit(by, vec![Arg::text(key), Arg::text(token), lease, sent])
+}
+
+pub(super) fn schedules(_scripts: usize) -> Vec<Schedule> {
+    let a_acquires = || acquire(KEY, "A:1", 4);
+    let a_renews = || renew("A", KEY, "A:1", 4, 2);
+    let release = Step::Redis(vec![b"DEL".to_vec(), KEY.into()]);
+    let mut all = vec![
+        Schedule::new("1", "A renews in time", vec![a_acquires(), elapse(2), a_renews()]),
+        Schedule::new(
+            "2",
+            "the reply is late, so A sends its request again",
+            vec![a_acquires(), elapse(2), a_renews(), elapse(1), a_renews()],
+        ),
+        Schedule::new(
+            "3",
+            "A's request arrives after B got the lock",
+            vec![a_acquires(), elapse(5), acquire(KEY, "B:1", 2), a_renews()],
+        ),
+        Schedule::new(
+            "4",
+            "A's request arrives after its lease has expired",
+            vec![a_acquires(), elapse(5), a_renews()],
+        ),
+        Schedule::new(
+            "5",
+            "A's request arrives after its own release",
+            vec![a_acquires(), elapse(2), release, a_renews()],
+        ),
+        Schedule::new(
+            "6",
+            "an old request arrives after a newer one for a longer lease",
+            vec![a_acquires(), elapse(3), renew("A", KEY, "A:1", 10, 3), a_renews()],
+        ),
+        Schedule::new(
+            "7",
+            "A's old request arrives after A got a new grant",
+            vec![a_acquires(), elapse(5), acquire(KEY, "A:12", 2), a_renews()],
+        ),
+    ];
+    all.extend((1..=RANDOM_SCHEDULES).map(random_series));
+    all
+}
+
+fn random_series(seed: u64) -> Schedule {
+    let (mut random, mut now_min) = (Random::from_seed(seed), 0);
+    let steps = (0..12).map(|_| {
+        let key = random.choose(&[KEY, "lock:dispatch"]);
+        let (by, token) = random.choose(&[("A", "A:1"), ("B", "B:1")]);
+        let minutes = random.between(1, 6);
+        match random.between(1, 10) {
+            1..=3 => acquire(key, token, minutes),
+            4 | 5 => {
+                now_min += minutes;
+                elapse(minutes)
+            }
+            _ => renew(by, key, token, minutes, random.between(0, now_min)),
+        }
+    });
+    Schedule::new(format!("seed-{seed}"), "a random series", steps.collect())
+}

@@ -1,0 +1,89 @@
+//! The exercise about a statement that puts the claims of dead workers back into the queue.
+
+mod schedules;
+
+use super::reason::{BrokenRule, Reason};
+use super::schedule::Environment;
+use super::sql::{SqlExercise, Tables};
+use super::{Exercise, Language};
+use crate::ids::Endpoint;
+
+pub const EXERCISE: Exercise = Exercise {
+    number: 10,
+    slug: "rescue",
+    title: "Rescue dead claims",
+    language: Language::Sql,
+    starter: include_str!("starter.sql"),
+    model: include_str!("model.sql"),
+    text: include_str!("text.md"),
+    hints: [
+        "Which column tells a dead worker from a slow one? And whose clock wrote that column?",
+        "A worker may be updating its row right now. Skip locked rows, and check the heartbeat in the same select \
+         that locks the row.",
+        "In a CTE, select the claimed slots with heartbeat_at < clock_timestamp() - $1 * interval '1 ms' for update \
+         skip locked. Then update these rows.",
+    ],
+};
+
+pub const SQL: SqlExercise = SqlExercise {
+    exercise: &EXERCISE,
+    environment: Environment {
+        strategy: "pg-claim",
+        replicas: &["A", "B", "C"],
+        endpoint: Endpoint::Postgres,
+        lock: "slot",
+    },
+    tables: Tables {
+        schema: include_str!("schema.sql"),
+        clear: "truncate slot, audit.change, gate.closed; alter table slot disable row level security",
+        read: "select to_jsonb(slot)::text from slot order by id",
+        elapse: "update slot set claimed_at = claimed_at - $1 * interval '1 ms', \
+                 heartbeat_at = heartbeat_at - $1 * interval '1 ms'",
+        keys: &[("slot", "id")],
+        rights: "select from `slot`, and update its `state`, `claimed_by` and `token`",
+    },
+    schedules: schedules::schedules,
+    reason,
+};
+
+fn reason(broken: &BrokenRule) -> Reason {
+    match (broken.kind(), broken.rule) {
+        ("5", "alive" | "missed") => (
+            "application clock",
+            "The rescuer's clock is wrong. Heartbeats carry the database's time, so compare them with the database's \
+             clock.",
+        ),
+        ("8", "alive" | "unclaimed") => (
+            "checked before it locked",
+            "The worker changed its row after your statement had read it. Postgres checks a changed row again only \
+             in the select that locks it, so put all conditions there.",
+        ),
+        (_, "alive") => (
+            "rescued live work",
+            "The worker's last heartbeat is recent, so the worker is alive. Its slot would now run twice.",
+        ),
+        (_, "unclaimed") => (
+            "rescued a slot without a claim",
+            "Only claimed slots can be rescued. A finished slot has an old heartbeat, too, and must not run again.",
+        ),
+        (_, "missed") => (
+            "dead claim left",
+            "A claim without a recent heartbeat was not rescued, or its id was not returned. Its slot would never \
+             run.",
+        ),
+        (_, "waited") => (
+            "waited",
+            "Your statement waited for a locked row. One worker that hangs inside a transaction would stop all \
+             rescues.",
+        ),
+        (_, "written") => (
+            "not written",
+            "Exactly the returned slots must become due, without worker and token. With its old token, a worker that \
+             comes back could still finish the slot.",
+        ),
+        _ => (
+            "answer",
+            "Return one row for each slot that this statement rescued, with the slot's id in the first column.",
+        ),
+    }
+}

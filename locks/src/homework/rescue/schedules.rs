@@ -1,0 +1,84 @@
+//! Heartbeats are an odd number of minutes old, and limits are even. So no claim dies while a schedule runs.
+
+use crate::homework::schedule::{Arg, Random, Replica, Schedule, Step, grader, learner};
+use crate::homework::sql::{LOOK, install_look_gate};
+
+const MINUTE_MS: i64 = 60_000;
+const LIMIT_MIN: i64 = 4;
+const RANDOM_SCHEDULES: u64 = 10;
+const HEARTBEAT: &str = "update slot set heartbeat_at = clock_timestamp() where id = 1 returning id";
+const FINISH: &str = "update slot set state = 'done' where id = 1";
+
+/// Adds a slot that worker B claimed an hour ago.
+fn slot(id: i64, state: &str, silent_min: i64) -> Step {
+    Step::Sql(format!(
+        "insert into slot values ({id}, '{state}', 'B', 'token-{id}', clock_timestamp() - interval '1 hour', \
+         clock_timestamp() - interval '{silent_min} min')"
+    ))
+}
+
+fn args(limit_min: i64, clock_ahead_min: i64) -> Vec<Arg> {
+    vec![Arg::Int(limit_min * MINUTE_MS), Arg::Clock(clock_ahead_min * MINUTE_MS)]
+}
+
+fn rescue() -> Step {
+    Step::Submit("A", args(LIMIT_MIN, 0))
+}
+
+fn rescue_without_waiting(by: Replica) -> Vec<Step> {
+    vec![Step::Send(by, args(LIMIT_MIN, 0), None), Step::Settle(learner(by)), Step::Answer(learner(by))]
+}
+
+pub(super) fn schedules() -> Vec<Schedule> {
+    let (dead, alive) = (|id| slot(id, "claimed", LIMIT_MIN + 1), |id| slot(id, "claimed", LIMIT_MIN - 1));
+    let with_clock = |ahead_min| vec![dead(1), alive(2), Step::Submit("A", args(LIMIT_MIN, ahead_min))];
+    let worker = grader("B");
+    let open_heartbeat = |end| {
+        let start =
+            vec![dead(1), dead(2), Step::Begin(worker), Step::SendOwn("B", HEARTBEAT.into()), Step::Answer(worker)];
+        [start, rescue_without_waiting("A"), vec![end, rescue()]].concat()
+    };
+    let two_rescuers = [
+        vec![dead(1), Step::Begin(learner("A")), rescue(), dead(2)],
+        rescue_without_waiting("C"),
+        vec![Step::Commit(learner("A"))],
+    ];
+    let after_read = |sql: &str| {
+        vec![
+            dead(1),
+            install_look_gate("slot"),
+            Step::Send("A", args(LIMIT_MIN, 0), Some(LOOK)),
+            Step::Sql(sql.to_owned()),
+            Step::Pass("A"),
+            Step::Answer(learner("A")),
+        ]
+    };
+    let mut all = vec![
+        Schedule::new("1", "a worker has died", vec![dead(1), rescue()]),
+        Schedule::new("2", "a worker is slow, but sends heartbeats", vec![alive(1), rescue()]),
+        Schedule::new("3", "a slot was finished long ago", vec![slot(1, "done", 31), rescue()]),
+        Schedule::new("4", "several dead claims, rescued twice", vec![dead(1), alive(2), dead(3), rescue(), rescue()]),
+        Schedule::new("5", "the rescuer's clock is 10 minutes ahead", with_clock(10)),
+        Schedule::new("5-2", "the rescuer's clock is 10 minutes behind", with_clock(-10)),
+        Schedule::new("6", "a heartbeat is not committed yet", open_heartbeat(Step::Commit(worker))),
+        Schedule::new("6-2", "a worker dies during a heartbeat", open_heartbeat(Step::Rollback(worker))),
+        Schedule::new("7", "two rescuers at the same time", two_rescuers.concat()),
+        Schedule::new("8", "a heartbeat arrives while your statement runs", after_read(HEARTBEAT)),
+        Schedule::new("8-2", "the worker finishes while your statement runs", after_read(FINISH)),
+    ];
+    all.extend((1..=RANDOM_SCHEDULES).map(random_series));
+    all
+}
+
+fn random_series(seed: u64) -> Schedule {
+    let mut random = Random::from_seed(seed);
+    let steps = (1..=15).map(|id| {
+        let minutes = 2 * random.between(1, 5);
+        match random.between(1, 10) {
+            1..=5 => slot(id, random.choose(&["claimed", "claimed", "done"]), minutes - 1),
+            6 => Step::Elapse(minutes * MINUTE_MS),
+            _ => Step::Submit("A", args(minutes, 0)),
+        }
+    });
+    Schedule::new(format!("seed-{seed}"), "a random series", steps.collect())
+}
