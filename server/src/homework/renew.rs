@@ -27,7 +27,11 @@ impl Judge for Model {
         let (key, token) = (key.bytes(), token.bytes());
         let own = before.get(&key).filter(|(value, _)| *value == token);
         let mut others = before.keys().chain(seen.keys.keys()).filter(|name| own.is_none() || **name != key);
-        if let Some(name) = others.find(|name| before.get(*name) != seen.keys.get(*name)) {
+        let is_changed = |name: &&Vec<u8>| match (before.get(*name), seen.keys.get(*name)) {
+            (Some((old, Some(from))), Some((new, Some(to)))) => old != new || (to - from).abs() > tolerance_ms,
+            (old, new) => old != new,
+        };
+        if let Some(name) = others.find(is_changed) {
             let rule = if before.contains_key(name) { "foreign" } else { "created" };
             return Err(Violation::new(rule, describe(&before, name, seen), describe(&seen.keys, name, seen)));
         }

@@ -64,19 +64,20 @@ pub(super) fn schedules(_scripts: usize) -> Vec<Schedule> {
     all
 }
 
+/// No two leases end in the same minute, so that a script's comparisons never depend on a millisecond.
 fn random_series(seed: u64) -> Schedule {
     let (mut random, mut now_min) = (Random::from_seed(seed), 0);
-    let steps = (0..12).map(|_| {
+    let steps = (1..=12).map(|step| {
         let key = random.choose(&[KEY, "lock:dispatch"]);
         let (by, token) = random.choose(&[("A", "A:1"), ("B", "B:1")]);
-        let minutes = random.between(1, 6);
+        let minutes = 20 * random.between(1, 6);
         match random.between(1, 10) {
-            1..=3 => acquire(key, token, minutes),
+            1..=3 => acquire(key, token, minutes + step),
             4 | 5 => {
                 now_min += minutes;
                 elapse(minutes)
             }
-            _ => renew(by, key, token, minutes, random.between(0, now_min)),
+            _ => renew(by, key, token, minutes + step, random.between(0, now_min)),
         }
     });
     Schedule::new(format!("seed-{seed}"), "a random series", steps.collect())
