@@ -64,6 +64,7 @@ fn runs() -> Html<String> {
                 effects_per_slot: stage.verdict.most_effects(),
             }),
             judged: true,
+            tag: None,
         })
     });
     Html(document(Page::Runs(lines.collect())))

@@ -16,7 +16,7 @@ pub struct RunPage {
     pub stage: Stage,
     /// Whether the run is still in progress. Only live runs have an event stream.
     pub live: bool,
-    /// Whether the user may send actions to the run.
+    /// Whether the user may name the run, and send actions to it while it is live.
     pub owner: bool,
     /// The event at which the playhead starts, or `None` for the end of the run. `?at=` in the URL overrides this.
     pub at: Option<u64>,
@@ -27,7 +27,7 @@ pub struct RunPage {
 #[derive(Clone, Debug, PartialEq, BorshSerialize, BorshDeserialize)]
 pub enum Heading {
     None,
-    /// A notice that the previous lab session was closed because nobody was watching it.
+    /// A notice that this lab continues with the set-up of a closed one.
     NewLab {
         previous_run: String,
     },
@@ -80,6 +80,28 @@ pub struct MovesPage {
     pub lines: Vec<String>,
 }
 
+/// The page on which a learner waits for a lab.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct LinePage {
+    /// The position in the line, from 1. 0 means that the learner's lab is starting.
+    pub position: usize,
+    pub labs: usize,
+    /// The address to request when a lab is free.
+    pub path: String,
+    /// The form fields to post to `path`. If there are none, the request is a GET.
+    pub fields: Vec<(String, String)>,
+}
+
+/// A regression test, ready to download.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct TestFile {
+    pub name: String,
+    pub text: String,
+}
+
+/// The maximum length of a run's name.
+pub const MAX_NAME_CHARS: usize = 100;
+
 /// One line of the list of runs.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct RunLine {
@@ -87,6 +109,8 @@ pub struct RunLine {
     /// The name of the run's scenario, or `live`.
     pub name: String,
     pub title: String,
+    /// The lesson step, exercise, matrix cell or race that the run belongs to.
+    pub tag: Option<String>,
     /// Every strategy and guard that the run used, in order, as text.
     pub strategy: String,
     /// Start time, in milliseconds since the Unix epoch.

@@ -5,7 +5,7 @@
 use leptos::prelude::*;
 
 use crate::components::run_view;
-use crate::data::{ComparedRun, MovesPage, PageProblem, RunLine, RunPage};
+use crate::data::{ComparedRun, LinePage, MovesPage, PageProblem, RunLine, RunPage};
 use crate::homework::{self, HomeworkPage};
 use crate::lesson::LessonPage;
 use crate::matrix::MatrixPage;
@@ -30,6 +30,8 @@ pub enum Page {
     CompareWith(Box<ComparedRun>, Vec<RunLine>),
     /// `/lab/moves`: lists the moves of a step-by-step run and offers to replay them.
     Moves(MovesPage),
+    /// `/lab` while all labs are in use.
+    Line(LinePage),
     /// The 404 page.
     Missing,
     /// An error page.
@@ -41,7 +43,7 @@ impl Page {
     fn parts(self) -> (&'static str, &'static str, String) {
         match self {
             Page::Start => ("/", "", page::start::page().to_html()),
-            Page::Run(run) if run.owner => ("/lab", "Lab", stage("Lab", *run)),
+            Page::Run(run) if run.owner && run.live => ("/lab", "Lab", stage("Lab", *run)),
             Page::Run(run) => ("/runs", "Run", stage("Run", *run)),
             Page::Lesson(lesson) => ("/lesson", lesson.title(), lesson.main().to_html()),
             Page::Matrix(matrix) => ("/matrix", "Matrix", crate::matrix::ROOT.render(*matrix).to_html()),
@@ -57,6 +59,7 @@ impl Page {
                 ("/runs", "Two runs", page::compare::choose::page(&run, &others).to_html())
             }
             Page::Moves(moves) => ("/lab", "Moves", page::moves::page(moves).to_html()),
+            Page::Line(line) => ("/lab", "Waiting for a lab", crate::line::ROOT.render(line).to_html()),
             Page::Missing => ("", "Not found", page::missing::page().to_html()),
             Page::Problem(problem) => ("", "Not shown", page::problem::page(problem).to_html()),
         }
@@ -73,7 +76,8 @@ pub fn document(page: Page) -> String {
     let program = match &page {
         Page::Start | Page::Run(_) | Page::Matrix(_) | Page::Runs(_) => PROGRAM.to_owned(),
         Page::Lesson(lesson) if lesson.is_interactive() => PROGRAM.to_owned(),
-        Page::Homework(_) => PROGRAM.to_owned(),
+        Page::Line(line) if line.fields.is_empty() => format!("{PROGRAM}{RELOAD_WITHOUT_SCRIPTS}"),
+        Page::Homework(_) | Page::Line(_) => PROGRAM.to_owned(),
         _ => String::new(),
     };
     let owner = Owner::new();
@@ -100,3 +104,5 @@ const PROGRAM: &str = r#"<link rel="modulepreload" href="/pkg/aegis.js">
 <link rel="preload" href="/pkg/aegis.wasm" as="fetch" type="application/wasm" crossorigin>
 <script type="module" src="/hydrate.js"></script>
 "#;
+
+const RELOAD_WITHOUT_SCRIPTS: &str = r#"<noscript><meta http-equiv="refresh" content="5"></noscript>"#;

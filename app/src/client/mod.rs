@@ -54,10 +54,10 @@ pub(crate) fn is_narrow() -> bool {
     query.ok().flatten().is_some_and(|query| query.matches())
 }
 
-/// Parses the event number from the page's URL, such as 88 in `?at=88`.
-pub(crate) fn event_in_address() -> Option<u64> {
+/// Reads a query parameter from the page's URL.
+pub(crate) fn query_parameter(name: &str) -> Option<String> {
     let search = window().location().search().ok()?;
-    web_sys::UrlSearchParams::new_with_str(&search).ok()?.get("at")?.parse().ok()
+    web_sys::UrlSearchParams::new_with_str(&search).ok()?.get(name)
 }
 
 /// Keep a signal equal to the width of an element.
@@ -74,7 +74,15 @@ pub(crate) fn track_width(element: &web_sys::HtmlElement, width: RwSignal<f64>) 
     on_cleanup(move || handle.remove());
 }
 
+/// Browsers offer the clipboard only on localhost and over HTTPS.
+pub(crate) fn has_clipboard() -> bool {
+    window().is_secure_context()
+}
+
 pub(crate) fn copy_to_clipboard(text: &str) {
+    if !has_clipboard() {
+        return;
+    }
     // Ignore a failure: the page may lack the permission, and the reader can still select the text.
     _ = window().navigator().clipboard().write_text(text);
 }

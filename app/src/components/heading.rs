@@ -24,9 +24,9 @@ pub(super) fn RunHeading(heading: Heading) -> impl IntoView {
 #[component]
 fn NewLab(previous_run: String) -> impl IntoView {
     view! {
-        <h2>"A new lab"</h2>
+        <h2>"A new run with the same set-up"</h2>
         <span>
-            "The previous lab was closed because nobody watched it for a minute. Its run is stored: "
+            "Stores and faults start fresh. Your previous run is stored:  "
             <a href=format!("/runs/{previous_run}")>"watch it"</a>
             "."
         </span>
@@ -37,10 +37,9 @@ fn NewLab(previous_run: String) -> impl IntoView {
 #[component]
 fn WholeVerdict() -> impl IntoView {
     let state = view_state();
-    let (title, strategies, figures) =
-        state.peek(|stage| (stage.title.clone(), era::listed(&stage.history), whole_figures(stage)));
+    let (strategies, figures) = state.peek(|stage| (era::listed(&stage.history), whole_figures(stage)));
     view! {
-        <h2>{title}</h2>
+        <h2>{state.title}</h2>
         <code>{strategies}</code>
         <a class="btn btn-s" href=format!("/runs/compare?run={}", state.id.get_value())>"Compare with …"</a>
         <span class="grow"></span>

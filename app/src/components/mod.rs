@@ -23,6 +23,7 @@ pub(crate) mod run_view;
 pub(crate) mod steps;
 mod task_machine;
 pub(crate) mod timeline;
+mod tools;
 pub(crate) mod transport;
 pub(crate) mod view_state;
 mod witnesses;

@@ -3,19 +3,22 @@
 
 use leptos::prelude::*;
 use locks::event::EndReason;
+use serde_json::json;
 
 use super::icons::Icon;
-use super::view_state::{Notice, Stream, view_state};
+use super::view_state::{Notice, Stream, ViewState, view_state};
 use crate::stage::view::words;
 
 #[component]
 pub(crate) fn Notices() -> impl IntoView {
     let state = view_state();
+    let was_live = state.stream.get_untracked() != Stream::None;
     let closed_seq = RwSignal::new(0_u64);
     let trouble = Memo::new(move |_| state.with_live(|stage| stage.trouble.clone()));
     let ended = Memo::new(move |_| state.with_live(|stage| stage.ended));
     view! {
         <div class="notices">
+            <PauseNotice />
             {move || {
                 state.notice
                     .get()
@@ -42,29 +45,49 @@ pub(crate) fn Notices() -> impl IntoView {
                         message("oct", title, "Reconnecting. If the lab still runs, the page then loads the events that it missed.".to_owned(), None)
                     })
             }}
-            {move || {
-                ended
-                    .get()
-                    .filter(|why| matches!(why, EndReason::Segment | EndReason::Closed | EndReason::Interrupted))
-                    .filter(|_| state.owner)
-                    .map(|why| {
-                        let title = match why {
-                            EndReason::Segment => "This run hit the event limit and continues as a new run",
-                            _ => "This run was closed",
-                        };
-                        view! {
-                            <div class="msg-b">
-                                <Icon name="clock" />
-                                <p class="b">{title}</p>
-                                <p>"You can find this run under Runs."</p>
-                                <a class="btn" href="/lab" rel="external">
-                                    "Continue"
-                                </a>
-                            </div>
-                        }
-                    })
-            }}
+            {move || ended.get().filter(|_| was_live).and_then(|why| end_notice(state, why))}
         </div>
+    }
+    .into_any()
+}
+
+fn end_notice(state: ViewState, why: EndReason) -> Option<AnyView> {
+    let latest = format!("/runs/{}/latest", state.id.get_value());
+    let (title, detail, next) = match (why, state.owner) {
+        (EndReason::Segment, owner) => (
+            "This run is full and was stored",
+            "The lab continues as a new run.",
+            Some(if owner { "/lab".to_owned() } else { latest }),
+        ),
+        (EndReason::Closed | EndReason::Interrupted, true) => {
+            ("This run was closed", "You can find it under Runs.", Some("/lab".to_owned()))
+        }
+        (EndReason::Closed | EndReason::Interrupted, false) => ("This run has ended", "Its link keeps working.", None),
+        _ => return None,
+    };
+    let next = next.map(|href| view! { <a class="btn" href=href rel="external">"Go on"</a> });
+    Some(
+        view! { <div class="msg-b"><Icon name="clock" /><p class="b">{title}</p><p>{detail}</p>{next}</div> }
+            .into_any(),
+    )
+}
+
+/// Offers to start the timers again after the server has paused an idle lab.
+#[component]
+fn PauseNotice() -> impl IntoView {
+    let state = view_state();
+    let is_paused =
+        Memo::new(move |_| state.with_live(|stage| !stage.setup.cron && !stage.is_gated() && stage.ended.is_none()));
+    let go_on = move |_| state.act(json!({ "set": { "cron": true } }));
+    view! {
+        <Show when=move || is_paused.get()>
+            <div class="msg-b" role="status">
+                <Icon name="pause" />
+                <p class="b">"This run is paused"</p>
+                <p>"A lab that nobody uses fires no new slots. Set-up, stores and faults are unchanged."</p>
+                {state.owner.then(|| view! { <button class="btn btn-main" on:click=go_on>"Go on"</button> })}
+            </div>
+        </Show>
     }
     .into_any()
 }

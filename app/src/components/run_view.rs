@@ -14,6 +14,7 @@ use super::notice::Notices;
 use super::run_bar::RunBar;
 use super::steps::Steps;
 use super::timeline::TimelinePanel;
+use super::tools::ToolBar;
 use super::view_state::ViewState;
 use crate::client;
 use crate::data::RunPage;
@@ -46,19 +47,25 @@ pub fn hydrate() {
 fn run_view(page: RunPage) -> AnyView {
     let (at, heading) = (page.at, page.heading.clone());
     let is_sandbox = matches!(heading, crate::data::Heading::Homework { .. });
+    let can_rename = page.owner;
     let steps = page.owner && page.live && page.stage.is_gated();
     let state = ViewState::new(page);
     provide_context(state);
     Effect::new(move |_| {
         client::drive(state);
         keys::listen(state);
+        let is_known = |name: &String| state.peek(|stage| stage.catalog.iter().any(|schedule| schedule.name == *name));
+        if let Some(schedule) = client::query_parameter("schedule").filter(is_known) {
+            state.schedule.set(schedule);
+        }
         // `?at=` in the URL overrides the initial event that the server chose.
-        if let Some(seq) = client::event_in_address().or(at) {
+        if let Some(seq) = client::query_parameter("at").and_then(|seq| seq.parse().ok()).or(at) {
             state.seek(seq);
         }
     });
     view! {
         <RunBar />
+        {(!is_sandbox).then(|| view! { <ToolBar can_rename /> })}
         <div class="stage">
             <Notices />
             <RunHeading heading />

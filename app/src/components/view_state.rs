@@ -21,6 +21,8 @@ mod tests;
 
 /// Initial scale of the timeline, in pixels per second.
 const DEFAULT_ZOOM: f64 = 420.0;
+/// At this scale, a minute fits on a phone.
+const MIN_ZOOM: f64 = 3.0;
 
 /// A message for the user, such as the reason why an action was rejected.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -55,6 +57,8 @@ pub(crate) enum Head {
 #[derive(Clone, Copy)]
 pub(crate) struct ViewState {
     pub id: StoredValue<String>,
+    /// The run's name.
+    pub title: RwSignal<String>,
     /// Whether the user may send actions to the run.
     pub owner: bool,
     /// The run's state after its latest event. Despite the name, finished runs use this field too.
@@ -112,6 +116,7 @@ impl ViewState {
         let PartClock { frame, now, .. } = draws.part(Part::Cards);
         ViewState {
             id: StoredValue::new(page.id),
+            title: RwSignal::new(stage.title.clone()),
             owner: page.owner && page.live,
             draws,
             frame,
@@ -189,7 +194,7 @@ impl ViewState {
 
     /// Multiply the timeline's scale by a factor. 0 restores the default.
     pub(crate) fn zoom_by(self, by: f64) {
-        self.zoom.update(|zoom| *zoom = if by > 0.0 { (*zoom * by).clamp(20.0, 20_000.0) } else { DEFAULT_ZOOM });
+        self.zoom.update(|zoom| *zoom = if by > 0.0 { (*zoom * by).clamp(MIN_ZOOM, 20_000.0) } else { DEFAULT_ZOOM });
     }
 
     /// The schedules that the timeline shows.

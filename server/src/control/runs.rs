@@ -1,5 +1,7 @@
 //! Stores finished runs with their verdicts and event logs. A run is saved completely or not at all.
 
+use std::collections::BTreeMap;
+
 use chrono::{DateTime, Utc};
 use serde_json::Value;
 use sqlx::FromRow;
@@ -104,13 +106,20 @@ impl Control {
         .await?)
     }
 
-    /// The runs of a learner, sorted by start time, newest first.
+    /// The runs of a learner, newest first. `limit` applies to each kind of run, so that the many runs of the matrix
+    /// do not displace those of the lab.
     pub async fn list_runs(&self, owner: &str, limit: u32) -> Result<Vec<StoredRun>, LabError> {
-        Ok(sqlx::query_as("select * from runs where owner = $1 order by started_at desc, ended_at desc, id limit $2")
-            .bind(owner)
-            .bind(i64::from(limit))
-            .fetch_all(self.pool())
-            .await?)
+        Ok(sqlx::query_as(
+            "select * from ( \
+                 select *, row_number() over ( \
+                     partition by split_part(tag, '/', 1) order by started_at desc, ended_at desc, id \
+                 ) from runs where owner = $1 \
+             ) as numbered where row_number <= $2 order by started_at desc, ended_at desc, id",
+        )
+        .bind(owner)
+        .bind(i64::from(limit))
+        .fetch_all(self.pool())
+        .await?)
     }
 
     /// The runs of a learner whose verdicts were computed by an older judge, newest first.
@@ -131,10 +140,28 @@ impl Control {
         Ok(())
     }
 
-    /// Delete a run with its log. Returns false if the learner has no such run.
+    pub async fn name_run(&self, id: &str, name: &str) -> Result<(), LabError> {
+        let upsert = "insert into run_names (run, name) values ($1, $2) on conflict (run) do update set name = $2";
+        sqlx::query(upsert).bind(id).bind(name).execute(self.pool()).await?;
+        Ok(())
+    }
+
+    /// The names of these runs, by id. Runs that were never named have no entry.
+    pub async fn run_names(&self, ids: &[&str]) -> Result<BTreeMap<String, String>, LabError> {
+        let names = sqlx::query_as("select run, name from run_names where run = any($1)").bind(ids);
+        Ok(names.fetch_all(self.pool()).await?.into_iter().collect())
+    }
+
+    /// Delete a run with its log and name. Returns false if the learner has no such run.
     pub async fn delete_run(&self, owner: &str, id: &str) -> Result<bool, LabError> {
-        let deleted = sqlx::query("delete from runs where id = $1 and owner = $2").bind(id).bind(owner);
-        Ok(deleted.execute(self.pool()).await?.rows_affected() == 1)
+        let deleted = sqlx::query(
+            "with run as (delete from runs where id = $1 and owner = $2 returning id), \
+             name as (delete from run_names where run in (table run)) \
+             select id from run",
+        )
+        .bind(id)
+        .bind(owner);
+        Ok(deleted.fetch_optional(self.pool()).await?.is_some())
     }
 }
 

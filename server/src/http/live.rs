@@ -1,5 +1,6 @@
 //! Commands to a live session. Only the learner who opened the session may use them.
 
+use std::sync::Arc;
 use std::time::Instant;
 
 use axum::Json;
@@ -10,6 +11,7 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::post;
 use locks::action::{Action, Advance};
 use locks::event::Whose;
+use serde::Deserialize;
 use serde_json::{Value, json};
 use tower_governor::GovernorError;
 use tower_governor::GovernorLayer;
@@ -19,7 +21,7 @@ use super::App;
 use super::learner::Learner;
 use super::problem::ApiError;
 use crate::run::ActError;
-use crate::run::live::{DecisionSummary, OpenError};
+use crate::run::live::{DecisionSummary, LiveSession, OpenError};
 
 /// The rate limit for actions from one IP address.
 const PER_SECOND: u64 = 20;
@@ -30,7 +32,11 @@ const MAX_LIMIT_MS: u64 = 25_000;
 
 pub fn router() -> Router<App> {
     let limit = GovernorConfigBuilder::default().per_millisecond(1000 / PER_SECOND).burst_size(BURST).finish();
-    let routes = Router::new().route("/api/runs/{id}/actions", post(act)).route("/api/runs/{id}/back", post(back));
+    let routes = Router::new()
+        .route("/api/runs/{id}/actions", post(act))
+        .route("/api/runs/{id}/back", post(back))
+        .route("/api/runs/{id}/pause-holder", post(pause_holder))
+        .route("/api/runs/{id}/fire-again", post(fire_again));
     match limit {
         Some(limit) => routes.layer(GovernorLayer::new(limit).error_handler(too_many)),
         None => routes,
@@ -51,8 +57,7 @@ async fn act(
     learner: Learner,
     Json(body): Json<Value>,
 ) -> Result<(StatusCode, Json<Value>), ApiError> {
-    let live =
-        app.sessions.get(&id).filter(|live| live.owner() == learner.0).ok_or(ApiError::NotFound("live session"))?;
+    let live = owned(&app, &id, &learner)?;
     let action = Action::read_json(&body).map_err(|problem| ApiError::Bad(problem.to_string()))?;
     if let Some(why) = only_in_files(&action) {
         return Err(ApiError::Bad(why.to_owned()));
@@ -63,6 +68,44 @@ async fn act(
     Ok((StatusCode::ACCEPTED, Json(json!({ "step": step }))))
 }
 
+pub(super) fn owned(app: &App, id: &str, learner: &Learner) -> Result<Arc<LiveSession>, ApiError> {
+    app.sessions.get(id).filter(|live| live.owner() == learner.0).ok_or(ApiError::NotFound("live session"))
+}
+
+#[derive(Deserialize)]
+struct PauseHolder {
+    schedule: String,
+    seconds: u64,
+}
+
+/// Responds when the holder is paused, with its name.
+async fn pause_holder(
+    State(app): State<App>,
+    Path(id): Path<String>,
+    learner: Learner,
+    Json(body): Json<PauseHolder>,
+) -> Result<(StatusCode, Json<Value>), ApiError> {
+    let live = owned(&app, &id, &learner)?;
+    let pausing = tokio::spawn(async move { live.pause_holder(&body.schedule, body.seconds).await });
+    Ok((StatusCode::ACCEPTED, Json(json!({ "replica": pausing.await.map_err(ApiError::lab)?? }))))
+}
+
+#[derive(Deserialize)]
+struct FireAgain {
+    schedule: String,
+}
+
+async fn fire_again(
+    State(app): State<App>,
+    Path(id): Path<String>,
+    learner: Learner,
+    Json(body): Json<FireAgain>,
+) -> Result<(StatusCode, Json<Value>), ApiError> {
+    let live = owned(&app, &id, &learner)?;
+    let firing = tokio::spawn(async move { live.fire_again(&body.schedule).await });
+    Ok((StatusCode::ACCEPTED, Json(json!({ "fire_ms": firing.await.map_err(ApiError::lab)??.fire_ms }))))
+}
+
 /// Undoes the learner's last decision in a step-by-step session, and waits until the previous state is restored. The
 /// response has the undone decision, the number of remaining decisions, and the elapsed time.
 async fn back(
@@ -70,8 +113,7 @@ async fn back(
     Path(id): Path<String>,
     learner: Learner,
 ) -> Result<(StatusCode, Json<Value>), ApiError> {
-    let live =
-        app.sessions.get(&id).filter(|live| live.owner() == learner.0).ok_or(ApiError::NotFound("live session"))?;
+    let live = owned(&app, &id, &learner)?;
     let began = Instant::now();
     let undoing = tokio::spawn(async move { live.undo().await });
     let DecisionSummary { count: left, taken_back, .. } = undoing.await.map_err(ApiError::lab)??;
@@ -112,7 +154,7 @@ impl From<ActError> for ApiError {
 impl From<OpenError> for ApiError {
     fn from(error: OpenError) -> Self {
         match error {
-            OpenError::Full { .. } => ApiError::Full(error.to_string()),
+            OpenError::Full(_) | OpenError::InLine { .. } => ApiError::Full(error.to_string()),
             OpenError::Lab(_) => ApiError::lab(error),
         }
     }

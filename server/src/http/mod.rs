@@ -22,6 +22,12 @@
 //! | `POST /api/runs/import` | store an exported file as a new run |
 //! | `POST /api/runs/{id}/actions` | run one action, written as in a scenario file |
 //! | `POST /api/runs/{id}/back` | undo the last decision of a step-by-step session |
+//! | `POST /api/runs/{id}/pause-holder`, `/fire-again` | one-click faults, see `live` |
+//! | `POST /api/runs/{id}/regression-test?schedule=S` | an incident of the run as a scenario with expectations |
+//! | `PUT /api/runs/{id}/name` | name a run; the body is the name as text |
+//! | `POST /runs/{id}/end` | end and store a live run |
+//! | `GET /runs/{id}/latest` | redirect to the live run that continues a full one |
+//! | `POST /api/lab/line` | wait for a lab; returns the position in the line, or 0 when a lab is free |
 //! | `GET /healthz`, `/metrics` | monitoring |
 
 mod headers;
@@ -34,6 +40,7 @@ mod metrics;
 pub mod origin;
 mod pages;
 pub mod problem;
+mod regression;
 mod runs;
 pub mod serve;
 mod sse;
@@ -57,6 +64,7 @@ use tower_http::services::ServeDir;
 use tower_http::timeout::{TimeoutBody, TimeoutLayer};
 use tower_http::trace::TraceLayer;
 
+use crate::lab::Lab;
 use crate::lesson::Tutor;
 use crate::matrix::board::Board;
 use crate::matrix::queue::MatrixQueue;
@@ -79,6 +87,7 @@ const GRADING_LIMIT: Duration = Duration::from_secs(150);
 pub struct App {
     /// The accepted host names.
     names: Arc<origin::Names>,
+    lab: Arc<Lab>,
     sessions: Arc<Sessions>,
     run_store: RunStore,
     matrix_queue: Arc<MatrixQueue>,
@@ -113,8 +122,9 @@ fn router(app: App) -> Router {
         .merge(pages::router())
         .layer(CompressionLayer::new().compress_when(compressible))
         .layer(TimeoutLayer::with_status_code(StatusCode::SERVICE_UNAVAILABLE, REQUEST_LIMIT));
-    // Grading gets a longer timeout. It runs many test schedules, and some wait for a lease to expire.
+    // Grading and regression tests get a longer timeout, because they run on real stores and wait for leases.
     let graded = homework::router()
+        .merge(regression::router())
         .layer(CompressionLayer::new())
         .layer(TimeoutLayer::with_status_code(StatusCode::SERVICE_UNAVAILABLE, GRADING_LIMIT));
     Router::new()

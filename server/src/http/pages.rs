@@ -1,32 +1,37 @@
 //! Handlers of the main pages. They load the data and choose the status. `app` renders the HTML.
 
-use app::data::{ComparedRun, Heading, MovesPage, PageProblem, RunPage};
+use std::time::Duration;
+
+use app::data::{ComparedRun, Heading, LinePage, MovesPage, PageProblem, RunPage};
 use app::stage::Stage;
 use app::{Page, document};
 use axum::extract::{Path, Query, State};
 use axum::http::{StatusCode, header};
 use axum::response::{Html, IntoResponse, Redirect, Response};
-use axum::routing::{MethodRouter, get};
-use axum::{Form, Router};
+use axum::routing::{MethodRouter, get, post};
+use axum::{Form, Json, Router};
 use locks::action::Action;
-use locks::event::Whose;
+use locks::event::{Kind, Whose};
 use locks::setup::{Gated, Setup};
 use serde::Deserialize;
 
 use super::App;
 use super::headers::PAGE_POLICY;
 use super::learner::Learner;
-use super::live::only_in_files;
+use super::live::{only_in_files, owned};
 use super::problem::ApiError;
-use super::runs::readable;
+use super::runs::{is_owner, named_events};
 use crate::run::decisions;
-use crate::run::log::Log;
+use crate::run::live::OpenError;
 
 /// The lease of a step-by-step session. It is long, because learners think before each step.
 const STEPPING_LEASE_MS: u64 = 600_000;
 
 /// The store timeout of a step-by-step session. It is long, so that a slow store does not change the result.
 const STEPPING_TIMEOUT_MS: u64 = 2_000;
+
+/// If a lab takes longer to start, because many start at once, the waiting page is shown instead of a timeout.
+const START_LIMIT: Duration = Duration::from_secs(25);
 
 pub fn router() -> Router<App> {
     Router::new()
@@ -36,6 +41,9 @@ pub fn router() -> Router<App> {
         .route("/runs", get(runs))
         .route("/runs/compare", get(compare))
         .route("/runs/{id}", get(run))
+        .route("/runs/{id}/end", post(end_run))
+        .route("/runs/{id}/latest", get(latest))
+        .route("/api/lab/line", post(wait_in_line))
 }
 
 /// Returns the handler that renders the 404 page.
@@ -45,16 +53,28 @@ pub fn fallback(app: &App) -> MethodRouter {
 
 /// Show the learner's live session, and start one if there is none.
 async fn lab(State(app): State<App>, learner: Learner) -> Response {
-    match app.sessions.open(&learner.0).await {
-        Ok(live) => {
-            let mut page = opened(live.id().to_owned(), &live.log(), true);
-            if let Some(left) = app.sessions.take_suspended(&learner.0) {
-                page.heading = Heading::NewLab { previous_run: left };
-            }
-            show(Page::Run(Box::new(page)))
+    let opened = tokio::time::timeout(START_LIMIT, app.sessions.open(&learner.0)).await;
+    let live = match opened.unwrap_or(Err(OpenError::InLine { position: 0 })) {
+        Ok(live) => live,
+        Err(error) => return not_opened(&app, error, "/lab", &[]),
+    };
+    run_page(&app, live.id(), &learner).await.map_or_else(problem, |mut page| {
+        if let Some(previous_run) = app.sessions.take_suspended(&learner.0) {
+            page.heading = Heading::NewLab { previous_run };
         }
-        Err(error) => problem(error.into()),
-    }
+        show(Page::Run(page))
+    })
+}
+
+/// Shows the line if the learner must wait, or else the error. The waiting page repeats the request when a lab is free.
+fn not_opened(app: &App, error: OpenError, path: &str, fields: &[(&str, &str)]) -> Response {
+    let OpenError::InLine { position } = error else { return problem(error.into()) };
+    let fields = fields.iter().map(|&(name, value)| (name.to_owned(), value.to_owned())).collect();
+    show(Page::Line(LinePage { position, labs: app.sessions.labs(), path: path.to_owned(), fields }))
+}
+
+async fn wait_in_line(State(app): State<App>, learner: Learner) -> Json<usize> {
+    Json(app.sessions.wait_in_line(&learner.0))
 }
 
 #[derive(Deserialize)]
@@ -66,22 +86,19 @@ struct SessionForm {
 /// Switch between a session that runs continuously and one that the learner steps through. The new session keeps
 /// strategy, guard, handler and sink. The old session is saved as a run.
 async fn change_session(State(app): State<App>, learner: Learner, Form(form): Form<SessionForm>) -> Response {
-    // Use a separate task, so that the old session is closed completely even if the client disconnects.
-    let change = tokio::spawn(async move { set_gated(&app, &learner, form.gated).await });
-    match change.await.map_err(ApiError::lab) {
-        Ok(Ok(())) => Redirect::to("/lab").into_response(),
-        Ok(Err(error)) | Err(error) => problem(error),
+    match set_gated(&app, &learner, form.gated).await {
+        Ok(()) => Redirect::to("/lab").into_response(),
+        Err(error) => not_opened(&app, error, "/lab", &[("gated", &form.gated.to_string())]),
     }
 }
 
-async fn set_gated(app: &App, learner: &Learner, gated: bool) -> Result<(), ApiError> {
+async fn set_gated(app: &App, learner: &Learner, gated: bool) -> Result<(), OpenError> {
     let mut setup = Setup::live();
     if let Some(live) = app.sessions.find(&learner.0, None) {
         let now = live.setup();
         if (now.gated != Gated::No) == gated {
             return Ok(());
         }
-        live.close().await;
         let Setup { strategy, guard, handler, sink, .. } = now;
         setup = Setup { strategy, guard, handler, sink, ..setup };
     }
@@ -90,7 +107,7 @@ async fn set_gated(app: &App, learner: &Learner, gated: bool) -> Result<(), ApiE
         setup.store_timeout_ms = STEPPING_TIMEOUT_MS;
         setup.node_timeout_ms = STEPPING_TIMEOUT_MS;
     }
-    app.sessions.open_with(&learner.0, setup).await?;
+    app.sessions.replace(&learner.0, setup).await?;
     Ok(())
 }
 
@@ -131,31 +148,44 @@ async fn play_moves(State(app): State<App>, learner: Learner, Form(form): Form<M
         Ok(read) => read,
         Err(error) => return problem(error),
     };
-    // Use a separate task, so that the old session is closed completely and the new one opened even if the client
-    // disconnects.
+    // Use a separate task, so that the moves are played even if the client disconnects.
+    let sessions = app.sessions.clone();
     let change = tokio::spawn(async move {
-        if let Some(live) = app.sessions.find(&learner.0, None) {
-            live.close().await;
-        }
-        let live = app.sessions.open_with(&learner.0, setup).await?;
+        let live = sessions.replace(&learner.0, setup).await?;
         tokio::spawn(async move { live.play_moves(actions).await });
-        Ok::<(), ApiError>(())
+        Ok(())
     });
-    match change.await.map_err(ApiError::lab) {
+    match change.await {
         Ok(Ok(())) => Redirect::to("/lab").into_response(),
-        Ok(Err(error)) | Err(error) => problem(error),
+        Ok(Err(error)) => not_opened(&app, error, "/lab/moves", &[("setup", &form.setup), ("do", &form.moves)]),
+        Err(error) => problem(ApiError::lab(error)),
     }
 }
 
 async fn run(State(app): State<App>, Path(id): Path<String>, learner: Learner) -> Response {
-    match app.sessions.get(&id) {
-        Some(live) if live.owner() == learner.0 => show(run_page(id, &live.log(), true)),
-        Some(_) => problem(ApiError::LiveElsewhere),
-        None => match app.run_store.log(&id).await {
-            Ok(log) => show(run_page(id, &log, false)),
-            Err(error) => problem(error.into()),
-        },
+    run_page(&app, id, &learner).await.map(Page::Run).map_or_else(problem, show)
+}
+
+async fn latest(State(app): State<App>, Path(id): Path<String>) -> Response {
+    match app.sessions.continuing(&id) {
+        Some(live) => Redirect::to(&format!("/runs/{}", live.id())).into_response(),
+        None => problem(ApiError::NotFound("live session")),
     }
+}
+
+/// Ends the learner's live run, which frees its lab, and shows the stored run.
+async fn end_run(State(app): State<App>, Path(id): Path<String>, learner: Learner) -> Response {
+    let ended = async {
+        if !is_owner(&app, &id, &learner).await? {
+            return Err(ApiError::NotFound("run"));
+        }
+        if let Ok(live) = owned(&app, &id, &learner) {
+            // Use a separate task, so that the run is stored even if the client disconnects.
+            tokio::spawn(async move { live.suspend().await }).await.map_err(ApiError::lab)?;
+        }
+        Ok(Redirect::to(&format!("/runs/{id}")).into_response())
+    };
+    ended.await.unwrap_or_else(problem)
 }
 
 /// Compares two runs. If the URL names only one run, shows a list from which to pick the second.
@@ -165,10 +195,10 @@ async fn compare(State(app): State<App>, Query(query): Query<Vec<(String, String
         match ids.as_slice() {
             [one] => {
                 let others = app.run_store.list(&learner.0).await?;
-                Ok(Page::CompareWith(Box::new(compared(&app, one, &learner).await?), others))
+                Ok(Page::CompareWith(Box::new(compared(&app, one).await?), others))
             }
             [a, b] => {
-                let runs = [compared(&app, a, &learner).await?, compared(&app, b, &learner).await?];
+                let runs = [compared(&app, a).await?, compared(&app, b).await?];
                 Ok(Page::Compare(Box::new(runs)))
             }
             _ => Err(ApiError::Bad(format!("Select exactly two runs to compare. You selected {}.", ids.len()))),
@@ -177,9 +207,8 @@ async fn compare(State(app): State<App>, Query(query): Query<Vec<(String, String
     shown.await.map_or_else(problem, show)
 }
 
-async fn compared(app: &App, id: &str, learner: &Learner) -> Result<ComparedRun, ApiError> {
-    let log = readable(app, id, learner).await?;
-    let stage = Stage::of(log.after(0).iter().map(|event| &**event));
+async fn compared(app: &App, id: &str) -> Result<ComparedRun, ApiError> {
+    let stage = Stage::of(named_events(app, id).await?.iter().map(|event| &**event));
     Ok(ComparedRun { id: id.to_owned(), stage })
 }
 
@@ -198,14 +227,10 @@ fn answer(status: StatusCode, page: Page) -> Response {
     (status, [(header::CONTENT_SECURITY_POLICY, PAGE_POLICY)], Html(document(page))).into_response()
 }
 
-fn run_page(id: String, log: &Log, owner: bool) -> Page {
-    Page::Run(Box::new(opened(id, log, owner)))
-}
-
-fn opened(id: String, log: &Log, owner: bool) -> RunPage {
-    let events = log.after(0);
-    let events = events.iter().map(|event| &**event);
-    RunPage::new(id, events, !log.is_ended(), owner)
+async fn run_page(app: &App, id: String, learner: &Learner) -> Result<Box<RunPage>, ApiError> {
+    let (events, owner) = (named_events(app, &id).await?, is_owner(app, &id, learner).await?);
+    let is_live = !events.last().is_some_and(|event| matches!(event.kind, Kind::Ended { .. }));
+    Ok(Box::new(RunPage::new(id, events.iter().map(|event| &**event), is_live, owner)))
 }
 
 /// Show an error as a page.

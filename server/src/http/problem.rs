@@ -18,11 +18,7 @@ pub enum ApiError {
     Forbidden(Cow<'static, str>),
     #[error("There is no such {0}.")]
     NotFound(&'static str),
-    #[error(
-        "This run is still live, so only the browser that started it can open it. When the run has ended, anyone with \
-         its address can."
-    )]
-    LiveElsewhere,
+
     /// The request is invalid.
     #[error("{0}")]
     Bad(String),
@@ -58,7 +54,7 @@ impl ApiError {
         match self {
             ApiError::Forbidden(_) => (StatusCode::FORBIDDEN, "Refused", Whose::Yours),
             ApiError::NotFound(_) => (StatusCode::NOT_FOUND, "Not found", Whose::Yours),
-            ApiError::LiveElsewhere => (StatusCode::NOT_FOUND, "Live in another browser", Whose::Yours),
+
             ApiError::Bad(_) => (StatusCode::UNPROCESSABLE_ENTITY, "Invalid request", Whose::Yours),
             ApiError::Conflict(_) => (StatusCode::CONFLICT, "Not possible now", Whose::Yours),
             ApiError::TooMany => (StatusCode::TOO_MANY_REQUESTS, "Too fast", Whose::Yours),

@@ -1,5 +1,5 @@
-//! Reads, exports, imports and deletes runs. Anyone who knows the 128-bit id of a finished run may read it. Only the
-//! learner who started a live run may read it.
+//! Reads, names, exports, imports and deletes runs. Anyone who knows the 128-bit id of a run may read it, also while it
+//! is live. Only its owner may change it.
 
 use std::sync::Arc;
 
@@ -9,12 +9,13 @@ use axum::body::Bytes;
 use axum::extract::{DefaultBodyLimit, FromRequest, Path, Query, Request, State};
 use axum::http::{StatusCode, header};
 use axum::response::{Html, IntoResponse, Response};
-use axum::routing::{delete, get, post};
-use locks::event::Event;
+use axum::routing::{delete, get, post, put};
+use locks::event::{EndReason, Event};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use tokio::sync::Semaphore;
 
+use app::data::MAX_NAME_CHARS;
 use app::stage::Stage;
 use app::steps::MoveHistory;
 
@@ -23,7 +24,7 @@ use super::learner::Learner;
 use super::problem::ApiError;
 use crate::run::export::{Export, ImportError};
 use crate::run::live;
-use crate::run::log::{Log, new_run_id};
+use crate::run::log::{Log, end_copy, new_run_id};
 use crate::run::script;
 use crate::text;
 
@@ -41,6 +42,7 @@ pub fn router() -> Router<App> {
         .route("/api/runs", get(list))
         .route("/api/runs/{id}", delete(delete_run))
         .route("/api/runs/{id}/log", get(log))
+        .route("/api/runs/{id}/name", put(rename))
         .route("/api/runs/{id}/machine", get(machine))
         .route("/api/runs/{id}/steps", get(steps))
         .route("/api/runs/{id}/moves", get(moves))
@@ -49,13 +51,41 @@ pub fn router() -> Router<App> {
         .route("/api/runs/import", post(import).layer(DefaultBodyLimit::max(IMPORT_LIMIT)))
 }
 
-/// The log of a run, if this learner may read it.
-pub(super) async fn readable(app: &App, id: &str, learner: &Learner) -> Result<Arc<Log>, ApiError> {
+/// The log of a live or stored run.
+async fn find_log(app: &App, id: &str) -> Result<Arc<Log>, ApiError> {
     match app.sessions.get(id) {
-        Some(live) if live.owner() == learner.0 => Ok(live.log()),
-        Some(_) => Err(ApiError::LiveElsewhere),
+        Some(live) => Ok(live.log()),
         None => Ok(app.run_store.log(id).await?),
     }
+}
+
+/// The events of a live or stored run, with the run's name as its title.
+pub(super) async fn named_events(app: &App, id: &str) -> Result<Vec<Arc<Event>>, ApiError> {
+    Ok(app.run_store.named_events(id, &*find_log(app, id).await?).await?)
+}
+
+pub(super) async fn is_owner(app: &App, id: &str, learner: &Learner) -> Result<bool, ApiError> {
+    Ok(match app.sessions.get(id) {
+        Some(live) => live.owner() == learner.0,
+        None => app.run_store.owner(id).await?.as_ref() == Some(&learner.0),
+    })
+}
+
+async fn rename(
+    State(app): State<App>,
+    Path(id): Path<String>,
+    learner: Learner,
+    name: String,
+) -> Result<StatusCode, ApiError> {
+    if !is_owner(&app, &id, &learner).await? {
+        return Err(ApiError::NotFound("run"));
+    }
+    let name = name.trim();
+    if !(1..=MAX_NAME_CHARS).contains(&name.chars().count()) || name.contains(char::is_control) {
+        return Err(ApiError::Bad(format!("A name must be one line of 1 to {MAX_NAME_CHARS} characters.")));
+    }
+    app.run_store.rename(&id, name).await?;
+    Ok(StatusCode::NO_CONTENT)
 }
 
 async fn list(State(app): State<App>, learner: Learner) -> Result<Response, ApiError> {
@@ -72,13 +102,8 @@ struct Page {
     packed: bool,
 }
 
-async fn log(
-    State(app): State<App>,
-    Path(id): Path<String>,
-    Query(page): Query<Page>,
-    learner: Learner,
-) -> Result<Response, ApiError> {
-    let log = readable(&app, &id, &learner).await?;
+async fn log(State(app): State<App>, Path(id): Path<String>, Query(page): Query<Page>) -> Result<Response, ApiError> {
+    let log = find_log(&app, &id).await?;
     let events = log.page(page.after, page.limit.unwrap_or(PAGE).min(PAGE));
     let events: Vec<&Event> = events.iter().map(Arc::as_ref).collect();
     Ok(if page.packed { locks::packed::pack_text(&events).into_response() } else { Json(events).into_response() })
@@ -99,9 +124,8 @@ async fn machine(
     State(app): State<App>,
     Path(id): Path<String>,
     Query(position): Query<Position>,
-    learner: Learner,
 ) -> Result<Html<String>, ApiError> {
-    let log = readable(&app, &id, &learner).await?;
+    let log = find_log(&app, &id).await?;
     let events = log.page(0, usize::try_from(position.at).unwrap_or(usize::MAX));
     let events = events.iter().map(|event| &**event);
     Ok(Html(app::machine::html(events, &position.schedule, &position.replica)))
@@ -112,21 +136,16 @@ async fn steps(
     State(app): State<App>,
     Path(id): Path<String>,
     Query(position): Query<Position>,
-    learner: Learner,
 ) -> Result<Html<String>, ApiError> {
-    let log = readable(&app, &id, &learner).await?;
+    let log = find_log(&app, &id).await?;
     let events = log.page(0, usize::try_from(position.at).unwrap_or(usize::MAX));
     let stage = Stage::of(events.iter().map(Arc::as_ref));
     Ok(Html(app::steps::html(&stage, &position.schedule, move_history(&app, &id).await)))
 }
 
 /// Returns the undo history of a live run, or `null` if the run has ended.
-async fn moves(
-    State(app): State<App>,
-    Path(id): Path<String>,
-    learner: Learner,
-) -> Result<Json<Option<MoveHistory>>, ApiError> {
-    readable(&app, &id, &learner).await?;
+async fn moves(State(app): State<App>, Path(id): Path<String>) -> Result<Json<Option<MoveHistory>>, ApiError> {
+    find_log(&app, &id).await?;
     Ok(Json(move_history(&app, &id).await))
 }
 
@@ -135,23 +154,15 @@ async fn move_history(app: &App, id: &str) -> Option<MoveHistory> {
     Some(MoveHistory { moves: count, address, taken_back: taken_back.unwrap_or_default() })
 }
 
-async fn scenario(
-    State(app): State<App>,
-    Path(id): Path<String>,
-    learner: Learner,
-) -> Result<impl IntoResponse, ApiError> {
-    let log = readable(&app, &id, &learner).await?;
-    let text = script::of_log(&log.after(0)).to_toml();
+async fn scenario(State(app): State<App>, Path(id): Path<String>) -> Result<impl IntoResponse, ApiError> {
+    let text = script::of_log(&named_events(&app, &id).await?).to_toml();
     Ok(([(header::CONTENT_TYPE, "text/plain; charset=utf-8")], text))
 }
 
-/// Exports a run as one JSON file. Exporting a live run yields a partial log, which cannot be imported.
-async fn export(
-    State(app): State<App>,
-    Path(id): Path<String>,
-    learner: Learner,
-) -> Result<impl IntoResponse, ApiError> {
-    let events = readable(&app, &id, &learner).await?.after(0);
+/// Exports a run as one JSON file. The file of a live run ends at the current event, and the run continues.
+async fn export(State(app): State<App>, Path(id): Path<String>) -> Result<impl IntoResponse, ApiError> {
+    let mut events = named_events(&app, &id).await?;
+    end_copy(&mut events, EndReason::Closed);
     let json = Export::new(script::of_log(&events), events).to_json().map_err(ApiError::lab)?;
     let name = format!("attachment; filename=\"aegis-{}.json\"", id.get(..8).unwrap_or("run"));
     Ok(([(header::CONTENT_TYPE, "application/json".to_owned()), (header::CONTENT_DISPOSITION, name)], json))
@@ -160,7 +171,7 @@ async fn export(
 /// Delete a stored run. A live run must end first.
 async fn delete_run(State(app): State<App>, Path(id): Path<String>, learner: Learner) -> Result<StatusCode, ApiError> {
     if app.sessions.get(&id).is_some_and(|live| live.owner() == learner.0) {
-        let why = "This run is still live. It ends one minute after you close its last page. You can delete it then.";
+        let why = "This run is still live. Press “End run” in the lab, and then delete it.";
         return Err(ApiError::Conflict(why.to_owned()));
     }
     app.run_store.delete(&learner.0, &id).await?;

@@ -47,6 +47,9 @@ pub struct Args {
     /// Further host names that the lab accepts, separated by commas.
     #[arg(long, value_name = "NAMES", env = "AEGIS_ALLOWED_HOSTS", value_delimiter = ',', value_parser = origin::host_name)]
     pub allowed_hosts: Vec<String>,
+    /// How many labs may run at the same time; further visitors wait in a line (default: by cores and memory).
+    #[arg(long, value_name = "N", env = "AEGIS_LABS", value_parser = clap::value_parser!(u16).range(1..))]
+    pub labs: Option<u16>,
     /// Folder with the built files that the browser loads.
     #[arg(long, env = "AEGIS_SITE", hide = true)]
     pub site_root: Option<PathBuf>,
@@ -100,8 +103,14 @@ async fn serve(args: Args, shutdown: CancellationToken) -> Result<(), ServeError
     let address = listener.local_addr()?;
     let names = origin::Names::new(args.host, &args.allowed_hosts);
 
+    let mut limits = Limits::default();
+    limits.sessions = args.labs.map_or(limits.sessions, usize::from);
+
+    // This goes to standard error, because scripts read the address from the first line of standard output.
+    output::error("setting up the stores; the first start takes a few seconds ...");
     let lab = Lab::open(args.lab).await?;
-    let served = serve_lab(&lab, listener, address, &shutdown, Site::find(args.site_root.as_deref()), names).await;
+    let served =
+        serve_lab(&lab, listener, address, &shutdown, Site::find(args.site_root.as_deref()), names, limits).await;
     lab.close().await;
     served
 }
@@ -114,12 +123,13 @@ async fn serve_lab(
     shutdown: &CancellationToken,
     site: Site,
     names: origin::Names,
+    limits: Limits,
 ) -> Result<(), ServeError> {
     // Start the control plane's database now, so that the first request does not wait for it. This also makes a second
     // `aegis serve` on the same data folder fail immediately.
     lab.control().await?;
     let run_store = RunStore::new(lab.clone());
-    let sessions = Arc::new(Sessions::new(lab.clone(), run_store.clone(), Limits::default()));
+    let sessions = Arc::new(Sessions::new(lab.clone(), run_store.clone(), limits));
     sessions.recover().await;
     let matrix_queue = Arc::new(MatrixQueue::new(lab.clone(), run_store.clone()));
     let board = Arc::new(Board::new(lab.clone(), run_store.clone(), sessions.clone(), matrix_queue.clone()));
@@ -129,6 +139,7 @@ async fn serve_lab(
     }
     let app = App {
         names: Arc::new(names),
+        lab: lab.clone(),
         sessions: sessions.clone(),
         run_store,
         matrix_queue: matrix_queue.clone(),

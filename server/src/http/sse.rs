@@ -66,8 +66,8 @@ async fn events(
     let last = last_event(&headers);
     let after = last.unwrap_or(start.after);
     let (log, watching) = match app.sessions.get(&id) {
-        Some(live) if live.owner() == learner.0 => (live.log(), Some(live.watch())),
-        Some(_) => return Err(ApiError::LiveElsewhere),
+        Some(live) => (live.log(), Some(live.watch())),
+
         None => (app.run_store.log(&id).await?, None),
     };
     if log.is_ended() && after >= log.newest() {

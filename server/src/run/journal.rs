@@ -9,12 +9,12 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use locks::event::{EndReason, Event, Kind, Source};
+use locks::event::{EndReason, Event};
 use serde::{Deserialize, Serialize};
 use tokio::task::JoinHandle;
 use tokio::time::sleep;
 
-use super::log::{Log, RunId};
+use super::log::{Log, RunId, end_copy};
 
 /// How often new events are written to the file.
 const EVERY: Duration = Duration::from_millis(100);
@@ -141,17 +141,14 @@ fn parse_and_end(text: &[u8]) -> Option<(String, Vec<Arc<Event>>)> {
             _ => break,
         }
     }
-    let last = events.last()?;
-    if !matches!(last.kind, Kind::Ended { .. }) {
-        let at_us = events.iter().map(|event| event.until_us.unwrap_or(event.at_us)).max()?;
-        let kind = Kind::Ended { why: EndReason::Interrupted };
-        events.push(Arc::new(Event { seq: last.seq + 1, at_us, until_us: None, source: Source::Runner, kind }));
-    }
-    Some((header.owner, events))
+    end_copy(&mut events, EndReason::Interrupted);
+    (!events.is_empty()).then_some((header.owner, events))
 }
 
 #[cfg(test)]
 mod tests {
+    use locks::event::Kind;
+
     use super::*;
     use crate::run::log::Recorder;
 

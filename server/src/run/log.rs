@@ -4,7 +4,7 @@
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use locks::event::{Event, Kind, Source};
+use locks::event::{EndReason, Event, Kind, Source};
 use rand::RngExt;
 use tokio::sync::watch;
 
@@ -13,9 +13,17 @@ use crate::clock;
 /// The id of a run: 128 random bits, in hexadecimal.
 pub type RunId = String;
 
-/// A new random id. It must be impossible to guess, because everybody who knows it may read the finished run.
+/// A new random id. It must be impossible to guess, because everybody who knows it may read the run.
 pub fn new_run_id() -> RunId {
     format!("{:032x}", rand::rng().random::<u128>())
+}
+
+/// Appends `ended` to a copy of an unfinished log, so that the copy can be stored or imported.
+pub fn end_copy(events: &mut Vec<Arc<Event>>, why: EndReason) {
+    let Some(last) = events.last().filter(|last| !matches!(last.kind, Kind::Ended { .. })) else { return };
+    let at_us = events.iter().map(|event| event.until_us.unwrap_or(event.at_us)).fold(0, u64::max);
+    let kind = Kind::Ended { why };
+    events.push(Arc::new(Event { seq: last.seq + 1, at_us, until_us: None, source: Source::Runner, kind }));
 }
 
 /// The events of one run.
@@ -131,7 +139,6 @@ impl Recorder {
 
 #[cfg(test)]
 mod tests {
-    use locks::event::EndReason;
 
     use super::*;
 

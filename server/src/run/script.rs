@@ -1,6 +1,9 @@
 //! Turns the event log of a run into a scenario that replays the run. Used to save a live session as a file, and to
 //! replay a session under other strategies. The scenario has no expectations.
 
+mod gated;
+mod incident;
+pub mod regression;
 mod replay;
 
 use std::collections::{BTreeMap, BTreeSet};

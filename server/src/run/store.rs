@@ -22,7 +22,7 @@ use crate::control::runs::StoredRun;
 use crate::error::LabError;
 use crate::lab::Lab;
 
-/// The maximum number of runs in a list.
+/// The maximum number of runs of one kind in a list.
 const MAX_LISTED: u32 = 200;
 
 /// The capacity of the log cache, in events. The most recently read log is never evicted.
@@ -108,9 +108,7 @@ impl RunStore {
 
     /// Loads the event log of a stored run, from the cache if possible.
     pub async fn log(&self, id: &str) -> Result<Arc<Log>, RunStoreError> {
-        if id.len() != 32 || !id.bytes().all(|byte| byte.is_ascii_hexdigit()) {
-            return Err(RunStoreError::NotFound);
-        }
+        check_id(id)?;
         let deleted = {
             let cache = self.cache();
             if let Some((_, log)) = cache.logs.iter().find(|(other, _)| other == id) {
@@ -155,7 +153,32 @@ impl RunStore {
             _ = timeout(JUDGING_LIMIT, judging).await;
             runs = control.list_runs(owner, MAX_LISTED).await?;
         }
-        runs.into_iter().map(to_run_line).collect()
+        let mut names = control.run_names(&runs.iter().map(|run| run.id.as_str()).collect::<Vec<_>>()).await?;
+        runs.into_iter()
+            .map(|run| to_run_line(StoredRun { title: names.remove(&run.id).unwrap_or(run.title), ..run }))
+            .collect()
+    }
+
+    /// All events of a live or stored log. If the run was given a name, that name replaces the title in `began`.
+    pub async fn named_events(&self, id: &str, log: &Log) -> Result<Vec<Arc<Event>>, RunStoreError> {
+        let name = self.lab.control().await?.run_names(&[id]).await?.remove(id);
+        let mut events = log.after(0);
+        if let Some((name, first)) = name.zip(events.first_mut())
+            && let Kind::Began { title, .. } = &mut Arc::make_mut(first).kind
+        {
+            *title = name;
+        }
+        Ok(events)
+    }
+
+    /// Names a live or stored run. The caller must check who owns the run.
+    pub async fn rename(&self, id: &str, name: &str) -> Result<(), RunStoreError> {
+        Ok(self.lab.control().await?.name_run(id, name).await?)
+    }
+
+    pub async fn owner(&self, id: &str) -> Result<Option<String>, RunStoreError> {
+        check_id(id)?;
+        Ok(self.lab.control().await?.load_run(id).await?.and_then(|run| run.owner))
     }
 
     /// Recomputes the verdicts of the learner's runs that were judged by an older version of the judge.
@@ -174,6 +197,11 @@ impl RunStore {
         }
         Ok(())
     }
+}
+
+fn check_id(id: &str) -> Result<(), RunStoreError> {
+    let is_valid = id.len() == 32 && id.bytes().all(|byte| byte.is_ascii_hexdigit());
+    if is_valid { Ok(()) } else { Err(RunStoreError::NotFound) }
 }
 
 /// Was the verdict computed by an earlier version of the judge?
@@ -222,7 +250,7 @@ fn to_run_line(run: StoredRun) -> Result<RunLine, RunStoreError> {
     let judged = !is_outdated(&run);
     let broken = |error: serde_json::Error| RunStoreError::Broken(error.to_string());
     let verdict: Verdict = serde_json::from_value(run.verdict).map_err(broken)?;
-    let of_homework = run.tag.is_some_and(|tag| tag.starts_with("homework/"));
+    let of_homework = run.tag.as_ref().is_some_and(|tag| tag.starts_with("homework/"));
     // A homework run without outcomes never entered a critical section, so there is nothing to count.
     let counted = (judged && (!of_homework || !verdict.outcomes.is_empty())).then(|| Counted {
         overlaps: verdict.overlaps.iter().filter(|finding| finding.certain).count() as u32,
@@ -231,6 +259,7 @@ fn to_run_line(run: StoredRun) -> Result<RunLine, RunStoreError> {
     Ok(RunLine {
         id: run.id,
         name: run.name,
+        tag: run.tag,
         title: run.title,
         strategy: run.strategy,
         began_ms: run.started_at.timestamp_millis(),

@@ -23,6 +23,7 @@ mod runs;
 mod shots;
 mod start;
 mod tabs;
+mod tools;
 mod walk;
 
 use std::collections::BTreeMap;

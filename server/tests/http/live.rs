@@ -122,17 +122,27 @@ fn actions_become_steps_of_the_scenario_and_refusals_name_the_reason() {
 }
 
 #[test]
-fn other_learners_cannot_access_a_live_session() {
+fn other_learners_can_watch_a_live_session_but_not_change_it() {
     let lab = Served::start();
     let learner = Learner::new(&lab);
     let stranger =
         Learner { cookie: "aegis_learner=0123456789abcdef0123456789abcdef".to_owned(), ..Learner::new(&lab) };
     let stranger = Learner { run: learner.run.clone(), ..stranger };
     assert_eq!(stranger.act("{\"pause\":\"A\"}").status, 404);
-    for what in ["events", "log", "scenario", "export"] {
-        assert_eq!(stranger.ask("GET", what, "").status, 404, "{what}");
+    for (method, what) in [("POST", "pause-holder"), ("POST", "fire-again"), ("POST", "back"), ("PUT", "name")] {
+        assert_eq!(stranger.ask(method, what, r#"{"schedule":"settle-invoices","seconds":1}"#).status, 404, "{what}");
     }
-    assert_eq!(learner.ask("GET", "log", "").status, 200);
+    let path = format!("/runs/{}", learner.run);
+    assert_eq!(lab.ask("POST", &format!("{path}/end"), &[("Host", &learner.host)], "").status, 404);
+    let page = lab.get(&path).body;
+    assert!(page.contains("You are watching") && !page.contains("Pause the holder"), "{page}");
+    for what in ["log", "scenario", "export"] {
+        let answer = stranger.ask("GET", what, "");
+        assert_eq!(answer.status, 200, "{what}");
+        assert!(!answer.body.contains(learner.cookie.split('=').nth(1).unwrap()), "{what} reveals the owner's cookie");
+    }
+    assert_eq!(learner.act("{\"pause\":\"A\"}").status, 202);
+    stranger.stream_until("?after=0", "", "fault_began");
 }
 
 #[test]
@@ -140,10 +150,12 @@ fn imported_run_gets_a_new_id() {
     let lab = Served::start();
     let learner = Learner::new(&lab);
     learner.stream_until("?after=0", "", "effect_settled");
-    let mut file: Value = serde_json::from_str(&learner.ask("GET", "export", "").body).unwrap();
-    let events = file["events"].as_array_mut().unwrap();
-    let (seq, at_us) = (events.len() + 1, events.last().unwrap()["at_us"].clone());
-    events.push(serde_json::json!({ "seq": seq, "at_us": at_us, "source": "runner", "kind": "ended", "why": "done" }));
+    for invalid in [" ", "a\nb", "a\0", &"x".repeat(101)] {
+        assert_eq!(learner.ask("PUT", "name", invalid).status, 422, "{invalid:?}");
+    }
+    assert_eq!(learner.ask("PUT", "name", "Friday <night>").status, 204);
+    let file: Value = serde_json::from_str(&learner.ask("GET", "export", "").body).unwrap();
+
     let headers = [("Host", &*learner.host), ("Cookie", &learner.cookie), ("Content-Type", "application/json")];
     let import = |file: &str| lab.ask("POST", "/api/runs/import", &headers, file);
 
@@ -154,7 +166,7 @@ fn imported_run_gets_a_new_id() {
     assert_ne!(id, learner.run, "the live run keeps its id");
     let page = lab.ask("GET", &format!("/runs/{id}"), &headers, "");
     assert_eq!(page.status, 200);
-    assert!(page.body.contains("</html>"));
+    assert!(page.body.contains("<h2>Friday &lt;night&gt;"), "the file carries the name");
 
     let forged = |path: &str, value: Value| {
         let mut file = file.clone();

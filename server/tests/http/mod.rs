@@ -3,7 +3,9 @@
 mod back;
 mod end;
 mod homework;
+mod incident;
 mod lesson;
+mod line;
 mod live;
 mod matrix;
 mod origin;

@@ -130,11 +130,12 @@ async fn a_session_without_an_open_page_is_closed_and_another_can_be_opened() {
     let same = sessions.open_with(OWNER, quiet()).await.unwrap();
     assert_eq!(same.id(), live.id(), "one learner has one session");
     let full = sessions.open_with("learner-2", quiet()).await.err().unwrap();
-    assert!(matches!(full, OpenError::Full(_)));
+    assert!(matches!(full, OpenError::InLine { position: 1 }));
 
     tokio::time::sleep(limits.unwatched * 2).await;
     assert!(!live.is_over(), "the session is open while a page shows it");
     drop(watching);
+    until("the lab is free", LIMIT, || sessions.wait_in_line("learner-2") == 0).await;
     let log = live.log();
     wait_for_event(&log, "end", |kind| matches!(kind, Kind::Ended { why: EndReason::Closed })).await;
     until("the session is stored and removed", LIMIT, || sessions.count() == 0).await;
@@ -170,6 +171,7 @@ async fn a_long_session_continues_in_a_new_log_segment() {
     }
     assert!(matches!(first.after(0).last().unwrap().kind, Kind::Ended { why: EndReason::Segment }));
     assert_ne!(live.id(), first_id);
+    assert_eq!(sessions.continuing(&first_id).unwrap().id(), live.id());
     fire(&live).await;
     wait_for_event(&live.log(), "effect in the new segment", settled(1)).await;
     assert!(matches!(live.log().after(0)[0].kind, Kind::Began { .. }));
@@ -234,5 +236,24 @@ async fn closing_a_session_aborts_the_running_action() {
     assert_eq!(waiting.await.unwrap(), Err(ActError::Ended));
     wait_for_event(&log, "end of the step", |kind| matches!(kind, Kind::StepEnded { problem: Some(_), .. })).await;
     assert_eq!(live.act(Action::Wait(Wait::Ms(1))).await, Err(ActError::Ended));
+    lab.close().await;
+}
+
+#[tokio::test]
+async fn an_idle_lab_pauses_and_a_closed_one_continues_with_its_setup() {
+    let data = data_dir();
+    let lab = lab(data.path()).await;
+    let soon = Duration::from_secs(1);
+    let (sessions, _) = sessions(&lab, Limits { inactive: soon, abandoned: soon, ..Limits::default() });
+    let setup = Setup { strategy: "pg-lease".into(), lease_ms: 4321, cron: true, ..quiet() };
+    let live = sessions.open_with(OWNER, setup.clone()).await.unwrap();
+    let watching = live.watch();
+    until("the timers are stopped", LIMIT, || !live.setup().cron).await;
+    live.act(Action::Add(vec!["D".to_owned()])).await.expect("a paused lab is still open");
+    drop(watching);
+    until("the abandoned lab is closed", LIMIT, || sessions.count() == 0).await;
+    let replicas = ["A", "B", "C", "D"].map(str::to_owned).into();
+    assert_eq!(sessions.open(OWNER).await.unwrap().setup(), Setup { replicas, ..setup });
+    sessions.close_all().await;
     lab.close().await;
 }

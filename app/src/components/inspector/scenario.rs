@@ -5,7 +5,7 @@ use leptos::prelude::*;
 use crate::client;
 use crate::client::http::{Body, send};
 use crate::components::icons::Icon;
-use crate::components::view_state::{Part, view_state_of};
+use crate::components::view_state::{Part, Stream, view_state_of};
 
 #[component]
 pub(super) fn Scenario() -> impl IntoView {
@@ -28,6 +28,8 @@ pub(super) fn Scenario() -> impl IntoView {
         });
     });
     let export = format!("/api/runs/{}/export", state.id.get_value());
+    // Only its owner can use a live run as the script of a race.
+    let can_race = state.owner || state.stream.get_untracked() == Stream::None;
     let race = move || {
         steps.track();
         let guard = state.with_live(|stage| stage.setup.guard.first().map(ToString::to_string));
@@ -52,9 +54,7 @@ pub(super) fn Scenario() -> impl IntoView {
             <a class="btn btn-s" href=export rel="external" download="run.json">
                 "Export the run"
             </a>
-            <a class="btn btn-s" href=race rel="external">
-                "Run under every strategy"
-            </a>
+            {can_race.then(|| view! { <a class="btn btn-s" href=race rel="external">"Run under every strategy"</a> })}
             <span class="muted hide-s">
                 "Repeat this run with "
                 <code>"aegis run live.toml"</code>

@@ -44,6 +44,10 @@ impl View {
 pub(crate) fn TimelinePanel() -> impl IntoView {
     let state = view_state_of(Part::Timeline);
     let view = View { width: RwSignal::new(WIDTH), pan: state.pan, table: RwSignal::new(false) };
+    let show_minute = move |_| {
+        view.pan.set(0.0);
+        state.zoom.set(view.head().max(60.0) / 60.0);
+    };
     view! {
         <section class="panel wide tl-p" aria-label="Timeline">
             <header class="tl-h">
@@ -56,6 +60,7 @@ pub(crate) fn TimelinePanel() -> impl IntoView {
                     <button aria-label="fit: reset the zoom" on:click=move |_| state.zoom_by(0.0)>
                         "fit"
                     </button>
+                    <button title="Show the last minute" on:click=show_minute>"1 min"</button>
                     <button aria-label="Zoom in (+)" on:click=move |_| state.zoom_by(1.5)>
                         <Icon name="plus" small=true />
                     </button>

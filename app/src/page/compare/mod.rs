@@ -208,6 +208,7 @@ mod tests {
             ended: None,
             counted: None,
             judged: true,
+            tag: None,
         };
         let page = choose(&run("a1", |_| ()), &[line("a1"), line("b2")]);
         assert_eq!(page.matches("/runs/compare?run=").count(), 1);

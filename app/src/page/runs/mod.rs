@@ -1,11 +1,12 @@
-//! `/runs`: the list of stored runs. Opening, exporting and comparing runs work without scripts; importing and deleting
-//! need them.
+//! `/runs`: the list of stored runs. Opening, exporting and comparing runs work without scripts; filtering, importing
+//! and deleting need them.
 
 use leptos::prelude::*;
 
 use crate::data::RunLine;
 use crate::root::Root;
 
+mod filter;
 mod state;
 mod table;
 
@@ -21,10 +22,10 @@ fn page(runs: Vec<RunLine>) -> AnyView {
             <ListHeader list />
             <p class="ink2">
                 "Past lab sessions of this browser, and imported runs: files written by Export or "
-                <code>"aegis run --record"</code> ". Anyone who knows the address of a finished run can watch it."
+                <code>"aegis run --record"</code> ". Anyone who knows the address of a run can watch it. Open a run to name it."
             </p>
             <p class="runs-status" role="status" tabindex="-1" node_ref=list.status_line>{move || list.status.get()}</p>
-            <Show when=move || !list.runs.read().is_empty() fallback=NoRuns><RunTable list /></Show>
+            <Show when=move || !list.runs.read().is_empty() fallback=NoRuns><Filter list /><RunTable list /></Show>
         </main>
     }
     .into_any()
@@ -48,9 +49,27 @@ fn ListHeader(list: RunList) -> impl IntoView {
 }
 
 #[component]
+fn Filter(list: RunList) -> impl IntoView {
+    let count = move || {
+        let runs = list.runs.read();
+        let matching = runs.iter().filter(|run| filter::matches(run, &list.filter.read())).count();
+        (matching < runs.len()).then(|| format!("{matching} of {} runs", runs.len()))
+    };
+    let edit = move |event| list.filter.set(event_target_value(&event));
+    view! {
+        <p class="field with-scripts">
+            <label for="filter">"Filter"</label>
+            <input class="pick" id="filter" type="search" autocomplete="off" placeholder="name, strategy or date" on:input=edit />
+            <span class="ink2 num" role="status">{count}</span>
+        </p>
+    }
+    .into_any()
+}
+
+#[component]
 fn NoRuns() -> impl IntoView {
     view! {
-        <p class="ink2">"No run is stored yet. A lab session is stored a minute after its last page was closed."</p>
+        <p class="ink2">"No run is stored yet. To store a run, press “End run” in the lab."</p>
         <p><a class="btn btn-main" href="/lab">"Open the lab"</a></p>
     }
     .into_any()

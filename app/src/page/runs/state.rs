@@ -13,6 +13,7 @@ use crate::page::short_id;
 #[derive(Clone, Copy)]
 pub(super) struct RunList {
     pub runs: RwSignal<Vec<RunLine>>,
+    pub filter: RwSignal<String>,
     /// The result of the reader's last action.
     pub status: RwSignal<Option<String>>,
     pub status_line: NodeRef<html::P>,
@@ -25,7 +26,12 @@ struct Imported {
 
 impl RunList {
     pub fn new(runs: Vec<RunLine>) -> RunList {
-        RunList { runs: RwSignal::new(runs), status: RwSignal::new(None), status_line: NodeRef::new() }
+        RunList {
+            runs: RwSignal::new(runs),
+            filter: RwSignal::default(),
+            status: RwSignal::new(None),
+            status_line: NodeRef::new(),
+        }
     }
 
     pub fn report(self, text: String) {

@@ -5,6 +5,7 @@ use leptos::prelude::*;
 use wasm_bindgen::JsCast;
 use web_sys::HtmlInputElement;
 
+use super::filter::{self, GROUPS};
 use super::state::RunList;
 use crate::data::RunLine;
 use crate::page::short_id;
@@ -26,23 +27,40 @@ pub(super) fn RunTable(list: RunList) -> impl IntoView {
             list.report("To compare, select two runs in the list first.".to_owned());
         }
     };
-    // This key rerenders a row when its run gains events or a verdict.
-    let key = |run: &RunLine| (run.id.clone(), run.events, run.judged);
     view! {
-        <form
-            class="panel scroll-x"
-            id="compare"
-            action="/runs/compare"
-            tabindex="0"
-            aria-label="Stored runs"
-            on:change=keep_two
-            on:submit=require_two
-        >
+        <form class="run-groups" id="compare" action="/runs/compare" on:change=keep_two on:submit=require_two>
+            {group(list, None)}
+            {GROUPS.map(|(name, _)| group(list, Some(name)))}
+        </form>
+    }
+    .into_any()
+}
+
+/// The runs of one group. A named group is collapsed unless a filter is set. Rows that do not match are only hidden, so
+/// that they stay selected.
+fn group(list: RunList, name: Option<&'static str>) -> AnyView {
+    let runs = Memo::new(move |_| {
+        list.runs.read().iter().filter(|run| filter::group_of(run) == name).cloned().collect::<Vec<_>>()
+    });
+    let count = Memo::new(move |_| runs.read().iter().filter(|run| filter::matches(run, &list.filter.read())).count());
+    let is_empty = move || count.get() == 0;
+    // This key rerenders a row when its run gains events, a verdict or a name.
+    let key = |run: &RunLine| (run.id.clone(), run.events, run.judged, run.title.clone());
+    let table = view! {
+        <div class="panel scroll-x" tabindex="0" role="group" aria-label=name.unwrap_or("Stored runs") hidden=is_empty>
             <table class="rows runs">
                 <ColumnHeadings />
-                <tbody><For each=move || list.runs.get() key let:run><RunRow list run /></For></tbody>
+                <tbody><For each=move || runs.get() key let:run><RunRow list run /></For></tbody>
             </table>
-        </form>
+        </div>
+    }
+    .into_any();
+    let Some(name) = name else { return table };
+    view! {
+        <details hidden=is_empty open=move || !list.filter.read().is_empty()>
+            <summary>{move || format!("{name} ({})", count.get())}</summary>
+            {table}
+        </details>
     }
     .into_any()
 }
@@ -76,8 +94,9 @@ fn ColumnHeadings() -> impl IntoView {
 
 #[component]
 fn RunRow(list: RunList, run: RunLine) -> impl IntoView {
+    let line = run.clone();
     view! {
-        <tr>
+        <tr hidden=move || !filter::matches(&line, &list.filter.read())>
             {checkbox_and_name(&run)}
             <td class="num hide-s">{words::date(run.began_ms)}</td>
             <td class="eras"><code>{run.strategy.clone()}</code></td>

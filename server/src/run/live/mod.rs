@@ -1,17 +1,23 @@
 //! Live sessions are runs that learners control in the browser. [`Sessions`] opens, finds and closes them, limits their
 //! number, and recovers their logs after a server crash. A learner has at most one session per kind of page, such as
-//! the lab or the lesson. The `session` module implements a single session.
+//! the lab or the lesson. Learners who find all labs in use wait in a line.
 
+mod limits;
+mod line;
 mod session;
+mod shortcuts;
+mod supervisor;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::Duration;
+use std::time::Instant;
 
 use futures_util::future::join_all;
 use locks::setup::Setup;
 
+pub use self::limits::Limits;
+use self::line::Line;
 pub use self::session::{DecisionSummary, LiveSession, WatchGuard};
 use super::error::ActError;
 use super::journal::{self, Journal};
@@ -19,26 +25,12 @@ use super::log::{Log, RunId};
 use super::store::RunStore;
 use crate::lab::Lab;
 
-#[derive(Clone, Copy, Debug)]
-pub struct Limits {
-    /// The maximum number of sessions at the same time.
-    pub sessions: usize,
-    /// How long a session continues after its last page was closed.
-    pub unwatched: Duration,
-    /// The maximum number of events in one log segment.
-    pub segment: u64,
-}
-
-impl Default for Limits {
-    fn default() -> Self {
-        Limits { sessions: 8, unwatched: Duration::from_secs(60), segment: 50_000 }
-    }
-}
-
 /// Why a session could not be opened.
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum OpenError {
-    /// The limit on sessions or on connections to shared stores is reached.
+    #[error("all labs are in use; you are number {position} in the line")]
+    InLine { position: usize },
+    /// The limit on lesson scenes or on connections to shared stores is reached.
     #[error("{0}")]
     Full(String),
     #[error("the lab could not be opened: {0}")]
@@ -58,16 +50,16 @@ struct Shared {
     open: Mutex<Vec<Arc<LiveSession>>>,
     /// Held while a session is opened, so that two pages of one learner get the same session.
     opening: tokio::sync::Mutex<()>,
-    /// The run id of each learner's lab session that was closed by the idle timeout. Kept until the learner is
-    /// notified.
-    suspended: Mutex<BTreeMap<String, RunId>>,
+    line: Mutex<Line>,
+    /// The run id and set-up of each learner's closed lab. Kept until the learner sees the next lab.
+    suspended: Mutex<BTreeMap<String, (RunId, Setup)>>,
 }
 
 impl Sessions {
     pub fn new(lab: Arc<Lab>, run_store: RunStore, limits: Limits) -> Sessions {
         let folder = lab.data_dir().root().join("live");
         let (open, opening, suspended) = (Mutex::default(), tokio::sync::Mutex::default(), Mutex::default());
-        Sessions(Arc::new(Shared { lab, run_store, limits, folder, open, opening, suspended }))
+        Sessions(Arc::new(Shared { lab, run_store, limits, folder, open, opening, line: Mutex::default(), suspended }))
     }
 
     /// Stores the sessions that a crash of the server interrupted. Call this once, before any session is opened.
@@ -84,25 +76,61 @@ impl Sessions {
         }
     }
 
-    /// The learner's lab session. Opens one with the default set-up if there is none.
+    /// The learner's lab session. If there is none, opens one with the previous lab's set-up, or the default.
     pub async fn open(&self, owner: &str) -> Result<Arc<LiveSession>, OpenError> {
-        self.open_with(owner, Setup::live()).await
+        let previous = self.0.suspended().get(owner).map(|(_, setup)| setup.clone());
+        self.open_with(owner, previous.unwrap_or_else(Setup::live)).await
     }
 
     /// The learner's lab session. Opens one with the given set-up if there is none.
     pub async fn open_with(&self, owner: &str, setup: Setup) -> Result<Arc<LiveSession>, OpenError> {
         if let Some(live) = self.find(owner, None) {
+            live.note_activity();
             return Ok(live);
         }
-        let (sessions, owner) = (self.clone(), owner.to_owned());
+        self.open_lab(owner, setup, false).await
+    }
+
+    /// Closes the learner's lab session, if any, and opens a new one. Nobody from the line can take the place in between.
+    pub async fn replace(&self, owner: &str, setup: Setup) -> Result<Arc<LiveSession>, OpenError> {
+        self.open_lab(owner, setup, true).await
+    }
+
+    async fn open_lab(&self, owner: &str, setup: Setup, replaces: bool) -> Result<Arc<LiveSession>, OpenError> {
+        let reservation = self.reserve(owner)?;
         run_detached(async move {
+            let Reservation { sessions, owner } = &reservation;
             let _guard = sessions.0.opening.lock().await;
-            match sessions.find(&owner, None) {
-                Some(live) => Ok(live),
-                None => sessions.begin(&owner, None, setup).await,
+            match sessions.find(owner, None) {
+                Some(live) if replaces => live.close().await,
+                Some(live) => return Ok(live),
+                None => {}
             }
+            if replaces {
+                sessions.0.suspended().remove(owner);
+            }
+            sessions.begin(owner, None, setup).await
         })
         .await
+    }
+
+    fn reserve(&self, owner: &str) -> Result<Reservation, OpenError> {
+        let mut line = self.0.line();
+        match line.position(owner, self.labs(), &self.0.lab_owners(), Instant::now()) {
+            0 => line.reserve(owner),
+            position => return Err(OpenError::InLine { position }),
+        }
+        Ok(Reservation { sessions: self.clone(), owner: owner.to_owned() })
+    }
+
+    /// Joins the line or stays in it, and returns the position. 0 means that the learner can open a lab now.
+    pub fn wait_in_line(&self, owner: &str) -> usize {
+        self.0.line().position(owner, self.labs(), &self.0.lab_owners(), Instant::now())
+    }
+
+    /// The maximum number of labs.
+    pub fn labs(&self) -> usize {
+        self.0.limits.sessions
     }
 
     /// Opens a session for a page other than the lab, such as a lesson step. First closes the learner's session with
@@ -130,11 +158,10 @@ impl Sessions {
         called: Option<SessionLabel>,
         setup: Setup,
     ) -> Result<Arc<LiveSession>, OpenError> {
-        let most = self.0.limits.sessions;
-        if self.count() >= most {
-            return Err(OpenError::Full(format!(
-                "all {most} labs are in use; a lab becomes free a minute after its page is closed. Try again later"
-            )));
+        let scenes = self.0.open().iter().filter(|live| live.tag().is_some()).count();
+        if called.is_some() && scenes >= self.labs() {
+            let why = format!("all {scenes} places for lesson scenes are in use. Try again in a minute");
+            return Err(OpenError::Full(why));
         }
         let opened = LiveSession::open(&self.0, owner, called, setup).await;
         let live = opened.map_err(|error| match error {
@@ -142,7 +169,7 @@ impl Sessions {
             error => OpenError::Lab(error.to_string()),
         })?;
         self.0.open().push(live.clone());
-        tokio::spawn(session::supervise(live.clone()));
+        tokio::spawn(supervisor::supervise(live.clone()));
         Ok(live)
     }
 
@@ -154,9 +181,14 @@ impl Sessions {
         self.0.open().iter().find(its).cloned()
     }
 
-    /// Returns the run id if the learner's lab session was closed by the idle timeout. Later calls return `None`.
+    /// Returns the id of the closed run whose set-up the learner's lab continues. Later calls return `None`.
     pub fn take_suspended(&self, owner: &str) -> Option<RunId> {
-        self.0.suspended().remove(owner)
+        self.0.suspended().remove(owner).map(|(id, _)| id)
+    }
+
+    /// The session that continues the full log segment with this id.
+    pub fn continuing(&self, id: &str) -> Option<Arc<LiveSession>> {
+        self.0.open().iter().find(|live| live.continues(id)).cloned()
     }
 
     /// The session whose current log segment has this id.
@@ -176,6 +208,18 @@ impl Sessions {
     }
 }
 
+/// Keeps a lab free for a learner until it is dropped.
+struct Reservation {
+    sessions: Sessions,
+    owner: String,
+}
+
+impl Drop for Reservation {
+    fn drop(&mut self) {
+        self.sessions.0.line().release(&self.owner);
+    }
+}
+
 /// Opens a session in its own task, so that a client that disconnects does not leave it half open.
 async fn run_detached(
     opening: impl Future<Output = Result<Arc<LiveSession>, OpenError>> + Send + 'static,
@@ -184,13 +228,26 @@ async fn run_detached(
 }
 
 impl Shared {
+    /// Lock this mutex before `open`, never after it.
+    fn line(&self) -> MutexGuard<'_, Line> {
+        self.line.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn lab_owners(&self) -> Vec<String> {
+        self.open()
+            .iter()
+            .filter(|live| live.tag().is_none() && !live.is_over())
+            .map(|live| live.owner().to_owned())
+            .collect()
+    }
+
     /// A poisoned mutex is safe to use here, because a panic cannot leave a session half added or removed.
     fn open(&self) -> MutexGuard<'_, Vec<Arc<LiveSession>>> {
         self.open.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// A poisoned mutex is safe to use here, because a panic cannot leave an entry half written.
-    fn suspended(&self) -> MutexGuard<'_, BTreeMap<String, RunId>> {
+    fn suspended(&self) -> MutexGuard<'_, BTreeMap<String, (RunId, Setup)>> {
         self.suspended.lock().unwrap_or_else(PoisonError::into_inner)
     }
 

@@ -1,8 +1,7 @@
 //! One live session. Each click in the browser becomes an action, which is executed at once and written to the event
 //! log, so that the session can later be saved as a scenario. Actions are executed one at a time.
 //!
-//! The session stays open while a page shows it and the lab's stores run. A minute after the last page was closed it is
-//! ended, and its run is stored with its verdict.
+//! The module `supervisor` pauses and closes sessions that nobody uses. A closed session is stored as a run.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
@@ -11,12 +10,13 @@ use std::time::Duration;
 use locks::action::Action;
 use locks::event::{EndReason, Kind};
 use locks::scenario::Scenario;
-use locks::setup::{Gated, Setup};
-use tokio::sync::watch;
-use tokio::time::{Instant, sleep, timeout};
+use locks::setup::{Gated, Setup, SetupChange};
+
+use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 
-use super::{Limits, SessionLabel, Shared};
+use super::supervisor::Activity;
+use super::{SessionLabel, Shared};
 use crate::run::decisions::{self, Decision, Decisions, Position};
 use crate::run::environment::{Environment, Plan};
 use crate::run::error::ActError;
@@ -36,19 +36,19 @@ const SETTLE_LIMIT: Duration = Duration::from_millis(500);
 pub struct LiveSession {
     owner: String,
     tag: Option<String>,
-    env: Environment,
+    pub(super) env: Environment,
     /// Locked while an action is executed.
     history: tokio::sync::Mutex<History>,
     /// A snapshot of the move history, readable while a running action holds the `history` lock.
     summary: Mutex<DecisionSummary>,
-    /// The number of open pages that show the session.
-    watchers: watch::Sender<usize>,
+    activity: Mutex<Activity>,
+    /// The ids of the earlier log segments.
+    full_segments: Mutex<Vec<RunId>>,
     /// Cancelled when the session is closed. The running action is aborted, and new ones are refused.
-    ending: CancellationToken,
+    pub(super) ending: CancellationToken,
     /// Writes the current log segment to disk.
     journal: Mutex<Option<Journal>>,
-    shared: Weak<Shared>,
-    limits: Limits,
+    pub(super) shared: Weak<Shared>,
 }
 
 /// The learner's moves in this session, kept for undo and replay.
@@ -101,11 +101,11 @@ impl LiveSession {
             env,
             history: tokio::sync::Mutex::new(history),
             summary,
-            watchers: watch::Sender::new(0),
+            activity: Mutex::new(Activity::now()),
+            full_segments: Mutex::default(),
             ending: CancellationToken::new(),
             journal: Mutex::default(),
             shared: Arc::downgrade(shared),
-            limits: shared.limits,
         };
         live.start_journal(shared);
         Ok(Arc::new(live))
@@ -138,7 +138,16 @@ impl LiveSession {
 
     /// Executes an action when all earlier actions have ended. Returns the number of its step.
     pub async fn act(&self, action: Action) -> Result<u32, ActError> {
+        self.note_activity();
         self.act_in_script(action, None).await
+    }
+
+    /// Pauses an idle lab: replicas finish their attempts, and their timers fire no more slots.
+    pub(super) async fn stop_timers(&self) {
+        let change = SetupChange { cron: Some(false), ..SetupChange::default() };
+        if let Err(error) = self.act_in_script(Action::Set(change), None).await {
+            tracing::debug!(%error, "not all replicas of an idle lab confirmed that their timers stopped");
+        }
     }
 
     /// Replays the moves of a shared URL. Each move waits until the replicas have handled the previous one, so that
@@ -194,6 +203,7 @@ impl LiveSession {
 
     /// Undoes the latest move and returns a summary of the remaining moves.
     pub async fn undo(&self) -> Result<DecisionSummary, ActError> {
+        self.note_activity();
         let mut history = self.history.lock().await;
         let history = &mut *history;
         if self.is_over() {
@@ -235,8 +245,21 @@ impl LiveSession {
 
     /// Keeps the session open until the returned guard is dropped.
     pub fn watch(self: &Arc<Self>) -> WatchGuard {
-        self.watchers.send_modify(|n| *n += 1);
+        self.activity().pages += 1;
         WatchGuard(self.clone())
+    }
+
+    /// Records that the owner uses the session.
+    pub(super) fn note_activity(&self) {
+        self.activity().acted_at = Instant::now();
+    }
+
+    pub(super) fn activity(&self) -> MutexGuard<'_, Activity> {
+        self.activity.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(super) fn continues(&self, id: &str) -> bool {
+        self.full_segments.lock().unwrap_or_else(PoisonError::into_inner).iter().any(|full| full == id)
     }
 
     /// Has the session ended, or is it about to end?
@@ -249,15 +272,24 @@ impl LiveSession {
         self.end(EndReason::Closed).await;
     }
 
-    async fn end(&self, why: EndReason) {
+    /// Like [`LiveSession::close`], but the owner's next lab starts with this lab's set-up.
+    pub async fn suspend(&self) {
+        if let Some(shared) = self.shared.upgrade().filter(|_| self.tag.is_none()) {
+            let setup = self.setup();
+            let previous = (self.id(), Setup { cron: setup.gated == Gated::No, ..setup });
+            shared.suspended().insert(self.owner.clone(), previous);
+        }
+        self.close().await;
+    }
+
+    pub(super) async fn end(&self, why: EndReason) {
         self.ending.cancel();
         // Wait for the cancelled action to release the `history` mutex.
         let _guard = self.history.lock().await;
         if self.log().is_ended() {
             return;
         }
-        // Wakes `supervise`, which then returns.
-        self.watchers.send_modify(|_| ());
+
         self.env.end(why).await;
         let Some(shared) = self.shared.upgrade() else { return };
         let journal = self.journal().take();
@@ -265,10 +297,11 @@ impl LiveSession {
         shared.open().retain(|live| !std::ptr::eq(&**live, self));
     }
 
-    async fn new_segment(&self) {
+    pub(super) async fn new_segment(&self) {
         let _guard = self.history.lock().await;
         let Some(shared) = self.shared.upgrade().filter(|_| !self.is_over()) else { return };
-        let old = self.log();
+        let (old, id) = (self.log(), self.id());
+        self.full_segments.lock().unwrap_or_else(PoisonError::into_inner).push(id);
         self.env.new_segment();
         let journal = self.journal().take();
         self.start_journal(&shared);
@@ -293,34 +326,8 @@ pub struct WatchGuard(Arc<LiveSession>);
 
 impl Drop for WatchGuard {
     fn drop(&mut self) {
-        self.0.watchers.send_modify(|n| *n -= 1);
-    }
-}
-
-/// The session's background task. Closes the session after the idle timeout or if the warden dies, and starts a new log
-/// segment when the current one is full.
-pub(super) async fn supervise(live: Arc<LiveSession>) {
-    let mut watchers = live.watchers.subscribe();
-    while !live.is_over() {
-        let Some(shared) = live.shared.upgrade() else { return };
-        let mut grown = live.log().changed();
-        let segment = live.limits.segment;
-        let unwatched = *watchers.borrow_and_update() == 0;
-        tokio::select! {
-            // A page was opened or closed, or the session has ended.
-            changed = watchers.changed() => if changed.is_err() { return },
-            () = sleep(live.limits.unwatched), if unwatched => {
-                live.end(EndReason::Closed).await;
-                if live.tag().is_none() {
-                    shared.suspended().insert(live.owner().to_owned(), live.id());
-                }
-            }
-            full = async { grown.wait_for(|newest| *newest >= segment).await.is_ok() } => {
-                if full {
-                    live.new_segment().await;
-                }
-            }
-            () = shared.lab.warden_died() => live.end(EndReason::LabFailed).await,
-        }
+        let mut activity = self.0.activity();
+        activity.pages -= 1;
+        activity.watched_at = Instant::now();
     }
 }

@@ -66,12 +66,19 @@ fn timers<'a>(events: &[&'a Event]) -> BTreeMap<&'a Slot, BTreeSet<String>> {
         _ => None,
     };
     let missed: BTreeSet<&AttemptId> = events.iter().filter_map(|event| is_missed(&event.kind)).collect();
+    let mut fired = BTreeSet::new();
     let mut timers: BTreeMap<&Slot, BTreeSet<String>> = BTreeMap::new();
     for event in events {
         if let Kind::SlotDue { slot, attempt, by_timer: true, .. } = &event.kind
             && !missed.contains(attempt)
         {
             timers.entry(slot).or_default().insert(attempt.replica.clone());
+        }
+        // In a scenario, `again` repeats the latest slot. So omit the newer slots that timers fired in between.
+        if let Kind::SlotFired { slot, .. } = &event.kind
+            && (!fired.insert(slot) || timers.contains_key(slot))
+        {
+            timers.retain(|other, _| other.schedule != slot.schedule || other.fire_ms <= slot.fire_ms);
         }
     }
     timers
@@ -242,5 +249,32 @@ impl Writer<'_> {
         }
         self.settles = until.is_none();
         self.joins = until.is_some() && !to_a_command;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use locks::event::Source;
+
+    use super::*;
+
+    #[test]
+    fn timer_slots_between_a_slot_and_its_repetition_are_omitted() {
+        let slot = |fire_ms| Slot { schedule: "settle".to_owned(), fire_ms };
+        let due = |fire_ms| Kind::SlotDue {
+            attempt: "A.1.1".parse().unwrap(),
+            slot: slot(fire_ms),
+            lock: String::new(),
+            by_timer: true,
+        };
+        let again = Kind::SlotFired { slot: slot(1), lock: String::new(), to: Vec::new() };
+        let events = [due(1), due(2), again, due(3)].map(|kind| Event {
+            seq: 0,
+            at_us: 0,
+            until_us: None,
+            source: Source::Runner,
+            kind,
+        });
+        assert_eq!(timers(&events.each_ref()).keys().map(|slot| slot.fire_ms).collect::<Vec<_>>(), [1, 3]);
     }
 }

@@ -1,0 +1,53 @@
+//! "Save as a regression test": checks one test at a time on real stores, within a time limit.
+
+use std::time::Duration;
+
+use app::data::TestFile;
+use axum::extract::{Path, Query, State};
+use axum::routing::post;
+use axum::{Json, Router};
+use serde::Deserialize;
+use tokio::sync::Semaphore;
+use tokio::time::timeout;
+
+use super::App;
+use super::problem::ApiError;
+use super::runs::named_events;
+use crate::run::script::regression::{self, RegressionError};
+
+/// The time limit for waiting until other tests are done, and also for checking this one.
+const LIMIT: Duration = Duration::from_secs(60);
+
+static CHECKING: Semaphore = Semaphore::const_new(1);
+
+pub fn router() -> Router<App> {
+    Router::new().route("/api/runs/{id}/regression-test", post(write))
+}
+
+#[derive(Deserialize)]
+struct Params {
+    schedule: String,
+}
+
+async fn write(
+    State(app): State<App>,
+    Path(id): Path<String>,
+    Query(params): Query<Params>,
+) -> Result<Json<TestFile>, ApiError> {
+    let events = named_events(&app, &id).await?;
+    let busy = |_| ApiError::Full("The lab is checking other tests. Try again in a minute.".to_owned());
+    let permit = timeout(LIMIT, CHECKING.acquire()).await.map_err(busy)?;
+    // The run has its own task, so that it still cleans up after a timeout or a disconnect has cancelled it.
+    let cancel = app.shutdown.child_token();
+    let _cancel_on_drop = cancel.clone().drop_guard();
+    let writing = tokio::spawn(async move {
+        let _permit = permit;
+        regression::write(&app.lab, &events, &params.schedule, &cancel).await
+    });
+    let written = match timeout(LIMIT, writing).await {
+        Ok(written) => written.map_err(ApiError::lab)?,
+        Err(_) => Err(RegressionError::NotRepeated(format!("the test takes more than {} s", LIMIT.as_secs()))),
+    };
+    let test = written.map_err(|error| ApiError::Conflict(error.to_string()))?;
+    Ok(Json(TestFile { name: format!("{}.toml", test.name), text: test.toml }))
+}

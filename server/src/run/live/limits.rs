@@ -1,0 +1,61 @@
+//! How many live sessions a server runs, and for how long.
+
+use std::time::Duration;
+
+const LABS_PER_CORE: usize = 4;
+/// The memory that is planned for one lab and one lesson scene, in bytes.
+const BYTES_PER_LAB: u64 = 512 << 20;
+
+#[derive(Clone, Copy, Debug)]
+pub struct Limits {
+    /// The maximum number of labs. The same number of lesson scenes may run beside them.
+    pub sessions: usize,
+    /// A session is idle if no page has shown it for this long. An idle lab pauses, and a lesson scene closes.
+    pub unwatched: Duration,
+    /// A lab is also idle if its owner has done nothing for this long.
+    pub inactive: Duration,
+    /// A lab closes if no page has shown it for this long, even if nobody waits for its place.
+    pub abandoned: Duration,
+    /// The maximum number of events in one log segment.
+    pub segment: u64,
+}
+
+impl Default for Limits {
+    fn default() -> Self {
+        let cores = std::thread::available_parallelism().map_or(1, usize::from);
+        Limits {
+            sessions: labs_for(cores, memory_bytes()),
+            unwatched: Duration::from_secs(60),
+            inactive: Duration::from_secs(10 * 60),
+            abandoned: Duration::from_secs(15 * 60),
+            segment: 50_000,
+        }
+    }
+}
+
+fn labs_for(cores: usize, memory_bytes: Option<u64>) -> usize {
+    let by_memory = memory_bytes.map_or(usize::MAX, |bytes| (bytes / BYTES_PER_LAB) as usize);
+    (cores * LABS_PER_CORE).min(by_memory).max(1)
+}
+
+/// The machine's memory, or the container's limit if that is lower. `None` if neither can be read.
+fn memory_bytes() -> Option<u64> {
+    let first_number =
+        |path| std::fs::read_to_string(path).ok()?.split_whitespace().find_map(|word| word.parse::<u64>().ok());
+    let machine = first_number("/proc/meminfo").map(|total_kb| total_kb * 1024);
+    let container = ["/sys/fs/cgroup/memory.max", "/sys/fs/cgroup/memory/memory.limit_in_bytes"].map(first_number);
+    container.into_iter().flatten().chain(machine).min()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::labs_for;
+
+    #[test]
+    fn the_scarcer_resource_limits_the_labs() {
+        assert_eq!(labs_for(2, Some(64 << 30)), 8);
+        assert_eq!(labs_for(16, Some(2 << 30)), 4);
+        assert_eq!(labs_for(1, Some(1 << 20)), 1);
+        assert_eq!(labs_for(1, None), 4);
+    }
+}

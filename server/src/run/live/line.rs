@@ -1,0 +1,80 @@
+//! The line of learners who wait for a lab: first come, first served. Waiting pages ask for their position regularly.
+
+use std::collections::BTreeSet;
+use std::time::{Duration, Instant};
+
+/// Others may pass a learner who has not asked for this long, because the page is probably closed.
+const ABSENT_AFTER: Duration = Duration::from_secs(15);
+/// An absent learner keeps the position for this long. Browsers slow down the timers of hidden tabs.
+const FORGOTTEN_AFTER: Duration = Duration::from_secs(300);
+
+#[derive(Default)]
+pub(super) struct Line {
+    /// Each waiting learner with the time of the last request, in order of arrival.
+    waiting: Vec<(String, Instant)>,
+    /// One entry for each request that is starting a lab.
+    starting: Vec<String>,
+}
+
+impl Line {
+    /// Adds the learner to the line if needed, and returns the position. 0 means that the learner may open a lab.
+    /// `owners` are the learners who have one of the `labs`.
+    pub fn position(&mut self, learner: &str, labs: usize, owners: &[String], now: Instant) -> usize {
+        if owners.iter().chain(&self.starting).any(|other| other == learner) {
+            return 0;
+        }
+        self.waiting.retain(|(_, asked)| now - *asked < FORGOTTEN_AFTER);
+        match self.waiting.iter_mut().find(|(other, _)| other == learner) {
+            Some((_, asked)) => *asked = now,
+            None => self.waiting.push((learner.to_owned(), now)),
+        }
+        let ahead = self.present(now).take_while(|other| *other != learner).count();
+        (ahead + 1).saturating_sub(self.free(labs, owners))
+    }
+
+    /// Whether more learners wait than labs are free.
+    pub fn needs_a_lab(&self, labs: usize, owners: &[String], now: Instant) -> bool {
+        self.present(now).count() > self.free(labs, owners)
+    }
+
+    /// Takes the learner out of the line, and keeps a lab free until [`Line::release`].
+    pub fn reserve(&mut self, learner: &str) {
+        self.waiting.retain(|(other, _)| other != learner);
+        self.starting.push(learner.to_owned());
+    }
+
+    pub fn release(&mut self, learner: &str) {
+        if let Some(index) = self.starting.iter().position(|other| other == learner) {
+            self.starting.swap_remove(index);
+        }
+    }
+
+    fn free(&self, labs: usize, owners: &[String]) -> usize {
+        labs.saturating_sub(owners.iter().chain(&self.starting).collect::<BTreeSet<_>>().len())
+    }
+
+    fn present(&self, now: Instant) -> impl Iterator<Item = &str> {
+        self.waiting.iter().filter(move |(_, asked)| now - *asked < ABSENT_AFTER).map(|(learner, _)| learner.as_str())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_free_lab_goes_to_the_first_learner_who_is_still_there() {
+        let (mut line, start) = (Line::default(), Instant::now());
+        let owners = ["owner".to_owned()];
+        assert_eq!(["ann", "bob", "ann", "owner"].map(|name| line.position(name, 1, &owners, start)), [1, 2, 1, 0]);
+        assert_eq!(["new", "bob"].map(|name| line.position(name, 1, &[], start)), [2, 1], "the lab is kept for ann");
+
+        let later = start + ABSENT_AFTER;
+        assert!(line.needs_a_lab(1, &owners, start) && !line.needs_a_lab(1, &owners, later));
+        assert_eq!(line.position("bob", 1, &[], later), 0);
+        line.reserve("bob");
+        assert_eq!(["ann", "new"].map(|name| line.position(name, 1, &[], later)), [1, 2], "ann has kept her position");
+        line.release("bob");
+        assert_eq!(line.position("ann", 1, &[], later), 0);
+    }
+}

@@ -1,0 +1,59 @@
+//! The background task of a live session. It pauses and closes idle sessions, and starts a new log segment when the
+//! current one is full.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use locks::event::EndReason;
+use tokio::time::{Instant, sleep};
+
+use super::{LiveSession, Shared};
+
+const IDLE_CHECK_INTERVAL: Duration = Duration::from_millis(500);
+
+#[derive(Clone, Copy)]
+pub(super) struct Activity {
+    /// The number of open pages that show the session.
+    pub pages: usize,
+    /// When a page was last closed.
+    pub watched_at: Instant,
+    /// When the owner last did something.
+    pub acted_at: Instant,
+}
+
+impl Activity {
+    pub fn now() -> Activity {
+        Activity { pages: 0, watched_at: Instant::now(), acted_at: Instant::now() }
+    }
+}
+
+pub(super) async fn supervise(live: Arc<LiveSession>) {
+    while !live.is_over() {
+        let Some(shared) = live.shared.upgrade() else { return };
+        let mut grown = live.log().changed();
+        tokio::select! {
+            () = live.ending.cancelled() => {}
+            () = sleep(IDLE_CHECK_INTERVAL) => pause_or_close_if_idle(&live, &shared).await,
+            true = async { grown.wait_for(|newest| *newest >= shared.limits.segment).await.is_ok() } => {
+                live.new_segment().await;
+            }
+            () = shared.lab.warden_died() => live.end(EndReason::LabFailed).await,
+        }
+    }
+}
+
+async fn pause_or_close_if_idle(live: &LiveSession, shared: &Shared) {
+    let Activity { pages, watched_at, acted_at } = *live.activity();
+    let (limits, is_lab) = (shared.limits, live.tag().is_none());
+    let unwatched = if pages == 0 { watched_at.max(acted_at).elapsed() } else { Duration::ZERO };
+    let is_idle = unwatched >= limits.unwatched || (is_lab && acted_at.elapsed() >= limits.inactive);
+    if !is_idle {
+        return;
+    }
+    let is_needed = shared.line().needs_a_lab(limits.sessions, &shared.lab_owners(), Instant::now().into_std());
+    if !is_lab || is_needed || unwatched >= limits.abandoned {
+        live.suspend().await;
+    } else if live.setup().cron {
+        live.stop_timers().await;
+    }
+}

@@ -1,0 +1,150 @@
+//! Writes an incident as the steps of a gated scenario. Gates force the order that the original run had by chance, and
+//! the only time that is waited for is the end of a lease.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use locks::action::{Action, Advance, EventPattern, Fire, Timeouts, Wait};
+use locks::ids::Gate;
+use locks::machine::LockState;
+use locks::scenario::LIMIT_MS;
+use locks::setup::{Gated, Handler, Setup};
+use locks::strategy;
+
+use super::incident::{Attempt, Incident, Times};
+
+/// A store timeout that a busy machine does not reach by accident.
+const GENEROUS_TIMEOUT_MS: u64 = 2000;
+/// Longer leases are skipped with `elapse` instead of being waited for.
+const MAX_AWAITED_LEASE_MS: u64 = 5000;
+
+pub(super) fn setup(incident: &Incident) -> Setup {
+    let Incident { attempts, moves, .. } = incident;
+    let names = attempts.iter().map(|attempt| &attempt.id.replica).chain(moves.iter().flat_map(|one| one.replicas()));
+    let replicas = names.cloned().collect::<BTreeSet<_>>().into_iter().collect();
+    let (gated, every_s) = (Gated::Yes(Vec::new()), Setup::default().every_s);
+    let mut setup = Setup { replicas, gated, cron: false, every_s, ..incident.setup.clone() };
+    setup.replica.retain(|name, _| setup.replicas.contains(name));
+    let causes_timeouts = |action: &Action| {
+        !matches!(action, Action::Pause(_) | Action::Kill(_)) && action.describe().timeouts != Timeouts::None
+    };
+    if !moves.iter().any(|one| causes_timeouts(&one.action)) {
+        setup.store_timeout_ms = setup.store_timeout_ms.max(GENEROUS_TIMEOUT_MS);
+        setup.node_timeout_ms = setup.node_timeout_ms.max(GENEROUS_TIMEOUT_MS);
+    }
+    // There is no gate inside the work. Make interrupted work longer, so that the fault always comes before its end.
+    for name in setup.replicas.clone() {
+        let mut entered =
+            attempts.iter().filter(|attempt| attempt.id.replica == name && attempt.times.entered.is_some()).peekable();
+        let own = setup.of_replica(&name);
+        if own.handler == Handler::Cooperative
+            && entered.peek().is_some()
+            && entered.all(|attempt| attempt.times.effect_sent.is_none())
+        {
+            setup.replica.entry(name).or_default().work_ms = Some(own.work_ms.max(LIMIT_MS));
+        }
+    }
+    setup
+}
+
+pub(super) fn steps(incident: &Incident) -> Vec<Action> {
+    let mut timeline: Vec<(u64, Action)> = incident.moves.iter().map(|one| (one.at, one.action.clone())).collect();
+    let mut fired = BTreeSet::new();
+    for attempt in &incident.attempts {
+        let (schedule, to) = (attempt.slot.schedule.clone(), Some(vec![attempt.id.replica.clone()]));
+        timeline.push((attempt.times.due, Action::Fire(Fire { schedule, to, again: !fired.insert(&attempt.slot) })));
+        timeline.extend(advances(incident, attempt));
+    }
+    let end = timeline.iter().map(|(at, _)| *at).fold(0, u64::max);
+    timeline
+        .extend(incident.attempts.iter().filter_map(|attempt| expiry(incident, attempt)).filter(|(at, _)| *at < end));
+    timeline.sort_by_key(|(at, _)| *at);
+    let mut steps = Vec::new();
+    timeline.into_iter().for_each(|(_, action)| push_merged(&mut steps, action));
+    steps
+}
+
+/// The steps that move one attempt forward, each with the time at which the original attempt got that far.
+fn advances(incident: &Incident, attempt: &Attempt) -> Vec<(u64, Action)> {
+    let (name, times) = (&attempt.id.replica, attempt.times);
+    let own = incident.setup.of_replica(name);
+    let limit_ms = LIMIT_MS.saturating_add(own.work_ms.saturating_add(own.acquire_timeout_ms) / 1000 * 1000);
+    let advance = |until| Action::Advance(Advance { replica: vec![name.clone()], until, limit_ms });
+    let wait_for = |kind: &str, time: fn(&Times) -> Option<u64>| {
+        let own = incident.attempts.iter().filter(|other| other.id.replica == *name);
+        let count = own.filter_map(|other| time(&other.times)).filter(|at| Some(*at) <= time(&times)).count() as u64;
+        let event = EventPattern { kind: kind.to_owned(), replica: Some(name.clone()), fields: BTreeMap::new() };
+        Action::Wait(Wait::Event { event, count, limit_ms })
+    };
+    let has_move = |from: u64, to: Option<u64>| {
+        incident.moves.iter().any(|one| one.affects(attempt) && (from..to.unwrap_or(u64::MAX)).contains(&one.at))
+    };
+    let got_lock = times.granted.or(times.entered);
+    let lost_at = times.finished.filter(|_| got_lock.is_none());
+    let winner_at = lost_at.map_or(0, |at| after_the_winner(incident, at));
+    let asked = times.asked.filter(|at| has_move(*at, got_lock.or(times.finished))).map(|at| at.max(winner_at));
+    // The sink can log an effect just after the replica has read the answer and left.
+    let settled = times
+        .effect_settled
+        .map(|at| times.left.filter(|left| !has_move(*left, Some(at))).map_or(at, |left| at.min(left)));
+    let mut steps = vec![(asked, advance(None)), (got_lock, advance(Some(Gate::Enter)))];
+    if times.effect_sent.is_some() {
+        steps.extend([
+            (times.entered, advance(Some(Gate::Effect))),
+            (times.effect_sent, advance(None)),
+            (settled, wait_for("effect_settled", |times| times.effect_settled)),
+        ]);
+    } else {
+        steps.extend([(times.entered, advance(None)), (times.entered, wait_for("entered", |times| times.entered))]);
+    }
+    let done = match got_lock {
+        // The next holder can get the lock before this attempt has read the reply to its release.
+        Some(_) => times.finished.map(|at| times.left.filter(|left| !has_move(*left, Some(at))).unwrap_or(at)),
+        None => lost_at.map(|at| at.max(winner_at)),
+    };
+    steps.push((done, advance(Some(Gate::Done))));
+    steps.into_iter().filter_map(|(at, action)| Some((at?, action))).collect()
+}
+
+/// The earliest time at which the loser of a race may move. In the log, the loser can finish before the winner has read
+/// its grant, but in the scenario the winner must go first.
+fn after_the_winner(incident: &Incident, finished: u64) -> u64 {
+    let rivals = incident.attempts.iter().filter(|other| other.times.asked.is_some_and(|at| at < finished));
+    rivals.filter_map(|other| other.times.granted).map(|at| at + 1).fold(0, u64::max)
+}
+
+/// The step that lets an attempt's lease expire. `None` if the attempt released the lock in time.
+fn expiry(incident: &Incident, attempt: &Attempt) -> Option<(u64, Action)> {
+    let at = attempt.times.trusted_until?;
+    let is_running = attempt.times.finished.is_none_or(|finished| finished > at);
+    if !is_running && !incident.moves.iter().any(|one| one.disturbs(attempt)) {
+        return None;
+    }
+    let own = incident.setup.of_replica(&attempt.id.replica);
+    let limit_ms = LIMIT_MS + at.saturating_sub(attempt.times.granted?).div_ceil(1_000_000) * 1000;
+    let wait = match strategy::info(&own.strategy.strategy)?.has_lease {
+        true if own.lease_ms > MAX_AWAITED_LEASE_MS => return Some((at, Action::Elapse { ms: own.lease_ms })),
+        true if is_running => Wait::Lease { replica: attempt.id.replica.clone(), limit_ms },
+        true => Wait::Lock { states: vec![LockState::Free, LockState::Expired], limit_ms },
+        false => Wait::Lock { states: vec![LockState::Free], limit_ms },
+    };
+    Some((at, Action::Wait(wait)))
+}
+
+/// Appends a step, and removes the steps right before it that it includes.
+fn push_merged(steps: &mut Vec<Action>, action: Action) {
+    match (&action, steps.last_mut()) {
+        (Action::Fire(Fire { to: Some(more), again: true, .. }), Some(Action::Fire(Fire { to: Some(to), .. }))) => {
+            return to.extend_from_slice(more);
+        }
+        (Action::Advance(Advance { replica, until: Some(_), .. }), _) => {
+            let is_included = |step: &mut Action| match step {
+                Action::Advance(earlier) => earlier.replica == *replica && earlier.until != Some(Gate::Done),
+                Action::Wait(Wait::Event { event, .. }) => event.replica.as_ref() == replica.first(),
+                _ => false,
+            };
+            while steps.pop_if(is_included).is_some() {}
+        }
+        _ => {}
+    }
+    steps.push(action);
+}

@@ -1,0 +1,278 @@
+//! Finds the main incident in a log: the few attempts and moves that a regression test must repeat. All times are in
+//! microseconds on the log's clock.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use locks::action::Action;
+use locks::event::{EffectAnswer, Event, Kind};
+use locks::ids::{AttemptId, Slot};
+use locks::judge::{Finding, Verdict};
+use locks::machine::Outcome;
+use locks::setup::{Gated, Setup};
+
+use super::steps_without_effect;
+use crate::run::export::judged;
+
+pub(super) struct Incident {
+    /// The set-up when the first attempt began.
+    pub setup: Setup,
+    /// In order of their start.
+    pub attempts: Vec<Attempt>,
+    pub moves: Vec<Move>,
+    /// For each kind in [`findings`], whether the incident has such a finding between its attempts.
+    pub violations: [bool; 3],
+}
+
+#[derive(Clone)]
+pub(super) struct Attempt {
+    pub id: AttemptId,
+    pub slot: Slot,
+    pub times: Times,
+    pub effect: Option<EffectAnswer>,
+    outcome: Option<Outcome>,
+    /// The numbers of the attempt's events.
+    events: BTreeSet<u64>,
+}
+
+#[derive(Clone, Copy, Default)]
+pub(super) struct Times {
+    pub due: u64,
+    pub asked: Option<u64>,
+    pub granted: Option<u64>,
+    pub trusted_until: Option<u64>,
+    pub entered: Option<u64>,
+    pub effect_sent: Option<u64>,
+    pub effect_settled: Option<u64>,
+    pub left: Option<u64>,
+    pub finished: Option<u64>,
+    pub last: u64,
+}
+
+/// An action that causes a fault, ends one, or changes the set-up.
+pub(super) struct Move {
+    pub at: u64,
+    pub action: Action,
+    /// When the fault that the action caused was over.
+    until: u64,
+}
+
+impl Move {
+    /// The replicas that the action names. Empty if it affects all replicas.
+    pub fn replicas(&self) -> &[String] {
+        match &self.action {
+            Action::Resume(names)
+            | Action::Start(names)
+            | Action::Remove(names)
+            | Action::Clock { replica: names, .. } => names,
+            action => action.links().map_or(action.strikes(), |links| &links.replica),
+        }
+    }
+
+    pub fn affects(&self, attempt: &Attempt) -> bool {
+        self.replicas().is_empty() || self.replicas().contains(&attempt.id.replica)
+    }
+
+    /// Whether the action or its fault affects the attempt while the attempt runs.
+    pub fn disturbs(&self, attempt: &Attempt) -> bool {
+        let is_during = self.until >= attempt.times.due && attempt.times.finished.is_none_or(|end| self.at <= end);
+        is_during && self.affects(attempt) && !matches!(self.action, Action::Set(_))
+    }
+}
+
+impl Attempt {
+    fn is_in(&self, finding: &Finding) -> bool {
+        finding.certain && finding.events.iter().any(|seq| self.events.contains(seq))
+    }
+}
+
+pub(super) fn findings(verdict: &Verdict) -> [&[Finding]; 3] {
+    [&verdict.overlaps, &verdict.stale_effects, &verdict.foreign_releases]
+}
+
+/// Returns `None` if no slot of the schedule has run since the last reset, or the last change of strategy or guard.
+pub(super) fn find(events: &[Arc<Event>], schedule: &str) -> Option<Incident> {
+    let (verdict, mut moves) = (judged(events), moves(events));
+    let mut all = current_attempts(events, &moves)?;
+    all.retain(|attempt| attempt.slot.schedule == schedule);
+    let main = main_attempt(&all, &moves, &verdict)?;
+    let attempts = involved(main, &all);
+    let start = attempts.first()?.times.due;
+    // An attempt that never finished ends with the move that stopped it.
+    let stopped_at = |attempt: &Attempt| moves.iter().find(|one| one.at >= attempt.times.last && one.disturbs(attempt));
+    let end = attempts.iter().map(|attempt| stopped_at(attempt).map_or(attempt.times.last, |one| one.at)).max()?;
+    moves.retain(|one| one.until >= start && one.at <= end && attempts.iter().any(|attempt| one.affects(attempt)));
+    let is_within = |finding: &Finding| attempts.iter().filter(|attempt| attempt.is_in(finding)).count() > 1;
+    let violations = findings(&verdict).map(|found| found.iter().any(is_within));
+    Some(Incident { setup: setup_at(events, start)?, attempts, moves, violations })
+}
+
+/// The attempts under the current strategy and guard, without the slots that are simply still running.
+fn current_attempts(events: &[Arc<Event>], moves: &[Move]) -> Option<Vec<Attempt>> {
+    let start = events.iter().rposition(|event| match &event.kind {
+        Kind::Set { change, .. } => change.strategy.is_some() || change.guard.is_some(),
+        kind => matches!(kind, Kind::Began { .. } | Kind::StepBegan { action: Action::Reset, .. }),
+    })?;
+    let mut all = attempts(&events[start..]);
+    if setup_at(events, u64::MAX)?.gated == Gated::No {
+        let is_running = |attempt: &&Attempt| {
+            attempt.outcome.is_none() && !moves.iter().any(|one| one.at >= attempt.times.due && one.disturbs(attempt))
+        };
+        let running: BTreeSet<Slot> = all.iter().filter(is_running).map(|attempt| attempt.slot.clone()).collect();
+        all.retain(|attempt| !running.contains(&attempt.slot));
+    }
+    Some(all)
+}
+
+/// Prefers a slot with several effects, then any other violation, then a fault. Picks the latest among equals.
+fn main_attempt<'a>(all: &'a [Attempt], moves: &[Move], verdict: &Verdict) -> Option<&'a Attempt> {
+    let certain = findings(verdict).into_iter().flatten().filter(|finding| finding.certain);
+    let proofs: BTreeSet<u64> = certain.flat_map(|finding| finding.events.iter().copied()).collect();
+    let mut effects = BTreeMap::<&Slot, usize>::new();
+    all.iter()
+        .filter(|attempt| attempt.effect.is_some())
+        .for_each(|attempt| *effects.entry(&attempt.slot).or_default() += 1);
+    all.iter().max_by_key(|attempt| {
+        let has_lock = attempt.times.granted.or(attempt.times.entered).is_some();
+        let is_repeated = attempt.effect.is_some() && effects[&attempt.slot] > 1;
+        let is_harmful = is_repeated || !attempt.events.is_disjoint(&proofs);
+        let is_disturbed = moves.iter().any(|one| one.disturbs(attempt));
+        let has_failed = has_lock && attempt.outcome != Some(Outcome::Executed);
+        (is_repeated, is_harmful, is_disturbed, has_failed, has_lock, attempt.times.last)
+    })
+}
+
+/// The attempts that explain what happened to `main`, including itself.
+fn involved(main: &Attempt, all: &[Attempt]) -> Vec<Attempt> {
+    let mut attempts: Vec<Attempt> = all.iter().filter(|attempt| attempt.slot == main.slot).cloned().collect();
+    let got_lock = |attempt: &Attempt| attempt.times.granted.or(attempt.times.entered);
+    let holders = attempts.iter().filter_map(got_lock).count();
+    let is_concurrent = |other: &Attempt| {
+        other.id != main.id
+            && got_lock(other).is_some_and(|at| {
+                main.times.finished.is_none_or(|_| at < main.times.last) && other.times.last > main.times.due
+            })
+    };
+    // The holder of another slot matters only if this slot has no second holder.
+    let rival = all.iter().find(|other| is_concurrent(other));
+    let rival = rival.filter(|_| holders < 2);
+    // Replicas that were kept out matter only if the lock did its job.
+    if holders > 1 || rival.is_some() {
+        attempts.retain(|attempt| attempt.id == main.id || got_lock(attempt).is_some());
+    }
+    // A scenario cannot fire an older slot again after a newer one.
+
+    if let Some(rival) = rival {
+        attempts.retain(|attempt| rival.times.due < main.times.due || attempt.times.due < rival.times.due);
+        attempts.push(rival.clone());
+    }
+    attempts.sort_by_key(|attempt| attempt.times.due);
+    attempts
+}
+
+/// All attempts that asked for the lock or entered, in order of their start.
+pub(super) fn attempts(events: &[Arc<Event>]) -> Vec<Attempt> {
+    let mut attempts = BTreeMap::new();
+    for event in events {
+        if let Kind::SlotDue { attempt: id, slot, .. } = &event.kind {
+            let times = Times { due: event.at_us, ..Times::default() };
+            attempts.insert(
+                id,
+                Attempt {
+                    id: id.clone(),
+                    slot: slot.clone(),
+                    times,
+                    effect: None,
+                    outcome: None,
+                    events: BTreeSet::new(),
+                },
+            );
+        }
+    }
+    // A second pass, because the sink's events can arrive before the replica's.
+    for event in events {
+        let Some(attempt) = attempt_of(&event.kind).and_then(|id| attempts.get_mut(id)) else { continue };
+        attempt.events.insert(event.seq);
+        let (times, at) = (&mut attempt.times, Some(event.at_us));
+        match &event.kind {
+            Kind::Sent { .. } => times.asked = times.asked.or(at),
+            Kind::Granted { trusted_until_us, .. } => (times.granted, times.trusted_until) = (at, *trusted_until_us),
+            Kind::Extended { trusted_until_us, .. } => times.trusted_until = Some(*trusted_until_us),
+            Kind::Entered { .. } => times.entered = at,
+            Kind::EffectSent { .. } => times.effect_sent = at,
+            Kind::EffectSettled { answer, .. } => (times.effect_settled, attempt.effect) = (at, Some(answer.clone())),
+            Kind::Left { .. } => times.left = at,
+            Kind::Finished { outcome, .. } => (times.finished, attempt.outcome) = (at, Some(*outcome)),
+            _ => continue,
+        }
+        times.last = times.last.max(event.at_us);
+    }
+    let mut attempts: Vec<Attempt> =
+        attempts.into_values().filter(|attempt| attempt.times.asked.or(attempt.times.entered).is_some()).collect();
+    attempts.sort_by_key(|attempt| attempt.times.due);
+    attempts
+}
+
+fn attempt_of(kind: &Kind) -> Option<&AttemptId> {
+    match kind {
+        Kind::Sent { attempt, .. } | Kind::Answered { attempt, .. } => attempt.as_ref(),
+        Kind::Granted { attempt, .. }
+        | Kind::Extended { attempt, .. }
+        | Kind::Entered { attempt, .. }
+        | Kind::EffectSent { attempt, .. }
+        | Kind::EffectSettled { attempt, .. }
+        | Kind::Left { attempt, .. }
+        | Kind::Finished { attempt, .. } => Some(attempt),
+        _ => None,
+    }
+}
+
+fn moves(events: &[Arc<Event>]) -> Vec<Move> {
+    let refused = steps_without_effect(events);
+    let (mut moves, mut current, mut causes) = (Vec::new(), None, BTreeMap::new());
+    for event in events {
+        match (&event.kind, current) {
+            (Kind::StepBegan { step, action }, _) if is_move(action) && !refused.contains(step) => {
+                current = Some(moves.len());
+                moves.push(Move { at: event.at_us, action: action.clone(), until: event.at_us });
+            }
+            (Kind::FaultBegan { fault, .. }, Some(index)) => {
+                causes.insert(fault, index);
+                moves[index].until = u64::MAX;
+            }
+            (Kind::FaultEnded { fault, .. }, _) => {
+                if let Some(index) = causes.remove(fault).filter(|index| !causes.values().any(|open| open == index)) {
+                    moves[index].until = event.at_us;
+                }
+            }
+            (Kind::StepEnded { .. }, Some(index)) => {
+                // A replica keeps running until the signal has taken effect.
+                if matches!(moves[index].action, Action::Pause(_) | Action::Kill(_)) {
+                    moves[index].at = event.at_us;
+                }
+                current = None;
+            }
+            _ => {}
+        }
+    }
+    moves
+}
+
+/// Statements are never repeated, because an imported log may contain any SQL or Redis command.
+fn is_move(action: &Action) -> bool {
+    match action {
+        Action::Set(change) => change.cron.is_none() && change.every_s.is_none(),
+        Action::Fire(_) | Action::Advance(_) | Action::Wait(_) | Action::Role(_) | Action::Add(_) | Action::Reset => {
+            false
+        }
+        Action::Assert(_) | Action::Sql(_) | Action::Redis { .. } | Action::Session(_) | Action::Chaos { .. } => false,
+        _ => true,
+    }
+}
+
+fn setup_at(events: &[Arc<Event>], at_us: u64) -> Option<Setup> {
+    events.iter().rev().find_map(|event| match &event.kind {
+        Kind::Began { setup, .. } | Kind::Set { setup, .. } if event.at_us <= at_us => Some((**setup).clone()),
+        _ => None,
+    })
+}

@@ -1,0 +1,127 @@
+//! Turns the main incident of a run into a regression test. The test is played once on real stores, and is returned
+//! only if it repeats the incident. Its expectations are the results of that run.
+
+use std::sync::Arc;
+
+use locks::event::{EffectAnswer, Event, Kind};
+use locks::judge::{Finding, Verdict};
+use locks::scenario::{Bound, Expect, Scenario, Step};
+use locks::setup::Setup;
+use tokio_util::sync::CancellationToken;
+
+use super::incident::{self, Attempt, Incident, findings};
+use super::{gated, of_log};
+use crate::lab::Lab;
+use crate::run::runner::{Finished, Outcome, run_cancellable};
+
+/// On a busy machine, a short lease can expire too early in one run.
+const MAX_TRIES: usize = 2;
+const MAX_NAME_CHARS: usize = 60;
+
+const HEADER: &str = "# [expect] states what happened in the lab, including any harm.\n\
+                      # To test a fix, change [setup], and write the results that you want into [expect].\n";
+
+pub struct RegressionTest {
+    /// The scenario's name, which is also a valid file name.
+    pub name: String,
+    pub toml: String,
+}
+
+#[derive(Debug, thiserror::Error)]
+pub enum RegressionError {
+    #[error("This schedule has not run with the current strategy and guard. Fire a slot, and wait until it ends.")]
+    NoIncident,
+    #[error("The lab could not repeat this incident: {0}. The tab Scenario has all moves, without expectations.")]
+    NotRepeated(String),
+}
+
+pub async fn write(
+    lab: &Lab,
+    events: &[Arc<Event>],
+    schedule: &str,
+    cancel: &CancellationToken,
+) -> Result<RegressionTest, RegressionError> {
+    let incident = incident::find(events, schedule).ok_or(RegressionError::NoIncident)?;
+    let scenario = scenario(events, &incident).map_err(RegressionError::NotRepeated)?;
+    let mut tries = 1;
+    let verdict = loop {
+        let finished = run_cancellable(lab, &scenario, None, cancel).await;
+        match check(&incident, finished) {
+            Ok(verdict) => break verdict,
+            Err(_) if tries < MAX_TRIES => tries += 1,
+            Err(why) => {
+                tracing::debug!(scenario = scenario.to_toml(), why, "a regression test did not repeat its incident");
+                return Err(RegressionError::NotRepeated(why));
+            }
+        }
+    };
+    let scenario = Scenario { expect: expectations(&verdict), ..scenario };
+    Ok(RegressionTest { toml: format!("{HEADER}{}", scenario.to_toml()), name: scenario.name })
+}
+
+/// Builds the scenario and validates it like a file, because the log may be imported.
+fn scenario(events: &[Arc<Event>], incident: &Incident) -> Result<Scenario, String> {
+    let Some(Kind::Began { title, .. }) = events.first().map(|event| &event.kind) else {
+        return Err("its log has no beginning".to_owned());
+    };
+    let setup = gated::setup(incident);
+    if setup.replicas.len() > Setup::MAX_LIVE_REPLICAS {
+        return Err(format!("it involves more than {} replicas", Setup::MAX_LIVE_REPLICAS));
+    }
+    let steps = gated::steps(incident).into_iter().map(|action| Step { span: 0..0, action }).collect();
+    let scenario = Scenario { name: file_name(title), title: title.clone(), timed: false, setup, steps, ..of_log(&[]) };
+    Scenario::parse(&scenario.to_toml())
+        .map_err(|problems| problems.into_iter().take(1).map(|problem| problem.what).collect())
+}
+
+fn file_name(title: &str) -> String {
+    let start: String = title.to_ascii_lowercase().chars().take(MAX_NAME_CHARS).collect();
+    let words: Vec<&str> = start.split(|c: char| !c.is_ascii_alphanumeric()).filter(|word| !word.is_empty()).collect();
+    if words.is_empty() { "incident".to_owned() } else { words.join("-") }
+}
+
+/// Returns the verdict if the same replicas entered with the same effects, and each kind of violation occurred again.
+fn check(incident: &Incident, finished: Finished) -> Result<Verdict, String> {
+    match finished.outcome {
+        Outcome::Held | Outcome::Failed => {}
+        Outcome::Interrupted => return Err("the test took too long".to_owned()),
+        Outcome::BadScenario(why)
+        | Outcome::Inconclusive(why)
+        | Outcome::NotApplicable(why)
+        | Outcome::LabFailed(why) => return Err(why),
+    }
+    let is_repeated = incident
+        .violations
+        .into_iter()
+        .zip(findings(&finished.verdict))
+        .all(|(is_wanted, found)| !is_wanted || found.iter().any(|finding| finding.certain))
+        && holders(&incident.attempts) == holders(&incident::attempts(&finished.events));
+    if is_repeated { Ok(finished.verdict) } else { Err("the same order of steps had a different result".to_owned()) }
+}
+
+/// For each attempt that entered: its replica, and whether its effect was accepted.
+fn holders(attempts: &[Attempt]) -> Vec<(&str, bool)> {
+    let entered = attempts.iter().filter(|attempt| attempt.times.entered.is_some());
+    let mut holders: Vec<_> =
+        entered.map(|attempt| (attempt.id.replica.as_str(), attempt.effect == Some(EffectAnswer::Accepted))).collect();
+    holders.sort_unstable();
+    holders
+}
+
+fn expectations(verdict: &Verdict) -> Expect {
+    let bound = |found: &[Finding]| {
+        Some(Bound {
+            min: found.iter().filter(|finding| finding.certain).count() as u64,
+            max: Some(found.len() as u64),
+        })
+    };
+    let [overlaps, stale_effects, foreign_releases] = findings(verdict).map(bound);
+    Expect {
+        overlaps,
+        stale_effects,
+        foreign_releases,
+        effects_per_slot: Some(Bound::exactly(verdict.most_effects().into())),
+        missed_slots: Some(Bound::exactly(verdict.missed_slots.len() as u64)),
+        ..Expect::default()
+    }
+}

@@ -1,0 +1,73 @@
+//! One visit to a busy lab: wait in the line, use the tool bar, and find the run again.
+
+use fantoccini::Locator;
+use serde_json::{Value, json};
+
+use crate::chrome::Chrome;
+use crate::common::data_dir;
+use crate::common::learner::Learner;
+use crate::common::served::{Served, serve};
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the page and a browser: scripts/test runs it"]
+async fn visitor_waits_for_a_lab_and_keeps_a_named_run() {
+    let data = data_dir();
+    let lab = Served::spawn(serve(data.path(), 0).args(["--labs", "1"]), data);
+    let chrome = Chrome::calm(1440, 900).await;
+    let first = Learner::new(&lab);
+    let first_run = first.live_run();
+    chrome.client.goto(&format!("{}/lab", lab.url)).await.unwrap();
+    shows(&chrome, "You are number 1 in the line").await;
+    first.press(&format!("/runs/{first_run}/end"), "");
+    chrome.client.wait().for_element(Locator::Css(".map .sto")).await.expect("the lab should open by itself");
+
+    let run = chrome.script("return document.querySelector('.run-id').getAttribute('href')").await;
+    let run = run.as_str().unwrap();
+    chrome.fetched(&format!("/api{run}/actions"), "POST", r#"{"set":{"cron":false,"work_ms":2000}}"#).await;
+    chrome.press("Go on").await;
+    chrome.until("the timers run", "return !document.body.innerText.includes('This run is paused')").await;
+    chrome.press("Pause the holder").await;
+    shows(&chrome, "Choose a strategy to see").await;
+    chrome.press("Fire the same slot again").await;
+    shows(&chrome, "Fired slot").await;
+    type_into(&chrome, "run-name", "Friday night\n").await;
+    shows(&chrome, "The name is saved").await;
+
+    chrome.press("Share").await;
+    let link =
+        chrome.value("the link to the event", "return document.querySelectorAll('.share-link input')[1]?.value").await;
+    assert_eq!(chrome.accessibility_problems(None).await, Vec::<String>::new());
+    chrome.client.goto(link.as_str().unwrap()).await.unwrap();
+    let is_at_event = "const at = new URLSearchParams(location.search).get('at');
+        return document.querySelector('.headt').textContent.startsWith(`#${at} `)";
+    chrome.until("the playhead is at the event", is_at_event).await;
+    chrome.press("End run").await;
+    chrome.client.wait().for_element(Locator::Css(".run-h .tally")).await.expect("the stored run should open");
+
+    let mut cell: Value = serde_json::from_str(include_str!("../../../app/src/page/start/collision.json")).unwrap();
+    cell["events"][0]["tag"] = json!("matrix/two-at-once/none/none");
+    chrome.fetched("/api/runs/import", "POST", &cell.to_string()).await;
+    chrome.client.goto(&format!("{}/runs", lab.url)).await.unwrap();
+    chrome.until("the list is hydrated", "return document.querySelector('#runs-page[data-hydrated]')").await;
+    shows(&chrome, "Matrix (1)").await;
+    for (filter, title) in [
+        ("", &json!("Friday night")),
+        ("two-at-once", &cell["events"][0]["title"]),
+        ("NIGHT fri", &json!("Friday night")),
+    ] {
+        type_into(&chrome, "filter", filter).await;
+        let visible = "[...document.querySelectorAll('.runs td:nth-child(2) a')].filter(a => a.checkVisibility())";
+        chrome.until(filter, &format!("return {visible}.map(a => a.textContent).join() === {title}")).await;
+    }
+    chrome.close().await;
+}
+
+async fn shows(chrome: &Chrome, text: &str) {
+    chrome.until(text, &format!("return document.body.innerText.includes({text:?})")).await;
+}
+
+/// Replaces the text of a field, by pressing Ctrl+A first.
+async fn type_into(chrome: &Chrome, id: &str, text: &str) {
+    let field = chrome.client.find(Locator::Id(id)).await.unwrap();
+    field.send_keys(&format!("\u{e009}a\u{e000}{text}")).await.unwrap();
+}
