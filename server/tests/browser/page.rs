@@ -32,13 +32,14 @@ impl Chrome {
         input.send_keys(&format!("\u{e009}a\u{e000}{value}\n")).await.unwrap();
     }
 
-    /// Choose an entry of a replica's menu.
+    /// Choose an entry of a replica's menu. Uses the keyboard, because in a narrow window the cards move whenever the
+    /// caption wraps, and a click can miss.
     pub async fn to_replica(&self, name: &str, entry: &str) {
         let menu = self.client.wait().for_element(Locator::Id(&format!("menu-{name}"))).await.expect(name);
-        menu.click().await.unwrap();
+        menu.send_keys("\n").await.unwrap();
         let path = format!("//*[@role='menu']//button[contains(., '{entry}')]");
         let item = self.client.wait().for_element(Locator::XPath(&path)).await.expect(entry);
-        item.click().await.unwrap();
+        item.send_keys("\n").await.unwrap();
     }
 
     /// Open a tab of the inspector.
