@@ -22,11 +22,7 @@ fn sixteen_visitors_get_a_lab_or_a_place_in_the_line() {
         visits.into_iter().map(|visit| visit.join().unwrap()).collect()
     });
     assert_eq!(pages.iter().filter(|page| page.contains("You are number")).count(), 14);
-    // Everybody asks twice, because learners who have not asked for a while are not counted.
-    let positions = || {
-        learners.iter().for_each(|learner| _ = position(learner));
-        learners.iter().map(position).collect::<Vec<_>>()
-    };
+    let positions = || learners.iter().map(position).collect::<Vec<_>>();
     let before = positions();
     assert!((1..=14).all(|place| before.contains(&place)), "{before:?}");
     let at = |place| &learners[before.iter().position(|other| *other == place).unwrap()];
@@ -37,7 +33,6 @@ fn sixteen_visitors_get_a_lab_or_a_place_in_the_line() {
     assert_eq!(positions(), before);
 
     assert_eq!(at(0).press(&format!("/runs/{}/end", at(0).live_run()), "").status, 303);
-    positions();
     assert!(at(2).press("/lab", "gated=true").body.contains("You are number 1 in"), "the lab is kept for the first");
     assert_eq!(position(at(0)), 14);
     assert!(at(1).page("/lab").contains("Pause the holder"));

@@ -3,9 +3,10 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-/// Others may pass a learner who has not asked for this long, because the page is probably closed.
-const ABSENT_AFTER: Duration = Duration::from_secs(15);
-/// An absent learner keeps the position for this long. Browsers slow down the timers of hidden tabs.
+/// Others may pass a learner who has not asked for this long, because the page is probably closed. A page that still
+/// loads is silent, too, and a hidden tab may run its timers only once a minute.
+const ABSENT_AFTER: Duration = Duration::from_secs(75);
+/// An absent learner keeps the position for this long.
 const FORGOTTEN_AFTER: Duration = Duration::from_secs(300);
 
 #[derive(Default)]
