@@ -27,6 +27,22 @@ pub(crate) fn performance_ms() -> f64 {
     window().performance().map_or(0.0, |performance| performance.now())
 }
 
+pub(crate) async fn sleep(ms: i32) {
+    let timer = js_sys::Promise::new(&mut |resolve, _| {
+        _ = window().set_timeout_with_callback_and_timeout_and_arguments_0(&resolve, ms);
+    });
+    _ = wasm_bindgen_futures::JsFuture::from(timer).await;
+}
+
+/// Scrolls just far enough to show the first element that matches a CSS selector.
+pub(crate) fn reveal(selector: &str) {
+    if let Ok(Some(element)) = document().query_selector(selector) {
+        let options = web_sys::ScrollIntoViewOptions::new();
+        options.set_block(web_sys::ScrollLogicalPosition::Nearest);
+        element.scroll_into_view_with_scroll_into_view_options(&options);
+    }
+}
+
 pub(crate) fn less_motion() -> bool {
     let query = window().match_media("(prefers-reduced-motion: reduce)");
     query.ok().flatten().is_some_and(|query| query.matches())
@@ -38,10 +54,10 @@ pub(crate) fn is_narrow() -> bool {
     query.ok().flatten().is_some_and(|query| query.matches())
 }
 
-/// Parses the event number from the page's URL, such as 88 in `?at=88`.
-pub(crate) fn event_in_address() -> Option<u64> {
+/// Reads a query parameter from the page's URL.
+pub(crate) fn query_parameter(name: &str) -> Option<String> {
     let search = window().location().search().ok()?;
-    web_sys::UrlSearchParams::new_with_str(&search).ok()?.get("at")?.parse().ok()
+    web_sys::UrlSearchParams::new_with_str(&search).ok()?.get(name)
 }
 
 /// Keep a signal equal to the width of an element.
@@ -58,7 +74,15 @@ pub(crate) fn track_width(element: &web_sys::HtmlElement, width: RwSignal<f64>) 
     on_cleanup(move || handle.remove());
 }
 
+/// Browsers offer the clipboard only on localhost and over HTTPS.
+pub(crate) fn has_clipboard() -> bool {
+    window().is_secure_context()
+}
+
 pub(crate) fn copy_to_clipboard(text: &str) {
+    if !has_clipboard() {
+        return;
+    }
     // Ignore a failure: the page may lack the permission, and the reader can still select the text.
     _ = window().navigator().clipboard().write_text(text);
 }

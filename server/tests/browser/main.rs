@@ -24,6 +24,7 @@ mod schedules;
 mod shots;
 mod start;
 mod tabs;
+mod tools;
 mod walk;
 
 use std::collections::BTreeMap;
