@@ -46,6 +46,31 @@ services:
   redis-5:
     <<: *redis
 
+  # Optional, for three strategies. docs/installation.md has the command.
+  etcd:
+    profiles: [coordinators]
+    image: quay.io/coreos/etcd:v3.5.17
+    tmpfs: /data
+    environment:
+      ETCD_DATA_DIR: /data/etcd
+      ETCD_LISTEN_CLIENT_URLS: http://0.0.0.0:2379
+      ETCD_ADVERTISE_CLIENT_URLS: http://etcd:2379
+      # These allow leases of one second.
+      ETCD_HEARTBEAT_INTERVAL: "20"
+      ETCD_ELECTION_TIMEOUT: "100"
+      ETCD_AUTO_COMPACTION_RETENTION: 5m
+    restart: unless-stopped
+
+  zookeeper:
+    profiles: [coordinators]
+    image: zookeeper:3.8
+    environment:
+      ZOO_TICK_TIME: "50"
+      ZOO_MAX_CLIENT_CNXNS: "0"
+      ZOO_ADMINSERVER_ENABLED: "false"
+      ZOO_CFG_EXTRA: maxSessionTimeout=86400000
+    restart: unless-stopped
+
   aegis:
     build:
       context: .
@@ -55,6 +80,8 @@ services:
     environment:
       AEGIS_POSTGRES_URL: postgres://aegis:aegis@postgres:5432/postgres
       AEGIS_REDIS_URLS: redis://redis-1:6379,redis://redis-2:6379,redis://redis-3:6379,redis://redis-4:6379,redis://redis-5:6379
+      AEGIS_ETCD_URL: ${AEGIS_ETCD_URL:-}
+      AEGIS_ZOOKEEPER: ${AEGIS_ZOOKEEPER:-}
       # Learners, progress and runs are stored in a separate database, which no fault touches.
       DATABASE_URL: postgres://aegis:aegis@postgres:5432/aegis
     ports:

@@ -345,6 +345,9 @@ fn targets_are_parsed_back_and_offer_valid_actions() {
         Target::Store(Endpoint::RedisReplica(1)),
         Target::Store(POSTGRES),
         Target::Store(Endpoint::Bank),
+        Target::Store(Endpoint::Etcd),
+        Target::Store(Endpoint::ZooKeeper),
+        Target::Store(Endpoint::PostgresReplica),
     ];
     for target in targets {
         assert_eq!(Target::of(&target.to_string()), Some(target.clone()));
@@ -353,6 +356,19 @@ fn targets_are_parsed_back_and_offer_valid_actions() {
         assert!(!actions.is_empty());
         for action in actions {
             Action::read_json(&action).unwrap_or_else(|problem| panic!("{action}: {problem}"));
+        }
+    }
+}
+
+#[test]
+fn etcd_and_zookeeper_are_on_the_map_only_when_they_are_used() {
+    for (strategy, shown) in
+        [("redlock", vec![]), ("k8s-lease", vec![Endpoint::Etcd]), ("zookeeper", vec![Endpoint::ZooKeeper])]
+    {
+        let stores = Geometry::new(&Stage::of(&log_of(&["A"], strategy).events), 360).stores;
+        assert!(stores.iter().map(|(store, _)| *store).filter(|store| store.is_coordinator()).eq(shown), "{strategy}");
+        for (at, (store, area)) in stores.iter().enumerate() {
+            assert!(stores[..at].iter().all(|(_, other)| !area.overlaps(*other)), "{store} covers another store");
         }
     }
 }

@@ -129,7 +129,7 @@ impl fmt::Display for Token {
 #[serde(transparent)]
 pub struct CommandId(pub u32);
 
-/// A store or the bank, or the replication link of a Redis node.
+/// A store or the bank, or the replication link of a store.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize, BorshSerialize, BorshDeserialize,
 )]
@@ -142,12 +142,32 @@ pub enum Endpoint {
     RedisReplica(u8),
     /// An HTTP service with its own store.
     Bank,
+    Etcd,
+    ZooKeeper,
+    /// The replication link from Postgres to its standby.
+    PostgresReplica,
 }
 
 impl Endpoint {
     pub const REDIS_NODES: u8 = 5;
 
-    /// Every endpoint that a replica connects to.
+    /// The stores that start only when a run needs them.
+    pub const COORDINATORS: [Endpoint; 2] = [Endpoint::Etcd, Endpoint::ZooKeeper];
+
+    pub fn is_coordinator(self) -> bool {
+        Self::COORDINATORS.contains(&self)
+    }
+
+    /// The store that this one copies. `None` unless this is a replication link.
+    pub fn primary(self) -> Option<Endpoint> {
+        match self {
+            Endpoint::RedisReplica(node) => Some(Endpoint::Redis(node)),
+            Endpoint::PostgresReplica => Some(Endpoint::Postgres),
+            _ => None,
+        }
+    }
+
+    /// The endpoints that replicas can reach in every run. See also [`Endpoint::COORDINATORS`].
     pub fn of_replicas() -> impl Iterator<Item = Endpoint> {
         [Endpoint::Postgres].into_iter().chain((1..=Self::REDIS_NODES).map(Endpoint::Redis)).chain([Endpoint::Bank])
     }
@@ -160,6 +180,9 @@ impl fmt::Display for Endpoint {
             Endpoint::Redis(n) => write!(f, "redis-{n}"),
             Endpoint::RedisReplica(n) => write!(f, "redis-{n}/replica"),
             Endpoint::Bank => f.write_str("bank"),
+            Endpoint::Etcd => f.write_str("etcd"),
+            Endpoint::ZooKeeper => f.write_str("zookeeper"),
+            Endpoint::PostgresReplica => f.write_str("postgres/replica"),
         }
     }
 }
@@ -171,6 +194,9 @@ impl FromStr for Endpoint {
         let found = match text {
             "postgres" => Some(Endpoint::Postgres),
             "bank" => Some(Endpoint::Bank),
+            "etcd" => Some(Endpoint::Etcd),
+            "zookeeper" => Some(Endpoint::ZooKeeper),
+            "postgres/replica" => Some(Endpoint::PostgresReplica),
             _ => text.strip_prefix("redis-").and_then(|rest| match rest.strip_suffix("/replica") {
                 Some(digits) => node(digits).map(Endpoint::RedisReplica),
                 None => node(rest).map(Endpoint::Redis),
@@ -178,7 +204,8 @@ impl FromStr for Endpoint {
         };
         found.ok_or_else(|| BadName {
             text: text.to_owned(),
-            wanted: "an endpoint: postgres, redis-1 to redis-5, redis-1/replica or bank",
+            wanted: "an endpoint: postgres, redis-1 to redis-5, etcd, zookeeper, redis-1/replica, postgres/replica \
+                     or bank",
         })
     }
 }
@@ -267,13 +294,14 @@ pub enum Gate {
 
 impl Gate {
     /// The commands that have a gate.
-    pub const COMMANDS: [&'static str; 14] = [
+    pub const COMMANDS: [&'static str; 16] = [
         "acquire", "renew", "release", "mint", "publish", "complete", "rescue", "look", "key", "ensure", "begin",
-        "rollback", "expire", "confirm",
+        "rollback", "expire", "confirm", "reap", "wait",
     ];
     /// Auxiliary commands whose gates are open unless the set-up lists them. Under every strategy, an attempt therefore
     /// first stops right before it requests the lock.
-    pub const USUALLY_OPEN: [&'static str; 6] = ["renew", "mint", "look", "ensure", "begin", "rollback"];
+    pub const USUALLY_OPEN: [&'static str; 8] =
+        ["renew", "mint", "look", "ensure", "begin", "rollback", "reap", "wait"];
 
     /// Whether this gate, named in a script, matches the gate that a replica reached. `send` matches any command.
     pub fn covers(&self, reached: &Gate) -> bool {
@@ -310,7 +338,7 @@ impl FromStr for Gate {
                         text: text.to_owned(),
                         wanted: "a gate: send, send:<command>, enter, effect, leave or done; commands: acquire, \
                                  renew, release, mint, publish, complete, rescue, look, key, ensure, begin, rollback, \
-                                 expire, confirm",
+                                 expire, confirm, reap, wait",
                     });
                 }
             },

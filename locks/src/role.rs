@@ -76,7 +76,7 @@ impl Roles {
 
     pub fn push(&mut self, event: &Event) {
         match &event.kind {
-            Kind::SlotDue { attempt, slot, lock, .. } => {
+            Kind::SlotDue { attempt, slot, lock, .. } | Kind::SlotTaken { attempt, slot, lock } => {
                 let part = Part {
                     schedule: slot.schedule.clone(),
                     lock: lock.clone(),

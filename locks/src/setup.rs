@@ -255,6 +255,11 @@ impl Setup {
         setup
     }
 
+    /// The run's strategy, and those of replicas that have their own.
+    pub fn strategies(&self) -> impl Iterator<Item = &StrategyName> {
+        self.replica.values().filter_map(|own| own.strategy.as_ref()).chain([&self.strategy])
+    }
+
     /// Whether a defect from [`BROKEN_PARTS`] is switched on.
     pub fn has_broken(&self, part: &str) -> bool {
         self.mutant.iter().any(|name| name == part)

@@ -100,6 +100,29 @@ need_stores() {
         "$install/newer-redis.txt"
 }
 
+need_etcd() {
+    have etcd || need etcd-server etcd
+}
+
+# Keep the places equal to those in server/src/stores/coordinators/programs.rs. Debian's package `zookeeper` installs
+# Java if it is missing, and starts no service.
+need_zookeeper() {
+    local found
+    for found in /usr/share/java/zookeeper.jar "${ZOOKEEPER_HOME:-/opt/zookeeper}/lib" \
+        /opt/homebrew/opt/zookeeper/libexec /usr/local/opt/zookeeper/libexec; do
+        if [ -e "$found" ] && have java; then return; fi
+    done
+    need zookeeper zookeeper
+}
+
+# Installs etcd, and ZooKeeper if Java is there. Only three strategies need them, so a failure does not stop the start.
+install_optional_stores() {
+    need_etcd
+    if have java; then need_zookeeper; fi
+    (install_missing) >/dev/null 2>&1 || say "   not installed: ${MISSING[*]}. The strategies that need them say so"
+    MISSING=()
+}
+
 # Besides Rust, the crates need only a linker. They use no system library.
 need_compiler() {
     have cargo || die "Rust is missing. Install it with rustup (https://rustup.rs) and run this again."

@@ -14,7 +14,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use crate::arena::embedded::POSTGRES;
-use crate::arena::shared;
+use crate::arena::{shared, standby};
 use crate::error::LabError;
 use crate::stores::user::check_reachable;
 use crate::stores::{memory, sockets};
@@ -141,8 +141,10 @@ impl DataDir {
             }
             tracing::info!(folder = %folder.display(), killed, "cleaning up after a lab that ended unexpectedly");
             for arena in fs::read_dir(&folder).into_iter().flatten().filter_map(Result::ok) {
-                memory::give_back(&arena.path().join(POSTGRES));
-                sockets::remove_left_over(&arena.path());
+                for part in [arena.path(), arena.path().join(standby::STANDBY), arena.path().join(standby::BANK)] {
+                    memory::give_back(&part.join(POSTGRES));
+                    sockets::remove_left_over(&part);
+                }
             }
             sockets::remove_left_over(&folder);
             fs::remove_dir_all(&folder).map_err(|error| LabError::DataDir { path: folder.clone(), error })?;

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::Args as ClapArgs;
+use locks::ids::Endpoint;
 
 use crate::address;
 use crate::arena::shared;
@@ -17,6 +18,7 @@ use crate::lab::{LabConfig, check_environment};
 use crate::output;
 use crate::site::Site;
 use crate::stores::StoreError;
+use crate::stores::coordinators::programs::Installed;
 use crate::stores::programs::{Postgres, find_redis};
 use crate::stores::user::store_user;
 
@@ -121,6 +123,12 @@ async fn check(args: &Args) -> Vec<Finding> {
             }
             all.add("postgres", with_message(Postgres::find().map(|postgres| postgres.postgres.to_string())));
             all.add("redis", with_message(find_redis().map(|redis| redis.to_string())));
+            for (what, store) in [("etcd", Endpoint::Etcd), ("zookeeper", Endpoint::ZooKeeper)] {
+                all.0.push(match Installed::find(store) {
+                    Ok(found) => Finding::new(what, Ok(format!("starts on demand ({})", found.program().display()))),
+                    Err(text) => Finding { what, state: State::Lacking, text: text.to_owned() },
+                });
+            }
         }
         (Some(postgres), [_, ..]) => {
             let found = shared::SharedConfig::find(postgres, &args.lab.redis_urls).await;

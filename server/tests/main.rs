@@ -8,6 +8,7 @@ mod bank;
 mod claims_and_store;
 mod compatibility;
 mod control;
+mod coordinators;
 mod doctor;
 mod homework;
 mod homework_choose;

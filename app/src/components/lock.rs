@@ -77,6 +77,9 @@ fn LockFacts(lock: Memo<LockCard>) -> impl IntoView {
             <Show when=move || lock.read().nodes.is_some()>
                 <dt>"nodes"</dt><dd class="num">{move || lock.read().nodes.clone()}</dd>
             </Show>
+            <Show when=move || lock.read().waiting.is_some()>
+                <dt>"waiting"</dt><dd>{move || lock.read().waiting.clone()}</dd>
+            </Show>
         </dl>
     }
     .into_any()

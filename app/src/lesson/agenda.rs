@@ -25,6 +25,7 @@ pub(super) fn main(steps: &[StepProgress]) -> AnyView {
             <p class="row">
                 {next}
                 <a class="btn" href="/lesson/guide">"Your decision"</a>
+                <a class="btn" href="/systems">"Real systems"</a>
                 <a class="btn" href="/lesson/glossary">"Glossary"</a>
                 <a class="btn" href="/lesson/certificate">"What you proved"</a>
             </p>

@@ -6,7 +6,7 @@
 //! | `read` | parses a step's text: Markdown with embeds for scenes, questions and tasks |
 //! | `markup` | converts Markdown to HTML |
 //! | [`state`] | the learner's answers and proofs |
-//! | `agenda`, [`step`], [`guide`], `glossary`, [`certificate`] | the pages |
+//! | `agenda`, [`step`], [`guide`], `glossary`, [`systems`], [`certificate`] | the pages |
 
 mod agenda;
 pub mod certificate;
@@ -17,6 +17,7 @@ pub(crate) mod markup;
 mod read;
 pub mod state;
 pub mod step;
+pub mod systems;
 #[cfg(test)]
 mod tests;
 
@@ -36,6 +37,8 @@ pub enum LessonPage {
     Guide(Box<guide::Guide>),
     /// `/lesson/glossary`
     Glossary,
+    /// `/systems`
+    Systems,
     /// `/lesson/certificate`
     Certificate(Box<certificate::Proved>),
 }
@@ -46,13 +49,14 @@ impl LessonPage {
             LessonPage::Agenda(_) | LessonPage::Step(_) => "Lesson",
             LessonPage::Guide(_) => "Your decision",
             LessonPage::Glossary => "Glossary",
+            LessonPage::Systems => "Real systems",
             LessonPage::Certificate(_) => "What was proved",
         }
     }
 
     /// Whether the page needs the WebAssembly program.
     pub(crate) fn is_interactive(&self) -> bool {
-        !matches!(self, LessonPage::Glossary | LessonPage::Certificate(_))
+        !matches!(self, LessonPage::Glossary | LessonPage::Systems | LessonPage::Certificate(_))
     }
 
     pub(crate) fn main(self) -> AnyView {
@@ -61,6 +65,7 @@ impl LessonPage {
             LessonPage::Step(page) => step::main(*page),
             LessonPage::Guide(guide) => guide::main(*guide),
             LessonPage::Glossary => glossary::main(),
+            LessonPage::Systems => systems::main(),
             LessonPage::Certificate(proved) => certificate::main(&proved),
         }
     }

@@ -73,6 +73,12 @@ fn lock_location(strategy: &str) -> String {
         LockAt::LocksRow => "a row with a lease".to_owned(),
         LockAt::SlotRow => "the slot’s row".to_owned(),
         LockAt::RowLock => "a row lock".to_owned(),
+        LockAt::Advisory => "a session’s lock".to_owned(),
+        LockAt::JobRow => "a queue in a table".to_owned(),
+        LockAt::Queue => "a queue in Redis".to_owned(),
+        LockAt::LeaseObject => "a leader".to_owned(),
+        LockAt::EtcdLine => "a line of keys".to_owned(),
+        LockAt::ZooKeeperLine => "a line of nodes".to_owned(),
         LockAt::Keys { nodes: 1, .. } => "a key".to_owned(),
         LockAt::Keys { nodes, .. } => format!("keys on {nodes} nodes"),
     }

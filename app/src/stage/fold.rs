@@ -170,6 +170,11 @@ impl Stage {
                     replica.attempts.insert(slot.schedule.clone(), new);
                 }
             }
+            Kind::SlotTaken { attempt, slot, lock } => {
+                if let Some(attempt) = self.attempt_mut(attempt) {
+                    (attempt.slot, attempt.lock) = (slot.clone(), lock.clone());
+                }
+            }
             Kind::Task { attempt, to, .. } => {
                 if let Some(attempt) = self.attempt_mut(attempt) {
                     attempt.move_to(*to, at);
@@ -326,7 +331,9 @@ impl Stage {
         let at = self.strategy().map(|info| info.lock_at);
         at_us >= self.store_us
             && match at {
-                Some(LockAt::Keys { .. }) => matches!(endpoint, Endpoint::Redis(_)),
+                Some(LockAt::LeaseObject | LockAt::EtcdLine) => endpoint == Endpoint::Etcd,
+                Some(LockAt::ZooKeeperLine) => endpoint == Endpoint::ZooKeeper,
+                Some(LockAt::Keys { .. } | LockAt::Queue) => matches!(endpoint, Endpoint::Redis(_)),
                 Some(LockAt::Nowhere) => false,
                 _ => endpoint == Endpoint::Postgres,
             }

@@ -52,6 +52,7 @@ impl Target {
         match self {
             Target::Replica(name) => format!("Replica {name}"),
             Target::Link(_, Endpoint::RedisReplica(node)) => format!("redis-{node} → its replica"),
+            Target::Link(_, Endpoint::PostgresReplica) => "postgres → its replica".to_owned(),
             Target::Link(replica, endpoint) => format!("{replica} – {endpoint}"),
             Target::Store(endpoint) => endpoint.to_string(),
         }
@@ -120,12 +121,14 @@ fn replica_entries(stage: &Stage, name: &str) -> Vec<Entry> {
     }
     let note = |endpoint| if is_used(stage, endpoint) { "" } else { "not used" };
     let is_cut = |endpoint| stage.topology.link(name, endpoint).is_some_and(|link| link.cut_us.is_some());
-    let cuts = Endpoint::of_replicas()
+    let is_listed = |store: &Endpoint| is_used(stage, *store) || stage.topology.link(name, *store).is_some();
+    let endpoints = || Endpoint::of_replicas().chain(Endpoint::COORDINATORS.into_iter().filter(is_listed));
+    let cuts = endpoints()
         .filter(|endpoint| !is_cut(*endpoint))
         .map(|endpoint| entry("cut", &endpoint.to_string(), note(endpoint), on_link("cut", name, endpoint, &[])));
     list.push(entry("cut", "Cut from", "no FIN, no RST", EntryKind::Submenu(cuts.collect())));
     let per_link = |icon, label, how, entries_of: fn(&Stage, &str, Endpoint) -> Vec<Entry>| {
-        let links = Endpoint::of_replicas().filter_map(|endpoint| {
+        let links = endpoints().filter_map(|endpoint| {
             let entries = entries_of(stage, name, endpoint);
             let is_empty = entries.is_empty();
             let submenu = entry(icon, &endpoint.to_string(), note(endpoint), EntryKind::Submenu(entries));
@@ -157,7 +160,7 @@ fn replica_entries(stage: &Stage, name: &str) -> Vec<Entry> {
 /// Builds an action that targets one link. `further` holds additional JSON fields.
 fn on_link(verb: &str, replica: &str, endpoint: Endpoint, further: &[(&str, Value)]) -> EntryKind {
     let mut links = serde_json::Map::new();
-    if !matches!(endpoint, Endpoint::RedisReplica(_)) {
+    if endpoint.primary().is_none() {
         links.insert("replica".to_owned(), json!(replica));
     }
     links.insert("endpoint".to_owned(), json!(endpoint.to_string()));
@@ -258,6 +261,10 @@ fn store_entries(stage: &Stage, endpoint: Endpoint) -> Vec<Entry> {
                 .chain(link)
                 .collect()
         }
+        Endpoint::PostgresReplica => {
+            [postgres_failover()].into_iter().chain(link_entries(stage, "postgres", endpoint)).collect()
+        }
+        Endpoint::Etcd | Endpoint::ZooKeeper => coordinator_entries(stage, endpoint, process),
         Endpoint::Bank => cut_from_all(stage, endpoint).into_iter().collect(),
     }
 }
@@ -296,7 +303,31 @@ fn postgres_entries(stage: &Stage, process: Process) -> Vec<Entry> {
             ]
         }
     };
+    if stage.topology.store(Endpoint::PostgresReplica).is_some() {
+        list.push(postgres_failover());
+    } else if !matches!(process, Process::Dead | Process::Stopped) {
+        let cut = on_link("cut", "postgres", Endpoint::PostgresReplica, &[]);
+        list.push(needs_process(stage, entry("cut", "Add a lagging replica", "for a failover", cut)));
+    }
     list.extend(cut_from_all(stage, Endpoint::Postgres));
+    list
+}
+
+fn postgres_failover() -> Entry {
+    entry("redo", "Fail over", "pg_promote() on the replica", EntryKind::Action(json!({ "failover": "postgres" })))
+}
+
+fn coordinator_entries(stage: &Stage, endpoint: Endpoint, process: Process) -> Vec<Entry> {
+    let act = |icon, label: &str, how: &str, what: &str| {
+        needs_process(stage, entry(icon, label, how, EntryKind::Action(json!({ "node": { what: endpoint } }))))
+    };
+    let kill = act("kill", "Kill", "SIGKILL", "kill");
+    let mut list = match process {
+        Process::Dead => vec![act("redo", "Start", "its data stays", "start")],
+        Process::Stopped => vec![act("play", "Continue", "SIGCONT", "resume"), kill],
+        _ => vec![act("pause", "Pause", "SIGSTOP", "pause"), kill, act("x", "Restart empty", "data lost", "wipe")],
+    };
+    list.extend(cut_from_all(stage, endpoint));
     list
 }
 

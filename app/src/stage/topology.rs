@@ -204,15 +204,15 @@ impl Topology {
             ProcessState::Stopped => Process::Stopped,
             ProcessState::Gone => Process::Dead,
         };
-        // A Redis replica copies the data of its primary, so a new one did not come back empty.
-        let copies = matches!(endpoint, Endpoint::RedisReplica(_));
+        // A standby copies the data of its primary, so a new one did not come back empty.
+        let copies = endpoint.primary().is_some();
         if state == ProcessState::Started
             && !copies
             && (before.0 == Process::Dead || before == (Process::Running, true))
         {
             let back = match endpoint {
-                _ if store.changing && endpoint != Endpoint::Postgres => Back::Promoted,
-                Endpoint::Postgres => Back::Kept,
+                _ if store.changing && (endpoint != Endpoint::Postgres || before.0 == Process::Dead) => Back::Promoted,
+                Endpoint::Postgres | Endpoint::Etcd | Endpoint::ZooKeeper => Back::Kept,
                 _ => Back::Empty,
             };
             store.back = Some((back, at));

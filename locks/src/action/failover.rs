@@ -1,4 +1,4 @@
-//! `failover = "redis-1"`: fail over from a Redis node to its replica.
+//! `failover = "redis-1"`, `failover = "postgres"`: fail over from a store to its replica.
 
 #[cfg(feature = "scenario")]
 use super::reading::*;
@@ -11,5 +11,5 @@ pub(super) fn describe(node: Endpoint) -> Description<'static> {
 
 #[cfg(feature = "scenario")]
 pub(super) fn read(node: &Node, problems: &mut Problems) -> Option<Action> {
-    node_name(node, "failover", problems).map(Action::Failover)
+    node_or(&[Endpoint::Postgres], node, "failover", problems).map(Action::Failover)
 }

@@ -8,7 +8,7 @@ use super::reading::*;
 use crate::ids::Endpoint;
 use crate::scenario::toml_text::{TomlTable, one_or_more, quoted};
 
-/// The links between each named replica and each named endpoint. A replication link belongs to a Redis pair, so it does
+/// The links between each named replica and each named endpoint. A replication link belongs to its store, so it does
 /// not depend on the named replicas.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 pub struct Links {
@@ -19,13 +19,11 @@ pub struct Links {
 }
 
 impl Links {
-    /// List each link as `(source, endpoint)`. The source is a replica, or a Redis node for a replication link.
+    /// List each link as `(source, endpoint)`. The source is a replica, or the primary for a replication link.
     pub fn each(&self) -> Vec<(String, Endpoint)> {
-        let replication = self.endpoint.iter().filter_map(|endpoint| match endpoint {
-            Endpoint::RedisReplica(node) => Some((Endpoint::Redis(*node).to_string(), *endpoint)),
-            _ => None,
-        });
-        let of_replicas = self.endpoint.iter().filter(|endpoint| !matches!(endpoint, Endpoint::RedisReplica(_)));
+        let replication =
+            self.endpoint.iter().filter_map(|endpoint| Some((endpoint.primary()?.to_string(), *endpoint)));
+        let of_replicas = self.endpoint.iter().filter(|endpoint| endpoint.primary().is_none());
         let of_replicas = of_replicas.flat_map(|end| self.replica.iter().map(|name| (name.clone(), *end)));
         replication.chain(of_replicas).collect()
     }

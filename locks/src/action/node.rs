@@ -1,4 +1,5 @@
-//! `node = { kill = "redis-3" }`, `node = { clock_shift = "redis-3", ms = 1500 }`: disturb one Redis node.
+//! `node = { kill = "redis-3" }`, `node = { clock_shift = "redis-3", ms = 1500 }`: disturb one Redis node, etcd or
+//! ZooKeeper.
 
 use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
@@ -12,7 +13,7 @@ use crate::scenario::toml_text::{TomlTable, quoted};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum NodeAction {
-    /// Kill the node. All keys are lost, because nodes have no persistence.
+    /// Kill the node. A Redis node loses all keys. etcd and ZooKeeper keep their data on disk.
     Kill(Endpoint),
     Start(Endpoint),
     /// Stop the node's process (SIGSTOP).
@@ -26,11 +27,14 @@ pub enum NodeAction {
         clock_shift: Endpoint,
         ms: i64,
     },
+    /// Kill the node, delete its data, and start it again.
+    Wipe(Endpoint),
 }
 
 pub(super) fn describe(action: &NodeAction) -> Description<'static> {
     let (kind, text) = match action {
         NodeAction::Kill(node) => (MarkKind::Kill, format!("kill {node}")),
+        NodeAction::Wipe(node) => (MarkKind::Kill, format!("restart {node} empty")),
         NodeAction::Start(node) => (MarkKind::Go, format!("start {node}")),
         NodeAction::Pause(node) => (MarkKind::Pause, format!("pause {node}")),
         NodeAction::Resume(node) => (MarkKind::Go, format!("continue {node}")),
@@ -45,6 +49,7 @@ pub(super) fn write(action: &NodeAction) -> String {
     let mut add_node = |key: &str, node: &Endpoint| table.add(key, quoted(&node.to_string()));
     match action {
         NodeAction::Kill(node) => add_node("kill", node),
+        NodeAction::Wipe(node) => add_node("wipe", node),
         NodeAction::Start(node) => add_node("start", node),
         NodeAction::Pause(node) => add_node("pause", node),
         NodeAction::Resume(node) => add_node("resume", node),
@@ -65,14 +70,17 @@ pub(super) fn read(node: &Node, problems: &mut Problems) -> Option<Action> {
         ("start", NodeAction::Start),
         ("pause", NodeAction::Pause),
         ("resume", NodeAction::Resume),
-        ("script_flush", NodeAction::ScriptFlush),
+        ("wipe", NodeAction::Wipe),
     ];
     let mut table = Table::of(node, "`node`", problems)?;
     let mut found = Vec::new();
     for (key, action) in ON_NODE {
         if let Some(node) = table.get(key) {
-            found.push(node_name(node, key, problems).map(action));
+            found.push(node_or(&Endpoint::COORDINATORS, node, key, problems).map(action));
         }
+    }
+    if let Some(node) = table.get("script_flush") {
+        found.push(node_name(node, "script_flush", problems).map(NodeAction::ScriptFlush));
     }
     if let Some(node) = table.get("clock_shift") {
         let clock_shift = node_name(node, "clock_shift", problems);
@@ -81,7 +89,7 @@ pub(super) fn read(node: &Node, problems: &mut Problems) -> Option<Action> {
     }
     table.done(problems);
     if found.len() != 1 {
-        let allowed = "one of `kill`, `start`, `pause`, `resume`, `script_flush`, `clock_shift` with `ms`";
+        let allowed = "one of `kill`, `start`, `pause`, `resume`, `wipe`, `script_flush`, `clock_shift` with `ms`";
         problems.add(&node.span, "`node` must do exactly one thing", allowed);
         return None;
     }

@@ -48,7 +48,7 @@ impl Param {
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Reply {
-    /// Postgres replied.
+    /// Postgres, etcd or ZooKeeper replied.
     Rows {
         /// The number of rows that were changed or returned.
         affected: u64,

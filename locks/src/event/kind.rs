@@ -340,6 +340,14 @@ pub enum Kind {
         /// The number of accepted effects of this slot, including this one.
         nth: u32,
     },
+
+    // Stored logs depend on the order of the kinds, so further ones follow here, whatever their source.
+    /// A queue handed a replica another slot than the one that was due. The attempt works on this slot.
+    SlotTaken {
+        attempt: AttemptId,
+        slot: Slot,
+        lock: LockName,
+    },
 }
 
 /// Why a run ended.

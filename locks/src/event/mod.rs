@@ -60,6 +60,10 @@ impl Event {
     }
 }
 
+/// The table, and its only column, under which `row` events list what waits for a schedule's lock: replicas in a line,
+/// or slots in a queue.
+pub const WAITING: &str = "waiting";
+
 /// One line of a replica's output, as JSON. The server adds `seq` and `source` when the line arrives.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 pub struct Line {

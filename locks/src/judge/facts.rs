@@ -79,7 +79,7 @@ pub(super) struct AttemptFacts {
     pub began_us: u64,
     /// Whether the latest acquire command timed out, and no later `look` command confirmed the grant.
     pub is_grant_unconfirmed: bool,
-    /// Whether the attempt locks within a transaction. No other session can end such a lock.
+    /// Whether the attempt locks within a transaction, session or lease of its own, which no other attempt can end.
     pub is_in_transaction: bool,
     pub has_sent_effect: bool,
     /// Whether the sink's answer to the attempt's effect is known.
@@ -151,7 +151,7 @@ pub(super) struct Facts {
     pub processes: Processes,
     pub accepted: Vec<SettledEffect>,
     pub faults: Faults,
-    /// The slots that the `fire` action triggered.
+    /// The slots that the `fire` action triggered, and those that an attempt left in a queue.
     pub fired: BTreeMap<Slot, FiredSlot>,
     /// When the user reset the run.
     pub resets_us: Vec<u64>,
@@ -180,6 +180,13 @@ impl Facts {
         match &event.kind {
             Kind::Began { wall_ms, .. } => self.began = Some((event.at_us, *wall_ms)),
             Kind::Ended { .. } => self.ended = Some(at),
+            Kind::SlotTaken { attempt, .. } => {
+                // The slot that was due must still happen, even if no attempt is left at it.
+                if let Some(due) = self.attempt_mut(attempt, at).slot.clone() {
+                    self.fired.entry(due).or_insert(FiredSlot { at_us: event.at_us, replicas: u32::MAX });
+                }
+                self.apply_to_attempt(&event.kind, at);
+            }
             Kind::StepBegan { action: Action::Reset, .. } => self.resets_us.push(event.at_us),
             Kind::SlotFired { slot, to, .. } => {
                 let fired = self.fired.entry(slot.clone()).or_default();
@@ -213,6 +220,9 @@ impl Facts {
                 self.attempt_mut(attempt, at).is_in_transaction = true;
             }
             Kind::Sent { attempt: Some(attempt), command, .. } => {
+                if command.text.contains("pg_try_advisory_lock") {
+                    self.attempt_mut(attempt, at).is_in_transaction = true;
+                }
                 if let Some(known) = self.command_mut(attempt, command.command, &command.name, at) {
                     known.sent = Some(at);
                     known.to = Some(command.to);

@@ -4,9 +4,13 @@
 //! Of two grants of one lock, the newer has the higher epoch. Without epochs, the later grant is newer. Two independent
 //! locks of different strategies can also protect one job. If both are held at once, that is an overlap, and neither
 //! replaces the other. So a grant of another lock is newer only if the sender's grant had already ended.
+//!
+//! A failover of Postgres can lose epochs, which are then given out again. After one, grants are ordered by time.
 
 use super::facts::AttemptFacts;
 use super::{Finding, GrantOf, View, names};
+use crate::event::Fault;
+use crate::ids::Endpoint;
 use crate::log_model::{Grant, SettledEffect};
 
 pub(super) fn find(view: &View) -> Vec<Finding> {
@@ -18,7 +22,10 @@ pub(super) fn find(view: &View) -> Vec<Finding> {
 /// Finds the first grant that superseded the grant of the effect's sender before the sink accepted the effect.
 fn first_newer<'v>(view: &'v View, effect: &'v SettledEffect) -> Option<&'v GrantOf<'v>> {
     let in_time = |newer: &&GrantOf| newer.grant.at.may_be_before(&effect.at);
-    let by_epoch = effect.epoch.and_then(|_| {
+    let failover = Fault::Failover { node: Endpoint::Postgres };
+    let may_repeat = view.facts.faults.iter().any(|fault| fault.what == failover && fault.began.is_before(&effect.at));
+    let epoch = effect.epoch.filter(|_| !may_repeat);
+    let by_epoch = epoch.and_then(|_| {
         let of_lock = view.epochs.get(effect.lock.as_str())?;
         let newer = of_lock.partition_point(|(highest, _)| *highest <= effect.epoch);
         of_lock.get(newer).map(|(_, newer)| newer)
@@ -28,17 +35,17 @@ fn first_newer<'v>(view: &'v View, effect: &'v SettledEffect) -> Option<&'v Gran
         let grant = sender.granted.as_ref()?;
         let later = view.grants(&effect.lock, grant.at.at_us).take_while(in_time);
         let mut others = later.filter(|later| *later.id != effect.attempt && grant.at.is_before(&later.grant.at));
-        others.find(|later| replaces(later, sender, grant, effect))
+        others.find(|later| replaces(later, sender, grant, effect, epoch))
     })
 }
 
 /// Whether `later` supersedes the grant of the effect's sender. Returns `false` if both grants have epochs of the same
 /// lock, because [`first_newer`] has already compared those epochs.
-fn replaces(later: &GrantOf, sender: &AttemptFacts, grant: &Grant, effect: &SettledEffect) -> bool {
+fn replaces(later: &GrantOf, sender: &AttemptFacts, grant: &Grant, effect: &SettledEffect, epoch: Option<u64>) -> bool {
     let at_one_store = grant.nodes.iter().any(|node| later.grant.nodes.contains(node));
     let is_same_lock =
         effect.lock == later.lock && at_one_store && sender.is_in_transaction == later.attempt.is_in_transaction;
-    match (effect.epoch, later.grant.epoch) {
+    match (epoch, later.grant.epoch) {
         (Some(_), Some(_)) if effect.lock == later.lock => false,
         _ => is_same_lock || sender.has_ended(later.grant.at.at_us),
     }

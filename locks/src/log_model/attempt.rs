@@ -43,6 +43,7 @@ impl Attempt {
     pub fn changed_by(kind: &Kind) -> Option<&AttemptId> {
         match kind {
             Kind::SlotDue { attempt, .. }
+            | Kind::SlotTaken { attempt, .. }
             | Kind::Granted { attempt, .. }
             | Kind::Extended { attempt, .. }
             | Kind::Entered { attempt, .. }
@@ -56,7 +57,7 @@ impl Attempt {
     /// middle of an attempt. The slot and the lock are therefore also read from events after `SlotDue`.
     pub fn apply(&mut self, kind: &Kind, at: Moment) {
         match kind {
-            Kind::SlotDue { slot, lock, .. } => {
+            Kind::SlotDue { slot, lock, .. } | Kind::SlotTaken { slot, lock, .. } => {
                 self.slot = Some(slot.clone());
                 self.lock = Some(lock.clone());
             }

@@ -151,7 +151,9 @@ fn on_stores() -> impl Strategy<Value = Action> {
         (select(on_node), node()).prop_map(|(act, node)| Action::Node(act(node))),
         (node(), -9000_i64..9000)
             .prop_map(|(clock_shift, ms)| Action::Node(NodeAction::ClockShift { clock_shift, ms })),
-        node().prop_map(Action::Failover),
+        prop_oneof![node(), Just(Endpoint::Postgres)].prop_map(Action::Failover),
+        prop_oneof![node(), Just(Endpoint::Etcd), Just(Endpoint::ZooKeeper)]
+            .prop_map(|node| Action::Node(NodeAction::Wipe(node))),
         select(postgres).prop_map(Action::Postgres),
         names().prop_map(Action::TerminateBackend),
         (1..1000_u64).prop_map(|ms| Action::Elapse { ms }),

@@ -369,10 +369,10 @@ impl ScriptState {
         }
     }
 
-    /// Whether the link exists. Redis replication links always exist. Other links exist as long as their replica
+    /// Whether the link exists. Replication links always exist. Other links exist as long as their replica
     /// exists.
     fn link_exists(&self, (name, endpoint): &(String, Endpoint)) -> bool {
-        self.replicas.contains_key(name) || matches!(endpoint, Endpoint::RedisReplica(_))
+        self.replicas.contains_key(name) || endpoint.primary().is_some()
     }
 
     fn let_go(&mut self, links: &Links, what: Option<Direction>) {
@@ -400,18 +400,16 @@ impl ScriptState {
             NodeAction::Start(node) => self.store(*node, Some(Change::Start)),
             NodeAction::Pause(node) => self.store(*node, Some(Change::Pause)),
             NodeAction::Resume(node) => self.store(*node, Some(Change::Resume)),
-            NodeAction::ScriptFlush(node) | NodeAction::ClockShift { clock_shift: node, .. } => self.store(*node, None),
+            NodeAction::Wipe(node)
+            | NodeAction::ScriptFlush(node)
+            | NodeAction::ClockShift { clock_shift: node, .. } => self.store(*node, None),
         }
     }
 
     /// The promoted node replaces the old node, and runs even if the old node was killed.
     fn failover(&mut self, node: Endpoint) {
         if self.stores.get(&node) == Some(&Status::Paused) {
-            self.add_problem(
-                &node.to_string(),
-                format!("{node} is paused"),
-                "resume or kill the node in an earlier `node` step",
-            );
+            self.add_problem(&node.to_string(), format!("{node} is paused"), "resume or kill it in an earlier step");
         }
         self.stores.insert(node, Status::Running);
     }

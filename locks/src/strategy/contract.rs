@@ -43,6 +43,15 @@ pub trait Strategy: Clone + Eq + Hash + Debug + Send + 'static {
     fn state(&self) -> &'static str;
     /// When the strategy next needs an [`Input::Tick`]. The driver calls this again after each input.
     fn next_timer(&self) -> Option<At>;
+
+    /// The driver calls this before each input, with the replica's wall clock in microseconds since the Unix epoch.
+    fn set_wall_clock(&mut self, _wall_us: i64) {}
+
+    /// Whether a command is in flight although no attempt runs. A driver that is ending repeats [`Input::Shutdown`]
+    /// until this is false.
+    fn awaits_reply(&self) -> bool {
+        false
+    }
 }
 
 /// A store command. It provides the text to send, and can simulate itself on a model of the store.
@@ -52,6 +61,12 @@ pub trait Op: Clone + Eq + Hash + Debug + Send + 'static {
     fn wire(&self) -> Wire;
     /// Run the command on the model. `store_now` is the time of the store's clock.
     fn apply(&self, store: &mut Self::Store, store_now: At) -> Reply;
+
+    /// Whether the statement depends on the connection that carried the session's previous one. If that connection is
+    /// lost, the driver answers with `Reply::NotSent`.
+    fn needs_same_connection(&self) -> bool {
+        false
+    }
 }
 
 /// The language of a command's text.
@@ -66,6 +81,13 @@ pub enum Language {
     Lua,
     /// A Lua script that is called by its hash, and never sent in full.
     LuaByHash,
+    /// A path of etcd's JSON API and a body, with placeholders inside its strings. The reply is `Reply::Rows`:
+    /// `affected` is 0 if a comparison failed or the lease is unknown. After a `kv` request, `row` has the store's
+    /// revision, and then the value and revision of each key that was read.
+    Etcd,
+    /// A command in the style of ZooKeeper's shell, with placeholders. The reply is `Reply::Rows`: `affected` is 0 if
+    /// the node or the session does not exist.
+    ZooKeeper,
 }
 
 /// A command as it is sent.
@@ -162,6 +184,8 @@ pub enum Output<O> {
     },
     /// Close a session's connection. The driver opens a new one.
     Discard { session: Session },
+    /// A queue handed out another slot than the one that was due. The attempt works on this slot from now on.
+    Takes { attempt: AttemptId, slot: Slot },
     /// Enter the critical section. Answered by `Entered` or `EnterRefused`.
     Enter {
         attempt: AttemptId,

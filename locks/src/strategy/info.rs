@@ -46,6 +46,16 @@ pub struct Mutant {
     pub commands: Commands,
 }
 
+/// The variant of strategies whose lock is a committed row. The lab starts a standby for it, and the strategy's
+/// sessions commit synchronously.
+pub const SYNC_STANDBY: Mutant = Mutant {
+    name: "sync-standby",
+    text: "Postgres answers only when its standby has the change. A failover then loses no grant, but without the \
+           standby nobody gets the lock.",
+    broken: false,
+    commands: &[],
+};
+
 /// What one lock protects.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum LockScope {
@@ -83,6 +93,18 @@ pub enum LockAt {
     /// A Redis key on nodes 1 to `nodes`. The key is [`Param::KEY`](crate::event::Param::KEY) followed by the lock's
     /// name. A replica holds the lock if at least `quorum` nodes store its token.
     Keys { nodes: u8, quorum: u8 },
+    /// An advisory lock of a Postgres session. Its key is the 64-bit hash of the lock's name.
+    Advisory,
+    /// A row of the table `slot_jobs`, named after the lock and locked by an open transaction.
+    JobRow,
+    /// A worker's list on Redis node 1.
+    Queue,
+    /// A Kubernetes Lease object in etcd.
+    LeaseObject,
+    /// The oldest key under `/locks/NAME/` in etcd.
+    EtcdLine,
+    /// The node with the lowest number under `/locks/NAME` in ZooKeeper.
+    ZooKeeperLine,
 }
 
 /// Where a grant's epoch (its fencing token) comes from. Granted epochs are stored in the table `lock_epochs`.
@@ -95,6 +117,9 @@ pub enum Epochs {
     /// A sequence in Postgres supplies a number before each try, and the replica publishes it after the grant. This
     /// only happens if a guard of the set-up checks epochs.
     Minted,
+    /// The store numbers its changes, and the replica publishes the number of its grant. This only happens if a guard
+    /// of the set-up checks epochs.
+    Own,
 }
 
 impl Info {
@@ -107,7 +132,7 @@ impl Info {
         match self.epochs {
             Epochs::None => false,
             Epochs::Granted => true,
-            Epochs::Minted => setup.needs_epochs(),
+            Epochs::Minted | Epochs::Own => setup.needs_epochs(),
         }
     }
 
@@ -115,6 +140,16 @@ impl Info {
     /// transition.
     pub fn on(&self, from: &str, to: &str) -> Option<&'static str> {
         self.transitions.iter().find(|row| row.0 == from && row.2 == to).map(|row| row.1)
+    }
+
+    /// Like [`Info::command`], for a variant's name. Empty if there is no such command.
+    pub fn text_of(&self, mutant: Option<&str>, name: &str) -> &'static str {
+        self.command(mutant.and_then(|mutant| self.mutant(mutant)), name).unwrap_or_default()
+    }
+
+    /// The texts of those named commands that the strategy or its variant has.
+    pub fn texts(&self, mutant: Option<&str>, names: &[&str]) -> Vec<&'static str> {
+        names.iter().map(|name| self.text_of(mutant, name)).filter(|text| !text.is_empty()).collect()
     }
 
     /// The text of a command, as the strategy or its variant sends it.

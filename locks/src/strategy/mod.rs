@@ -36,13 +36,16 @@ mod critical_section;
 pub mod epochs;
 mod info;
 mod lease;
+#[cfg(feature = "strategies")]
+pub mod line;
+pub mod recipe;
 pub mod redis_keys;
 
 #[cfg(feature = "strategies")]
 pub use contract::{
     EffectAnswer, Input, Language, Op, Output, Param, Reply, Session, SessionSpec, Strategy, Visitor, Wire, WorkEnd,
 };
-pub use info::{Commands, Epochs, Info, LockAt, LockScope, Mutant};
+pub use info::{Commands, Epochs, Info, LockAt, LockScope, Mutant, SYNC_STANDBY};
 pub use redlock::restart_delay_ms;
 
 /// Generates `ALL` and `dispatch` from a list of `module::StateMachine` entries.
@@ -64,12 +67,18 @@ macro_rules! registry {
     };
 }
 
+pub mod etcd_lease;
+pub mod k8s_lease;
 pub mod none;
+pub mod pg_advisory;
 pub mod pg_claim;
 pub mod pg_lease;
 pub mod pg_row_lock;
+pub mod pg_skip_locked;
+pub mod redis_queue;
 pub mod redis_set_nx;
 pub mod redlock;
+pub mod zookeeper;
 
 registry! {
     none::NoLock,
@@ -78,6 +87,12 @@ registry! {
     pg_row_lock::PgRowLock,
     redis_set_nx::RedisSetNx,
     redlock::Redlock,
+    pg_advisory::PgAdvisory,
+    pg_skip_locked::PgSkipLocked,
+    redis_queue::RedisQueue,
+    k8s_lease::K8sLease,
+    etcd_lease::EtcdLease,
+    zookeeper::ZooKeeper,
 }
 
 /// Looks up a strategy by name. The name must not include a variant.

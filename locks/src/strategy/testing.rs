@@ -157,6 +157,7 @@ pub(super) fn short<O: Op>(outputs: &[Output<O>]) -> Vec<String> {
         Output::Discard { .. } => "discard".to_owned(),
         Output::Enter { not_after, .. } => format!("enter until {}", until(*not_after)),
         Output::Extended { not_after, .. } => format!("extended until {}", not_after.0),
+        Output::Takes { slot, .. } => format!("take {slot}"),
         Output::Stop { .. } => "stop".to_owned(),
         Output::Effect { not_after, .. } => format!("effect until {}", until(*not_after)),
         Output::Leave { forced: true, why, .. } => format!("leave at once: {why}"),

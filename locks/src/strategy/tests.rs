@@ -55,7 +55,7 @@ fn run_attempt<S: Strategy>(driver: &mut FakeDriver<S>, dice: &mut Dice) {
                 Output::Effect { not_after, .. } => unanswered.push(Unanswered::Effect { not_after: *not_after }),
                 Output::Leave { .. } => unanswered.push(Unanswered::Leave),
                 Output::Finish { .. } => is_finished = true,
-                Output::Discard { .. } | Output::Extended { .. } => {}
+                Output::Discard { .. } | Output::Takes { .. } | Output::Extended { .. } => {}
             }
         }
         let mut busy_sessions: Vec<_> = unanswered
@@ -70,7 +70,11 @@ fn run_attempt<S: Strategy>(driver: &mut FakeDriver<S>, dice: &mut Dice) {
             return;
         }
         // Inject `SessionLost` only for strategies whose lock is tied to a database session.
-        out = match dice.roll(if S::info().lock_at == LockAt::RowLock { 11 } else { 10 }) {
+        out = match dice.roll(if matches!(S::info().lock_at, LockAt::RowLock | LockAt::Advisory | LockAt::JobRow) {
+            11
+        } else {
+            10
+        }) {
             0 => driver.cancel(),
             10 => driver.feed(Input::SessionLost { session: Session("lock") }),
             1 | 2 => {
@@ -111,6 +115,16 @@ fn slot_rows<O: Op>(sent: &[(CommandId, At, O)]) -> Vec<[Reply; 4]> {
     ]
 }
 
+/// Strategies that read the values in their replies, and so need those of the store's model.
+const FOLLOW_A_RECIPE: [&str; 6] =
+    ["pg-advisory", "pg-skip-locked", "redis-queue", "k8s-lease", "etcd-lease", "zookeeper"];
+
+/// The model's reply to the latest command, if all commands have arrived and nobody else uses the store.
+fn reply_without_rivals<O: Op>(sent: &[(CommandId, At, O)]) -> Reply {
+    let mut store = O::Store::default();
+    sent.iter().fold(Reply::Unknown, |_, (_, at, op)| op.apply(&mut store, *at))
+}
+
 fn rescued(state: &str) -> Reply {
     Reply::Rows { affected: 1, row: vec![Param::Int(1), Param::Text(state.to_owned())] }
 }
@@ -130,6 +144,10 @@ fn answer<S: Strategy>(
             let refused = Reply::Refused { code: "57014".to_owned(), message: String::new() };
             let name = driver.sent.iter().find(|(sent, ..)| *sent == command).map_or("", |(_, _, op)| op.wire().name);
             let from_store = match language {
+                _ if FOLLOW_A_RECIPE.contains(&S::info().name) => {
+                    let usual = reply_without_rivals(&driver.sent);
+                    [usual.clone(), usual.clone(), usual, dice.pick(&[rows(0), Reply::Busy])]
+                }
                 Language::Sql if name == "look" => dice.pick(&slot_rows(&driver.sent)),
                 Language::Sql if name == "rescue" => {
                     [rescued("claimed"), rescued("claimed"), rescued("doubtful"), rows(0)]
@@ -137,7 +155,9 @@ fn answer<S: Strategy>(
                 Language::Sql => [granted(1), granted(2), rows(0), Reply::Busy],
                 _ => [ok(), count(1), count(0), nil()],
             };
-            let reply = match dice.roll(7) {
+            // A recipe has many steps. With as many errors, few of its attempts would get the lock.
+            let is_spared = FOLLOW_A_RECIPE.contains(&S::info().name) && dice.roll(3) > 0;
+            let reply = match if is_spared { 0 } else { dice.roll(7) } {
                 4 => Reply::NotSent,
                 5 => Reply::Unknown,
                 6 => refused,
@@ -238,7 +258,7 @@ fn unknown_names_are_answered_with_the_known_ones() {
     assert_eq!(
         find(&"pg-lease/plain".into()).unwrap_err().to_string(),
         "pg-lease has no mutant \"plain\"; it has replica-clock, zone-less, no-owner-check, host-token, \
-         timeout-as-granted, leads-on"
+         timeout-as-granted, leads-on, sync-standby"
     );
     assert_eq!(
         find(&"none/plain".into()).unwrap_err().to_string(),

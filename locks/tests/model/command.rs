@@ -47,6 +47,11 @@ pub trait ModelCommand: Op {
         }
     }
 
+    /// Whether the store has this replica as the holder. `None`: count the grants of [`ModelCommand::lock_change`].
+    fn holds(_store: &Self::Store, _replica: &str, _now: At) -> Option<bool> {
+        None
+    }
+
     /// Removes expired entries from the store, so that the model checker recognizes equivalent states.
     fn drop_expired(_store: &mut Self::Store, _now: At) {}
 

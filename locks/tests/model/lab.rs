@@ -177,7 +177,7 @@ where
                 world.observed.granted[r] = true;
                 world.observed.newest_epoch = world.observed.newest_epoch.max(epoch);
             }
-            Output::Extended { .. } => {}
+            Output::Extended { .. } | Output::Takes { .. } => {}
             Output::Stop { .. }
                 if replica.position == Position::Working && self.setup.handler == Handler::Cooperative =>
             {
@@ -204,7 +204,8 @@ where
     /// Moves replica `r` into its critical section, and records any violation. Its deadline must not have passed.
     pub fn enter(&self, world: &mut World<S>, r: usize) {
         world.observed.sections_overlapped |= world.inside() > 0;
-        world.observed.entered_without_lock |= world.observed.votes_for(r, world.now) < self.quorum();
+        let has_votes = world.observed.votes_for(r, world.now) >= self.quorum();
+        world.observed.entered_without_lock |= !S::Op::holds(&world.store, NAMES[r], world.now).unwrap_or(has_votes);
         world.replicas[r].inside = true;
         world.replicas[r].position = Position::Working;
         self.feed(world, r, Input::Entered { attempt: self.attempt(r) });

@@ -16,6 +16,7 @@ mod pg_claim;
 mod pg_lease;
 mod pg_row_lock;
 mod random_runs;
+mod recipes;
 mod redis_set_nx;
 mod redlock;
 mod saved_scenarios;

@@ -10,11 +10,14 @@ use locks::setup::NodeSetup;
 use sqlx::postgres::PgConnectOptions;
 use tokio::sync::OnceCell;
 
+use super::standby::Standby;
 use super::store::Store;
 use crate::error::LabError;
 use crate::link::Upstream;
 use crate::protocol::control::PostgresLogin;
 use crate::stores::cluster::{self, Cluster, DATABASE, REPLICA_ROLE};
+use crate::stores::coordinators::programs::Installed;
+use crate::stores::coordinators::server::Server;
 use crate::stores::programs::{Postgres, Program};
 use crate::stores::redis_node::{self, Node};
 use crate::stores::sockets::Sockets;
@@ -36,6 +39,9 @@ pub(super) struct Embedded {
     postgres: Store,
     options: PgConnectOptions,
     nodes: Vec<NodePair>,
+    pub(super) standby: Standby,
+    etcd: OnceCell<Store>,
+    zookeeper: OnceCell<Store>,
     redis: redis_node::RedisLauncher,
     folder: PathBuf,
     /// Must be the last field: fields are dropped in order, and dropping `Sockets` removes the folder with the stores'
@@ -108,14 +114,16 @@ impl Embedded {
                 user: config.user.clone(),
                 limits: Limits::default(),
             };
-            Store::postgres(cluster, launcher).await
+            let standby = Standby::new(folder, cluster.clone(), launcher.clone());
+            Store::postgres(cluster, launcher).await.map(|postgres| (postgres, standby))
         };
-        let (postgres, one, two, three, four, five) =
+        let ((postgres, standby), one, two, three, four, five) =
             tokio::try_join!(postgres, node(1), node(2), node(3), node(4), node(5))?;
         let options =
             postgres.superuser().ok_or_else(|| LabError::Lab("the Postgres store has no superuser".to_owned()))?;
         let nodes = [one, two, three, four, five].map(NodePair::new).into();
-        Ok(Embedded { postgres, options, nodes, redis, folder: folder.to_owned(), sockets })
+        let (etcd, zookeeper) = (OnceCell::new(), OnceCell::new());
+        Ok(Embedded { postgres, options, nodes, standby, etcd, zookeeper, redis, folder: folder.to_owned(), sockets })
     }
 
     /// Starts a standby process for a Redis node, unless one exists. The run sets up replication afterwards.
@@ -127,6 +135,16 @@ impl Embedded {
         let node = Node { name, folder: self.sockets.folder().to_owned(), log, setup };
         pair.second.get_or_try_init(|| Store::redis(node, self.redis.clone())).await?;
         Ok(())
+    }
+
+    pub(super) async fn start_coordinator(&self, store: Endpoint) -> Result<(), LabError> {
+        let start = || async {
+            let installed = Installed::find(store).map_err(LabError::NotApplicable)?;
+            let server = Server::new(installed, &self.folder, self.sockets.folder())?;
+            Store::coordinator(server, self.redis.warden.clone(), self.redis.user.clone()).await
+        };
+        let cell = if store == Endpoint::Etcd { &self.etcd } else { &self.zookeeper };
+        cell.get_or_try_init(start).await.map(drop)
     }
 
     /// Swaps the roles of a Redis node and its replica.
@@ -164,12 +182,15 @@ impl Embedded {
             Endpoint::Postgres => Some(&self.postgres),
             Endpoint::Redis(node) => self.pair(node).map(NodePair::primary),
             Endpoint::RedisReplica(node) => self.pair(node)?.replica(),
+            Endpoint::PostgresReplica => self.standby.store(),
+            Endpoint::Etcd => self.etcd.get(),
+            Endpoint::ZooKeeper => self.zookeeper.get(),
             Endpoint::Bank => None,
         }
     }
 
     pub(super) fn upstream(&self, endpoint: Endpoint) -> Option<Upstream> {
-        self.store(endpoint).map(|store| Upstream::Unix(store.socket()))
+        self.store(endpoint).map(Store::upstream)
     }
 
     pub(super) fn node_socket(&self, node: u8) -> Option<PathBuf> {
@@ -182,6 +203,9 @@ impl Embedded {
 
     pub(super) async fn close(&self) {
         let nodes = async {
+            for store in self.standby.stores().chain(self.etcd.get()).chain(self.zookeeper.get()) {
+                log_error(store.close().await);
+            }
             for node in &self.nodes {
                 log_error(node.first.close().await);
                 if let Some(second) = node.second.get() {

@@ -7,6 +7,7 @@
 //! | [`embedded`] | private stores that are started for this arena |
 //! | [`shared`] | stores that other arenas use too |
 //! | [`budget`] | the limit on connections to a shared Postgres |
+//! | [`standby`] | the clusters for a failover of Postgres |
 //! | [`store`] | the process of one store: pause, kill, start, restart |
 //! | [`replica`] | the processes of replicas and their pipes |
 
@@ -14,6 +15,7 @@ pub mod budget;
 pub mod embedded;
 pub mod replica;
 pub mod shared;
+pub mod standby;
 pub mod store;
 
 use std::collections::BTreeMap;
@@ -33,6 +35,7 @@ use tokio::time::timeout;
 use crate::error::LabError;
 use crate::link::Upstream;
 use crate::protocol::control::{PostgresLogin, RedisLogin};
+use crate::stores::coordinators::admin::Admin;
 use crate::stores::reader;
 use crate::stores::redis_node;
 use crate::stores::{at, log_file, private_folder};
@@ -210,7 +213,8 @@ impl Arena {
     /// All store processes, Postgres first. Empty for shared stores.
     pub fn stores(&self) -> impl Iterator<Item = (Endpoint, &Store)> {
         let replicas = (1..=Endpoint::REDIS_NODES).map(Endpoint::RedisReplica);
-        let all = Endpoint::of_replicas().chain(replicas);
+        let all =
+            Endpoint::of_replicas().chain(replicas).chain(Endpoint::COORDINATORS).chain([Endpoint::PostgresReplica]);
         all.filter_map(|endpoint| Some((endpoint, self.store(endpoint)?)))
     }
 
@@ -219,6 +223,29 @@ impl Arena {
         match &*self.stores {
             Stores::Embedded(own) => own.start_replica(node).await,
             Stores::Shared(_) => Err(LabError::NotApplicable("replicas of shared Redis nodes")),
+        }
+    }
+
+    /// Starts etcd or ZooKeeper, unless it was started before. Of a shared one, checks that it answers.
+    pub async fn start_coordinator(&self, store: Endpoint) -> Result<(), LabError> {
+        match &*self.stores {
+            Stores::Embedded(own) => own.start_coordinator(store).await,
+            Stores::Shared(_) => {
+                self.connect_coordinator(store).await.map(drop).map_err(|_| shared::coordinators::missing(store))
+            }
+        }
+    }
+
+    /// Connects directly to etcd or ZooKeeper.
+    pub async fn connect_coordinator(&self, store: Endpoint) -> std::io::Result<Admin> {
+        let upstream = self.upstream(store).ok_or(std::io::ErrorKind::NotConnected)?;
+        Admin::connect(store, &upstream, self.key_prefix()).await
+    }
+
+    pub fn standby(&self) -> Result<&standby::Standby, LabError> {
+        match &*self.stores {
+            Stores::Embedded(own) => Ok(&own.standby),
+            Stores::Shared(_) => Err(LabError::NotApplicable("a standby of a shared Postgres")),
         }
     }
 

@@ -3,6 +3,7 @@
 //! lab never stops or restarts these stores.
 
 mod check;
+pub(super) mod coordinators;
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -72,6 +73,7 @@ impl SharedConfig {
             None => Upstream::Tcp { host: postgres.get_host().to_owned(), port: postgres.get_port() },
         };
         upstreams.insert(Endpoint::Postgres, upstream);
+        upstreams.extend(coordinators::addresses()?);
         for ((number, node), url) in (1..).zip(&redis).zip(redis_urls) {
             let upstream = match node.addr() {
                 redis::ConnectionAddr::Unix(path) => Upstream::Unix(path.clone()),
@@ -139,6 +141,7 @@ impl SharedConfig {
             sqlx::query(AssertSqlSafe(sql)).execute(&mut admin).await?;
         }
         admin.close().await?;
+        coordinators::delete_keys(&self.upstreams, &format!("{name}:")).await;
         for node in &self.redis {
             let mut connection = redis_node::connect(node.clone()).await?;
             delete_keys(&mut connection, &format!("{name}:*")).await?;

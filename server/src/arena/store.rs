@@ -6,10 +6,12 @@ use std::sync::PoisonError;
 use tokio::sync::Mutex;
 
 use crate::error::LabError;
+use crate::link::Upstream;
 use crate::stores::cluster::{self, Cluster};
+use crate::stores::coordinators::server::Server;
 use crate::stores::memory;
 use crate::stores::redis_node::{self, Node};
-use crate::warden::Process;
+use crate::warden::{Process, User, Warden};
 
 #[derive(Debug)]
 pub struct Store {
@@ -24,6 +26,7 @@ pub struct Store {
 enum Program {
     Postgres(Cluster, cluster::PostgresLauncher),
     Redis(std::sync::Mutex<Node>, redis_node::RedisLauncher),
+    Coordinator(Server, Warden, Option<User>),
 }
 
 impl Store {
@@ -33,6 +36,10 @@ impl Store {
 
     pub(super) async fn redis(node: Node, launcher: redis_node::RedisLauncher) -> Result<Store, LabError> {
         Store::new(Program::Redis(std::sync::Mutex::new(node), launcher)).await
+    }
+
+    pub(super) async fn coordinator(server: Server, warden: Warden, user: Option<User>) -> Result<Store, LabError> {
+        Store::new(Program::Coordinator(server, warden, user)).await
     }
 
     async fn new(program: Program) -> Result<Store, LabError> {
@@ -84,6 +91,7 @@ impl Store {
         }
         let process = match &self.program {
             Program::Postgres(cluster, launcher) => cluster.start(launcher).await?,
+            Program::Coordinator(server, warden, user) => server.start(warden, user.as_ref()).await?,
             Program::Redis(node, launcher) => {
                 let node = node.lock().unwrap_or_else(PoisonError::into_inner).clone();
                 node.start(launcher).await?
@@ -118,17 +126,34 @@ impl Store {
         Ok(())
     }
 
-    /// How to connect as superuser. `None` for Redis.
-    pub(super) fn superuser(&self) -> Option<sqlx::postgres::PgConnectOptions> {
+    /// How to connect as superuser. `None` for other stores than Postgres.
+    pub(crate) fn superuser(&self) -> Option<sqlx::postgres::PgConnectOptions> {
         match &self.program {
             Program::Postgres(cluster, _) => Some(cluster.superuser(cluster::DATABASE)),
-            Program::Redis(..) => None,
+            Program::Redis(..) | Program::Coordinator(..) => None,
         }
     }
 
+    /// Deletes the data of a killed etcd or ZooKeeper. A killed Redis node has none.
+    pub fn delete_data(&self) -> Result<(), LabError> {
+        if let Program::Coordinator(server, ..) = &self.program {
+            server.delete_data()?;
+        }
+        Ok(())
+    }
+
+    pub fn upstream(&self) -> Upstream {
+        match &self.program {
+            Program::Coordinator(server, ..) => server.upstream(),
+            _ => Upstream::Unix(self.socket()),
+        }
+    }
+
+    /// The socket of Postgres or Redis. For other stores, use [`Store::upstream`].
     pub fn socket(&self) -> std::path::PathBuf {
         match &self.program {
             Program::Postgres(cluster, _) => cluster.socket(),
+            Program::Coordinator(..) => std::path::PathBuf::new(),
             Program::Redis(node, _) => node.lock().unwrap_or_else(PoisonError::into_inner).socket(),
         }
     }
@@ -137,7 +162,7 @@ impl Store {
     pub(super) fn node_setup(&self) -> locks::setup::NodeSetup {
         match &self.program {
             Program::Redis(node, _) => node.lock().unwrap_or_else(PoisonError::into_inner).setup.clone(),
-            Program::Postgres(..) => locks::setup::NodeSetup::default(),
+            Program::Postgres(..) | Program::Coordinator(..) => locks::setup::NodeSetup::default(),
         }
     }
 

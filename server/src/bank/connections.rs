@@ -10,7 +10,7 @@ use sqlx::{ConnectOptions, Connection, PgConnection};
 
 #[derive(Debug)]
 pub(super) struct Connections {
-    options: PgConnectOptions,
+    options: Mutex<PgConnectOptions>,
     idle: Mutex<Vec<PgConnection>>,
 }
 
@@ -23,7 +23,12 @@ pub(super) struct BorrowedConnection<'a> {
 
 impl Connections {
     pub(super) fn new(options: PgConnectOptions) -> Connections {
-        Connections { options, idle: Mutex::default() }
+        Connections { options: Mutex::new(options), idle: Mutex::default() }
+    }
+
+    /// Sets where new connections go.
+    pub(super) fn move_to(&self, options: PgConnectOptions) {
+        *self.options.lock().unwrap_or_else(PoisonError::into_inner) = options;
     }
 
     /// Returns an idle connection that still works, or a new one.
@@ -31,7 +36,8 @@ impl Connections {
         loop {
             let idle = self.idle.lock().unwrap_or_else(PoisonError::into_inner).pop();
             let Some(mut connection) = idle else {
-                return Ok(BorrowedConnection { pool: self, connection: self.options.connect().await? });
+                let options = self.options.lock().unwrap_or_else(PoisonError::into_inner).clone();
+                return Ok(BorrowedConnection { pool: self, connection: options.connect().await? });
             };
             // Postgres may have been restarted since the connection was last used.
             if connection.ping().await.is_ok() {

@@ -103,6 +103,11 @@ impl Bank {
         self.settler.set_guards(guards);
     }
 
+    /// Tells the bank that its database is on this server now.
+    pub fn move_to(&self, server: &PgConnectOptions) {
+        self.settler.connections.move_to(database_of(server));
+    }
+
     /// Deletes all settlements.
     pub async fn clear(&self) -> Result<(), BankError> {
         self.settler.clear().await

@@ -25,7 +25,7 @@ const COMMIT_LIMIT: Duration = Duration::from_secs(60);
 
 #[derive(Debug)]
 pub(super) struct Settler {
-    connections: Connections,
+    pub(super) connections: Connections,
     epochs: Epochs,
     guards: Mutex<Vec<Guard>>,
     settled: mpsc::UnboundedSender<Settled>,

@@ -4,6 +4,7 @@
 //! | route | purpose |
 //! |---|---|
 //! | `GET /matrix?guard=&cell=&race=&strategy=` | the page |
+//! | `GET /systems` | real systems, each with links to its cells |
 //! | `POST /matrix?…` | a button of the page |
 //! | `GET /api/matrix/page?…`, `POST /api/matrix/page?…` | the hydrated page's data; one of its buttons |
 //! | `GET /api/matrix?guard=` | the learner's cells |
@@ -14,6 +15,7 @@
 //! | `GET /api/matrix/events` | an event stream that notifies of changes |
 
 use app::Page;
+use app::lesson::LessonPage;
 use app::matrix::{CellName, MatrixPage, Place};
 use axum::extract::{Query, State};
 use axum::http::{StatusCode, header};
@@ -53,6 +55,7 @@ pub fn router() -> Router<App> {
     };
     Router::new()
         .route("/matrix", get(page))
+        .route("/systems", get(async || show(Page::Lesson(LessonPage::Systems))))
         .route("/api/matrix", get(cells))
         .route("/api/matrix/page", get(page_data))
         .route("/api/matrix/export", get(export))

@@ -26,3 +26,14 @@ fn statements_in_the_text_match_the_matrix() {
     }
     assert!(claims > 20, "only {claims} claims");
 }
+
+#[test]
+fn statements_about_real_systems_match_the_matrix() {
+    let (html, claims, problems) = app::lesson::systems::text();
+    assert_eq!((problems, claims.len()), (Vec::new(), 24));
+    for claim in claims {
+        let cell = expected::of(&claim.fault, &claim.strategy).unwrap_or_else(|| panic!("no cell for {claim:?}"));
+        assert_eq!((cell.behind(None) == Coverage::Covered, cell.limit(None)), (claim.covered, None), "{claim:?}");
+    }
+    assert!(html.contains("/matrix?cell=pg-lease/postgres-restart"));
+}

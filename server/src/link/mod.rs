@@ -126,7 +126,7 @@ impl Links {
     pub fn add(&self, replica: &str) -> Result<BTreeMap<Endpoint, u16>, LinkError> {
         let mut links = self.lock();
         let mut ports = BTreeMap::new();
-        for endpoint in Endpoint::of_replicas() {
+        for endpoint in Endpoint::of_replicas().chain(Endpoint::COORDINATORS) {
             let id = LinkId { replica: replica.to_owned(), endpoint };
             let port = match links.get(&id) {
                 Some(link) => link.port,
@@ -250,11 +250,10 @@ impl Links {
         self.rules(replica, endpoint).is_some_and(passes)
     }
 
-    /// Opens or reuses the replication link from a Redis replica to its primary, and returns the link's port. The link
+    /// Opens or reuses the replication link from a standby to its primary, and returns the link's port. The link
     /// is registered under the primary's name, such as `redis-1`.
-    pub fn add_replication(&self, node: u8, primary: Upstream) -> Result<u16, LinkError> {
-        let endpoint = Endpoint::RedisReplica(node);
-        let id = LinkId { replica: Endpoint::Redis(node).to_string(), endpoint };
+    pub fn add_replication(&self, endpoint: Endpoint, primary: Upstream) -> Result<u16, LinkError> {
+        let id = LinkId { replica: endpoint.primary().unwrap_or(endpoint).to_string(), endpoint };
         self.set_upstream(endpoint, primary);
         let mut links = self.lock();
         if let Some(link) = links.get(&id) {

@@ -21,6 +21,7 @@ pub(super) struct Sniffer {
 enum State {
     Postgres,
     Redis,
+    ZooKeeper,
     Http,
     /// This many bytes of the request's body are still to come.
     HttpBody(usize),
@@ -41,8 +42,9 @@ impl Sniffer {
         let state = match endpoint {
             Endpoint::Postgres => State::Postgres,
             Endpoint::Redis(_) => State::Redis,
-            Endpoint::Bank => State::Http,
-            Endpoint::RedisReplica(_) => State::Done,
+            Endpoint::Bank | Endpoint::Etcd => State::Http,
+            Endpoint::ZooKeeper => State::ZooKeeper,
+            Endpoint::RedisReplica(_) | Endpoint::PostgresReplica => State::Done,
         };
         Sniffer { state, unread: Vec::new(), session: None }
     }
@@ -60,6 +62,7 @@ impl Sniffer {
             let parsed = match self.state {
                 State::Postgres => parse_startup(&self.unread),
                 State::Redis => parse_command(&self.unread),
+                State::ZooKeeper => parse_connect(&self.unread),
                 State::Http => parse_head(&self.unread),
                 State::HttpBody(left) => skip_body(&self.unread, left),
                 State::Done => return self.unread = Vec::new(),
@@ -107,6 +110,15 @@ fn parse_startup(unread: &[u8]) -> Option<Parsed> {
         }
     }
     Some(Parsed::Message { length, session, next: State::Done })
+}
+
+/// Parses ZooKeeper's connect request. The lab's client appends the session's name to it.
+fn parse_connect(unread: &[u8]) -> Option<Parsed> {
+    const NAME_AT: usize = 49;
+    let request = read_u32(unread, 0).and_then(|length| unread.get(..length as usize + 4));
+    let Some(request) = request else { return Some(Parsed::Incomplete) };
+    let session = Some(String::from_utf8_lossy(request.get(NAME_AT..)?).into_owned());
+    Some(Parsed::Message { length: request.len(), session, next: State::Done })
 }
 
 fn read_u32(unread: &[u8], at: usize) -> Option<u32> {

@@ -18,16 +18,23 @@ pub enum LockLocation {
     OneNode,
     /// A quorum of five Redis nodes.
     Quorum,
+    Etcd,
+    /// A Lease object in etcd, which its leader keeps between slots.
+    Leader,
+    ZooKeeper,
 }
 
 impl LockLocation {
     pub fn of(info: &Info) -> LockLocation {
         match info.lock_at {
             LockAt::Nowhere => LockLocation::Nowhere,
-            LockAt::Keys { nodes: 1, .. } => LockLocation::OneNode,
+            LockAt::Keys { nodes: 1, .. } | LockAt::Queue => LockLocation::OneNode,
             LockAt::Keys { .. } => LockLocation::Quorum,
             LockAt::SlotRow => LockLocation::Claim,
-            LockAt::LocksRow | LockAt::RowLock => LockLocation::Postgres,
+            LockAt::LocksRow | LockAt::RowLock | LockAt::Advisory | LockAt::JobRow => LockLocation::Postgres,
+            LockAt::EtcdLine => LockLocation::Etcd,
+            LockAt::LeaseObject => LockLocation::Leader,
+            LockAt::ZooKeeperLine => LockLocation::ZooKeeper,
         }
     }
 
@@ -37,6 +44,8 @@ impl LockLocation {
             LockLocation::Nowhere | LockLocation::Postgres | LockLocation::Claim => "postgres",
             LockLocation::OneNode => "redis-1",
             LockLocation::Quorum => "redis",
+            LockLocation::Etcd | LockLocation::Leader => "etcd",
+            LockLocation::ZooKeeper => "zookeeper",
         }
     }
 }
@@ -94,8 +103,19 @@ const NETWORK: &str = "Network";
 const STORES: &str = "Stores and clocks";
 const LOAD: &str = "Load";
 
-const ANY: &[LockLocation] =
-    &[LockLocation::Nowhere, LockLocation::Postgres, LockLocation::Claim, LockLocation::OneNode, LockLocation::Quorum];
+const ANY: &[LockLocation] = &[
+    LockLocation::Leader,
+    LockLocation::Nowhere,
+    LockLocation::Postgres,
+    LockLocation::Claim,
+    LockLocation::OneNode,
+    LockLocation::Quorum,
+    LockLocation::Etcd,
+    LockLocation::ZooKeeper,
+];
+/// A leader does not release its lock after a slot, and the other replicas never get their turn.
+const ANY_BUT_LEADER: &[LockLocation] = ANY.split_at(1).1;
+const COORDINATORS: &[LockLocation] = &[LockLocation::Etcd, LockLocation::Leader, LockLocation::ZooKeeper];
 
 macro_rules! script {
     ($file:literal) => {
@@ -165,7 +185,12 @@ pub const ALL: &[Fault] = &[
         ..fault("late-effect", "An effect arrives late", NETWORK, &[(ANY, script!("late-effect"))])
     },
     fault("lost-reply-to-acquire", "Reply to acquire is lost", NETWORK, &[(ANY, script!("lost-reply-to-acquire"))]),
-    fault("lost-reply-to-release", "Reply to release is lost", NETWORK, &[(ANY, script!("lost-reply-to-release"))]),
+    fault(
+        "lost-reply-to-release",
+        "Reply to release is lost",
+        NETWORK,
+        &[(ANY_BUT_LEADER, script!("lost-reply-to-release"))],
+    ),
     fault(
         "node-memory-loss",
         "A Redis node loses its memory",
@@ -191,11 +216,29 @@ pub const ALL: &[Fault] = &[
         STORES,
         &[(&[LockLocation::Postgres, LockLocation::Claim], script!("postgres-restart.postgres"))],
     ),
+    fault(
+        "postgres-failover",
+        "Postgres fails over",
+        STORES,
+        &[(&[LockLocation::Postgres, LockLocation::Claim], script!("postgres-failover"))],
+    ),
+    fault(
+        "coordinator-restart",
+        "etcd or ZooKeeper restarts",
+        STORES,
+        &[(COORDINATORS, script!("coordinator-restart"))],
+    ),
+    fault(
+        "coordinator-data-loss",
+        "etcd or ZooKeeper loses its data",
+        STORES,
+        &[(COORDINATORS, script!("coordinator-data-loss"))],
+    ),
     fault("clock-ahead", "A replica’s clock is ahead", STORES, &[(ANY, script!("clock-ahead"))]),
     Fault {
         without_lock: true,
         heavy: true,
-        ..fault("fifty-waiters", "50 waiters", LOAD, &[(ANY, script!("fifty-waiters"))])
+        ..fault("fifty-waiters", "50 waiters", LOAD, &[(ANY_BUT_LEADER, script!("fifty-waiters"))])
     },
 ];
 

@@ -25,7 +25,7 @@ use crate::run::store::{RunStore, RunStoreError};
 /// for serving pages.
 const JOBS_PER_CORE: usize = 2;
 /// The maximum number of unfinished jobs of one learner: enough for the whole matrix and a race.
-const MAX_JOBS: usize = 240;
+const MAX_JOBS: usize = 500;
 /// The maximum number of tries per strategy in a race. A run is retried if its fault came too late to hit the lock
 /// holder.
 const MAX_ATTEMPTS: usize = 3;

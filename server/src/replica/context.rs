@@ -100,6 +100,11 @@ impl Context {
         format!("{}{}{lock}", self.redis.key_prefix, Param::KEY)
     }
 
+    /// The prefix of the arena's keys in every shared store.
+    pub(super) fn key_prefix(&self) -> &str {
+        &self.redis.key_prefix
+    }
+
     /// The login for a Redis node.
     pub(super) fn redis_user(&self, node: Endpoint) -> RedisUser {
         self.redis.nodes.get(&node).cloned().unwrap_or_default()

@@ -30,7 +30,7 @@ use super::replicas::Replicas;
 use super::state_watch::StateWatch;
 use super::stores::Stores;
 use super::traffic::Traffic;
-use super::{catalog, connections};
+use super::{catalog, connections, coordinators, postgres_pair};
 use crate::arena::Arena;
 use crate::arena::budget::Reservation;
 use crate::bank::{Bank, Settled};
@@ -112,6 +112,8 @@ pub struct MutableState {
     pub elapsed_ms: u64,
     /// Which replica each name of the script refers to.
     pub aliases: Aliases,
+    /// Which of etcd and ZooKeeper the run has needed so far.
+    pub coordinators: BTreeSet<Endpoint>,
     faults: Faults,
 }
 
@@ -127,6 +129,7 @@ impl MutableState {
             clocks: BTreeMap::new(),
             elapsed_ms: 0,
             aliases: Aliases::default(),
+            coordinators: BTreeSet::new(),
             faults: Faults::default(),
         }
     }
@@ -221,6 +224,8 @@ impl Environment {
         for node in self.plan.pairs.iter().copied().chain(replicated_node(setup)) {
             redis_pair::ready(self, node).await?;
         }
+        coordinators::ready_for(self, setup).await?;
+        postgres_pair::ready_for(self, setup).await?;
         self.start_replicas(setup).await
     }
 
@@ -456,12 +461,12 @@ pub fn replicated_node(setup: &Setup) -> Option<u8> {
 }
 
 /// Records a message that a link has passed on. After the reply of a store the observer reads the locks again, because
-/// the command may have changed them. Messages between a Redis node and its replica are not recorded.
+/// the command may have changed them. Messages between a store and its replica are not recorded.
 fn record_message(traffic: &Traffic, observer: &Observer, passed: Passed) {
-    if matches!(passed.endpoint, Endpoint::RedisReplica(_)) {
+    if passed.endpoint.primary().is_some() {
         return;
     }
-    let is_store = matches!(passed.endpoint, Endpoint::Postgres | Endpoint::Redis(_));
+    let is_store = passed.endpoint != Endpoint::Bank;
     let may_have_changed = is_store && passed.direction == action::Direction::Reply;
     traffic.record_passed(passed);
     if may_have_changed {

@@ -7,6 +7,7 @@
 
 mod keys;
 mod keys_read;
+mod lines;
 mod locks_read;
 mod row_locks;
 mod rows;
@@ -76,7 +77,8 @@ impl Observer {
         let mut tasks = vec![tokio::spawn(listen(listener, recorder.clone(), requests.clone(), mark_sender))];
         let expired = Arc::new(Expired::default());
         let nodes = Reader::new(arena.clone(), pool.clone(), expired.clone());
-        tasks.push(tokio::spawn(read_locks(pool.clone(), nodes, received, recorder.clone(), state_watch)));
+        let lines = lines::Reader::new(arena.clone(), pool.clone(), recorder.clone());
+        tasks.push(tokio::spawn(read_locks(pool.clone(), nodes, lines, received, recorder.clone(), state_watch)));
         let (subscribing, mut all_subscribed) = mpsc::channel::<()>(1);
         tasks.extend((1..=Endpoint::REDIS_NODES).map(|node| {
             let (expired, requests) = (expired.clone(), requests.clone());
@@ -181,6 +183,7 @@ async fn listen(
 async fn read_locks(
     pool: PgPool,
     mut nodes: Reader,
+    mut lines: lines::Reader,
     mut requests: mpsc::UnboundedReceiver<ReadRequest>,
     recorder: Recorder,
     state_watch: Arc<StateWatch>,
@@ -211,8 +214,9 @@ async fn read_locks(
         // The new strategy stores its locks elsewhere, so discard the previous readings.
         if std::mem::replace(&mut last_at, lock_at) != lock_at {
             last.clear();
+            lines.forget();
         }
-        let read = read_from(lock_at, &pool, &mut nodes, &known, &stopped, &state_watch);
+        let read = read_from(lock_at, &pool, &mut nodes, &mut lines, &known, &stopped, &state_watch);
         match timeout(READ_LIMIT, read).await {
             Ok(Ok(ReadResult { readings, again, whole })) => {
                 expiry = readings.iter().filter_map(|reading| reading.expires()).chain(again).min();
@@ -248,6 +252,7 @@ async fn read_from(
     lock_at: LockAt,
     pool: &PgPool,
     nodes: &mut Reader,
+    lines: &mut lines::Reader,
     known: &[LockName],
     stopped: &BTreeSet<Endpoint>,
     state_watch: &StateWatch,
@@ -256,7 +261,12 @@ async fn read_from(
         LockAt::Keys { nodes: count, quorum } => return Ok(nodes.read(known, (count, quorum), stopped).await),
         LockAt::Nowhere | LockAt::LocksRow => (read(pool, LOCKS, known).await?, None),
         LockAt::SlotRow => (read(pool, CLAIMS, known).await?, None),
-        LockAt::RowLock => row_locks::read(pool, known, state_watch).await?,
+        LockAt::RowLock => row_locks::read(pool, row_locks::ROWS, known, state_watch).await?,
+        LockAt::JobRow => row_locks::read(pool, row_locks::JOBS, known, state_watch).await?,
+        LockAt::Advisory => row_locks::read(pool, row_locks::ADVISORY, known, state_watch).await?,
+        LockAt::Queue | LockAt::LeaseObject | LockAt::EtcdLine | LockAt::ZooKeeperLine => {
+            lines.read(lock_at, known, state_watch).await?
+        }
     };
     Ok(ReadResult { readings, again, whole: true })
 }

@@ -46,7 +46,7 @@ pub async fn ready(env: &Environment, node: u8) -> Result<(), ActError> {
 async fn follow(env: &Environment, node: u8) -> Result<(), ActError> {
     let primary =
         env.arena.upstream(Endpoint::Redis(node)).ok_or(ActError::NotApplicable("replicas of shared Redis nodes"))?;
-    let port = env.links.add_replication(node, primary).map_err(ActError::lab)?;
+    let port = env.links.add_replication(Endpoint::RedisReplica(node), primary).map_err(ActError::lab)?;
     outsider::redis(env, Endpoint::RedisReplica(node), &["REPLICAOF", "127.0.0.1", &port.to_string()]).await?;
     Ok(())
 }

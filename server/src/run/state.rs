@@ -25,6 +25,8 @@ pub struct RunState {
     pub locks: BTreeMap<LockName, ObservedLock>,
     /// The attempt that each token belongs to.
     pub owners: HashMap<Token, AttemptId>,
+    /// When each attempt first asked etcd or ZooKeeper to end its place in a line, in microseconds.
+    pub resigned_us: HashMap<AttemptId, u64>,
     /// The process state of each store. Shared stores have no entry.
     pub stores: BTreeMap<Endpoint, ProcessState>,
     /// Where the current strategy keeps its locks.
@@ -176,7 +178,7 @@ impl RunState {
     fn push_of_replica(&mut self, event: &Event) {
         let Source::Replica { name, incarnation } = &event.source else { return };
         match &event.kind {
-            Kind::SlotDue { lock, .. } | Kind::Sent { lock, .. } => {
+            Kind::SlotDue { lock, .. } | Kind::SlotTaken { lock, .. } | Kind::Sent { lock, .. } => {
                 self.locks.entry(lock.clone()).or_default();
             }
             Kind::Granted { attempt, token, .. } => {
@@ -185,6 +187,9 @@ impl RunState {
             _ => {}
         }
         if let Kind::Sent { attempt: Some(attempt), command, .. } = &event.kind {
+            if command.to.is_coordinator() && matches!(command.name.as_str(), "release" | "rollback") {
+                self.resigned_us.entry(attempt.clone()).or_insert(event.at_us);
+            }
             for token in command.params.iter().filter_map(token_in) {
                 self.owners.entry(Token(token.to_owned())).or_insert_with(|| attempt.clone());
             }
@@ -226,6 +231,11 @@ impl RunState {
                     outcome: None,
                 };
                 replica.attempts.insert(attempt.clone(), new);
+            }
+            Kind::SlotTaken { attempt, slot, lock } => {
+                if let Some(attempt) = replica.attempts.get_mut(attempt) {
+                    (attempt.slot, attempt.lock) = (slot.clone(), lock.clone());
+                }
             }
             Kind::GateReached { attempt, gate, .. } => {
                 self.gates += 1;
@@ -286,6 +296,12 @@ impl RunState {
         };
         let mut running = self.replicas.values().filter(|replica| replica.runs());
         running.all(|replica| replica.fired.is_empty() && replica.attempts.values().all(has_reply))
+    }
+
+    /// Whether a running replica has an attempt under way. Its command may change a lock without any reply
+    /// passing a link.
+    pub fn has_attempts(&self) -> bool {
+        self.replicas.values().any(|replica| replica.runs() && replica.has_next())
     }
 
     /// Whether all running replicas are idle until the next action.

@@ -215,6 +215,10 @@ impl Stores {
     /// Waits until every running replica that can reach the store has reconnected, with sessions opened after
     /// `since_us`.
     pub async fn wait_for_sessions(&self, endpoint: Endpoint, since_us: u64) -> Result<(), ActError> {
+        // A replica connects to ZooKeeper only when it has a command to send.
+        if endpoint == Endpoint::ZooKeeper {
+            return Ok(());
+        }
         let all_back = |run: &RunState| self.without_sessions(run, endpoint, since_us).is_empty().then_some(());
         if self.state_watch.until(SESSIONS_LIMIT, all_back).await.is_some() {
             return Ok(());

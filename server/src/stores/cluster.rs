@@ -25,7 +25,8 @@ pub const PORT: u16 = 5432;
 
 /// Entries of `pg_hba.conf` for arenas and the control plane: roles with few rights log in without a password, all
 /// others need one.
-pub const LAB_LOGINS: &str = "local all aegis_replica,aegis_reader trust\nlocal all all scram-sha-256";
+pub const LAB_LOGINS: &str =
+    "local all aegis_replica,aegis_reader trust\nlocal all all scram-sha-256\nlocal replication aegis scram-sha-256";
 
 const INITDB_LIMIT: Duration = Duration::from_secs(60);
 /// Time limit for an immediate shutdown.
@@ -118,6 +119,40 @@ impl Cluster {
         write_private(&self.data.join("postgresql.conf"), settings, launcher.user.as_ref())
     }
 
+    /// Creates the cluster as a copy of a running one, with `pg_basebackup`.
+    pub async fn copy_from(&self, primary: &Cluster, launcher: &PostgresLauncher) -> Result<(), StoreError> {
+        const PROGRAM: &str = "pg_basebackup";
+        let mut env = environment();
+        env.push(("PGPASSWORD".to_owned(), primary.password.clone()));
+        let spawn = Spawn {
+            program: launcher.postgres.initdb.with_file_name(PROGRAM),
+            args: vec![
+                format!("--pgdata={}", self.data.display()),
+                format!("--host={}", primary.sockets.display()),
+                format!("--port={PORT}"),
+                format!("--username={SUPERUSER}"),
+                "--checkpoint=fast".to_owned(),
+                "--no-manifest".to_owned(),
+                "--no-sync".to_owned(),
+            ],
+            env,
+            folder: self.sockets.clone(),
+            user: launcher.user.clone(),
+            limits: Limits::default(),
+            io: Io::Nothing,
+            errors: log_file(&self.log)?,
+        };
+        let process = launcher.warden.spawn(spawn).await?.process;
+        match tokio::time::timeout(INITDB_LIMIT, process.exited()).await {
+            Ok(exit) if exit.success() => Ok(()),
+            Ok(exit) => Err(self.died(PROGRAM, exit.to_string())),
+            Err(_) => {
+                process.kill().await?;
+                Err(self.silent(PROGRAM, INITDB_LIMIT))
+            }
+        }
+    }
+
     /// Removes the lock files that a killed Postgres leaves behind. Call this only if no process of the cluster is
     /// running. Stale lock files can block a restart, because Postgres mistakes a zombie process for a live server.
     pub fn forget_dead(&self) -> Result<(), StoreError> {
@@ -193,7 +228,7 @@ pub async fn shut_down(process: &Process, limit: Duration) -> Result<(), StoreEr
     Ok(())
 }
 
-fn write_private(path: &Path, text: &str, user: Option<&User>) -> Result<(), StoreError> {
+pub(crate) fn write_private(path: &Path, text: &str, user: Option<&User>) -> Result<(), StoreError> {
     use std::io::Write;
     use std::os::unix::fs::{OpenOptionsExt, chown};
     let opened = fs::File::options().create(true).truncate(true).write(true).mode(0o600).open(path);

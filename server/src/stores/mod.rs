@@ -1,5 +1,5 @@
 //! Runs the locally installed Postgres and Redis. Stores listen only on Unix sockets in private folders. Only the link
-//! proxies and the web server open TCP ports.
+//! proxies, the web server and ZooKeeper, which knows no Unix sockets, open TCP ports.
 //!
 //! | module | responsibility |
 //! |---|---|
@@ -11,9 +11,11 @@
 //! | [`sockets`] | folders for Unix sockets, whose paths must be short |
 //! | [`template`] | the cluster that each arena's cluster is copied from |
 //! | [`reader`] | read-only access, for the statements of assertions |
+//! | [`coordinators`] | etcd and ZooKeeper: their programs, servers and clients |
 //! | [`redis_node`] | starts and stops a Redis node |
 
 pub mod cluster;
+pub mod coordinators;
 mod install;
 pub(crate) mod memory;
 pub mod programs;

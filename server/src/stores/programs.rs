@@ -151,12 +151,12 @@ fn newest_redis(all: Vec<Program>) -> Result<Program, StoreError> {
     Ok(best)
 }
 
-fn search_path() -> Vec<PathBuf> {
+pub(super) fn search_path() -> Vec<PathBuf> {
     std::env::var_os("PATH").map(|path| std::env::split_paths(&path).collect()).unwrap_or_default()
 }
 
 /// Runs a program with `--version`. `None` if it does not exist or prints no version.
-fn version_of(path: &Path) -> Option<Program> {
+pub(super) fn version_of(path: &Path) -> Option<Program> {
     if !path.is_file() {
         return None;
     }

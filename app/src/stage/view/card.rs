@@ -175,11 +175,11 @@ fn belief(stage: &Stage, replica: &Replica, attempt: Option<&AttemptView>, name:
     witness(None, "holds nothing", note)
 }
 
-/// The idle-in-transaction timeout of a row lock. `None` for other locks, or if the timeout is disabled.
+/// The idle limit of a lock in a Postgres session. `None` for other locks, or if the timeout is disabled.
 fn idle_bound_ms(stage: &Stage) -> Option<u64> {
     let bounded = stage.setup.strategy.mutant.as_deref() != Some("no-bound");
-    let is_row_lock = stage.strategy()?.lock_at == LockAt::RowLock;
-    (bounded && is_row_lock).then(|| stage.setup.lease_ms * pg_row_lock::BOUND)
+    let is_in_session = matches!(stage.strategy()?.lock_at, LockAt::RowLock | LockAt::Advisory | LockAt::JobRow);
+    (bounded && is_in_session).then(|| stage.setup.lease_ms * pg_row_lock::BOUND)
 }
 
 fn store_says(stage: &Stage, lock: Option<&Lock>, attempt: Option<&AttemptView>, name: &str, now_us: u64) -> Witness {
@@ -207,6 +207,9 @@ fn store_says(stage: &Stage, lock: Option<&Lock>, attempt: Option<&AttemptView>,
                 (None, Some(expires)) => format!("ttl {}", words::ms(expires.saturating_sub(now_us))),
                 (None, None) => match idle_bound_ms(stage) {
                     Some(bound) => format!("no expiry; idle limit {}", words::ms(bound * 1000)),
+                    None if lock.endpoint == Some(locks::ids::Endpoint::ZooKeeper) => {
+                        "until its session ends".to_owned()
+                    }
                     None => "no expiry".to_owned(),
                 },
             };

@@ -67,7 +67,7 @@ pub fn ladder(stage: &Stage, schedule: &str, now_us: u64) -> Option<Ladder> {
     let seen = seen_before(stage, &subject);
     let era = stage.history.iter().rev().find(|era| era.from_us <= subject.at_us);
     let set = era.map_or(&stage.setup.guard[..], |era| &era.guard);
-    let minted = stage.strategy().is_some_and(|info| info.epochs == Epochs::Minted);
+    let minted = stage.strategy().is_some_and(|info| matches!(info.epochs, Epochs::Minted | Epochs::Own));
     let rung = |guard: Guard| {
         let decision = match rejects(&[guard], subject.epoch, &seen) {
             _ if guard.needs_epoch() && minted && subject.epoch.is_none() => Decision::Unknown,

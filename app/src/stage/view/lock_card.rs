@@ -1,7 +1,7 @@
 //! The lock's panel: who holds it and for how long, according to the store.
 
-use locks::event::Param;
-use locks::ids::{Endpoint, Token};
+use locks::event::{Param, WAITING};
+use locks::ids::{Endpoint, Slot, Token};
 use locks::machine::{LockState, TaskState};
 use locks::strategy::LockAt;
 
@@ -23,6 +23,8 @@ pub struct LockCard {
     pub token: String,
     /// The Redis nodes that store the holder's token. `None` unless the lock spans several nodes.
     pub nodes: Option<String>,
+    /// The replicas in the lock's line, or the slots in its queue. `None` if the store keeps neither.
+    pub waiting: Option<String>,
     /// The previous holder, and how it lost or released the lock.
     pub before: String,
     /// `None`: the strategy asks no store.
@@ -84,6 +86,7 @@ pub fn lock_card(stage: &Stage, schedule: &str, now_us: u64) -> LockCard {
             },
         },
         ring: ring(shown, now_us),
+        waiting: waiting(stage, schedule),
         holder: lock.and_then(|lock| lock.owner.as_ref()).map(|owner| owner.replica.clone()),
         epoch: lock.and_then(|lock| lock.epoch).map_or_else(dash, |epoch| epoch.to_string()),
         token: lock.and_then(|lock| lock.token.as_ref()).map_or_else(dash, |token| words::token(&token.0)),
@@ -97,6 +100,22 @@ pub fn lock_card(stage: &Stage, schedule: &str, now_us: u64) -> LockCard {
         path: ended_by.into_iter().chain(held.then_some(granted_by)).collect(),
         name,
     }
+}
+
+fn waiting(stage: &Stage, schedule: &str) -> Option<String> {
+    const MOST_SHOWN: usize = 3;
+    if !matches!(stage.strategy()?.lock_at, LockAt::Queue | LockAt::EtcdLine | LockAt::ZooKeeperLine) {
+        return None;
+    }
+    let row = stage.tables.rows.get(WAITING).into_iter().flatten().find(|row| row.key == schedule);
+    let entries = row.and_then(|row| row.cells.get(WAITING)?.as_array()).into_iter().flatten();
+    let shown = |entry: &str| entry.parse().map_or_else(|_| entry.to_owned(), |slot: Slot| words::clock(slot.fire_ms));
+    let all: Vec<String> = entries.filter_map(|entry| entry.as_str().map(shown)).collect();
+    Some(match all.len() {
+        0 => "–".to_owned(),
+        1..=MOST_SHOWN => all.join(", "),
+        count => format!("{} and {} more", all[..MOST_SHOWN].join(", "), count - MOST_SHOWN),
+    })
 }
 
 /// Whether the previous holder's lock was removed before the holder released it. Returns `false` once that replica has

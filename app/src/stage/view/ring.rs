@@ -1,6 +1,7 @@
 //! The countdown ring that shows a lock's remaining time to live. The ring is dashed for an expired lock, and empty for
 //! a free one.
 
+use locks::ids::Endpoint;
 use locks::machine::LockState;
 
 use super::hue;
@@ -41,6 +42,9 @@ pub fn ring(lock: Option<&Lock>, now_us: u64) -> Ring {
                 note: format!("of {whole:.2} s"),
                 label: format!("Time to live {left:.1} of {whole:.1} seconds"),
             }
+        }
+        (LockState::Held, None) if lock.endpoint == Some(Endpoint::ZooKeeper) => {
+            grey(1.0, "held", "by a session", "Held until its session ends")
         }
         (LockState::Held, None) => grey(1.0, "∞", "no expiry", "Held without expiry"),
         (LockState::Expired, _) => grey(0.0, "0", "expired", "The TTL has expired"),

@@ -41,6 +41,7 @@ pub(super) const KINDS: &[(&str, &[&str])] = &[
     ("key", &["key", "value", "pttl_ms"]),
     ("audited", &["attempt", "slot", "outcome", "epoch"]),
     ("effect_settled", &["attempt", "lock", "slot", "epoch", "answer", "nth"]),
+    ("slot_taken", &["attempt", "slot", "lock"]),
 ];
 
 /// The fields of a kind of event. `None` if the kind does not exist.

@@ -241,11 +241,11 @@ fn malformed_steps_are_refused() {
     "#);
     assert_snapshot!(steps(&["advance = { replica = \"A\", until = \"efect\" }"]), @r#"
     bad.toml:8:36: `until`: "efect" is not a gate, did you mean `effect`?
-        allowed: send, send:<command>, enter, effect, leave or done; commands: acquire, renew, release, mint, publish, complete, rescue, look, key, ensure, begin, rollback, expire, confirm
+        allowed: send, send:<command>, enter, effect, leave or done; commands: acquire, renew, release, mint, publish, complete, rescue, look, key, ensure, begin, rollback, expire, confirm, reap, wait
     "#);
     assert_snapshot!(steps(&["advance = { replica = \"A\", until = \"send:drop\", limit_ms = 0 }"]), @r#"
     bad.toml:8:36: `until`: "send:drop" is not a gate
-        allowed: send, send:<command>, enter, effect, leave or done; commands: acquire, renew, release, mint, publish, complete, rescue, look, key, ensure, begin, rollback, expire, confirm
+        allowed: send, send:<command>, enter, effect, leave or done; commands: acquire, renew, release, mint, publish, complete, rescue, look, key, ensure, begin, rollback, expire, confirm, reap, wait
     bad.toml:8:60: `limit_ms` is 0
         allowed: 1 to 86400000
     "#);
@@ -418,8 +418,8 @@ fn actions_on_stores_check_their_stores() {
     ");
     assert_snapshot!(steps(&["node = { clock_shift = \"redis-3\" }"]), @r#"bad.toml:8:8: `node` needs `ms`"#);
     assert_snapshot!(steps(&["node = { kill = \"bank\" }"]), @r#"
-    bad.toml:8:17: `kill` must be a Redis node, not bank
-        allowed: redis-1 to redis-5
+    bad.toml:8:17: `kill` cannot be bank
+        allowed: redis-1 to redis-5, etcd, zookeeper
     "#);
     assert_snapshot!(steps(&["postgres = \"reboot\""]), @r#"
     bad.toml:8:12: `postgres` is "reboot"

@@ -100,7 +100,8 @@ pub(crate) fn gate(node: &Node, name: &str, problems: &mut Problems) -> Option<G
 }
 
 pub(crate) fn endpoint(node: &Node, name: &str, problems: &mut Problems) -> Option<Endpoint> {
-    let near: Vec<String> = Endpoint::of_replicas().map(|endpoint| endpoint.to_string()).collect();
+    let near: Vec<String> =
+        Endpoint::of_replicas().chain(Endpoint::COORDINATORS).map(|endpoint| endpoint.to_string()).collect();
     parsed(node, name, &near.iter().map(String::as_str).collect::<Vec<_>>(), problems)
 }
 
@@ -112,6 +113,21 @@ pub(crate) fn node_name(node: &Node, name: &str, problems: &mut Problems) -> Opt
             None
         }
     }
+}
+
+/// A Redis node, or one of the stores in `others`.
+pub(crate) fn node_or(others: &[Endpoint], node: &Node, name: &str, problems: &mut Problems) -> Option<Endpoint> {
+    let store = endpoint(node, name, problems)?;
+    if matches!(store, Endpoint::Redis(_)) || others.contains(&store) {
+        return Some(store);
+    }
+    let others: Vec<String> = others.iter().map(Endpoint::to_string).collect();
+    problems.add(
+        &node.span,
+        format!("`{name}` cannot be {store}"),
+        format!("redis-1 to redis-5, {}", others.join(", ")),
+    );
+    None
 }
 
 /// One value or a list of values, each read by `one`. The list must not be empty or have duplicates.
@@ -176,13 +192,13 @@ fn endpoints(node: &Node, name: &str, problems: &mut Problems) -> Option<Vec<End
     })
 }
 
-/// Parses the keys `replica` and `endpoint` into a set of links. Redis replication links take no `replica`.
+/// Parses the keys `replica` and `endpoint` into a set of links. Replication links take no `replica`.
 pub(crate) fn links(table: &mut Table<'_>, problems: &mut Problems) -> Option<Links> {
     let endpoint = table.need("endpoint", problems).and_then(|node| endpoints(node, "endpoint", problems));
-    let of_pair = |endpoint: &Endpoint| matches!(endpoint, Endpoint::RedisReplica(_));
+    let of_pair = |endpoint: &Endpoint| endpoint.primary().is_some();
     if let Some(all) = endpoint.as_ref().filter(|all| all.iter().all(of_pair)) {
         if let Some(node) = table.get("replica") {
-            let what = "a Redis replication link does not take the key `replica`";
+            let what = "a replication link does not take the key `replica`";
             problems.add(&node.span, what, "`{ endpoint = \"redis-1/replica\" }` alone");
         }
         return Some(Links { replica: Vec::new(), endpoint: all.clone() });

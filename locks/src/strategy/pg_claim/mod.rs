@@ -77,6 +77,7 @@ pub const INFO: Info = Info {
             broken: true,
             commands: &[("complete", sql::COMPLETE_WITHOUT_KEY)],
         },
+        super::SYNC_STANDBY,
     ],
     scope: LockScope::Slot,
     has_lease: true,

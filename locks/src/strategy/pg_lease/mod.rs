@@ -77,6 +77,7 @@ pub const INFO: Info = Info {
             broken: true,
             commands: &[],
         },
+        super::SYNC_STANDBY,
     ],
     scope: LockScope::Schedule,
     has_lease: true,

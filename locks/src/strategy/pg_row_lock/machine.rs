@@ -7,7 +7,7 @@
 use super::acquisition::Acquisition;
 use super::sql::{ACQUIRE, ACQUIRE_WAITING, BEGIN, BEGIN_REPEATABLE, COMMIT, CONFIRM, ENSURE, ROLLBACK};
 use super::statements::{RowLockAction, RowLockStatement};
-use super::{BOUND, INFO, NO_BOUND, NO_ROW, REPEATABLE_READ, UNHANDLED_ERROR};
+use super::{INFO, NO_BOUND, NO_ROW, REPEATABLE_READ, UNHANDLED_ERROR};
 use crate::ids::{At, AttemptId, CommandId, Endpoint, LockName, SinkName, Token};
 use crate::machine::Outcome;
 use crate::setup::Setup;
@@ -190,7 +190,7 @@ impl PgRowLock {
 
     /// Returns the transaction's idle timeout, or `None` if there is no timeout.
     pub(super) fn bound_ms(&self) -> Option<u64> {
-        (!self.is(NO_BOUND)).then(|| self.settings.lease_ms.saturating_mul(BOUND).min(i32::MAX as u64))
+        (!self.is(NO_BOUND)).then(|| super::idle_limit_ms(self.settings.lease_ms))
     }
 
     /// Returns when the replica stops trusting the lock. The replica measures the idle timeout from the start of its

@@ -25,6 +25,11 @@ pub use statements::{OpenTransaction, RowLockAction, RowLockStatement, RowLockTa
 /// How long a transaction may be idle before Postgres ends it, as a multiple of the lease.
 pub const BOUND: u64 = 3;
 
+/// [`BOUND`] in milliseconds, within the range that Postgres accepts.
+pub fn idle_limit_ms(lease_ms: u64) -> u64 {
+    lease_ms.saturating_mul(BOUND).min(i32::MAX as u64)
+}
+
 const NO_ROW: &str = "no-row";
 const REPEATABLE_READ: &str = "repeatable-read";
 const NO_BOUND: &str = "no-bound";

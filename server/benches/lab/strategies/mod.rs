@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 
 use futures_util::future::join_all;
 use locks::ids::{Endpoint, Slot};
-use locks::strategy;
+use locks::strategy::{self, LockAt};
 use server::arena::Arena;
 use server::link::Links;
 use tokio::sync::mpsc;
@@ -49,10 +49,12 @@ impl Sample {
     }
 }
 
-/// Measures all strategies that use a store, with one contender and with many.
+/// Measures the locks in rows and keys, with one contender and with many.
 pub async fn measure(arena: &Arena) -> Result<(Vec<Figure>, Vec<Contention>), Failure> {
     let (mut figures, mut contentions) = (Vec::new(), Vec::new());
-    for info in strategy::ALL.iter().filter(|info| !info.uses.is_empty()) {
+    // A bare client repeats recorded commands, so it cannot follow a recipe whose commands depend on replies.
+    let is_replayable = |at| matches!(at, LockAt::LocksRow | LockAt::SlotRow | LockAt::RowLock | LockAt::Keys { .. });
+    for info in strategy::ALL.iter().filter(|info| is_replayable(info.lock_at)) {
         let mut race = Race::start(arena, info.name).await?;
         for (contenders, rounds) in CONTENDERS {
             let (ours, bare) = race.run(contenders, rounds).await?;

@@ -68,6 +68,7 @@ pub(super) enum Message {
 enum Store {
     Postgres(session::Session<Postgres>),
     Redis(session::Session<Redis>),
+    Coordinator(session::Session<session::coordinator::Coordinator>),
 }
 
 struct Driver<S: Strategy> {
@@ -97,9 +98,17 @@ struct Driver<S: Strategy> {
 
 impl<S: Strategy> Driver<S> {
     async fn run(mut self) {
-        while !(self.is_ending && self.attempt.is_none() && self.gates.is_empty()) {
+        loop {
             while let Ok(message) = self.inbox.try_recv() {
                 self.handle(message);
+            }
+            if self.is_ending && self.attempt.is_none() {
+                // A leader gives up what it keeps between slots.
+                self.inputs.push_back(Input::Shutdown);
+                self.process_inputs();
+                if self.gates.is_empty() && !self.strategy.awaits_reply() {
+                    break;
+                }
             }
             // Commands go out as soon as this task awaits, so flush their events first. Events about replies may stay
             // buffered.
@@ -205,6 +214,7 @@ impl<S: Strategy> Driver<S> {
         let from = self.strategy.state();
         let name = input_name(&input);
         let now = now();
+        self.strategy.set_wall_clock(self.context.wall_us());
         let outputs = self.strategy.on(now, input);
         let to = self.strategy.state();
         if from != to {

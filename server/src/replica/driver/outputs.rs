@@ -134,6 +134,7 @@ impl<S: Strategy> Driver<S> {
             Output::Send { attempt: None, .. }
             | Output::Discard { .. }
             | Output::Extended { .. }
+            | Output::Takes { .. }
             | Output::Stop { .. }
             | Output::Finish { .. } => return Decision::Perform,
         };
@@ -161,12 +162,20 @@ impl<S: Strategy> Driver<S> {
             Output::Discard { session } => match self.stores.get(&session) {
                 Some(Store::Postgres(store)) => store.discard(),
                 Some(Store::Redis(store)) => store.discard(),
+                Some(Store::Coordinator(store)) => store.discard(),
                 None => {}
             },
             Output::Enter { attempt, not_after, .. } if has_passed(not_after) => {
                 self.inputs.push_back(Input::EnterRefused { attempt });
             }
             Output::Enter { attempt, epoch, .. } => self.enter(attempt, epoch),
+            Output::Takes { attempt, slot } => {
+                let lock = S::info().scope.lock_of(&slot);
+                if let Some(current) = self.current_attempt(&attempt) {
+                    (current.slot, current.lock) = (slot.clone(), lock.clone());
+                }
+                self.context.emit(Kind::SlotTaken { attempt, slot, lock });
+            }
             Output::Extended { attempt, not_after } => {
                 self.context.emit(Kind::Extended { attempt, trusted_until_us: to_machine_us(not_after) });
             }
@@ -240,6 +249,10 @@ impl<S: Strategy> Driver<S> {
             }
         };
         match self.stores.get(&session) {
+            Some(Store::Coordinator(store)) => store.call(Call { text: wire.text, params }, deadline, answered),
+            Some(Store::Postgres(store)) if op.needs_same_connection() => {
+                store.call_on_same_connection(Call { text: wire.text, params }, deadline, answered);
+            }
             Some(Store::Postgres(store)) => store.call(Call { text: wire.text, params }, deadline, answered),
             Some(Store::Redis(store)) => {
                 let call = redis::Call { language: wire.language, text: wire.text, params, keys };

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use locks::ids::{At, Endpoint, LockName, SinkName, Slot};
 use locks::setup::Setup;
-use locks::strategy::{LockScope, SessionSpec, Strategy, Visitor};
+use locks::strategy::{LockScope, SYNC_STANDBY, SessionSpec, Strategy, Visitor};
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinHandle;
 
@@ -15,6 +15,7 @@ use crate::replica::audit::Audit;
 use crate::replica::context::Context;
 use crate::replica::effect::{LEDGER, Sink};
 use crate::replica::process::Error;
+use crate::replica::session::coordinator::Coordinator;
 use crate::replica::session::postgres::{Postgres, Settings};
 use crate::replica::session::redis::Redis;
 use crate::replica::session::{self, Session};
@@ -73,7 +74,11 @@ impl Visitor for Spec {
         let limit = Duration::from_millis(own.store_timeout_ms);
         let mut openings = Vec::new();
         let mut stores = BTreeMap::new();
-        for SessionSpec { session, to, mut prepare, needs_all_keys, settings: from_strategy } in strategy.sessions() {
+        for SessionSpec { session, to, mut prepare, needs_all_keys, settings: mut from_strategy } in strategy.sessions()
+        {
+            if mutant == Some(SYNC_STANDBY.name) {
+                from_strategy.push(("synchronous_commit", "on".to_owned()));
+            }
             let name = format!("{schedule}/{}", session.0);
             let lost = messages.clone();
             let spec = session::Spec {
@@ -88,6 +93,13 @@ impl Visitor for Spec {
                 let (store, first) = Session::start(context.clone(), client, spec);
                 openings.push(Opening { first, limit: Some(NODE_LIMIT) });
                 stores.insert(session, Store::Redis(store));
+                continue;
+            }
+            if to.is_coordinator() {
+                let client = Coordinator::new(&context, to, &name).ok_or(Error::NoLink(to))?;
+                let (store, first) = Session::start(context.clone(), client, spec);
+                openings.push(Opening { first, limit: Some(NODE_LIMIT) });
+                stores.insert(session, Store::Coordinator(store));
                 continue;
             }
             if own.sink == SinkName::Ledger {

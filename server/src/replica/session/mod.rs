@@ -3,6 +3,7 @@
 //! unknown, and the caller decides what to do.
 
 pub(super) mod bank;
+pub(super) mod coordinator;
 mod peer;
 pub(super) mod postgres;
 pub(super) mod redis;
@@ -22,7 +23,7 @@ use tokio::time::{Instant, sleep, sleep_until, timeout};
 use super::context::Context;
 use crate::protocol::session::NOT_NEEDED;
 
-/// The protocol-specific part of a session, implemented for Postgres, Redis and the bank.
+/// The protocol-specific part of a session, implemented for each store and the bank.
 pub(super) trait Client: 'static {
     type Conn;
     type Call;

@@ -136,7 +136,7 @@ impl Client for Redis {
     async fn call(&self, conn: &mut Conn, call: Call) -> Result<Reply, String> {
         let Call { language, text, params, keys } = call;
         let whole = match language {
-            Language::Redis | Language::Sql => {
+            Language::Redis | Language::Sql | Language::Etcd | Language::ZooKeeper => {
                 return reply(conn.redis.send_packed_command(&command(text, &params)).await);
             }
             Language::Lua => true,

@@ -5,8 +5,8 @@ use locks::ids::Endpoint;
 
 use crate::run::environment::Environment;
 use crate::run::error::ActError;
-use crate::run::keys;
 use crate::run::outsider;
+use crate::run::{coordinators, keys};
 
 /// Generates one `update` per strategy table, which moves the table's timestamps back by `$1` milliseconds. Key
 /// columns, `fire_at`, the catalog, `audit` and `ledger` are left unchanged.
@@ -24,7 +24,8 @@ select format('update %I set %s', c.table_name,
 
 pub(super) async fn run(env: &Environment, ms: u64) -> Result<(), ActError> {
     // Check all stores first, so that time is skipped in all of them or in none.
-    for endpoint in Endpoint::of_replicas() {
+    let coordinators = coordinators::used_by(&env.state().setup);
+    for endpoint in Endpoint::of_replicas().chain(coordinators) {
         env.stores.check_runs(endpoint)?;
     }
     let shift_ms = i64::try_from(ms).map_err(ActError::lab)?;
@@ -33,6 +34,7 @@ pub(super) async fn run(env: &Environment, ms: u64) -> Result<(), ActError> {
     for node in 1..=Endpoint::REDIS_NODES {
         keys::shift_expiries(env, Endpoint::Redis(node), shift_ms).await?;
     }
+    coordinators::elapse(env, ms).await?;
     for name in env.replicas.names() {
         if !env.is_gone(&name) {
             env.sync_clocks(&name).await?;

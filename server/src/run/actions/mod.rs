@@ -6,10 +6,11 @@
 
 use locks::action::{Action, Links};
 use locks::event::Kind;
+use locks::ids::Endpoint;
 
 use super::environment::Environment;
 use super::error::ActError;
-use super::redis_pair;
+use super::{postgres_pair, redis_pair};
 
 mod add;
 mod advance;
@@ -61,8 +62,11 @@ pub async fn step(env: &Environment, step: u32, action: &Action) -> Result<(), A
     result
 }
 
-/// Starts a Redis replica for each replication link in `links`, unless one is already running.
+/// Starts a standby for each replication link in `links`, unless one is already running.
 async fn start_pairs(env: &Environment, links: &Links) -> Result<(), ActError> {
+    if links.endpoint.contains(&Endpoint::PostgresReplica) {
+        postgres_pair::ready(env).await?;
+    }
     for node in links.pairs() {
         redis_pair::ready(env, node).await?;
     }

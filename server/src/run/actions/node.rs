@@ -1,6 +1,8 @@
 //! `node`: injects a fault into one Redis node. Nodes have no persistence, so a killed node loses all keys. A single
 //! node's clock cannot be changed, so a clock jump is simulated by shifting the expiry times of the arena's keys.
 //!
+//! etcd and ZooKeeper keep their data when they are killed. Only `wipe` deletes it.
+//!
 //! On shared stores, `kill` makes the node unreachable and deletes the arena's keys, which looks the same to replicas.
 //! Other process faults are not applicable to shared nodes.
 
@@ -11,11 +13,26 @@ use locks::ids::Endpoint;
 use crate::clock::now_us;
 use crate::run::environment::Environment;
 use crate::run::error::ActError;
-use crate::run::keys;
 use crate::run::outsider;
+use crate::run::{coordinators, keys};
 
 pub(super) async fn run(env: &Environment, action: &NodeAction) -> Result<(), ActError> {
+    if let NodeAction::Kill(node)
+    | NodeAction::Start(node)
+    | NodeAction::Pause(node)
+    | NodeAction::Resume(node)
+    | NodeAction::Wipe(node) = *action
+        && node.is_coordinator()
+    {
+        coordinators::ready(env, node).await?;
+        env.stores.private(node)?;
+    }
     match *action {
+        NodeAction::Wipe(node) => {
+            super::process::kill(env, node).await?;
+            env.stores.private(node)?.delete_data().map_err(ActError::lab)?;
+            super::process::start(env, node).await
+        }
         NodeAction::Kill(node) if env.arena.is_shared() => kill_shared(env, node).await,
         NodeAction::Start(node) if env.arena.is_shared() => start_shared(env, node).await,
         NodeAction::Kill(node) => super::process::kill(env, node).await,

@@ -9,8 +9,8 @@ use locks::ids::Endpoint;
 use crate::run::aliases::Aliases;
 use crate::run::environment::Environment;
 use crate::run::error::ActError;
-use crate::run::keys;
 use crate::run::outsider;
+use crate::run::{coordinators, keys};
 
 /// Generates the statements that empty the tables of strategies and sinks. Strategy tables use `delete`, so that
 /// triggers report each removed row. `audit` and `ledger` are truncated.
@@ -50,6 +50,7 @@ async fn repair_stores(env: &Environment) -> Result<(), ActError> {
             ProcessState::Started | ProcessState::Continued => {}
         }
     }
+    env.links.clear_faults(&Endpoint::Postgres.to_string(), Endpoint::PostgresReplica);
     for node in 1..=Endpoint::REDIS_NODES {
         let (endpoint, link) = (Endpoint::Redis(node), Endpoint::RedisReplica(node));
         if let Some(upstream) = env.arena.upstream(endpoint) {
@@ -65,6 +66,7 @@ async fn empty_stores(env: &Environment) -> Result<(), ActError> {
         env.observer.execute(&statement).await?;
         outsider::note(env, Endpoint::Postgres, statement, "done");
     }
+    coordinators::delete_all(env).await?;
     env.bank.clear().await.map_err(ActError::lab)?;
     let nodes: BTreeSet<Endpoint> = (1..=Endpoint::REDIS_NODES).map(Endpoint::Redis).collect();
     for node in nodes {

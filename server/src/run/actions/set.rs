@@ -10,7 +10,7 @@ use crate::run::catalog;
 use crate::run::connections;
 use crate::run::environment::{Environment, check_observable, replicated_node};
 use crate::run::error::ActError;
-use crate::run::redis_pair;
+use crate::run::{coordinators, postgres_pair, redis_pair};
 
 pub(super) async fn run(env: &Environment, change: &SetupChange) -> Result<(), ActError> {
     if let Some(name) = &change.strategy {
@@ -28,6 +28,11 @@ pub(super) async fn run(env: &Environment, change: &SetupChange) -> Result<(), A
     connections::reserve(&env.reservation, &setup).await?;
     if let Some(node) = replicated_node(&setup) {
         redis_pair::ready(env, node).await?;
+    }
+    coordinators::ready_for(env, &setup).await?;
+    postgres_pair::ready_for(env, &setup).await?;
+    if change.strategy.is_some() || change.guard.is_some() {
+        coordinators::carry_epochs_over(env, &setup).await?;
     }
     // Actions run one at a time, so nothing else has changed the set-up since it was read.
     env.state().setup = setup.clone();

@@ -17,7 +17,7 @@ use crate::run::state_watch::StateWatch;
 /// How often a held lock is read.
 const POLL_INTERVAL: Duration = Duration::from_millis(25);
 
-const READ: &str = "\
+pub(super) const ROWS: &str = "\
 select known.name,
        session.application_name as session,
        published.epoch
@@ -29,9 +29,31 @@ select known.name,
   left join pg_stat_activity as session on session.pid = held.pid
   left join lock_epochs as published on published.name = known.name";
 
-/// Reads the row locks. Also returns the time of the next poll, if one is needed.
+pub(super) const JOBS: &str = "\
+select known.name, session.application_name as session, published.epoch
+  from unnest($1::text[]) as known(name)
+  left join slot_jobs as locked on locked.slot = known.name and locked.state = 'due'
+  left join pg_locks as held
+    on held.locktype = 'transactionid' and held.mode = 'ExclusiveLock' and held.granted
+   and held.transactionid = locked.xmax
+  left join pg_stat_activity as session on session.pid = held.pid
+  left join lock_epochs as published on published.name = known.name";
+
+/// Advisory locks are in no table. `pg_locks` shows the two halves of their keys.
+pub(super) const ADVISORY: &str = "\
+select known.name, session.application_name as session, published.epoch
+  from unnest($1::text[]) as known(name)
+  left join pg_locks as held
+    on held.locktype = 'advisory' and held.objsubid = 1 and held.granted
+   and held.database = (select oid from pg_database where datname = current_database())
+   and ((held.classid::bigint << 32) | held.objid::bigint) = hashtextextended(known.name, 0)
+  left join pg_stat_activity as session on session.pid = held.pid
+  left join lock_epochs as published on published.name = known.name";
+
+/// Reads the locks with one of the statements above. Also returns the time of the next poll, if one is needed.
 pub(super) async fn read(
     pool: &PgPool,
+    statement: &'static str,
     known: &[LockName],
     state_watch: &StateWatch,
 ) -> Result<(Vec<Reading>, Option<Instant>), sqlx::Error> {
@@ -40,7 +62,7 @@ pub(super) async fn read(
     }
     let mut connection = pool.acquire().await?;
     let before_us = clock::now_us();
-    let rows = sqlx::query(READ).bind(known).fetch_all(&mut *connection).await?;
+    let rows = sqlx::query(statement).bind(known).fetch_all(&mut *connection).await?;
     let after_us = clock::now_us();
     let mut readings = Vec::new();
     for row in rows {
@@ -62,7 +84,8 @@ pub(super) async fn read(
         });
     }
     let held = readings.iter().any(|reading| reading.state == LockState::Held);
-    Ok((readings, held.then(|| Instant::now() + POLL_INTERVAL)))
+    let may_change = held || state_watch.look(RunState::has_attempts);
+    Ok((readings, may_change.then(|| Instant::now() + POLL_INTERVAL)))
 }
 
 /// Maps a Postgres session to its replica, and returns that replica's unfinished attempt for `lock`.

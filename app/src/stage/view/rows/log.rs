@@ -76,6 +76,7 @@ fn describe(kind: &Kind) -> (&'static str, String) {
             let by = if *by_timer { "by its timer" } else { "fired" };
             ("slot due", format!("{}, attempt {attempt}, {by}", slot(due)))
         }
+        Kind::SlotTaken { attempt, slot: taken, .. } => ("slot taken", format!("{}, attempt {attempt}", slot(taken))),
         Kind::Task { attempt, from, to } => ("task moved", format!("{attempt}: {} → {}", from.name(), to.name())),
         Kind::Strategy { schedule, from, on, to, timer_ms, .. } => {
             let timer = timer_ms.map_or(String::new(), |ms| format!(", for at most {ms} ms"));

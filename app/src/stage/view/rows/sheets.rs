@@ -58,8 +58,9 @@ pub fn sheets(stage: &Stage, schedule: Option<&str>) -> Vec<Sheet> {
             rows: rows.collect(),
         });
     }
-    // Skip `audit`, which is rendered separately below, and `schedules`, which the timeline already lists.
-    let is_shown = |table: &&String| !matches!(table.as_str(), "audit" | "schedules");
+    // Skip `audit`, which is rendered separately below, and `schedules`, which the timeline already lists. The lock's
+    // panel shows what waits.
+    let is_shown = |table: &&String| !matches!(table.as_str(), "audit" | "schedules" | locks::event::WAITING);
     for (table, rows) in stage.tables.rows.iter().filter(|(table, _)| is_shown(table)) {
         let mut heads: Vec<(String, bool)> = Vec::new();
         for row in rows {

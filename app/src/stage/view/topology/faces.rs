@@ -5,6 +5,7 @@ use std::fmt::Write;
 use locks::event::EffectAnswer;
 use locks::ids::Endpoint;
 use locks::machine::LockState;
+use locks::strategy::LockAt;
 
 use super::geometry::Area;
 use super::labels::badge;
@@ -76,7 +77,8 @@ pub fn face(view: &MapView<'_>, endpoint: Endpoint) -> Face {
             _ if narrow => "jumped".to_owned(),
             ms => format!("clock {}", words::signed(ms)),
         },
-        Endpoint::RedisReplica(_) => "copies".to_owned(),
+        Endpoint::Etcd | Endpoint::ZooKeeper => "free".to_owned(),
+        Endpoint::RedisReplica(_) | Endpoint::PostgresReplica => "copies".to_owned(),
         Endpoint::Bank => "no effect".to_owned(),
     };
     plain("", None, text)
@@ -91,24 +93,28 @@ pub(super) fn recent_restart(view: &MapView<'_>, endpoint: Endpoint) -> Option<B
 /// What the store contains for the current schedule, if anything.
 fn held(view: &MapView<'_>, endpoint: Endpoint) -> Option<Face> {
     match endpoint {
-        Endpoint::Postgres => in_postgres(view),
+        Endpoint::Postgres | Endpoint::Etcd | Endpoint::ZooKeeper => as_observed(view, endpoint),
+        Endpoint::Redis(_) if view.stage.strategy().is_some_and(|info| info.lock_at == LockAt::Queue) => {
+            as_observed(view, endpoint)
+        }
+        Endpoint::PostgresReplica => None,
         Endpoint::Redis(_) | Endpoint::RedisReplica(_) => in_redis(view, endpoint),
         Endpoint::Bank => at_bank(view),
     }
 }
 
-fn in_postgres(view: &MapView<'_>) -> Option<Face> {
+fn as_observed(view: &MapView<'_>, endpoint: Endpoint) -> Option<Face> {
     let lock = view.stage.locks.get(&view.stage.lock_of(view.schedule))?;
-    let here = lock.endpoint == Some(Endpoint::Postgres) && lock.state == LockState::Held;
-    let short = view.geometry.small;
+    let here = lock.endpoint == Some(endpoint) && lock.state == LockState::Held;
+    let short = view.geometry.small || matches!(endpoint, Endpoint::Redis(_));
     let left = lock.expires_us.map(|at| words::short(at.saturating_sub(view.now_us) / 10_000 * 10_000));
     let text = match (here, lock.epoch, left) {
         (true, Some(epoch), Some(left)) if !short => format!("epoch {epoch}, {left}"),
         (true, _, Some(_)) => tenths(lock.expires_us.unwrap_or(0).saturating_sub(view.now_us)),
         (true, Some(epoch), None) => format!("epoch {epoch}"),
         (true, None, None) => "locked".to_owned(),
-        (false, Some(epoch), _) => format!("epoch {epoch}"),
-        (false, None, _) => return None,
+        (false, Some(epoch), _) if endpoint == Endpoint::Postgres => format!("epoch {epoch}"),
+        (false, ..) => return None,
     };
     let of = lock.owner.as_ref().filter(|_| here).map(|owner| owner.replica.clone());
     Some(Face { of, text, ..Face::default() })
@@ -190,7 +196,7 @@ pub fn svg(view: &MapView<'_>) -> String {
     for (endpoint, area) in &view.geometry.stores {
         let face = face(view, *endpoint);
         let mut name = endpoint.to_string();
-        if let Endpoint::RedisReplica(_) = endpoint {
+        if endpoint.primary().is_some() {
             "replica".clone_into(&mut name);
         }
         store(view, *area, &name, &face, &mut out);

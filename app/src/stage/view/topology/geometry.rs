@@ -1,7 +1,8 @@
-//! The layout of the map, in pixels. It depends only on the width, the replicas, and whether there is a failover pair.
+//! The layout of the map, in pixels. It depends only on the width, the replicas, and the stores that the run needs.
 
 use locks::ids::Endpoint;
 
+use super::is_used;
 use crate::stage::Stage;
 
 /// The minimum width for three replica cards side by side. Must match `card.css`.
@@ -113,9 +114,24 @@ impl Geometry {
         x += unit(other) + wide;
         stores.push((Endpoint::Bank, Area { x, y, w: width - x, h }));
         let mut height = y + h;
+        // etcd and ZooKeeper each take the place of two unused Redis nodes, or go below them.
+        for (store, first) in [(Endpoint::Etcd, 2), (Endpoint::ZooKeeper, 4)] {
+            if !is_used(stage, store) {
+                continue;
+            }
+            let nodes = [first, first + 1].map(Endpoint::Redis);
+            let mut area = Area { x: i32::from(first - 1) * (unit(node) + near), y, w: 2 * unit(node) + near, h };
+            if is_used(stage, nodes[0]) {
+                area.y += h + 34;
+                height = area.y + h;
+            } else {
+                stores.retain(|(endpoint, _)| !nodes.contains(endpoint));
+            }
+            stores.push((store, area));
+        }
         for store in &stage.topology.stores {
-            if let Endpoint::RedisReplica(number) = store.endpoint
-                && let Some((_, of)) = stores.iter().find(|(endpoint, _)| *endpoint == Endpoint::Redis(number)).copied()
+            if let Some(primary) = store.endpoint.primary()
+                && let Some((_, of)) = stores.iter().find(|(endpoint, _)| *endpoint == primary).copied()
             {
                 stores.push((store.endpoint, Area { y: y + h + 34, ..of }));
                 height = y + h + 34 + h;
@@ -132,18 +148,18 @@ impl Geometry {
     /// store end side by side, in the order of the replicas.
     pub fn curve(&self, replica: &str, endpoint: Endpoint) -> Option<Curve> {
         let to = self.store(endpoint)?;
-        if let Endpoint::RedisReplica(number) = endpoint {
-            let of = self.store(Endpoint::Redis(number))?;
+        if let Some(primary) = endpoint.primary() {
+            let of = self.store(primary)?;
             return Some(Curve { from: (of.middle(), of.y + of.h), to: (to.middle(), to.y) });
         }
         let at = self.replicas.iter().position(|(name, _)| name == replica)?;
         let from = self.replicas[at].1;
-        let slot = Endpoint::of_replicas().position(|of| of == endpoint)? as i32;
-        // Postgres is the first endpoint in the list, but the sixth on the map.
-        let slot = match slot {
-            0 => 5,
-            6 => 6,
-            node => node - 1,
+        let slot = match endpoint {
+            Endpoint::Redis(node) => i32::from(node) - 1,
+            Endpoint::Etcd => 2,
+            Endpoint::ZooKeeper => 4,
+            Endpoint::Postgres => 5,
+            _ => 6,
         };
         let step = (from.w / 9).min(26);
         let count = self.replicas.len() as i32;

@@ -21,15 +21,15 @@ pub(super) fn drawn(view: &MapView<'_>) -> Vec<(String, Endpoint)> {
     let mut all = Vec::new();
     for (name, _) in &view.geometry.replicas {
         for (endpoint, _) in &view.geometry.stores {
-            let own = matches!(endpoint, Endpoint::RedisReplica(_));
+            let own = endpoint.primary().is_some();
             if !own && (is_used(stage, *endpoint) || stage.topology.link(name, *endpoint).is_some()) {
                 all.push((name.clone(), *endpoint));
             }
         }
     }
     for (endpoint, _) in &view.geometry.stores {
-        if let Endpoint::RedisReplica(node) = endpoint {
-            all.push((Endpoint::Redis(*node).to_string(), *endpoint));
+        if let Some(primary) = endpoint.primary() {
+            all.push((primary.to_string(), *endpoint));
         }
     }
     all

@@ -1,5 +1,5 @@
 //! The map: replicas above, stores below, links between them, and messages on the links. Its layout depends only on the
-//! width and the replicas' names, so that it does not change while a run goes on or a strategy is changed. The map is
+//! width, the replicas' names and the stores that the run needs, so that it rarely changes in a run. The map is
 //! SVG markup in several layers, which are redrawn at different times.
 //!
 //! | module | what it computes |
@@ -40,9 +40,9 @@ pub fn is_used(stage: &Stage, endpoint: Endpoint) -> bool {
     let names = setup.replica.values().filter_map(|own| own.strategy.as_ref()).chain([&setup.strategy]);
     match endpoint {
         // The audit is always in Postgres.
-        Endpoint::Postgres => true,
+        Endpoint::Postgres | Endpoint::PostgresReplica => true,
         Endpoint::Bank => setup.sink == SinkName::Bank,
-        Endpoint::Redis(_) => {
+        Endpoint::Redis(_) | Endpoint::Etcd | Endpoint::ZooKeeper => {
             names.filter_map(|name| locks::strategy::info(&name.strategy)).any(|info| info.uses.contains(&endpoint))
         }
         Endpoint::RedisReplica(node) => is_used(stage, Endpoint::Redis(node)),

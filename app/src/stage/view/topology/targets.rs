@@ -30,7 +30,7 @@ pub fn svg(view: &MapView<'_>) -> String {
         let Some(curve) = view.geometry.curve(&replica, endpoint) else { continue };
         let state = links::link_words(view.stage.topology.link(&replica, endpoint));
         let name = match endpoint {
-            Endpoint::RedisReplica(_) => format!("Replication link of {replica}"),
+            Endpoint::RedisReplica(_) | Endpoint::PostgresReplica => format!("Replication link of {replica}"),
             endpoint => format!("Link from {replica} to {endpoint}"),
         };
         let label = if state.is_empty() { name } else { format!("{name}: {state}") };

@@ -1,0 +1,103 @@
+//! `etcd-lease` as a [`Recipe`]. A waiter looks at the line again and again, and renews its lease meanwhile.
+
+use super::*;
+use crate::ids::{At, Token};
+use crate::setup::Setup;
+use crate::strategy::recipe::{Answer, Ending, Next, Recipe, RecipeMachine, lock_session, took_effect, values};
+use crate::strategy::{Param, SessionSpec};
+
+pub type EtcdLease = RecipeMachine<EtcdRecipe>;
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct EtcdRecipe {
+    mutant: Option<&'static str>,
+    host: String,
+    lease_ms: u64,
+    /// When the lease was requested, or last renewed in the line.
+    renewed: At,
+    /// The revision of the attempt's key.
+    revision: i64,
+    is_first: bool,
+}
+
+impl EtcdRecipe {
+    fn look(&self) -> EtcdAction {
+        if self.mutant == Some(OWN_KEY_UNCHECKED) { EtcdAction::LookUnchecked } else { EtcdAction::Look }
+    }
+
+    fn granted(&self, since: At) -> Next<EtcdAction> {
+        Next::Granted { since, epoch: u64::try_from(self.revision).ok(), slot: None }
+    }
+}
+
+impl Recipe for EtcdRecipe {
+    type Action = EtcdAction;
+    const INFO: &'static Info = &INFO;
+
+    fn new(setup: &Setup, mutant: Option<&'static str>, host: &str) -> Self {
+        let (host, lease_ms) = (host.to_owned(), setup.lease_ms);
+        EtcdRecipe { mutant, host, lease_ms, renewed: At(0), revision: 0, is_first: false }
+    }
+
+    fn sessions(&self) -> Vec<SessionSpec> {
+        vec![lock_session(Endpoint::Etcd, Vec::new())]
+    }
+
+    fn token(&mut self, fresh: Token) -> Token {
+        if self.mutant == Some(HOST_LEASE) { Token(self.host.clone()) } else { fresh }
+    }
+
+    fn start(&mut self) -> EtcdAction {
+        self.is_first = false;
+        EtcdAction::Grant { seconds: self.lease_ms.div_ceil(1000) }
+    }
+
+    fn retry(&mut self, now: At, _: u64) -> EtcdAction {
+        if now >= self.renewed.plus(self.lease_ms / 3) { EtcdAction::Renew } else { self.look() }
+    }
+
+    fn next(&mut self, action: &EtcdAction, answer: &Answer) -> Next<EtcdAction> {
+        let Some(has_worked) = took_effect(answer.reply) else { return Next::after_error(answer.reply) };
+        match (action, values(answer.reply)) {
+            (EtcdAction::Grant { .. }, _) if has_worked || self.mutant == Some(HOST_LEASE) => {
+                self.renewed = answer.sent;
+                Next::Send(EtcdAction::Acquire)
+            }
+            (EtcdAction::Renew, _) if has_worked || self.mutant == Some(OWN_KEY_UNCHECKED) => {
+                self.renewed = answer.sent;
+                if self.is_first { self.granted(answer.sent) } else { Next::Send(self.look()) }
+            }
+            (EtcdAction::Acquire, [Param::Int(own), _, Param::Int(first)]) => {
+                self.revision = *own;
+                if own == first { self.granted(self.renewed) } else { Next::Busy("busy") }
+            }
+            // The key exists already, or the lease has expired. A look tells which.
+            (EtcdAction::Acquire, _) => Next::Send(EtcdAction::Look),
+            // Renew once more, so that the work has a whole lease.
+            (EtcdAction::Look, [_, Param::Text(first), Param::Int(revision)]) if *first == answer.request.token.0 => {
+                (self.is_first, self.revision) = (true, *revision);
+                Next::Send(EtcdAction::Renew)
+            }
+            (EtcdAction::Look, _) if has_worked => Next::Busy("busy"),
+            (EtcdAction::LookUnchecked, [_, _, Param::Int(first)]) if *first < self.revision => Next::Busy("busy"),
+            (EtcdAction::LookUnchecked, _) => self.granted(answer.sent),
+            _ => Next::Failed("its lease ended before its turn"),
+        }
+    }
+
+    fn valid_ms(&self) -> u64 {
+        self.lease_ms
+    }
+
+    fn renew(&self) -> EtcdAction {
+        EtcdAction::Renew
+    }
+
+    fn release(&self, ending: Ending) -> Option<EtcdAction> {
+        Some(match ending {
+            Ending::NotGranted => EtcdAction::Rollback,
+            _ if self.mutant == Some(UNLOCK_BY_NAME) => EtcdAction::DeleteAll,
+            _ => EtcdAction::Release,
+        })
+    }
+}

@@ -1,0 +1,86 @@
+//! `etcd-lease`: the lock of etcd's `concurrency` package. Each attempt takes a lease and puts a key of its own under
+//! the lock's prefix. The key with the lowest revision holds the lock, and that revision is the epoch.
+
+use super::recipe::transitions;
+use super::{Epochs, Info, LockAt, LockScope, Mutant, epochs};
+use crate::ids::Endpoint;
+
+#[cfg(feature = "strategies")]
+mod commands;
+#[cfg(feature = "strategies")]
+mod machine;
+
+#[cfg(feature = "strategies")]
+pub use commands::EtcdAction;
+#[cfg(feature = "strategies")]
+pub use machine::EtcdLease;
+
+const OWN_KEY_UNCHECKED: &str = "own-key-unchecked";
+const HOST_LEASE: &str = "host-lease";
+const UNLOCK_BY_NAME: &str = "unlock-by-name";
+
+const GRANT: &str = r#"lease/grant {"ID": "$1", "TTL": "$2"}"#;
+/// Joins the line, and reads its first key. `~` sorts after every token.
+const ACQUIRE: &str = r#"kv/txn {
+"compare": [{"key": "/locks/$1/$2", "target": "CREATE", "create_revision": 0}],
+"success": [{"request_put": {"key": "/locks/$1/$2", "value": "$2", "lease": "$3"}},
+  {"request_range": {"key": "/locks/$1/", "range_end": "/locks/$1/~",
+    "sort_target": "CREATE", "sort_order": "ASCEND", "limit": 1}}]}"#;
+/// Reads the first key of the line, but only if the replica's own key still exists.
+const LOOK: &str = r#"kv/txn {
+"compare": [{"key": "/locks/$1/$2", "target": "CREATE", "result": "GREATER", "create_revision": 0}],
+"success": [{"request_range": {"key": "/locks/$1/", "range_end": "/locks/$1/~",
+  "sort_target": "CREATE", "sort_order": "ASCEND", "limit": 1}}]}"#;
+const RENEW: &str = r#"lease/keepalive {"ID": "$1"}"#;
+/// Ends the lease, which deletes its key. A delayed `acquire` is then refused.
+const REVOKE: &str = r#"lease/revoke {"ID": "$1"}"#;
+
+const LOOK_UNCHECKED: &str = r#"kv/range {"key": "/locks/$1/", "range_end": "/locks/$1/~",
+  "sort_target": "CREATE", "sort_order": "ASCEND", "limit": 1}"#;
+const DELETE_ALL: &str = r#"kv/deleterange {"key": "/locks/$1/", "range_end": "/locks/$1/~"}"#;
+
+pub const INFO: Info = Info {
+    name: "etcd-lease",
+    text: "A line of keys in etcd, each bound to a lease. The key with the lowest revision holds the lock, and \
+           disappears when its lease is revoked or expires.",
+    mutants: &[
+        Mutant {
+            name: OWN_KEY_UNCHECKED,
+            text: "A waiter enters when the keys before it are gone, although its own lease has expired in the \
+                   meantime.",
+            broken: true,
+            commands: &[("look", LOOK_UNCHECKED)],
+        },
+        Mutant {
+            name: HOST_LEASE,
+            text: "Lease and key are named after the host: two processes on one host both find their key in first \
+                   place.",
+            broken: true,
+            commands: &[],
+        },
+        Mutant {
+            name: UNLOCK_BY_NAME,
+            text: "The release deletes keys by the lock's name instead of revoking its own lease: a late release \
+                   deletes a newer lock.",
+            broken: true,
+            commands: &[("release", DELETE_ALL)],
+        },
+    ],
+    scope: LockScope::Schedule,
+    has_lease: true,
+    epochs: Epochs::Own,
+    lock_at: LockAt::EtcdLine,
+    uses: &[Endpoint::Etcd],
+    transitions: transitions!(lease, "its key is the oldest", "an older key exists"),
+    commands: &[
+        ("begin", GRANT),
+        ("acquire", ACQUIRE),
+        ("look", LOOK),
+        ("renew", RENEW),
+        ("release", REVOKE),
+        ("rollback", REVOKE),
+        ("publish", epochs::PUBLISH),
+    ],
+    expected: include_str!("expected.toml"),
+    about: include_str!("about.md"),
+};

@@ -1,0 +1,87 @@
+//! `k8s-lease`: the leader election of client-go, with one Lease object per schedule. The replicas send etcd the
+//! transaction that the Kubernetes API server would send for them.
+//!
+//! etcd never ends the Lease. A candidate takes it over when it has itself seen no change for the Lease's duration.
+//! The leader keeps the Lease between slots, and stops working two thirds of a lease after its last write.
+
+use super::recipe::transitions;
+use super::{Epochs, Info, LockAt, LockScope, Mutant, epochs};
+use crate::ids::Endpoint;
+
+#[cfg(feature = "strategies")]
+mod commands;
+#[cfg(feature = "strategies")]
+mod machine;
+
+#[cfg(feature = "strategies")]
+pub use commands::{LeaseAction, LeaseObject, LeaseSpec, StoredLease};
+#[cfg(feature = "strategies")]
+pub use machine::K8sLease;
+
+const TRUSTS_TIMES: &str = "trusts-times";
+const HOST_IDENTITY: &str = "host-identity";
+const WHOLE_SECONDS: &str = "whole-seconds";
+const RELEASES_FIRST: &str = "releases-first";
+
+/// The prefix of the Lease objects in etcd.
+pub const LEASES: &str = "/registry/leases/aegis/";
+
+const LOOK: &str = r#"kv/range {"key": "/registry/leases/aegis/$1"}"#;
+/// Writes the Lease if it has not changed since the replica read it, and reads it otherwise. Revision 0 creates it.
+const WRITE: &str = r#"kv/txn {
+"compare": [{"key": "/registry/leases/aegis/$1", "target": "MOD", "mod_revision": "$2"}],
+"success": [{"request_put": {"key": "/registry/leases/aegis/$1", "value": "$3"}}],
+"failure": [{"request_range": {"key": "/registry/leases/aegis/$1"}}]}"#;
+
+pub const INFO: Info = Info {
+    name: "k8s-lease",
+    text: "Leader election as in Kubernetes: the leader renews a Lease object in etcd and runs every slot. Another \
+           replica takes over when it has seen no change for one lease.",
+    mutants: &[
+        Mutant {
+            name: TRUSTS_TIMES,
+            text: "A candidate compares the Lease's renewTime with its own clock: a clock that is ahead deposes a \
+                   living leader.",
+            broken: true,
+            commands: &[],
+        },
+        Mutant {
+            name: HOST_IDENTITY,
+            text: "The identity is the host name: two processes on one host both take themselves for the leader.",
+            broken: true,
+            commands: &[],
+        },
+        Mutant {
+            name: WHOLE_SECONDS,
+            text: "The duration is rounded down to whole seconds: 0.9 s becomes 0, and every candidate takes over at \
+                   once.",
+            broken: true,
+            commands: &[],
+        },
+        Mutant {
+            name: RELEASES_FIRST,
+            text: "A cancelled leader gives up the Lease before its work has stopped.",
+            broken: true,
+            commands: &[],
+        },
+    ],
+    scope: LockScope::Schedule,
+    has_lease: true,
+    epochs: Epochs::Own,
+    lock_at: LockAt::LeaseObject,
+    uses: &[Endpoint::Etcd],
+    transitions: transitions!(
+        "it is the leader",
+        "another replica leads",
+        ("acquiring", "not the leader, no answer, or cancelled", "idle"),
+        ("waiting", "cancelled", "idle"),
+        ("publishing", "overtaken, no answer, too late, or cancelled", "idle"),
+        ("entering", "grant expired, or cancelled", "idle"),
+        ("leaving", "left, and keeps the Lease", "idle"),
+        ("leaving", "left, but a renewal is unanswered", "releasing"),
+        ("leaving", "left, but the effect is unanswered", "settling")
+    ),
+    commands: &[("look", LOOK), ("acquire", WRITE), ("renew", WRITE), ("release", WRITE), ("publish", epochs::PUBLISH)],
+    expected: include_str!("expected.toml"),
+    about: include_str!("about.md"),
+};

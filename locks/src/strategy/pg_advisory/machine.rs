@@ -1,0 +1,68 @@
+//! `pg-advisory` as a [`Recipe`]. A waiting replica asks again and again, and never blocks in Postgres.
+
+use super::*;
+use crate::ids::At;
+use crate::setup::Setup;
+use crate::strategy::pg_row_lock::idle_limit_ms;
+use crate::strategy::recipe::{Answer, Ending, LOCK, Next, Recipe, RecipeMachine, lock_session, took_effect};
+use crate::strategy::{Session, SessionSpec};
+
+pub type PgAdvisory = RecipeMachine<AdvisoryRecipe>;
+
+/// The second connection of the variant `pooled`.
+const POOL: Session = Session("pool");
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct AdvisoryRecipe {
+    mutant: Option<&'static str>,
+    idle_ms: u64,
+}
+
+impl Recipe for AdvisoryRecipe {
+    type Action = AdvisoryAction;
+    const INFO: &'static Info = &INFO;
+
+    fn new(setup: &Setup, mutant: Option<&'static str>, _: &str) -> Self {
+        AdvisoryRecipe { mutant, idle_ms: idle_limit_ms(setup.lease_ms) }
+    }
+
+    fn sessions(&self) -> Vec<SessionSpec> {
+        let own = lock_session(Endpoint::Postgres, INFO.texts(self.mutant, &["acquire", "confirm", "release"]));
+        let pool = (self.mutant == Some(POOLED)).then(|| SessionSpec { session: POOL, ..own.clone() });
+        [own].into_iter().chain(pool).collect()
+    }
+
+    fn start(&mut self) -> AdvisoryAction {
+        AdvisoryAction::Acquire { sql: INFO.text_of(self.mutant, "acquire"), idle_ms: self.idle_ms }
+    }
+
+    fn retry(&mut self, _: At, _: u64) -> AdvisoryAction {
+        self.start()
+    }
+
+    fn next(&mut self, _: &AdvisoryAction, answer: &Answer) -> Next<AdvisoryAction> {
+        match took_effect(answer.reply) {
+            Some(true) => Next::Granted { since: answer.sent, epoch: None, slot: None },
+            Some(false) => Next::Busy("busy"),
+            None => Next::after_error(answer.reply),
+        }
+    }
+
+    fn valid_ms(&self) -> u64 {
+        self.idle_ms
+    }
+
+    fn renew(&self) -> AdvisoryAction {
+        AdvisoryAction::Confirm { idle_ms: self.idle_ms }
+    }
+
+    fn release(&self, ending: Ending) -> Option<AdvisoryAction> {
+        let session = if self.mutant == Some(POOLED) { POOL } else { LOCK };
+        let sql = INFO.text_of(self.mutant, "release");
+        (ending != Ending::NotGranted).then_some(AdvisoryAction::Release { sql, session })
+    }
+
+    fn keeps_connection(&self) -> bool {
+        self.mutant == Some(KEEPS_CONNECTION)
+    }
+}

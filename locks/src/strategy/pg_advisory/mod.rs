@@ -1,0 +1,95 @@
+//! `pg-advisory`: a session-level advisory lock. It is a number in the memory of Postgres, and ends with its
+//! connection. While the lock is held, the session has the same idle limit as a transaction of `pg-row-lock`.
+
+use super::recipe::transitions;
+use super::{Epochs, Info, LockAt, LockScope, Mutant, epochs};
+use crate::ids::Endpoint;
+
+#[cfg(feature = "strategies")]
+mod commands;
+#[cfg(feature = "strategies")]
+mod machine;
+
+#[cfg(feature = "strategies")]
+pub use commands::{AdvisoryAction, AdvisoryLock};
+#[cfg(feature = "strategies")]
+pub use machine::PgAdvisory;
+
+const POOLED: &str = "pooled";
+const KEEPS_CONNECTION: &str = "keeps-connection";
+const LOCK_IN_WHERE: &str = "lock-in-where";
+const SHORT_KEY: &str = "short-key";
+
+/// Returns a row if the lock was free. The idle limit applies only from then on, so that Postgres does not close the
+/// connection between slots.
+const ACQUIRE: &str = "\
+select set_config('idle_session_timeout', $2::text, false)
+ where pg_try_advisory_lock(hashtextextended($1::text, 0))";
+/// Returns no row if this session did not hold the lock.
+const RELEASE: &str = "\
+select set_config('idle_session_timeout', '0', false)
+ where pg_advisory_unlock(hashtextextended($1::text, 0))";
+/// Succeeds as long as the connection, and so the lock, exists.
+const CONFIRM: &str = "select 1";
+
+const ACQUIRE_IN_WHERE: &str = "\
+select set_config('idle_session_timeout', $2::text, false)
+  from (select name from schedules
+         where pg_try_advisory_lock(hashtextextended(name, 0))
+         order by name <> $1::text limit 1) as chosen
+ where name = $1::text";
+const ACQUIRE_SHORT: &str = "\
+select set_config('idle_session_timeout', $2::text, false)
+ where pg_try_advisory_lock(hashtext($1::text) & 1)";
+const RELEASE_SHORT: &str = "\
+select set_config('idle_session_timeout', '0', false)
+ where pg_advisory_unlock(hashtext($1::text) & 1)";
+
+pub const INFO: Info = Info {
+    name: "pg-advisory",
+    text: "An advisory lock: a number in the memory of Postgres, in no table. The lock ends with its session: by an \
+           unlock, a closed connection, a restart of Postgres, or three leases without a statement.",
+    mutants: &[
+        Mutant {
+            name: POOLED,
+            text: "The unlock goes to another connection of a pool: it answers false, and the lock stays taken.",
+            broken: true,
+            commands: &[],
+        },
+        Mutant {
+            name: KEEPS_CONNECTION,
+            text: "The connection is used again after an unanswered acquire: it holds a lock that nobody knows of.",
+            broken: true,
+            commands: &[],
+        },
+        Mutant {
+            name: LOCK_IN_WHERE,
+            text: "The lock function is in the WHERE clause of a query with LIMIT 1: it locks every row that the \
+                   query looks at.",
+            broken: true,
+            commands: &[("acquire", ACQUIRE_IN_WHERE)],
+        },
+        Mutant {
+            name: SHORT_KEY,
+            text: "The key is a short hash of the name, so unrelated jobs block each other. Here it has one bit: \
+                   with 32 bits, a collision takes tens of thousands of names.",
+            broken: true,
+            commands: &[("acquire", ACQUIRE_SHORT), ("release", RELEASE_SHORT)],
+        },
+    ],
+    scope: LockScope::Schedule,
+    has_lease: false,
+    epochs: Epochs::Minted,
+    lock_at: LockAt::Advisory,
+    uses: &[Endpoint::Postgres],
+    transitions: transitions!(session, "the session has the lock", "another session has the lock"),
+    commands: &[
+        ("acquire", ACQUIRE),
+        ("confirm", CONFIRM),
+        ("release", RELEASE),
+        ("mint", epochs::MINT),
+        ("publish", epochs::PUBLISH),
+    ],
+    expected: include_str!("expected.toml"),
+    about: include_str!("about.md"),
+};

@@ -1,0 +1,87 @@
+//! `pg-skip-locked` as a [`Recipe`].
+
+use super::*;
+use crate::ids::At;
+use crate::setup::Setup;
+use crate::strategy::pg_row_lock::idle_limit_ms;
+use crate::strategy::recipe::{Answer, Ending, Next, Recipe, RecipeMachine, lock_session, values};
+use crate::strategy::{Param, Reply, SessionSpec};
+
+pub type PgSkipLocked = RecipeMachine<JobRecipe>;
+
+/// Without these, the planner runs a subquery once per row. It also does so when its statistics are from a table with
+/// one row.
+const OTHER_PLANS: [&str; 5] =
+    ["enable_hashagg", "enable_hashjoin", "enable_mergejoin", "enable_material", "enable_sort"];
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct JobRecipe {
+    mutant: Option<&'static str>,
+    idle_ms: u64,
+    is_in_transaction: bool,
+}
+
+impl Recipe for JobRecipe {
+    type Action = JobAction;
+    const INFO: &'static Info = &INFO;
+    const COMMITS_EFFECT: bool = true;
+
+    fn new(setup: &Setup, mutant: Option<&'static str>, _: &str) -> Self {
+        JobRecipe { mutant, idle_ms: idle_limit_ms(setup.lease_ms), is_in_transaction: false }
+    }
+
+    fn sessions(&self) -> Vec<SessionSpec> {
+        let mut settings = vec![("idle_in_transaction_session_timeout", format!("{}ms", self.idle_ms))];
+        if self.mutant == Some(LIMIT_IN_SUBQUERY) {
+            settings.extend(OTHER_PLANS.map(|name| (name, "off".to_owned())));
+        }
+        let texts = INFO.texts(self.mutant, &["ensure", "begin", "look", "acquire", "confirm", "release", "rollback"]);
+        vec![SessionSpec { settings, ..lock_session(Endpoint::Postgres, texts) }]
+    }
+
+    fn start(&mut self) -> JobAction {
+        self.is_in_transaction = false;
+        JobAction::Ensure
+    }
+
+    fn retry(&mut self, _: At, _: u64) -> JobAction {
+        JobAction::Begin { idle_ms: self.idle_ms }
+    }
+
+    fn next(&mut self, action: &JobAction, answer: &Answer) -> Next<JobAction> {
+        // `Busy` after the insert means that another replica has just inserted the row.
+        if !matches!(answer.reply, Reply::Rows { .. } | Reply::Busy) {
+            return Next::after_error(answer.reply);
+        }
+        self.is_in_transaction = !matches!(action, JobAction::Ensure | JobAction::Rollback);
+        let slot = match values(answer.reply) {
+            [Param::Text(slot)] => slot.parse().ok(),
+            _ => None,
+        };
+        Next::Send(match (action, slot) {
+            (JobAction::Ensure, _) => JobAction::Begin { idle_ms: self.idle_ms },
+            (JobAction::Begin { .. }, _) if self.mutant == Some(READS_BEFORE_LOCK) => JobAction::Look,
+            (JobAction::Begin { .. }, _) => JobAction::Acquire { sql: INFO.text_of(self.mutant, "acquire") },
+            (JobAction::Rollback, _) => return Next::Busy("no due slot is free"),
+            (JobAction::Look, Some(slot)) => JobAction::AcquireChosen(slot),
+            (_, slot @ Some(_)) => return Next::Granted { since: answer.sent, epoch: None, slot },
+            (_, None) => JobAction::Rollback,
+        })
+    }
+
+    fn valid_ms(&self) -> u64 {
+        self.idle_ms
+    }
+
+    fn renew(&self) -> JobAction {
+        JobAction::Confirm
+    }
+
+    fn release(&self, ending: Ending) -> Option<JobAction> {
+        match ending {
+            Ending::NotGranted => self.is_in_transaction.then_some(JobAction::Rollback),
+            Ending::Unfinished => Some(JobAction::Undo),
+            Ending::Done => Some(JobAction::Commit),
+        }
+    }
+}

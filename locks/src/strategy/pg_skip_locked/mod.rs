@@ -1,0 +1,90 @@
+//! `pg-skip-locked`: a table as a queue. Every replica inserts the slot, and the primary key keeps one row. Then each
+//! takes the oldest due row that nobody has locked, in a transaction that stays open during the work. The commit makes
+//! the row `done`. The transaction has the same idle limit as under `pg-row-lock`.
+
+use super::recipe::transitions;
+use super::{Epochs, Info, LockAt, LockScope, Mutant, epochs};
+use crate::ids::Endpoint;
+
+#[cfg(feature = "strategies")]
+mod commands;
+#[cfg(feature = "strategies")]
+mod machine;
+
+#[cfg(feature = "strategies")]
+pub use commands::{JobAction, JobTable};
+#[cfg(feature = "strategies")]
+pub use machine::PgSkipLocked;
+
+const LIMIT_IN_SUBQUERY: &str = "limit-in-subquery";
+const READS_BEFORE_LOCK: &str = "reads-before-lock";
+
+/// `on conflict` alone would wait for the transaction that is working on the row.
+const ENSURE: &str = "\
+insert into slot_jobs (slot, schedule, fire_ms)
+select $1::text, $2::text, $3::bigint
+ where not exists (select from slot_jobs where slot = $1::text)
+on conflict (slot) do nothing";
+const BEGIN: &str = "begin isolation level read committed";
+const ACQUIRE: &str = "\
+update slot_jobs set state = 'done'
+ where slot = (select slot from slot_jobs
+                where schedule = $1::text and state = 'due'
+                order by fire_ms limit 1 for update skip locked)
+returning slot";
+/// Succeeds as long as the connection, and so the transaction, exists.
+const CONFIRM: &str = "select 1";
+const COMMIT: &str = "commit";
+const ROLLBACK: &str = "rollback";
+
+const ACQUIRE_IN: &str = "\
+update slot_jobs set state = 'done'
+ where slot in (select slot from slot_jobs
+                 where schedule = $1::text and state = 'due'
+                 order by fire_ms limit 1 for update skip locked)
+returning slot";
+const LOOK: &str = "select slot from slot_jobs where schedule = $1::text and state = 'due' order by fire_ms limit 1";
+const ACQUIRE_CHOSEN: &str = "\
+update slot_jobs set state = 'done'
+ where slot = (select slot from slot_jobs where slot = $1::text for update skip locked)
+returning slot";
+
+pub const INFO: Info = Info {
+    name: "pg-skip-locked",
+    text: "A table as a queue: each replica takes the oldest due row with FOR UPDATE SKIP LOCKED, and commits it as \
+           done after the work. If the transaction ends in another way, the slot is due again.",
+    mutants: &[
+        Mutant {
+            name: LIMIT_IN_SUBQUERY,
+            text: "The subquery is compared with IN instead of =. With an unlucky plan, which this variant forces, \
+                   LIMIT 1 runs once per row: all due slots are marked as done, and only one runs.",
+            broken: true,
+            commands: &[("acquire", ACQUIRE_IN)],
+        },
+        Mutant {
+            name: READS_BEFORE_LOCK,
+            text: "The slot is chosen first and locked afterwards, without a second look at its state: a slot that \
+                   was finished in between runs again.",
+            broken: true,
+            commands: &[("look", LOOK), ("acquire", ACQUIRE_CHOSEN)],
+        },
+    ],
+    scope: LockScope::Slot,
+    has_lease: false,
+    epochs: Epochs::Minted,
+    lock_at: LockAt::JobRow,
+    uses: &[Endpoint::Postgres],
+    transitions: transitions!(session, "a due row is locked", "no due row is free"),
+    commands: &[
+        ("ensure", ENSURE),
+        ("begin", BEGIN),
+        ("acquire", ACQUIRE),
+        ("confirm", CONFIRM),
+        ("release", COMMIT),
+        ("rollback", ROLLBACK),
+        ("mint", epochs::MINT),
+        ("publish", epochs::PUBLISH),
+    ],
+    expected: include_str!("expected.toml"),
+    about: include_str!("about.md"),
+};

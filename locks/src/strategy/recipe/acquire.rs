@@ -1,0 +1,115 @@
+//! An attempt up to its critical section: follow the recipe, get an epoch if a guard needs one, enter.
+//!
+//! If the store has no number of its own, the replica mints one after the grant, and then checks that it still holds
+//! the lock. So each epoch was drawn under the lock, and a later grant always has a higher one.
+
+use super::machine::{Attempt, Command, Outputs, Phase};
+use super::{Answer, Next, Recipe, RecipeCommand, RecipeMachine, took_effect};
+use crate::ids::At;
+use crate::machine::Outcome;
+use crate::strategy::critical_section::{CriticalSection, GRANT_LOST, Grant, SESSION_LOST};
+use crate::strategy::epochs::{EpochStatement, minted_epoch};
+use crate::strategy::{Output, Reply};
+
+impl<R: Recipe> RecipeMachine<R> {
+    pub(super) fn start(&mut self, attempt: &mut Attempt, out: &mut Outputs<R>) {
+        attempt.phase = Phase::Acquiring;
+        let action = self.recipe.start();
+        self.send(attempt, action, out);
+    }
+
+    pub(super) fn on_step(
+        &mut self,
+        attempt: &mut Attempt,
+        action: &R::Action,
+        (sent, now): (At, At),
+        reply: &Reply,
+        out: &mut Outputs<R>,
+    ) {
+        let patience_ms = attempt.give_up_at.minus(now.0).0;
+        match self.recipe.next(action, &Answer { request: &attempt.request, reply, sent, now, patience_ms }) {
+            Next::Granted { since, epoch, slot } => {
+                (attempt.held_since, attempt.tries) = (Some(since), 0);
+                attempt.epoch = epoch.filter(|_| self.settings.epochs);
+                if let Some(slot) = slot.filter(|slot| *slot != attempt.request.slot) {
+                    attempt.request.lock = R::INFO.scope.lock_of(&slot);
+                    attempt.request.slot = slot.clone();
+                    out.push(Output::Takes { attempt: attempt.request.attempt.clone(), slot });
+                }
+                match self.why_useless(attempt, now) {
+                    Some(why) => self.skip(attempt, now, why, out),
+                    None if self.settings.epochs => self.mint_or_publish(attempt, out),
+                    None => self.enter(attempt, out),
+                }
+            }
+            _ if attempt.is_cancelled => self.skip(attempt, now, "cancelled", out),
+            Next::Send(action) => self.send(attempt, action, out),
+            Next::Busy(why) => match self.retry_at(attempt, now, false) {
+                again if again <= attempt.give_up_at => self.timer = Some(again),
+                _ => self.skip(attempt, now, why, out),
+            },
+            Next::Failed(why) => self.skip(attempt, now, why, out),
+        }
+    }
+
+    fn mint_or_publish(&mut self, attempt: &mut Attempt, out: &mut Outputs<R>) {
+        attempt.phase = Phase::Publishing;
+        let publish = |epoch| EpochStatement::Publish { lock: attempt.request.lock.clone(), epoch };
+        self.send_about_epoch(attempt, attempt.epoch.map_or(EpochStatement::Mint, publish), out);
+    }
+
+    pub(super) fn on_epoch_step(
+        &mut self,
+        attempt: &mut Attempt,
+        command: &Command<R>,
+        now: At,
+        reply: &Reply,
+        out: &mut Outputs<R>,
+    ) {
+        if let Some(why) = self.why_useless(attempt, now) {
+            return self.skip(attempt, now, why, out);
+        }
+        match (command, took_effect(reply)) {
+            (RecipeCommand::Epoch(EpochStatement::Mint), _) => {
+                attempt.epoch = minted_epoch(reply);
+                match attempt.epoch {
+                    Some(_) => self.send(attempt, self.recipe.renew(), out),
+                    None => self.skip(attempt, now, "no epoch", out),
+                }
+            }
+            (RecipeCommand::Lock(..), Some(true)) => self.mint_or_publish(attempt, out),
+            (RecipeCommand::Lock(..), Some(false)) => self.skip(attempt, now, GRANT_LOST.1, out),
+            (RecipeCommand::Epoch(_), Some(true)) => self.enter(attempt, out),
+            (RecipeCommand::Epoch(_), Some(false)) => self.skip(attempt, now, "overtaken by a newer epoch", out),
+            (_, None) => self.skip(attempt, now, "the epoch was not published", out),
+        }
+    }
+
+    /// Why the attempt must not use its grant.
+    fn why_useless(&self, attempt: &Attempt, now: At) -> Option<&'static str> {
+        if attempt.is_cancelled {
+            Some("cancelled")
+        } else if attempt.has_lost_session {
+            Some(SESSION_LOST.1)
+        } else {
+            attempt.held_since.is_none_or(|since| now >= self.deadline(since)).then_some("granted too late")
+        }
+    }
+
+    fn enter(&mut self, attempt: &mut Attempt, out: &mut Outputs<R>) {
+        let grant = Grant {
+            token: Some(attempt.request.token.clone()),
+            epoch: attempt.epoch,
+            not_after: attempt.held_since.map(|since| self.deadline(since)),
+            nodes: R::INFO.uses.to_vec(),
+        };
+        let section = CriticalSection::enter(attempt.request.attempt.clone(), grant, self.settings.stubborn, out);
+        attempt.phase = Phase::Inside(section.in_transaction(self.effect_session));
+        self.timer = attempt.held_since.filter(|_| self.settings.renew).map(|since| self.renew_at(since));
+    }
+
+    pub(super) fn skip(&mut self, attempt: &mut Attempt, now: At, why: &'static str, out: &mut Outputs<R>) {
+        attempt.end = Some((Outcome::Skipped, why));
+        self.give_back(attempt, now, out);
+    }
+}

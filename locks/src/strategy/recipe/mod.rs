@@ -1,0 +1,81 @@
+//! The state machine of locks that follow a recipe: a series of commands to one store, in which each reply decides the
+//! next command. Session locks, queues and leader election work like this.
+//!
+//! A strategy supplies the series through the trait `Recipe`. The machine does the rest: waiting, epochs, renewals,
+//! deadlines and the release. It never has more than one command in flight.
+
+#[cfg(feature = "strategies")]
+mod acquire;
+#[cfg(feature = "strategies")]
+mod definition;
+#[cfg(feature = "strategies")]
+mod hold;
+#[cfg(feature = "strategies")]
+mod machine;
+#[cfg(all(test, feature = "strategies"))]
+mod tests;
+
+#[cfg(feature = "strategies")]
+pub use definition::{Action, Answer, Ending, Next, Recipe, RecipeCommand, RecipeModel, Renewal, Request};
+#[cfg(feature = "strategies")]
+pub(super) use definition::{LOCK, found, int, lock_session, nothing, text, took_effect, values};
+#[cfg(feature = "strategies")]
+pub use machine::RecipeMachine;
+
+/// Builds a transition table. `granted` and `busy` say in the strategy's own words how a try ends. `session` and
+/// `lease` add the rows for the release of such a lock.
+macro_rules! transitions {
+    (session, $granted:literal, $busy:literal) => {
+        $crate::strategy::recipe::transitions!(
+            $granted,
+            $busy,
+            ("acquiring", "busy, refused or no answer", "idle"),
+            ("acquiring", "granted too late, or cancelled", "releasing"),
+            ("waiting", "cancelled", "idle"),
+            ("publishing", "overtaken, too late, or cancelled", "releasing"),
+            ("publishing", "session lost", "idle"),
+            ("entering", "idle limit reached, or cancelled", "releasing"),
+            ("entering", "refused, and session lost", "idle"),
+            ("leaving", "left", "releasing"),
+            ("leaving", "left, and the session is lost", "idle"),
+            ("leaving", "left, but the effect is unanswered", "settling"),
+            ("settling", "effect answered: release the lock", "releasing")
+        )
+    };
+    (lease, $granted:literal, $busy:literal $(, $further:expr)*) => {
+        $crate::strategy::recipe::transitions!(
+            $granted,
+            $busy,
+            ("acquiring", "busy, no answer, too late, or cancelled", "releasing"),
+            ("waiting", "gave up, or cancelled", "releasing"),
+            ("publishing", "overtaken, no answer, too late, or cancelled", "releasing"),
+            ("entering", "grant expired, or cancelled", "releasing"),
+            ("leaving", "left", "releasing")
+            $(, $further)*
+        )
+    };
+    ($granted:literal, $busy:literal $(, $further:expr)*) => {
+        &[
+            ("idle", "slot due", "acquiring"),
+            ("acquiring", $granted, "entering"),
+            ("acquiring", $busy, "waiting"),
+            ("acquiring", "granted, and a guard checks epochs", "publishing"),
+            ("waiting", "time to look again", "acquiring"),
+            ("publishing", "epoch published", "entering"),
+            ("entering", "entered", "working"),
+            ("entering", "entered, though cancelled or lost", "stopping"),
+            ("working", "work done", "effecting"),
+            ("working", "grant over, or cancelled", "stopping"),
+            ("working", "handler failed", "leaving"),
+            ("stopping", "handler stopped", "leaving"),
+            ("effecting", "effect sent", "effect sent"),
+            ("effecting", "grant over, or cancelled", "leaving"),
+            ("effect sent", "answered, grant over, or cancelled", "leaving"),
+            ("releasing", "answered, or gave up", "idle"),
+            ("releasing", "done, but the effect is unanswered", "settling"),
+            ("settling", "effect answered", "idle"),
+            $($further),*
+        ]
+    };
+}
+pub(super) use transitions;

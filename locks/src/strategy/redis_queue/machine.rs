@@ -1,0 +1,94 @@
+//! `redis-queue` as a [`Recipe`].
+
+use super::*;
+use crate::ids::At;
+use crate::setup::Setup;
+use crate::strategy::recipe::{Answer, Ending, Next, Recipe, RecipeMachine, lock_session};
+use crate::strategy::{Param, Reply, SessionSpec};
+
+pub type RedisQueue = RecipeMachine<QueueRecipe>;
+
+/// A waiting worker blocks this long at most, before it looks for dead workers again.
+const LONGEST_WAIT_MS: u64 = 250;
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct QueueRecipe {
+    mutant: Option<&'static str>,
+    lease_ms: u64,
+    /// When the latest heartbeat before the grant was sent.
+    alive_since: At,
+    /// After a timeout, an `acquire` may still arrive. The worker then stays registered, so that its slot is reaped.
+    is_in_doubt: bool,
+}
+
+impl QueueRecipe {
+    fn acquire(&self, patience_ms: u64) -> QueueAction {
+        match (self.mutant, patience_ms.min(self.lease_ms / 3).min(LONGEST_WAIT_MS)) {
+            (Some(BRPOP), _) => QueueAction::Pop,
+            (Some(KEEPS_CONNECTION), _) => QueueAction::AcquireWaiting { wait_ms: 0 },
+            // Redis may round one millisecond down to 0, which means for ever.
+            (_, 0 | 1) => QueueAction::Acquire,
+            (_, wait_ms) => QueueAction::AcquireWaiting { wait_ms },
+        }
+    }
+}
+
+impl Recipe for QueueRecipe {
+    type Action = QueueAction;
+    const INFO: &'static Info = &INFO;
+
+    fn new(setup: &Setup, mutant: Option<&'static str>, _: &str) -> Self {
+        QueueRecipe { mutant, lease_ms: setup.lease_ms, alive_since: At(0), is_in_doubt: false }
+    }
+
+    fn sessions(&self) -> Vec<SessionSpec> {
+        let scripts = INFO.texts(self.mutant, &["ensure", "begin", "reap", "complete", "release"]);
+        vec![SessionSpec { needs_all_keys: true, ..lock_session(Endpoint::Redis(1), scripts) }]
+    }
+
+    fn start(&mut self) -> QueueAction {
+        QueueAction::Ensure { replaces: self.mutant == Some(LATEST_ONLY) }
+    }
+
+    fn retry(&mut self, _: At, _: u64) -> QueueAction {
+        QueueAction::Begin { lease_ms: self.lease_ms }
+    }
+
+    fn next(&mut self, action: &QueueAction, answer: &Answer) -> Next<QueueAction> {
+        self.is_in_doubt = *answer.reply == Reply::Unknown;
+        let Reply::Redis(value) = answer.reply else { return Next::after_error(answer.reply) };
+        match (action, value) {
+            (QueueAction::Ensure { .. }, _) => Next::Send(QueueAction::Begin { lease_ms: self.lease_ms }),
+            (QueueAction::Begin { .. }, _) => {
+                self.alive_since = answer.sent;
+                Next::Send(QueueAction::Reap { by_age: self.mutant == Some(REAPS_LIVE) })
+            }
+            (QueueAction::Reap { .. }, _) => Next::Send(self.acquire(answer.patience_ms)),
+            (_, Param::Text(slot)) => match slot.parse() {
+                Ok(slot) => Next::Granted { since: self.alive_since, epoch: None, slot: Some(slot) },
+                Err(_) => Next::Failed("the queue's entry is not a slot"),
+            },
+            _ => Next::Busy("the queue is empty"),
+        }
+    }
+
+    fn valid_ms(&self) -> u64 {
+        self.lease_ms
+    }
+
+    fn renew(&self) -> QueueAction {
+        QueueAction::Renew { lease_ms: self.lease_ms }
+    }
+
+    fn release(&self, ending: Ending) -> Option<QueueAction> {
+        match ending {
+            Ending::NotGranted => (!self.is_in_doubt).then_some(QueueAction::Rollback),
+            Ending::Unfinished => Some(QueueAction::Release),
+            Ending::Done => Some(QueueAction::Complete { unlocks: self.mutant == Some(UNLOCKS_AT_END) }),
+        }
+    }
+
+    fn keeps_connection(&self) -> bool {
+        self.mutant == Some(KEEPS_CONNECTION)
+    }
+}

@@ -1,0 +1,156 @@
+//! `redis-queue`: a reliable queue on one Redis node. A unique key lets each slot into the queue once. A worker (an
+//! attempt) moves a slot to a list of its own, and keeps a heartbeat key alive. Other workers move the slots of a
+//! worker without a heartbeat back to the queue.
+
+use super::recipe::transitions;
+use super::{Epochs, Info, LockAt, LockScope, Mutant, epochs};
+use crate::ids::Endpoint;
+
+#[cfg(feature = "strategies")]
+mod commands;
+#[cfg(feature = "strategies")]
+mod machine;
+
+#[cfg(feature = "strategies")]
+pub use commands::{QueueAction, QueueModel};
+#[cfg(feature = "strategies")]
+pub use machine::RedisQueue;
+
+const LATEST_ONLY: &str = "latest-only";
+const BRPOP: &str = "brpop";
+const REAPS_LIVE: &str = "reaps-live";
+const UNLOCKS_AT_END: &str = "unlocks-at-end";
+const KEEPS_CONNECTION: &str = "keeps-connection";
+
+/// The name of one of a schedule's keys. The braces put all of them on the same node of a cluster.
+pub fn key(schedule: &str, part: &str) -> String {
+    format!("{{{schedule}}}:{part}")
+}
+
+/// Keys: the slot's unique key, the queue.
+const ENSURE: &str = "\
+if redis.call('SET', KEYS[1], 1, 'NX', 'EX', 600) then
+  return redis.call('LPUSH', KEYS[2], ARGV[1])
+end
+return 0";
+/// Registers a worker. Keys: the workers, the heartbeat.
+const BEGIN: &str = "\
+local now = redis.call('TIME')[1]
+redis.call('ZADD', KEYS[1], now, ARGV[1])
+return redis.call('SET', KEYS[2], ARGV[1], 'PX', ARGV[2])";
+
+/// Keys: the workers, the queue, and the prefixes of heartbeats and of the workers' lists. A dead worker stays
+/// registered for ten minutes, because a delayed `acquire` may still fill its list.
+macro_rules! reap {
+    ($is_dead:literal) => {
+        concat!(
+            "local moved, now = 0, redis.call('TIME')[1]\n",
+            "for _, worker in ipairs(redis.call('ZRANGE', KEYS[1], 0, -1)) do\n",
+            "  local age = now - redis.call('ZSCORE', KEYS[1], worker)\n",
+            "  if ",
+            $is_dead,
+            " then\n",
+            "    if redis.call('LMOVE', KEYS[4] .. worker, KEYS[2], 'RIGHT', 'RIGHT') then moved = moved + 1 end\n",
+            "    if age > 600 then redis.call('ZREM', KEYS[1], worker) end\n",
+            "  end\n",
+            "end\n",
+            "return moved"
+        )
+    };
+}
+const REAP: &str = reap!("redis.call('EXISTS', KEYS[3] .. worker) == 0");
+const ACQUIRE: &str = "LMOVE $1 $2 RIGHT LEFT";
+const ACQUIRE_WAITING: &str = "BLMOVE $1 $2 RIGHT LEFT $3";
+const RENEW: &str = "SET $1 $2 XX PX $3";
+/// Keys: the workers, the heartbeat, the worker's list. Returns 0 if the slot was moved back in the meantime.
+const COMPLETE: &str = "\
+local done = redis.call('DEL', KEYS[3])
+redis.call('DEL', KEYS[2])
+redis.call('ZREM', KEYS[1], ARGV[1])
+return done";
+/// Like [`COMPLETE`], but moves the slot back to the queue, which is the fourth key.
+const RELEASE: &str = "\
+local slot = redis.call('LMOVE', KEYS[3], KEYS[4], 'RIGHT', 'RIGHT')
+redis.call('DEL', KEYS[2])
+redis.call('ZREM', KEYS[1], ARGV[1])
+return slot";
+
+const ENSURE_LATEST: &str = "\
+if redis.call('SET', KEYS[1], 1, 'NX', 'EX', 600) then
+  redis.call('DEL', KEYS[2])
+  return redis.call('LPUSH', KEYS[2], ARGV[1])
+end
+return 0";
+const POP: &str = "RPOP $1";
+const REAP_BY_AGE: &str = reap!("age > 1");
+/// The fourth key is the slot's unique key.
+const COMPLETE_AND_UNLOCK: &str = "\
+local done = redis.call('DEL', KEYS[3])
+redis.call('DEL', KEYS[2], KEYS[4])
+redis.call('ZREM', KEYS[1], ARGV[1])
+return done";
+
+pub const INFO: Info = Info {
+    name: "redis-queue",
+    text: "A queue in Redis: each slot is queued once, and one worker moves it to a list of its own. If the worker's \
+           heartbeat expires, the slot goes back to the queue.",
+    mutants: &[
+        Mutant {
+            name: LATEST_ONLY,
+            text: "A new slot replaces the slots that still wait, as in a concurrency group of GitHub Actions.",
+            broken: false,
+            commands: &[("ensure", ENSURE_LATEST)],
+        },
+        Mutant {
+            name: BRPOP,
+            text: "The worker pops the slot instead of moving it: the slot dies with the worker, and its unique key \
+                   keeps it from being queued again.",
+            broken: true,
+            commands: &[("acquire", POP)],
+        },
+        Mutant {
+            name: REAPS_LIVE,
+            text: "A worker counts as dead after two seconds, whatever its heartbeat says: long work runs twice.",
+            broken: true,
+            commands: &[("reap", REAP_BY_AGE)],
+        },
+        Mutant {
+            name: UNLOCKS_AT_END,
+            text: "The unique key is deleted when the slot is done: a late timer queues the slot again.",
+            broken: true,
+            commands: &[("complete", COMPLETE_AND_UNLOCK)],
+        },
+        Mutant {
+            name: KEEPS_CONNECTION,
+            text: "A worker stops waiting, but leaves its BLMOVE on the connection: the next slot goes to a worker \
+                   that no longer listens.",
+            broken: true,
+            commands: &[("acquire", ACQUIRE_WAITING)],
+        },
+    ],
+    scope: LockScope::Slot,
+    has_lease: true,
+    epochs: Epochs::Minted,
+    lock_at: LockAt::Queue,
+    uses: &[Endpoint::Redis(1)],
+    transitions: transitions!(
+        lease,
+        "a slot was handed out",
+        "the queue is empty",
+        ("acquiring", "no answer: let the heartbeat expire", "idle")
+    ),
+    commands: &[
+        ("ensure", ENSURE),
+        ("begin", BEGIN),
+        ("reap", REAP),
+        ("acquire", ACQUIRE),
+        ("renew", RENEW),
+        ("complete", COMPLETE),
+        ("release", RELEASE),
+        ("rollback", RELEASE),
+        ("mint", epochs::MINT),
+        ("publish", epochs::PUBLISH),
+    ],
+    expected: include_str!("expected.toml"),
+    about: include_str!("about.md"),
+};

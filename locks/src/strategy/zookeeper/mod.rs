@@ -1,0 +1,86 @@
+//! `zookeeper`: the lock recipe of Curator's `InterProcessMutex`. Each attempt opens a session and creates an
+//! ephemeral, numbered node. The lowest number holds the lock, and every waiter watches the node before its own. The
+//! epoch is the id of the transaction that created the node.
+//!
+//! Every request extends the session. The session outlives its connection, so only `close` or the timeout frees the
+//! lock.
+
+use super::recipe::transitions;
+use super::{Epochs, Info, LockAt, LockScope, Mutant, epochs};
+use crate::ids::Endpoint;
+
+#[cfg(feature = "strategies")]
+mod commands;
+#[cfg(feature = "strategies")]
+mod machine;
+
+#[cfg(feature = "strategies")]
+pub use commands::NodeAction;
+#[cfg(feature = "strategies")]
+pub use machine::ZooKeeper;
+
+const CREATES_AGAIN: &str = "creates-again";
+const OLD_NODE: &str = "old-node";
+const WATCHES_ALL: &str = "watches-all";
+
+/// Splits the name of a node into its number and its token.
+pub fn parse_node(name: &str) -> Option<(u64, &str)> {
+    let (token, number) = name.rsplit_once('-')?;
+    Some((number.parse().ok()?, token))
+}
+
+const CONNECT: &str = "connect $1";
+const ENSURE: &str = "create -p /locks/$1";
+const ACQUIRE: &str = "create -e -s /locks/$1/$2-";
+const LOOK: &str = "ls /locks/$1";
+const WAIT: &str = "stat -w /locks/$1/$2 $3";
+const RENEW: &str = "stat /locks/$1/$2";
+const CLOSE: &str = "close";
+
+const WAIT_FOR_ANY: &str = "ls -w /locks/$1 $2";
+
+pub const INFO: Info = Info {
+    name: "zookeeper",
+    text: "A line of numbered nodes in ZooKeeper, each of which ends with its owner's session. The lowest number \
+           holds the lock, and each waiter watches the node before its own.",
+    mutants: &[
+        Mutant {
+            name: CREATES_AGAIN,
+            text: "After a lost reply, the replica creates a second node, and waits behind its own first one.",
+            broken: true,
+            commands: &[],
+        },
+        Mutant {
+            name: OLD_NODE,
+            text: "After its session has expired, a waiter goes on with the number of its old node, and enters \
+                   before the real holder.",
+            broken: true,
+            commands: &[],
+        },
+        Mutant {
+            name: WATCHES_ALL,
+            text: "All waiters watch the whole folder: every release wakes all of them, a thundering herd.",
+            broken: true,
+            commands: &[("wait", WAIT_FOR_ANY)],
+        },
+    ],
+    scope: LockScope::Schedule,
+    has_lease: true,
+    epochs: Epochs::Own,
+    lock_at: LockAt::ZooKeeperLine,
+    uses: &[Endpoint::ZooKeeper],
+    transitions: transitions!(lease, "its node has the lowest number", "watch the node before its own"),
+    commands: &[
+        ("begin", CONNECT),
+        ("ensure", ENSURE),
+        ("acquire", ACQUIRE),
+        ("look", LOOK),
+        ("wait", WAIT),
+        ("renew", RENEW),
+        ("release", CLOSE),
+        ("rollback", CLOSE),
+        ("publish", epochs::PUBLISH),
+    ],
+    expected: include_str!("expected.toml"),
+    about: include_str!("about.md"),
+};

@@ -1,0 +1,50 @@
+//! A shared etcd and a shared ZooKeeper. Each is optional, and an arena uses its key prefix in them.
+
+use std::collections::BTreeMap;
+
+use locks::ids::Endpoint;
+
+use crate::address;
+use crate::error::LabError;
+use crate::link::Upstream;
+use crate::stores::coordinators::admin::Admin;
+
+/// Each store with its environment variable, the scheme of its address, and its usual port.
+const VARIABLES: [(Endpoint, &str, &str, u16); 2] =
+    [(Endpoint::Etcd, "AEGIS_ETCD_URL", "http://", 2379), (Endpoint::ZooKeeper, "AEGIS_ZOOKEEPER", "", 2181)];
+
+/// The addresses that the environment names.
+pub(super) fn addresses() -> Result<Vec<(Endpoint, Upstream)>, LabError> {
+    let mut all = Vec::new();
+    for (store, variable, scheme, port) in VARIABLES {
+        let Some(text) = std::env::var(variable).ok().filter(|text| !text.is_empty()) else { continue };
+        let advice = format!("write one address as {scheme}host:{port}; the lab uses neither TLS nor a login here");
+        let upstream = text.strip_prefix(scheme).and_then(host_and_port);
+        all.push((store, upstream.ok_or_else(|| LabError::Config(address::unfit(variable, &[&text], advice)))?));
+    }
+    Ok(all)
+}
+
+fn host_and_port(text: &str) -> Option<Upstream> {
+    let (host, port) = text.trim_end_matches('/').rsplit_once(':')?;
+    let (host, port) = (host.trim_matches(['[', ']']).to_owned(), port.parse().ok()?);
+    (!host.is_empty() && !host.contains(['@', ',', '/'])).then_some(Upstream::Tcp { host, port })
+}
+
+pub(in crate::arena) fn missing(store: Endpoint) -> LabError {
+    LabError::NotApplicable(match store {
+        Endpoint::Etcd => "no shared etcd answers. Start one, and name it in AEGIS_ETCD_URL",
+        _ => "no shared ZooKeeper answers. Start one, and name it in AEGIS_ZOOKEEPER",
+    })
+}
+
+/// Deletes an arena's keys. A store that does not answer is skipped, because most runs never use it.
+pub(super) async fn delete_keys(upstreams: &BTreeMap<Endpoint, Upstream>, prefix: &str) {
+    for (store, upstream) in upstreams.iter().filter(|(store, _)| store.is_coordinator()) {
+        if let Ok(mut admin) = Admin::connect(*store, upstream, prefix).await
+            && let Err(error) = admin.delete_all().await
+        {
+            tracing::warn!(%store, %error, "a run's keys could not be deleted");
+        }
+    }
+}

@@ -1,0 +1,66 @@
+//! Sessions on etcd and ZooKeeper.
+
+use std::time::Duration;
+
+use locks::event::Reply;
+use locks::ids::Endpoint;
+use tokio::sync::Mutex;
+
+use super::postgres::Call;
+use super::{Client, with_limit};
+use crate::link::Upstream;
+use crate::replica::context::Context;
+use crate::stores::coordinators::etcd::Etcd;
+use crate::stores::coordinators::zookeeper::ZooKeeper;
+
+pub(in crate::replica) enum Coordinator {
+    Etcd {
+        link: Upstream,
+        name: String,
+        prefix: String,
+    },
+    /// This client connects when a command needs it, and keeps ZooKeeper's session across connections.
+    ZooKeeper(Box<Mutex<ZooKeeper>>),
+}
+
+impl Coordinator {
+    /// `None` if there is no link to the store.
+    pub(in crate::replica) fn new(context: &Context, store: Endpoint, session: &str) -> Option<Coordinator> {
+        let (host, port) = ("127.0.0.1".to_owned(), context.port(store)?);
+        let (name, prefix) = (context.session_name(session), context.key_prefix().to_owned());
+        Some(match store {
+            Endpoint::Etcd => Coordinator::Etcd { link: Upstream::Tcp { host, port }, name, prefix },
+            _ => Coordinator::ZooKeeper(Box::new(Mutex::new(ZooKeeper::new((host, port), &name, &prefix)))),
+        })
+    }
+}
+
+impl Client for Coordinator {
+    type Conn = Option<Etcd>;
+    type Call = Call;
+    type Answer = Reply;
+    const NOT_SENT: Reply = Reply::NotSent;
+    const UNKNOWN: Reply = Reply::Unknown;
+
+    async fn open(&self, limit: Duration) -> Result<Option<Etcd>, String> {
+        let Coordinator::Etcd { link, name, prefix } = self else { return Ok(None) };
+        with_limit(limit, Etcd::connect(link, name, prefix)).await.map(Some)
+    }
+
+    async fn call(&self, conn: &mut Option<Etcd>, Call { text, params }: Call) -> Result<Reply, String> {
+        let reply = match (self, conn) {
+            (Coordinator::ZooKeeper(client), _) => client.lock().await.execute(text, &params).await,
+            (_, Some(etcd)) => etcd.execute(text, &params).await,
+            (_, None) => Ok(Reply::NotSent),
+        };
+        reply.map_err(|error| error.to_string())
+    }
+
+    async fn closed(&self, conn: &mut Option<Etcd>) -> String {
+        match conn {
+            Some(etcd) => etcd.closed().await,
+            None => std::future::pending().await,
+        }
+        "closed by the store".to_owned()
+    }
+}

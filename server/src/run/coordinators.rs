@@ -1,0 +1,102 @@
+//! etcd and ZooKeeper in a run. Their links exist from the start and refuse connections. A store starts when a
+//! strategy or a fault first needs it.
+
+use std::io;
+use std::time::Duration;
+
+use locks::ids::Endpoint;
+use locks::setup::Setup;
+use locks::strategy;
+use tokio::time::timeout;
+
+use super::environment::Environment;
+use super::error::ActError;
+use super::outsider;
+
+const LIMIT: Duration = Duration::from_secs(20);
+
+/// Moves the sequence past every published epoch, and returns its value.
+const RAISE_SEQUENCE: &str = "\
+select setval('lock_epochs_minted', greatest(max(epoch), (select last_value from lock_epochs_minted)))::text
+  from lock_epochs having count(*) > 0";
+
+pub fn used_by(setup: &Setup) -> Vec<Endpoint> {
+    let is_used = |store: &Endpoint| {
+        setup.strategies().filter_map(|name| strategy::info(&name.strategy)).any(|info| info.uses.contains(store))
+    };
+    Endpoint::COORDINATORS.into_iter().filter(is_used).collect()
+}
+
+pub async fn ready_for(env: &Environment, setup: &Setup) -> Result<(), ActError> {
+    for store in used_by(setup) {
+        ready(env, store).await?;
+    }
+    Ok(())
+}
+
+/// Starts the store, unless the run has started it before.
+pub async fn ready(env: &Environment, store: Endpoint) -> Result<(), ActError> {
+    if env.state().coordinators.contains(&store) {
+        return Ok(());
+    }
+    env.arena.start_coordinator(store).await.map_err(ActError::arena)?;
+    env.stores.record_start(store).await;
+    if let Some(upstream) = env.arena.upstream(store) {
+        env.links.set_upstream(store, upstream);
+    }
+    env.state().coordinators.insert(store);
+    Ok(())
+}
+
+/// Each store counts on its own. After a change of strategy, this moves the counters past the published epochs, as a
+/// real migration must. Otherwise every new holder would be turned away as stale.
+pub async fn carry_epochs_over(env: &Environment, setup: &Setup) -> Result<(), ActError> {
+    if !setup.needs_epochs() || env.stores.check_runs(Endpoint::Postgres).is_err() {
+        return Ok(());
+    }
+    let highest = env.observer.rows(RAISE_SEQUENCE).await?.pop().and_then(|text| text.parse::<i64>().ok());
+    let Some(highest) = highest else { return Ok(()) };
+    for store in used_by(setup).into_iter().filter(|store| env.stores.check_runs(*store).is_ok()) {
+        let counted = async {
+            let mut admin = env.arena.connect_coordinator(store).await?;
+            while admin.count_up().await? < highest {}
+            Ok(())
+        };
+        perform(env, store, &format!("count up to {highest}"), counted).await?;
+    }
+    Ok(())
+}
+
+/// Neither store can shorten a lease. So skipped time ends all leases if it is as long as they are, and otherwise none.
+pub async fn elapse(env: &Environment, ms: u64) -> Result<(), ActError> {
+    let setup = env.state().setup.clone();
+    if setup.replicas.iter().any(|name| ms < setup.of_replica(name).lease_ms) {
+        return Ok(());
+    }
+    for store in used_by(&setup) {
+        let emptied = async { env.arena.connect_coordinator(store).await?.empty_lines().await };
+        perform(env, store, "end all leases", emptied).await?;
+    }
+    Ok(())
+}
+
+pub async fn delete_all(env: &Environment) -> Result<(), ActError> {
+    let started = env.state().coordinators.clone();
+    for store in started {
+        let deleted = async { env.arena.connect_coordinator(store).await?.delete_all().await };
+        perform(env, store, "delete all keys", deleted).await?;
+    }
+    Ok(())
+}
+
+async fn perform(
+    env: &Environment,
+    store: Endpoint,
+    what: &str,
+    done: impl Future<Output = io::Result<()>>,
+) -> Result<(), ActError> {
+    let done = timeout(LIMIT, done).await.unwrap_or_else(|late| Err(late.into()));
+    done.map_err(|error| ActError::Inconclusive(format!("{store} could not {what}: {error}")))?;
+    outsider::note(env, store, what, "done");
+    Ok(())
+}

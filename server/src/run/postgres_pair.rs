@@ -1,0 +1,98 @@
+//! Postgres with a standby, for failovers. The standby follows the primary over the link `postgres/replica`. It is
+//! created when a run first needs it, and has everything that was committed until then.
+
+use std::time::Duration;
+
+use locks::event::{Fault, ProcessName, ProcessState};
+use locks::ids::Endpoint;
+use locks::setup::Setup;
+use locks::strategy::SYNC_STANDBY;
+use sqlx::{AssertSqlSafe, ConnectOptions};
+use tokio::time::{sleep, timeout};
+
+use super::environment::Environment;
+use super::error::ActError;
+use super::outsider;
+use crate::arena::standby::REPLICATION;
+use crate::clock::now_us;
+
+const PRIMARY: Endpoint = Endpoint::Postgres;
+const STANDBY: Endpoint = Endpoint::PostgresReplica;
+
+const LIMIT: Duration = Duration::from_secs(30);
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
+
+const FOLLOWS: &str = "select from pg_stat_replication where state = 'streaming' and sync_state = 'sync'";
+const PROMOTE: &str = "select pg_promote()";
+
+/// Starts the standby if a strategy of the set-up waits for it.
+pub async fn ready_for(env: &Environment, setup: &Setup) -> Result<(), ActError> {
+    let waits = setup.strategies().any(|name| name.mutant.as_deref() == Some(SYNC_STANDBY.name));
+    if waits { ready(env).await } else { Ok(()) }
+}
+
+/// Starts a standby unless one runs, and waits until it follows the primary.
+pub async fn ready(env: &Environment) -> Result<(), ActError> {
+    let standby = env.arena.standby().map_err(ActError::arena)?;
+    if env.stores.state(STANDBY).is_some_and(|state| state != ProcessState::Gone) {
+        return Ok(());
+    }
+    env.stores.check_runs(PRIMARY)?;
+    for setting in REPLICATION {
+        execute(env, PRIMARY, &format!("alter system set {setting}")).await?;
+    }
+    execute(env, PRIMARY, "select pg_reload_conf()").await?;
+    let port = env.links.add_replication(STANDBY, env.stores.private(PRIMARY)?.upstream()).map_err(ActError::lab)?;
+    standby.start(port).await.map_err(ActError::arena)?;
+    env.stores.record_start(STANDBY).await;
+    let follows = async {
+        while env.observer.execute(FOLLOWS).await? == 0 {
+            sleep(POLL_INTERVAL).await;
+        }
+        Ok(())
+    };
+    timeout(LIMIT, follows)
+        .await
+        .map_err(|_| ActError::Lab(format!("the standby did not follow Postgres within {LIMIT:?}")))?
+}
+
+/// Kills the primary and promotes the standby. Commits that have not reached the standby are lost. The new primary
+/// gets a new standby, on a link without faults.
+pub async fn fail_over(env: &Environment) -> Result<(), ActError> {
+    ready(env).await?;
+    let (name, begun_us) = (PRIMARY.to_string(), now_us());
+    let failover = Fault::Failover { node: PRIMARY };
+    env.begin_fault(failover.clone(), begun_us, None);
+    if env.stores.state(PRIMARY) != Some(ProcessState::Gone) {
+        env.stores.kill(PRIMARY).await?;
+    }
+    // This resets the link's connection, which drops what the link holds.
+    env.links.clear_faults(&name, STANDBY);
+    execute(env, STANDBY, PROMOTE).await?;
+    outsider::note(env, STANDBY, PROMOTE, "true");
+    execute(env, STANDBY, "checkpoint").await?;
+    env.stores.kill(STANDBY).await?;
+
+    let standby = env.arena.standby().map_err(ActError::arena)?;
+    env.bank.move_to(&standby.replace(env.stores.private(PRIMARY)?).await.map_err(ActError::lab)?);
+    env.stores.start(PRIMARY).await?;
+    env.end_faults(|open| match open {
+        Fault::Kill { process } | Fault::Pause { process } => *process == ProcessName::Store(PRIMARY),
+        Fault::Cut { endpoint, .. } | Fault::Delay { endpoint, .. } | Fault::Hold { endpoint, .. } => {
+            *endpoint == STANDBY
+        }
+        open => *open == failover,
+    });
+    ready(env).await?;
+    env.stores.wait_for_sessions(PRIMARY, begun_us).await
+}
+
+async fn execute(env: &Environment, at: Endpoint, statement: &str) -> Result<(), ActError> {
+    let options =
+        env.stores.private(at)?.superuser().ok_or_else(|| ActError::Lab(format!("{at} is not a Postgres")))?;
+    let done = async { sqlx::query(AssertSqlSafe(statement.to_owned())).execute(&mut options.connect().await?).await };
+    match timeout(LIMIT, done).await {
+        Ok(done) => done.map(drop).map_err(ActError::lab),
+        Err(_) => Err(ActError::Inconclusive(format!("{at} did not answer {statement:?} within {LIMIT:?}"))),
+    }
+}

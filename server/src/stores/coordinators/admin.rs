@@ -1,0 +1,143 @@
+//! What the lab itself does in etcd and ZooKeeper, on a connection that bypasses the links.
+
+use std::io;
+use std::time::Duration;
+
+use locks::event::{Param, Reply};
+use locks::ids::Endpoint;
+use locks::strategy::zookeeper::parse_node;
+use serde_json::json;
+use tokio::time::timeout;
+
+use super::etcd::{Entry, Etcd, entries, number};
+use super::zookeeper::ZooKeeper;
+use crate::link::Upstream;
+
+const CONNECT_LIMIT: Duration = Duration::from_secs(3);
+
+pub enum Admin {
+    Etcd(Etcd),
+    ZooKeeper(ZooKeeper),
+}
+
+/// The holder of a lock and its waiters.
+pub struct Line {
+    pub tokens: Vec<String>,
+    /// What is left of the holder's lease, rounded down. ZooKeeper does not tell.
+    pub seconds_left: Option<i64>,
+}
+
+impl Admin {
+    /// Returns when the store has answered. The client sees only the keys under `prefix`.
+    pub async fn connect(store: Endpoint, to: &Upstream, prefix: &str) -> io::Result<Admin> {
+        let connected = async {
+            let (Endpoint::ZooKeeper, Upstream::Tcp { host, port }) = (store, to) else {
+                return Etcd::connect(to, "lab", prefix).await.map(Admin::Etcd);
+            };
+            let mut client = ZooKeeper::new((host.clone(), *port), "lab", prefix);
+            client.execute("connect 60000", &[]).await?;
+            Ok(Admin::ZooKeeper(client))
+        };
+        timeout(CONNECT_LIMIT, connected).await?
+    }
+
+    pub async fn line(&mut self, lock: &str) -> io::Result<Line> {
+        match self {
+            Admin::Etcd(etcd) => {
+                let keys = keys_under(etcd, &format!("/locks/{lock}/")).await?;
+                let seconds_left = match keys.first() {
+                    Some(first) => {
+                        Some(number(&etcd.request("lease/timetolive", json!({ "ID": first.lease })).await?["TTL"]))
+                    }
+                    None => None,
+                };
+                Ok(Line { tokens: keys.into_iter().map(|key| key.value).collect(), seconds_left })
+            }
+            Admin::ZooKeeper(client) => {
+                let names = children(client, &format!("/locks/{lock}")).await?;
+                let tokens = names.iter().filter_map(|name| Some(parse_node(name)?.1.to_owned())).collect();
+                Ok(Line { tokens, seconds_left: None })
+            }
+        }
+    }
+
+    /// Reads one key of etcd.
+    pub async fn get(&mut self, key: &str) -> io::Result<Option<Entry>> {
+        let Admin::Etcd(etcd) = self else { return Ok(None) };
+        Ok(entries(&etcd.request("kv/range", json!({ "key": key })).await?).pop())
+    }
+
+    /// Empties all lines, as if every lease and session had expired.
+    pub async fn empty_lines(&mut self) -> io::Result<()> {
+        match self {
+            Admin::Etcd(etcd) => {
+                for key in keys_under(etcd, "/locks/").await?.iter().rev() {
+                    etcd.request("lease/revoke", json!({ "ID": key.lease })).await?;
+                }
+            }
+            Admin::ZooKeeper(client) => {
+                for lock in children(client, "/locks").await? {
+                    for node in children(client, &format!("/locks/{lock}")).await?.iter().rev() {
+                        client.execute(&format!("delete /locks/{lock}/{node}"), &[]).await?;
+                    }
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Deletes everything that the arena has in the store.
+    pub async fn delete_all(&mut self) -> io::Result<()> {
+        self.empty_lines().await?;
+        match self {
+            Admin::Etcd(etcd) => {
+                etcd.request("kv/deleterange", json!({ "key": "/", "range_end": "/~" })).await.map(drop)
+            }
+            Admin::ZooKeeper(client) => {
+                for lock in children(client, "/locks").await? {
+                    client.execute(&format!("delete /locks/{lock}"), &[]).await?;
+                }
+                client.execute("delete /locks", &[]).await?;
+                // This is the arena's folder in a shared store. A private store refuses to delete its root.
+                client.execute("delete /", &[]).await.map(drop)
+            }
+        }
+    }
+
+    /// Makes a change without meaning, and returns the store's number for it.
+    pub async fn count_up(&mut self) -> io::Result<i64> {
+        let reply = match self {
+            Admin::Etcd(etcd) => etcd.execute(r#"kv/put {"key": "/counter"}"#, &[]).await?,
+            Admin::ZooKeeper(client) => client.execute("create -p /locks", &[]).await?,
+        };
+        if let Reply::Rows { row, .. } = &reply
+            && let [Param::Int(number)] = row[..]
+        {
+            return Ok(number);
+        }
+        Err(unexpected(&reply))
+    }
+}
+
+/// The keys in a folder of etcd, oldest first.
+async fn keys_under(etcd: &mut Etcd, folder: &str) -> io::Result<Vec<Entry>> {
+    let mut keys =
+        entries(&etcd.request("kv/range", json!({ "key": folder, "range_end": format!("{folder}~") })).await?);
+    keys.sort_by_key(|key| key.revision);
+    Ok(keys)
+}
+
+async fn children(client: &mut ZooKeeper, path: &str) -> io::Result<Vec<String>> {
+    match client.execute(&format!("ls {path}"), &[]).await? {
+        Reply::Rows { affected: 1, row } => Ok(row
+            .into_iter()
+            .filter_map(|name| if let Param::Text(name) = name { Some(name) } else { None })
+            .collect()),
+        reply if reply == super::plain_reply(false, "no node") => Ok(Vec::new()),
+        reply => Err(unexpected(&reply)),
+    }
+}
+
+fn unexpected(reply: &Reply) -> io::Error {
+    io::Error::other(format!("the store answered {reply:?}"))
+}

@@ -1,0 +1,33 @@
+//! etcd and ZooKeeper, the coordination stores. They start only for runs that need them.
+//!
+//! The lab has its own small clients for both, because the usual libraries renew leases and reconnect in the
+//! background, where no gate could hold them.
+
+pub mod admin;
+pub mod etcd;
+pub mod programs;
+pub mod server;
+pub mod zookeeper;
+
+use locks::event::{Param, Reply};
+
+/// Replaces `$1` to `$9` by the parameters.
+fn fill_in(text: &str, params: &[Param]) -> String {
+    let mut parts = text.split('$');
+    let mut filled = parts.next().unwrap_or_default().to_owned();
+    for part in parts {
+        let (digit, rest) = part.split_at_checked(1).unwrap_or_default();
+        match digit.parse::<usize>().ok().and_then(|place| params.get(place.checked_sub(1)?)) {
+            Some(Param::Text(text)) => filled.push_str(text),
+            Some(Param::Int(number)) => filled.push_str(&number.to_string()),
+            _ => {}
+        }
+        filled.push_str(rest);
+    }
+    filled
+}
+
+/// A reply without values. `words` is for the log.
+fn plain_reply(has_worked: bool, words: &str) -> Reply {
+    Reply::Rows { affected: has_worked.into(), row: vec![Param::Text(words.to_owned())] }
+}

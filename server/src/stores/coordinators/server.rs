@@ -1,0 +1,156 @@
+//! A single etcd or ZooKeeper server on this machine. Both keep their data on disk, so it survives a kill. Neither
+//! syncs the disk, because nobody needs the data after a power failure.
+
+use std::net::{Ipv4Addr, SocketAddr};
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+use std::{fs, io};
+
+use locks::ids::Endpoint;
+use tokio::net::TcpSocket;
+
+use super::admin::Admin;
+use super::programs::Installed;
+use crate::link::Upstream;
+use crate::stores::{StoreError, at, environment, last_words, log_file};
+use crate::warden::limits::Limits;
+use crate::warden::{Io, Process, Spawn, User, Warden};
+
+/// Java needs many seconds on a busy machine.
+const START_LIMIT: Duration = Duration::from_secs(60);
+const CHECK_INTERVAL: Duration = Duration::from_millis(20);
+
+/// etcd wants its sockets to be named like `host:port`, and creates them in its working folder.
+const CLIENT_SOCKET: &str = "etcd:1";
+const PEER_SOCKET: &str = "etcd:2";
+
+/// These make Java start quickly and stay small.
+const JAVA_OPTIONS: &str = "-Xmx64m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -XX:-UsePerfData \
+    -Djava.net.preferIPv4Stack=true -Dzookeeper.jmx.log4j.disable=true -Dorg.slf4j.simpleLogger.defaultLogLevel=error";
+
+/// A session ends at most one tick late.
+const ZOOKEEPER_SETTINGS: &str = "\
+tickTime=50
+minSessionTimeout=100
+maxSessionTimeout=86400000
+maxClientCnxns=0
+admin.enableServer=false
+forceSync=no
+preAllocSize=1024
+";
+
+#[derive(Debug)]
+pub struct Server {
+    store: Endpoint,
+    installed: Installed,
+    data: PathBuf,
+    sockets: PathBuf,
+    upstream: Upstream,
+    /// Keeps ZooKeeper's port from being given to another program while ZooKeeper is down.
+    _port: Option<TcpSocket>,
+}
+
+impl Server {
+    /// Data and log go into `folder`.
+    pub fn new(installed: Installed, folder: &Path, sockets: &Path) -> Result<Server, StoreError> {
+        let (store, upstream, _port) = match installed {
+            Installed::Etcd(_) => (Endpoint::Etcd, Upstream::Unix(sockets.join(CLIENT_SOCKET)), None),
+            Installed::ZooKeeper { .. } => {
+                let (address, socket) = at(folder, reserve_port())?;
+                // Only Linux lets a second socket bind the same address.
+                (Endpoint::ZooKeeper, address.into(), cfg!(target_os = "linux").then_some(socket))
+            }
+        };
+        Ok(Server {
+            store,
+            installed,
+            data: folder.join(store.to_string()),
+            sockets: sockets.to_owned(),
+            upstream,
+            _port,
+        })
+    }
+
+    pub fn upstream(&self) -> Upstream {
+        self.upstream.clone()
+    }
+
+    /// Call this only while the server is down.
+    pub fn delete_data(&self) -> Result<(), StoreError> {
+        at(&self.data, fs::remove_dir_all(&self.data))
+    }
+
+    /// Returns when the server answers requests.
+    pub async fn start(&self, warden: &Warden, user: Option<&User>) -> Result<Process, StoreError> {
+        let (log, what) = (self.data.with_extension("log"), self.store.to_string());
+        let mut env = environment();
+        // Older versions refuse this as an option, but ignore it as a variable.
+        env.push(("ETCD_UNSAFE_NO_FSYNC".to_owned(), "true".to_owned()));
+        let spawn = Spawn {
+            program: self.installed.program().to_owned(),
+            args: match &self.installed {
+                Installed::Etcd(_) => self.prepare_etcd()?,
+                Installed::ZooKeeper { class_path, .. } => self.prepare_zookeeper(class_path, user)?,
+            },
+            env,
+            folder: self.sockets.clone(),
+            user: user.cloned(),
+            limits: Limits::default(),
+            io: Io::Nothing,
+            errors: log_file(&log)?,
+        };
+        let process = warden.spawn(spawn).await?.process;
+        let until = Instant::now() + START_LIMIT;
+        while Admin::connect(self.store, &self.upstream, "").await.is_err() {
+            if let Some(exit) = process.exit() {
+                return Err(StoreError::Died { what, exit: exit.to_string(), log: last_words(&log) });
+            }
+            if Instant::now() > until {
+                process.kill().await?;
+                return Err(StoreError::Silent { what, limit: START_LIMIT, log: last_words(&log) });
+            }
+            tokio::time::sleep(CHECK_INTERVAL).await;
+        }
+        Ok(process)
+    }
+
+    /// Removes the sockets of a killed etcd, and returns the arguments.
+    fn prepare_etcd(&self) -> Result<Vec<String>, StoreError> {
+        for socket in [CLIENT_SOCKET, PEER_SOCKET].map(|name| self.sockets.join(name)) {
+            if socket.exists() {
+                at(&socket, fs::remove_file(&socket))?;
+            }
+        }
+        Ok(vec![
+            format!("--data-dir={}", self.data.display()),
+            format!("--listen-client-urls=unix://{CLIENT_SOCKET}"),
+            format!("--advertise-client-urls=unix://{CLIENT_SOCKET}"),
+            format!("--listen-peer-urls=unix://{PEER_SOCKET}"),
+            format!("--initial-advertise-peer-urls=unix://{PEER_SOCKET}"),
+            format!("--initial-cluster=default=unix://{PEER_SOCKET}"),
+            // With the default election timeout, the shortest lease is two seconds, and a start takes one.
+            "--heartbeat-interval=20".to_owned(),
+            "--election-timeout=100".to_owned(),
+            "--auto-compaction-retention=5m".to_owned(),
+        ])
+    }
+
+    /// Writes the configuration file, and returns the arguments.
+    fn prepare_zookeeper(&self, class_path: &str, user: Option<&User>) -> Result<Vec<String>, StoreError> {
+        let file = self.data.with_extension("cfg");
+        let mut settings = format!("{ZOOKEEPER_SETTINGS}dataDir={}\n", self.data.display());
+        if let Upstream::Tcp { host, port } = &self.upstream {
+            settings.push_str(&format!("clientPortAddress={host}\nclientPort={port}\n"));
+        }
+        crate::stores::cluster::write_private(&file, &settings, user)?;
+        let main = ["-cp", class_path, "org.apache.zookeeper.server.ZooKeeperServerMain"];
+        Ok(JAVA_OPTIONS.split(' ').chain(main).map(str::to_owned).chain([file.display().to_string()]).collect())
+    }
+}
+
+fn reserve_port() -> io::Result<(SocketAddr, TcpSocket)> {
+    let socket = TcpSocket::new_v4()?;
+    socket.set_reuseaddr(true)?;
+    socket.bind((Ipv4Addr::LOCALHOST, 0).into())?;
+    Ok((socket.local_addr()?, socket))
+}

@@ -1,0 +1,206 @@
+//! A client of ZooKeeper's binary protocol. It takes commands in the style of ZooKeeper's shell:
+//!
+//! | command | values of the reply |
+//! |---|---|
+//! | `connect MS` | the timeout that the new session got |
+//! | `create -p PATH` | the latest transaction id; creates the node and its parents if they are missing |
+//! | `create -e -s PATH` | the name of the new ephemeral, numbered node, and its transaction id |
+//! | `ls PATH` | the names of the children, sorted by their numbers |
+//! | `stat PATH`, `delete PATH`, `close` | none |
+//! | `stat -w PATH MS`, `ls -w PATH MS` | none; waits up to `MS` for a change, after which `affected` is 0 |
+//!
+//! If the connection was lost, the next command takes up the same session on a new one.
+
+use std::io;
+use std::time::Duration;
+
+use futures_util::FutureExt;
+use locks::event::{Param, Reply};
+use locks::strategy::zookeeper::parse_node;
+use tokio::io::AsyncWriteExt;
+use tokio::net::TcpStream;
+use tokio::time::timeout;
+use tokio_stream::StreamExt;
+use tokio_util::bytes::{Buf, BufMut, BytesMut};
+use tokio_util::codec::{FramedRead, LengthDelimitedCodec};
+
+use super::{fill_in, plain_reply};
+
+const DELETE: i32 = 2;
+const EXISTS: i32 = 3;
+const CHILDREN: i32 = 8;
+const CREATE: i32 = 15;
+const CLOSE: i32 = -11;
+
+const EPHEMERAL_SEQUENTIAL: i32 = 3;
+const ALL_RIGHTS: i32 = 31;
+const ANY_VERSION: i32 = -1;
+/// The request id in the notification of a watch.
+const NOTIFICATION: i32 = -1;
+
+const NO_NODE: i32 = -101;
+const NODE_EXISTS: i32 = -110;
+const SESSION_EXPIRED: i32 = -112;
+
+type Stream = FramedRead<TcpStream, LengthDelimitedCodec>;
+
+pub struct ZooKeeper {
+    address: (String, u16),
+    /// The name that links report.
+    name: String,
+    /// The arena's folder, which is put before every path.
+    root: String,
+    session: Option<Session>,
+    /// A command takes the stream out, so that cancelling the command closes the connection.
+    stream: Option<Stream>,
+}
+
+#[derive(Clone, Copy, Default)]
+struct Session {
+    id: i64,
+    password: [u8; 16],
+    timeout_ms: i32,
+}
+
+impl ZooKeeper {
+    pub fn new(address: (String, u16), name: &str, prefix: &str) -> ZooKeeper {
+        let root = if prefix.is_empty() { String::new() } else { format!("/{prefix}") };
+        ZooKeeper { address, name: name.to_owned(), root, session: None, stream: None }
+    }
+
+    pub async fn execute(&mut self, text: &str, params: &[Param]) -> io::Result<Reply> {
+        let words: Vec<String> = text.split(' ').map(|word| fill_in(word, params)).collect();
+        let words: Vec<&str> = words.iter().map(String::as_str).collect();
+        if let ["connect", ms] = words[..] {
+            (self.session, self.stream) = (None, None);
+            let wanted = Session { timeout_ms: ms.parse().map_err(io::Error::other)?, ..Session::default() };
+            self.stream = self.connect(wanted).await?;
+            let session = self.session.ok_or_else(|| io::Error::other("ZooKeeper refused a new session"))?;
+            return Ok(Reply::Rows { affected: 1, row: vec![Param::Int(session.timeout_ms.into())] });
+        }
+        let stream = match (self.stream.take().and_then(if_open), self.session) {
+            (None, Some(session)) => self.connect(session).await?,
+            (stream, _) => stream,
+        };
+        let Some(mut stream) = stream else { return Ok(plain_reply(false, "expired")) };
+        let reply = exchange(&mut stream, &self.root, &words).await?;
+        if words == ["close"] {
+            self.session = None;
+        } else {
+            self.stream = Some(stream);
+        }
+        Ok(reply)
+    }
+
+    /// Opens a session, or takes one up again. `None`: it has expired.
+    async fn connect(&mut self, session: Session) -> io::Result<Option<Stream>> {
+        let socket = TcpStream::connect((self.address.0.as_str(), self.address.1)).await?;
+        socket.set_nodelay(true)?;
+        let mut stream = FramedRead::new(socket, LengthDelimitedCodec::new());
+        // The protocol's version and the last transaction seen are both 0.
+        let mut request = vec![0; 12];
+        request.put_i32(session.timeout_ms);
+        request.put_i64(session.id);
+        request.extend(with_length(&session.password));
+        // Not read-only. ZooKeeper ignores what follows, and links read the name there.
+        request.put_u8(0);
+        request.extend(self.name.as_bytes());
+        stream.get_mut().write_all(&with_length(&request)).await?;
+        let mut reply = next_frame(&mut stream).await?;
+        let (_version, timeout_ms, id) = (reply.try_get_i32()?, reply.try_get_i32()?, reply.try_get_i64()?);
+        let password = take_bytes(&mut reply)?[..].try_into().unwrap_or_default();
+        self.session = (timeout_ms > 0).then_some(Session { id, password, timeout_ms });
+        Ok(self.session.map(|_| stream))
+    }
+}
+
+/// Drops old notifications. `None` if the other side has closed the connection.
+fn if_open(mut stream: Stream) -> Option<Stream> {
+    while let Some(frame) = stream.next().now_or_never() {
+        frame?.ok()?;
+    }
+    Some(stream)
+}
+
+async fn exchange(stream: &mut Stream, root: &str, words: &[&str]) -> io::Result<Reply> {
+    let requests = requests(root, words).ok_or_else(|| io::Error::other(format!("unknown command {words:?}")))?;
+    stream.get_mut().write_all(&requests.concat()).await?;
+    let (mut reply, mut unanswered) = (BytesMut::new(), requests.len());
+    while unanswered > 0 {
+        reply = next_frame(stream).await?;
+        unanswered -= usize::from(reply.try_get_i32()? != NOTIFICATION);
+    }
+    let (zxid, error) = (reply.try_get_i64()?, reply.try_get_i32()?);
+    let found = |row| Reply::Rows { affected: 1, row };
+    Ok(match (error, words) {
+        (0 | NODE_EXISTS, ["create", "-p", _]) => found(vec![Param::Int(zxid)]),
+        (0, ["create", ..]) => {
+            let name = take_text(&mut reply)?.rsplit('/').next().unwrap_or_default().to_owned();
+            found(vec![Param::Text(name), Param::Int(reply.try_get_i64()?)])
+        }
+        (0, ["ls", _]) => {
+            let mut names = (0..reply.try_get_i32()?).map(|_| take_text(&mut reply)).collect::<io::Result<Vec<_>>>()?;
+            names.sort_by_key(|name| parse_node(name).map(|(number, _)| number));
+            found(names.into_iter().map(Param::Text).collect())
+        }
+        (0, [_, "-w", _, ms]) => {
+            match timeout(Duration::from_millis(ms.parse().map_err(io::Error::other)?), next_frame(stream)).await {
+                Ok(notification) => notification.map(|_| plain_reply(false, "changed"))?,
+                Err(_) => plain_reply(true, "no news"),
+            }
+        }
+        (0, _) => plain_reply(true, "OK"),
+        (NO_NODE, _) => plain_reply(false, "no node"),
+        (SESSION_EXPIRED, _) => plain_reply(false, "expired"),
+        (code, _) => Reply::Refused { code: code.to_string(), message: "ZooKeeper refused the request".to_owned() },
+    })
+}
+
+fn requests(root: &str, words: &[&str]) -> Option<Vec<Vec<u8>>> {
+    // Replies come in order, so all requests can have the id 1.
+    let request = |kind: i32, body: &[u8]| with_length(&[&1_i32.to_be_bytes(), &kind.to_be_bytes(), body].concat());
+    let on_node = |kind, path: &str, rest: &[u8]| request(kind, &[&with_length(path.as_bytes()), rest].concat());
+    let create = |path: &str, flags: i32| {
+        // No data, and one entry in the access list.
+        let mut rest = [0, 1, ALL_RIGHTS].map(i32::to_be_bytes).concat();
+        rest.extend([with_length(b"world"), with_length(b"anyone")].concat());
+        rest.put_i32(flags);
+        on_node(CREATE, path, &rest)
+    };
+    let path = words
+        .iter()
+        .copied()
+        .find(|word| word.starts_with('/'))
+        .filter(|path| *path != "/" || root.is_empty())
+        .unwrap_or_default();
+    let (path, watches) = (format!("{root}{path}"), [u8::from(words.contains(&"-w"))]);
+    Some(match words {
+        ["create", "-p", _] => {
+            let ends = path.match_indices('/').skip(1).map(|(at, _)| at).chain([path.len()]);
+            ends.map(|end| create(&path[..end], 0)).collect()
+        }
+        ["create", "-e", "-s", _] => vec![create(&path, EPHEMERAL_SEQUENTIAL)],
+        ["ls", ..] => vec![on_node(CHILDREN, &path, &watches)],
+        ["stat", ..] => vec![on_node(EXISTS, &path, &watches)],
+        ["delete", _] => vec![on_node(DELETE, &path, &ANY_VERSION.to_be_bytes())],
+        ["close"] => vec![request(CLOSE, &[])],
+        _ => return None,
+    })
+}
+
+async fn next_frame(stream: &mut Stream) -> io::Result<BytesMut> {
+    stream.next().await.unwrap_or_else(|| Err(io::Error::other("closed by the store")))
+}
+
+fn with_length(bytes: &[u8]) -> Vec<u8> {
+    [&(bytes.len() as u32).to_be_bytes(), bytes].concat()
+}
+
+fn take_bytes(from: &mut BytesMut) -> io::Result<BytesMut> {
+    let length = usize::try_from(from.try_get_i32()?).unwrap_or(0);
+    if length > from.len() { Err(io::ErrorKind::UnexpectedEof.into()) } else { Ok(from.split_to(length)) }
+}
+
+fn take_text(from: &mut BytesMut) -> io::Result<String> {
+    Ok(String::from_utf8_lossy(&take_bytes(from)?).into_owned())
+}
