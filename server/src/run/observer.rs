@@ -40,6 +40,7 @@ const SUBSCRIBE_LIMIT: Duration = Duration::from_secs(2);
 const CLOSE_LIMIT: Duration = Duration::from_millis(500);
 /// The delay before reconnecting or retrying a failed read.
 const RETRY_DELAY: Duration = Duration::from_millis(20);
+const MARKER_INTERVAL: Duration = Duration::from_millis(100);
 /// The `NOTIFY` channel on which the arena's triggers report changed rows.
 const CHANNEL: &str = "aegis_rows";
 
@@ -120,13 +121,30 @@ impl Observer {
         let mut marks = self.marks.clone();
         let mark = *marks.borrow() + 1;
         let returned = async {
-            sqlx::query("select pg_notify($1, $2)").bind(CHANNEL).bind(mark.to_string()).execute(&self.pool).await?;
-            marks.wait_for(|newest| *newest >= mark).await.map_err(|_| sqlx::Error::WorkerCrashed)?;
+            // A marker is lost while the listener reconnects, so repeat it.
+            while *marks.borrow_and_update() < mark {
+                sqlx::query("select pg_notify($1, $2)")
+                    .bind(CHANNEL)
+                    .bind(mark.to_string())
+                    .execute(&self.pool)
+                    .await?;
+                if let Ok(changed) = timeout(MARKER_INTERVAL, marks.changed()).await {
+                    changed.map_err(|_| sqlx::Error::WorkerCrashed)?;
+                }
+            }
             Ok::<(), sqlx::Error>(())
         };
         match timeout(READ_LIMIT, returned).await {
             Ok(returned) => returned.map_err(ActError::lab),
             Err(_) => Err(ActError::Lab(format!("Postgres did not report its changed rows within {READ_LIMIT:?}"))),
+        }
+    }
+
+    /// Call this when Postgres is back. Waits until row changes are reported again, so that the log misses none of the
+    /// next step.
+    pub async fn wait_for_notices(&self) {
+        if let Err(error) = self.flush_notices().await {
+            tracing::warn!(%error, "the event log may miss row changes after the start of Postgres");
         }
     }
 

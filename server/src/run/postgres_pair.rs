@@ -84,6 +84,7 @@ pub async fn fail_over(env: &Environment) -> Result<(), ActError> {
         open => *open == failover,
     });
     ready(env).await?;
+    env.observer.wait_for_notices().await;
     env.stores.wait_for_sessions(PRIMARY, begun_us).await
 }
 

@@ -26,6 +26,9 @@ pub(super) async fn start(env: &Environment, store: Endpoint) -> Result<(), ActE
     env.stores.start(store).await?;
     let killed = Fault::Kill { process: ProcessName::Store(store) };
     env.end_faults(|open| *open == killed);
+    if store == Endpoint::Postgres {
+        env.observer.wait_for_notices().await;
+    }
     env.stores.wait_for_sessions(store, asked_us).await
 }
 
@@ -59,5 +62,8 @@ pub(super) async fn restart(env: &Environment, store: Endpoint) -> Result<(), Ac
     env.begin_fault(what.clone(), now_us(), None);
     let asked_us = env.stores.restart(store).await?;
     env.end_faults(|open| *open == what);
+    if store == Endpoint::Postgres {
+        env.observer.wait_for_notices().await;
+    }
     env.stores.wait_for_sessions(store, asked_us).await
 }
