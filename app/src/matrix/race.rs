@@ -105,6 +105,9 @@ impl RaceVerdict {
             }
             (Coverage::Covered, None) => (limited.unwrap_or_else(|| "No overlap".to_owned()), effects_text(&figures)),
             (Coverage::Inconclusive, _) => ("Inconclusive".to_owned(), "run it again".to_owned()),
+            (Coverage::NotApplicable, _) if measured.run.is_none() => {
+                ("Not run".to_owned(), "not possible here".to_owned())
+            }
             (Coverage::NotApplicable, _) => ("Not comparable".to_owned(), "a fault had no target".to_owned()),
         };
         RaceVerdict { is_harm, title, note }

@@ -179,6 +179,18 @@ async fn matrix_works_without_scripts() {
     chrome.close().await;
 }
 
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the page and a browser: scripts/test runs it"]
+async fn table_scrolls_to_the_column_of_a_linked_cell() {
+    let lab = Served::start();
+    let chrome = Chrome::open(1440, 900).await;
+    open(&chrome, &lab, "?cell=zookeeper/pause-past-lease").await;
+    let is_visible = "const right = (of) => document.querySelector(of).getBoundingClientRect().right;
+        return right('.matrix thead th:last-child') <= right('.mx-g .scroll-x') + 1";
+    chrome.until("the last column is visible", is_visible).await;
+    chrome.close().await;
+}
+
 async fn open(chrome: &Chrome, lab: &Served, query: &str) {
     chrome.client.goto(&format!("{}/matrix{query}", lab.url)).await.unwrap();
     chrome.until("the matrix is hydrated", "return document.querySelector('#matrix-page[data-hydrated]')").await;

@@ -97,7 +97,7 @@ fn MainButton(state: MatrixState) -> impl IntoView {
     content.into_any()
 }
 
-/// Links that select the visible strategy on narrow screens, which fit only one column.
+/// Links that select a strategy. A narrow screen shows only its column, and a wide one scrolls to it.
 #[component]
 pub(super) fn StrategyLinks(state: MatrixState) -> impl IntoView {
     let strategies = state.page.read_untracked().strategies.clone();
@@ -106,6 +106,6 @@ pub(super) fn StrategyLinks(state: MatrixState) -> impl IntoView {
             (place.with_strategy(&name).href(), state.selected_strategy.get() == name)
         })
     });
-    view! { <nav class="show-s mx-s" aria-label="Strategy shown"><span class="seg">{links.collect_view()}</span></nav> }
+    view! { <nav class="mx-s" aria-label="Strategy shown"><span class="seg">{links.collect_view()}</span></nav> }
         .into_any()
 }

@@ -51,6 +51,10 @@ pub(super) fn matrix_page(page: MatrixPage) -> AnyView {
 #[component]
 fn TableAndDetails(state: MatrixState) -> impl IntoView {
     let opened = state.select(|page| page.opened.clone());
+    Effect::new(move |_| {
+        state.selected_strategy.track();
+        request_animation_frame(scroll_to_selected_column);
+    });
     view! {
         <div class=move || if opened.read().is_some() { "mx-g" } else { "mx-g alone" }>
             <section class="panel scroll-x" tabindex="0" aria-label="Matrix, scrolls sideways">
@@ -60,6 +64,17 @@ fn TableAndDetails(state: MatrixState) -> impl IntoView {
         </div>
     }
     .into_any()
+}
+
+/// Scrolls the table sideways, if the selected strategy's column is not completely visible.
+fn scroll_to_selected_column() {
+    let found = [".mx-g .scroll-x", ".matrix .c0", ".matrix thead .selected"]
+        .map(|selector| document().query_selector(selector));
+    let [Ok(Some(frame)), Ok(Some(titles)), Ok(Some(column))] = found else { return };
+    let column = column.get_bounding_client_rect();
+    let hidden_right = (column.right() - frame.get_bounding_client_rect().right()).max(0.0);
+    let hidden_left = (titles.get_bounding_client_rect().right() - column.left()).max(0.0);
+    frame.set_scroll_left(frame.scroll_left() + (hidden_right - hidden_left) as i32);
 }
 
 /// Handles clicks on `/matrix` links without a page reload. Other links, and clicks that open a new tab or window, are

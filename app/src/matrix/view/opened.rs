@@ -120,7 +120,10 @@ fn explanation(opened: &OpenedCell, result: &Measured) -> AnyView {
         result
             .outdated
             .then(|| "The script for this fault has changed since this result was measured. Run it again.".to_owned()),
-        result.why.as_ref().map(|why| format!("Inconclusive: {why}. Run it again.")),
+        result.why.as_ref().map(|why| match result.coverage {
+            locks::matrix::Coverage::NotApplicable => format!("This cell is {why}."),
+            _ => format!("Inconclusive: {why}. Run it again."),
+        }),
         opened.expected.as_ref().map(|expected| expected.why.clone()),
     ];
     view! {

@@ -93,7 +93,10 @@ pub fn card(stage: &Stage, name: &str, schedule: &str, now_us: u64) -> Card {
     let none = Replica::default();
     let replica = stage.replicas.get(name).unwrap_or(&none);
     let attempt = replica.attempts.get(schedule);
-    let lock = stage.locks.get(&stage.lock_of(schedule));
+    // A queue may have handed this replica an older slot than the latest one.
+    let is_queue = stage.strategy().is_some_and(|info| matches!(info.lock_at, LockAt::Queue | LockAt::JobRow));
+    let taken = attempt.filter(|attempt| is_queue && believes_to_hold(replica, attempt));
+    let lock = stage.locks.get(&taken.map_or_else(|| stage.lock_of(schedule), |attempt| attempt.lock.clone()));
     let inside = stage
         .replicas
         .values()
@@ -141,6 +144,13 @@ fn believes_to_hold(replica: &Replica, attempt: &AttemptView) -> bool {
     replica.process != Process::Dead && (attempt.is_inside() || granted)
 }
 
+/// Whether the replica was the leader at its latest slot, and so has kept its Lease.
+fn has_led(stage: &Stage, attempt: &AttemptView) -> bool {
+    attempt.grant.is_some()
+        && stage.concerns(attempt)
+        && stage.strategy().is_some_and(|info| info.lock_at == LockAt::LeaseObject)
+}
+
 fn belief(stage: &Stage, replica: &Replica, attempt: Option<&AttemptView>, name: &str, now_us: u64) -> Witness {
     if replica.process == Process::Dead {
         return witness(None, "nothing", "its process is gone");
@@ -172,7 +182,7 @@ fn belief(stage: &Stage, replica: &Replica, attempt: Option<&AttemptView>, name:
         (None, None) if attempt.asked > 0 => format!("asked {} ago", ago(attempt.since_us)),
         (None, None) => "slot due".to_owned(),
     };
-    witness(None, "holds nothing", note)
+    witness(None, if has_led(stage, attempt) { "led the last slot" } else { "holds nothing" }, note)
 }
 
 /// The idle limit of a lock in a Postgres session. `None` for other locks, or if the timeout is disabled.
@@ -251,6 +261,8 @@ fn first_joint(
             // The store was last read before the grant.
             (false, false) => Joint::Open,
         }
+    } else if replica.process != Process::Dead && attempt.is_some_and(|attempt| has_led(stage, attempt)) {
+        Joint::Equal
     } else if held_here {
         // The store lists this replica as the holder, but the replica does not know it. Either the replica died, or a
         // message is in flight.

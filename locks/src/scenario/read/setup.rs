@@ -15,7 +15,7 @@ const CLOCKS: &[(&str, Clock)] = &[("store", Clock::Store), ("replica", Clock::R
 const ISOLATIONS: &[(&str, &str)] =
     &[("read committed", "read committed"), ("repeatable read", "repeatable read"), ("serializable", "serializable")];
 /// Gates at which replicas stop only if the `gated` setting lists them.
-const FURTHER_GATES: [&str; 7] = ["renew", "release", "mint", "look", "ensure", "begin", "rollback"];
+const FURTHER_GATES: [&str; 9] = ["renew", "release", "mint", "look", "ensure", "begin", "rollback", "reap", "wait"];
 /// Names for the setting `mutant` that are reserved, but not implemented.
 const PLANNED_PARTS: [&str; 1] = ["session/pooled"];
 /// The values of Redis' `maxmemory-policy`.

@@ -149,7 +149,7 @@ fn wrong_keys_and_values_name_what_is_allowed() {
     "#);
     assert_snapshot!(script("gated = [\"renewal\"]", &[FIRE]), @r#"
     bad.toml:4:10: `gated` is "renewal", did you mean `renew`?
-        allowed: `renew`, `release`, `mint`, `look`, `ensure`, `begin`, `rollback`
+        allowed: `renew`, `release`, `mint`, `look`, `ensure`, `begin`, `rollback`, `reap`, `wait`
     "#);
     assert_snapshot!(script("cron = true", &[FIRE]), @r#"
     bad.toml:4:1: timers (`cron = true`) cannot be used in a gated run
@@ -272,7 +272,7 @@ fn malformed_steps_are_refused() {
     "#);
     assert_snapshot!(steps(&["cut = { replica = \"A\", endpoint = \"redis-7\" }"]), @r#"
     bad.toml:8:35: `endpoint`: "redis-7" is not an endpoint, did you mean `redis-1`?
-        allowed: postgres, redis-1 to redis-5, redis-1/replica or bank
+        allowed: postgres, redis-1 to redis-5, etcd, zookeeper, redis-1/replica, postgres/replica or bank
     "#);
     assert_snapshot!(steps(&["hold = { replica = \"A\" }"]), @r#"
     bad.toml:8:8: `hold` needs `endpoint`
@@ -427,7 +427,7 @@ fn actions_on_stores_check_their_stores() {
     "#);
     assert_snapshot!(steps(&["postgres = \"kill\"", "postgres = \"pause\""]), @"bad.toml:10:1: postgres is killed");
     assert_snapshot!(steps(&["cut = { replica = \"A\", endpoint = \"redis-1/replica\" }"]), @r#"
-    bad.toml:8:19: a Redis replication link does not take the key `replica`
+    bad.toml:8:19: a replication link does not take the key `replica`
         allowed: `{ endpoint = "redis-1/replica" }` alone
     "#);
     for good in [

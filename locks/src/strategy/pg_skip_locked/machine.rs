@@ -18,6 +18,8 @@ const OTHER_PLANS: [&str; 5] =
 pub struct JobRecipe {
     mutant: Option<&'static str>,
     idle_ms: u64,
+    /// How long the insert may wait for a replica that has inserted and locked the same row just before.
+    lock_timeout_ms: u64,
     is_in_transaction: bool,
 }
 
@@ -27,11 +29,15 @@ impl Recipe for JobRecipe {
     const COMMITS_EFFECT: bool = true;
 
     fn new(setup: &Setup, mutant: Option<&'static str>, _: &str) -> Self {
-        JobRecipe { mutant, idle_ms: idle_limit_ms(setup.lease_ms), is_in_transaction: false }
+        let lock_timeout_ms = setup.store_timeout_ms.div_ceil(2);
+        JobRecipe { mutant, lock_timeout_ms, idle_ms: idle_limit_ms(setup.lease_ms), is_in_transaction: false }
     }
 
     fn sessions(&self) -> Vec<SessionSpec> {
-        let mut settings = vec![("idle_in_transaction_session_timeout", format!("{}ms", self.idle_ms))];
+        let mut settings = vec![
+            ("idle_in_transaction_session_timeout", format!("{}ms", self.idle_ms)),
+            ("lock_timeout", format!("{}ms", self.lock_timeout_ms)),
+        ];
         if self.mutant == Some(LIMIT_IN_SUBQUERY) {
             settings.extend(OTHER_PLANS.map(|name| (name, "off".to_owned())));
         }
