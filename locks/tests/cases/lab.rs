@@ -217,7 +217,7 @@ impl Lab {
                 let (_, slot) = self.of(name).attempt.take().unwrap();
                 self.say(name, Kind::Finished { attempt, slot, outcome, why: why.to_owned() });
             }
-            Output::Discard { .. } => {}
+            Output::Discard { .. } | Output::Takes { .. } => {}
         }
     }
 
