@@ -5,6 +5,7 @@
 //! |---|---|
 //! | `GET /matrix?guard=&cell=&race=&strategy=` | the page |
 //! | `GET /matrix/recorded/{name}` | redirects to a run that `aegis matrix` has recorded |
+//! | `GET /systems` | real systems, each with links to its cells |
 //! | `POST /matrix?…` | a button of the page |
 //! | `GET /api/matrix/page?…`, `POST /api/matrix/page?…` | the hydrated page's data; one of its buttons |
 //! | `GET /api/matrix?guard=` | the learner's cells |
@@ -15,6 +16,7 @@
 //! | `GET /api/matrix/events` | an event stream that notifies of changes |
 
 use app::Page;
+use app::lesson::LessonPage;
 use app::matrix::{CellName, MatrixPage, Place};
 use axum::extract::{Path, Query, State};
 use axum::http::{StatusCode, header};
@@ -54,6 +56,7 @@ pub fn router() -> Router<App> {
     };
     Router::new()
         .route("/matrix", get(page))
+        .route("/systems", get(async || show(Page::Lesson(LessonPage::Systems))))
         .route("/api/matrix", get(cells))
         .route("/matrix/recorded/{name}", get(recorded))
         .route("/api/matrix/page", get(page_data))

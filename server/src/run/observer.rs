@@ -7,6 +7,7 @@
 
 mod keys;
 mod keys_read;
+mod lines;
 mod locks_read;
 mod row_locks;
 mod rows;
@@ -39,6 +40,7 @@ const SUBSCRIBE_LIMIT: Duration = Duration::from_secs(2);
 const CLOSE_LIMIT: Duration = Duration::from_millis(500);
 /// The delay before reconnecting or retrying a failed read.
 const RETRY_DELAY: Duration = Duration::from_millis(20);
+const MARKER_INTERVAL: Duration = Duration::from_millis(100);
 /// The `NOTIFY` channel on which the arena's triggers report changed rows.
 const CHANNEL: &str = "aegis_rows";
 
@@ -76,7 +78,8 @@ impl Observer {
         let mut tasks = vec![tokio::spawn(listen(listener, recorder.clone(), requests.clone(), mark_sender))];
         let expired = Arc::new(Expired::default());
         let nodes = Reader::new(arena.clone(), pool.clone(), expired.clone());
-        tasks.push(tokio::spawn(read_locks(pool.clone(), nodes, received, recorder.clone(), state_watch)));
+        let lines = lines::Reader::new(arena.clone(), pool.clone(), recorder.clone());
+        tasks.push(tokio::spawn(read_locks(pool.clone(), nodes, lines, received, recorder.clone(), state_watch)));
         let (subscribing, mut all_subscribed) = mpsc::channel::<()>(1);
         tasks.extend((1..=Endpoint::REDIS_NODES).map(|node| {
             let (expired, requests) = (expired.clone(), requests.clone());
@@ -118,13 +121,30 @@ impl Observer {
         let mut marks = self.marks.clone();
         let mark = *marks.borrow() + 1;
         let returned = async {
-            sqlx::query("select pg_notify($1, $2)").bind(CHANNEL).bind(mark.to_string()).execute(&self.pool).await?;
-            marks.wait_for(|newest| *newest >= mark).await.map_err(|_| sqlx::Error::WorkerCrashed)?;
+            // A marker is lost while the listener reconnects, so repeat it.
+            while *marks.borrow_and_update() < mark {
+                sqlx::query("select pg_notify($1, $2)")
+                    .bind(CHANNEL)
+                    .bind(mark.to_string())
+                    .execute(&self.pool)
+                    .await?;
+                if let Ok(changed) = timeout(MARKER_INTERVAL, marks.changed()).await {
+                    changed.map_err(|_| sqlx::Error::WorkerCrashed)?;
+                }
+            }
             Ok::<(), sqlx::Error>(())
         };
         match timeout(READ_LIMIT, returned).await {
             Ok(returned) => returned.map_err(ActError::lab),
             Err(_) => Err(ActError::Lab(format!("Postgres did not report its changed rows within {READ_LIMIT:?}"))),
+        }
+    }
+
+    /// Call this when Postgres is back. Waits until row changes are reported again, so that the log misses none of the
+    /// next step.
+    pub async fn wait_for_notices(&self) {
+        if let Err(error) = self.flush_notices().await {
+            tracing::warn!(%error, "the event log may miss row changes after the start of Postgres");
         }
     }
 
@@ -181,6 +201,7 @@ async fn listen(
 async fn read_locks(
     pool: PgPool,
     mut nodes: Reader,
+    mut lines: lines::Reader,
     mut requests: mpsc::UnboundedReceiver<ReadRequest>,
     recorder: Recorder,
     state_watch: Arc<StateWatch>,
@@ -211,9 +232,10 @@ async fn read_locks(
         // The new strategy stores its locks elsewhere, so discard the previous readings.
         if std::mem::replace(&mut last_at, lock_at) != lock_at {
             last.clear();
+            lines.forget();
         }
         nodes.own_lock = state_watch.look(|run| run.adapters.profile.clone());
-        let read = read_from(lock_at, &pool, &mut nodes, &known, &stopped, &state_watch);
+        let read = read_from(lock_at, &pool, &mut nodes, &mut lines, &known, &stopped, &state_watch);
         match timeout(READ_LIMIT, read).await {
             Ok(Ok(ReadResult { readings, again, whole })) => {
                 expiry = readings.iter().filter_map(|reading| reading.expires()).chain(again).min();
@@ -260,6 +282,7 @@ async fn read_from(
     lock_at: LockAt,
     pool: &PgPool,
     nodes: &mut Reader,
+    lines: &mut lines::Reader,
     known: &[LockName],
     stopped: &BTreeSet<Endpoint>,
     state_watch: &StateWatch,
@@ -269,7 +292,12 @@ async fn read_from(
         LockAt::Nowhere | LockAt::LocksRow => (read(pool, LOCKS, known).await?, None),
         LockAt::Hidden => (Vec::new(), None),
         LockAt::SlotRow => (read(pool, CLAIMS, known).await?, None),
-        LockAt::RowLock => row_locks::read(pool, known, state_watch).await?,
+        LockAt::RowLock => row_locks::read(pool, row_locks::ROWS, known, state_watch).await?,
+        LockAt::JobRow => row_locks::read(pool, row_locks::JOBS, known, state_watch).await?,
+        LockAt::Advisory => row_locks::read(pool, row_locks::ADVISORY, known, state_watch).await?,
+        LockAt::Queue | LockAt::LeaseObject | LockAt::EtcdLine | LockAt::ZooKeeperLine => {
+            lines.read(lock_at, known, state_watch).await?
+        }
     };
     Ok(ReadResult { readings, again, whole: true })
 }

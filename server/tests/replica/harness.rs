@@ -231,6 +231,7 @@ impl Replica {
 
 /// The names of events about attempts. Omits sessions and state changes of the strategy.
 pub fn events_of_attempts(kinds: Vec<String>) -> String {
-    let is_omitted = |kind: &String| kind.starts_with("session_") || kind == "strategy" || kind == "ready";
+    let is_omitted =
+        |kind: &String| kind.starts_with("session_") || ["strategy", "ready", "catalog_bound"].contains(&kind.as_str());
     kinds.into_iter().filter(|kind| !is_omitted(kind)).collect::<Vec<_>>().join(" ")
 }

@@ -113,7 +113,7 @@ pub(crate) fn Inspector(
                 {move || match tab.get() {
                     Tab::Wire => view! { <wire::Wire tab is_sandbox /> }.into_any(),
                     Tab::Machine => view! { <machine::Machine /> }.into_any(),
-                    
+
                     Tab::Schedules => view! { <schedules::Schedules /> }.into_any(),
                     Tab::Sheets => view! { <sheets::Sheets is_sandbox /> }.into_any(),
                     Tab::Log => view! { <log::Log /> }.into_any(),

@@ -20,6 +20,7 @@ pub(super) fn PageHeader(state: MatrixState) -> impl IntoView {
                 <h1>"Which failure does your lock cover?"</h1>
                 <p class="ink2">"Measured on this machine, run by run. " {move || score_text(score.get())}</p>
             </div>
+            <a class="btn" href="/systems">"Real systems"</a>
             <GuardLinks state />
             <ExportMenu state />
             <MainButton state />
@@ -96,7 +97,7 @@ fn MainButton(state: MatrixState) -> impl IntoView {
     content.into_any()
 }
 
-/// Links that select the visible strategy on narrow screens, which fit only one column.
+/// Links that select a strategy. A narrow screen shows only its column, and a wide one scrolls to it.
 #[component]
 pub(super) fn StrategyLinks(state: MatrixState) -> impl IntoView {
     let strategies = state.page.read_untracked().strategies.clone();
@@ -105,6 +106,6 @@ pub(super) fn StrategyLinks(state: MatrixState) -> impl IntoView {
             (place.with_strategy(&name).href(), state.selected_strategy.get() == name)
         })
     });
-    view! { <nav class="show-s mx-s" aria-label="Strategy shown"><span class="seg">{links.collect_view()}</span></nav> }
+    view! { <nav class="mx-s" aria-label="Strategy shown"><span class="seg">{links.collect_view()}</span></nav> }
         .into_any()
 }

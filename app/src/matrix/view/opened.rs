@@ -122,7 +122,7 @@ fn explanation(opened: &OpenedCell, result: &Measured) -> AnyView {
             "The fault's script or the lock has changed since this result was measured. Run it again.".to_owned()
         }),
         result.why.as_ref().map(|why| match result.coverage {
-            Coverage::NotApplicable => format!("Not measured: {why}."),
+            Coverage::NotApplicable => format!("Not measured: {}.", why.trim_start_matches("not applicable here: ")),
             _ => format!("Inconclusive: {why}. Run it again."),
         }),
         result.figures.as_ref().map(|figures| figures.adapter_failures.join(" ")).filter(|text| !text.is_empty()),

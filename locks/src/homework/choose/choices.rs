@@ -6,7 +6,6 @@ use crate::homework::Mistake;
 use crate::scenario::read::node::{Node, Table, Value};
 use crate::scenario::read::problems::Problems;
 use crate::setup::StrategyName;
-use crate::strategy;
 
 /// The leases that can be chosen.
 const LEASES_MS: [u64; 4] = [500, 1500, 5000, 30_000];
@@ -72,7 +71,8 @@ fn choice(mut table: Table, problems: &mut Problems) -> Option<Choice> {
 }
 
 fn strategy(node: &Node, problems: &mut Problems) -> Option<StrategyName> {
-    let names = || strategy::ALL.iter().map(|info| info.name).filter(|name| *name != "none");
+    // The stories are about teams that run only Postgres or Redis.
+    let names = || ["pg-lease", "pg-claim", "pg-row-lock", "redis-set-nx", "redlock"].into_iter();
     let found = match &node.value {
         Value::Text(text) => names().find(|name| name == text),
         _ => None,

@@ -149,7 +149,7 @@ fn wrong_keys_and_values_name_what_is_allowed() {
     "#);
     assert_snapshot!(script("gated = [\"renewal\"]", &[FIRE]), @r#"
     bad.toml:4:10: `gated` is "renewal", did you mean `renew`?
-        allowed: `renew`, `release`, `mint`, `look`, `ensure`, `begin`, `rollback`
+        allowed: `renew`, `release`, `mint`, `look`, `ensure`, `begin`, `rollback`, `reap`, `wait`
     "#);
     assert_snapshot!(script("cron = true", &[FIRE]), @r#"
     bad.toml:4:1: timers (`cron = true`) cannot be used in a gated run
@@ -241,11 +241,11 @@ fn malformed_steps_are_refused() {
     "#);
     assert_snapshot!(steps(&["advance = { replica = \"A\", until = \"efect\" }"]), @r#"
     bad.toml:8:36: `until`: "efect" is not a gate, did you mean `effect`?
-        allowed: send, send:<command>, enter, effect, leave or done; commands: acquire, renew, release, mint, publish, complete, rescue, look, key, ensure, begin, rollback, expire, confirm
+        allowed: send, send:<command>, enter, effect, leave or done; commands: acquire, renew, release, mint, publish, complete, rescue, look, key, ensure, begin, rollback, expire, confirm, reap, wait
     "#);
     assert_snapshot!(steps(&["advance = { replica = \"A\", until = \"send:drop\", limit_ms = 0 }"]), @r#"
     bad.toml:8:36: `until`: "send:drop" is not a gate
-        allowed: send, send:<command>, enter, effect, leave or done; commands: acquire, renew, release, mint, publish, complete, rescue, look, key, ensure, begin, rollback, expire, confirm
+        allowed: send, send:<command>, enter, effect, leave or done; commands: acquire, renew, release, mint, publish, complete, rescue, look, key, ensure, begin, rollback, expire, confirm, reap, wait
     bad.toml:8:60: `limit_ms` is 0
         allowed: 1 to 86400000
     "#);
@@ -259,7 +259,7 @@ fn malformed_steps_are_refused() {
     "#);
     assert_snapshot!(steps(&["wait = { event = { kind = \"entred\" } }"]), @r#"
     bad.toml:8:27: unknown event kind "entred", did you mean `entered`?
-        allowed: `began`, `set`, `catalog_changed`, `step_began`, `step_ended`, `slot_fired`, `process`, `fault_began`, `fault_ended`, `outsider`, `trouble`, `ended`, `ready`, `catalog_bound`, `time_set`, `clock_set`, `session_opened`, `session_closed`, `slot_due`, `task`, `strategy`, `gate_reached`, `gate_passed`, `sent`, `answered`, `granted`, `extended`, `entered`, `stop_asked`, `work_ended`, `effect_sent`, `effect_answered`, `left`, `finished`, `link_passed`, `adapter_traffic`, `adapter_output`, `adapter_failed`, `store_says`, `row`, `key`, `audited`, `effect_settled`
+        allowed: `began`, `set`, `catalog_changed`, `step_began`, `step_ended`, `slot_fired`, `process`, `fault_began`, `fault_ended`, `outsider`, `trouble`, `ended`, `ready`, `catalog_bound`, `time_set`, `clock_set`, `session_opened`, `session_closed`, `slot_due`, `task`, `strategy`, `gate_reached`, `gate_passed`, `sent`, `answered`, `granted`, `extended`, `entered`, `stop_asked`, `work_ended`, `effect_sent`, `effect_answered`, `left`, `finished`, `link_passed`, `adapter_traffic`, `adapter_output`, `adapter_failed`, `store_says`, `row`, `key`, `audited`, `effect_settled`, `slot_taken`
     "#);
     assert_snapshot!(steps(&["wait = { event = { kind = \"entered\", epok = 1 } }"]), @r#"
     bad.toml:8:38: events of kind `entered` have no field `epok`
@@ -272,7 +272,7 @@ fn malformed_steps_are_refused() {
     "#);
     assert_snapshot!(steps(&["cut = { replica = \"A\", endpoint = \"redis-7\" }"]), @r#"
     bad.toml:8:35: `endpoint`: "redis-7" is not an endpoint, did you mean `redis-1`?
-        allowed: postgres, redis-1 to redis-5, redis-1/replica or bank
+        allowed: postgres, redis-1 to redis-5, etcd, zookeeper, redis-1/replica, postgres/replica or bank
     "#);
     assert_snapshot!(steps(&["hold = { replica = \"A\" }"]), @r#"
     bad.toml:8:8: `hold` needs `endpoint`
@@ -418,8 +418,8 @@ fn actions_on_stores_check_their_stores() {
     ");
     assert_snapshot!(steps(&["node = { clock_shift = \"redis-3\" }"]), @r#"bad.toml:8:8: `node` needs `ms`"#);
     assert_snapshot!(steps(&["node = { kill = \"bank\" }"]), @r#"
-    bad.toml:8:17: `kill` must be a Redis node, not bank
-        allowed: redis-1 to redis-5
+    bad.toml:8:17: `kill` cannot be bank
+        allowed: redis-1 to redis-5, etcd, zookeeper
     "#);
     assert_snapshot!(steps(&["postgres = \"reboot\""]), @r#"
     bad.toml:8:12: `postgres` is "reboot"
@@ -427,7 +427,7 @@ fn actions_on_stores_check_their_stores() {
     "#);
     assert_snapshot!(steps(&["postgres = \"kill\"", "postgres = \"pause\""]), @"bad.toml:10:1: postgres is killed");
     assert_snapshot!(steps(&["cut = { replica = \"A\", endpoint = \"redis-1/replica\" }"]), @r#"
-    bad.toml:8:19: a Redis replication link does not take the key `replica`
+    bad.toml:8:19: a replication link does not take the key `replica`
         allowed: `{ endpoint = "redis-1/replica" }` alone
     "#);
     for good in [

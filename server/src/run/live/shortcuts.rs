@@ -32,7 +32,8 @@ impl LiveSession {
         if setup.gated != Gated::No {
             return Err(ActError::BadValue("in step-by-step mode, pause a replica from its menu".to_owned()));
         }
-        if setup.work_ms * 1000 < 2 * MIN_WORK_LEFT_US {
+        let own_work_ms = setup.schedules.iter().find(|one| one.name == schedule).and_then(|one| one.work_ms);
+        if own_work_ms.unwrap_or(setup.work_ms) * 1000 < 2 * MIN_WORK_LEFT_US {
             let why = "the work is too short to pause a replica during it; set Work to 100 ms or more";
             return Err(ActError::BadValue(why.to_owned()));
         }

@@ -8,7 +8,6 @@ use locks::ids::Gate;
 use locks::machine::LockState;
 use locks::scenario::LIMIT_MS;
 use locks::setup::{Gated, Handler, Setup};
-use locks::strategy;
 
 use super::incident::{Attempt, Incident, Times};
 
@@ -67,7 +66,9 @@ pub(super) fn steps(incident: &Incident) -> Vec<Action> {
 fn advances(incident: &Incident, attempt: &Attempt) -> Vec<(u64, Action)> {
     let (name, times) = (&attempt.id.replica, attempt.times);
     let own = incident.setup.of_replica(name);
-    let limit_ms = LIMIT_MS.saturating_add(own.work_ms.saturating_add(own.acquire_timeout_ms) / 1000 * 1000);
+    let schedule = incident.setup.schedules.iter().find(|schedule| schedule.name == attempt.slot.schedule);
+    let work_ms = incident.setup.work_ms_of(name, schedule);
+    let limit_ms = LIMIT_MS.saturating_add(work_ms.saturating_add(own.acquire_timeout_ms) / 1000 * 1000);
     let advance = |until| Action::Advance(Advance { replica: vec![name.clone()], until, limit_ms });
     let wait_for = |kind: &str, time: fn(&Times) -> Option<u64>| {
         let own = incident.attempts.iter().filter(|other| other.id.replica == *name);
@@ -121,7 +122,7 @@ fn expiry(incident: &Incident, attempt: &Attempt) -> Option<(u64, Action)> {
     }
     let own = incident.setup.of_replica(&attempt.id.replica);
     let limit_ms = LIMIT_MS + at.saturating_sub(attempt.times.granted?).div_ceil(1_000_000) * 1000;
-    let wait = match strategy::info(&own.strategy.strategy)?.has_lease {
+    let wait = match own.info(&own.strategy)?.has_lease {
         true if own.lease_ms > MAX_AWAITED_LEASE_MS => return Some((at, Action::Elapse { ms: own.lease_ms })),
         true if is_running => Wait::Lease { replica: attempt.id.replica.clone(), limit_ms },
         true => Wait::Lock { states: vec![LockState::Free, LockState::Expired], limit_ms },

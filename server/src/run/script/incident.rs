@@ -266,6 +266,7 @@ fn is_move(action: &Action) -> bool {
             false
         }
         Action::Assert(_) | Action::Sql(_) | Action::Redis { .. } | Action::Session(_) | Action::Chaos { .. } => false,
+        Action::Schedule(_) | Action::Time(_) => false,
         _ => true,
     }
 }
