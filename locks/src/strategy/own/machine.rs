@@ -222,6 +222,10 @@ impl OwnLock {
             return;
         }
         (attempt.grant.epoch, attempt.grant.not_after) = (answer.fence, valid_until);
+        if valid_until.is_some_and(|deadline| deadline <= now) {
+            // Do not log this grant: it would look newer than that of the replica which holds the lock by now.
+            attempt.end.get_or_insert((Outcome::Skipped, "grant expired before entering"));
+        }
         attempt.lease_ms = answer.lease_ms.unwrap_or(self.lease_ms);
         attempt.renew_at = (self.renew && !answer.renews).then(|| attempt.next_renewal(now));
         match answer.fence.filter(|_| self.publishes_fence && attempt.end.is_none()) {
