@@ -84,7 +84,7 @@ struct SessionForm {
 }
 
 /// Switch between a session that runs continuously and one that the learner steps through. The new session keeps
-/// strategy, guard, handler and sink. The old session is saved as a run.
+/// strategy, guard, handler, sink and schedules. The old session is saved as a run.
 async fn change_session(State(app): State<App>, learner: Learner, Form(form): Form<SessionForm>) -> Response {
     match set_gated(&app, &learner, form.gated).await {
         Ok(()) => Redirect::to("/lab").into_response(),
@@ -93,14 +93,14 @@ async fn change_session(State(app): State<App>, learner: Learner, Form(form): Fo
 }
 
 async fn set_gated(app: &App, learner: &Learner, gated: bool) -> Result<(), OpenError> {
-    let mut setup = Setup::live();
+    let mut setup = app.sessions.initial_setup();
     if let Some(live) = app.sessions.find(&learner.0, None) {
         let now = live.setup();
         if (now.gated != Gated::No) == gated {
             return Ok(());
         }
-        let Setup { strategy, guard, handler, sink, .. } = now;
-        setup = Setup { strategy, guard, handler, sink, ..setup };
+        let Setup { strategy, guard, handler, sink, schedules, .. } = now;
+        setup = Setup { strategy, guard, handler, sink, schedules, ..setup };
     }
     if gated {
         setup = Setup { gated: Gated::Yes(Vec::new()), cron: false, lease_ms: STEPPING_LEASE_MS, ..setup };

@@ -11,6 +11,7 @@ use std::time::Duration;
 use axum_server::Handle;
 use axum_server::accept::NoDelayAcceptor;
 use clap::Args as ClapArgs;
+use locks::setup::Setup;
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 
@@ -24,6 +25,7 @@ use crate::matrix::queue::MatrixQueue;
 use crate::output;
 use crate::run::live::{Limits, Sessions};
 use crate::run::store::RunStore;
+use crate::schedule::file::CatalogFile;
 use crate::shutdown::Shutdown;
 use crate::site::Site;
 
@@ -50,6 +52,9 @@ pub struct Args {
     /// How many labs may run at the same time; further visitors wait in a line (default: by cores and memory).
     #[arg(long, value_name = "N", env = "AEGIS_LABS", value_parser = clap::value_parser!(u16).range(1..))]
     pub labs: Option<u16>,
+    /// Start each lab with the schedules of this file, as `aegis schedule` writes it.
+    #[arg(long, value_name = "FILE")]
+    pub catalog: Option<PathBuf>,
     /// Folder with the built files that the browser loads.
     #[arg(long, env = "AEGIS_SITE", hide = true)]
     pub site_root: Option<PathBuf>,
@@ -110,6 +115,8 @@ async fn serve(args: Args, shutdown: CancellationToken) -> Result<(), ServeError
     let names = origin::Names::new(args.host, &args.allowed_hosts);
 
     let programs = args.locks.programs().map_err(ServeError::Options)?;
+    let catalog = args.catalog.as_deref().map(CatalogFile::open).transpose().map_err(ServeError::Options)?;
+    let setup = Setup { schedules: catalog.map(|file| file.schedules).unwrap_or_default(), ..Setup::live() };
     let mut limits = Limits::default();
     limits.sessions = args.labs.map_or(limits.sessions, usize::from);
 
@@ -120,8 +127,9 @@ async fn serve(args: Args, shutdown: CancellationToken) -> Result<(), ServeError
         lab.close().await;
         return Err(error.into());
     }
+    let sessions = |run_store| Sessions::starting_with(lab.clone(), run_store, limits, setup);
     let served =
-        serve_lab(&lab, listener, address, &shutdown, Site::find(args.site_root.as_deref()), names, limits).await;
+        serve_lab(&lab, listener, address, &shutdown, Site::find(args.site_root.as_deref()), names, sessions).await;
     lab.close().await;
     served
 }
@@ -134,13 +142,13 @@ async fn serve_lab(
     shutdown: &CancellationToken,
     site: Site,
     names: origin::Names,
-    limits: Limits,
+    sessions: impl FnOnce(RunStore) -> Sessions,
 ) -> Result<(), ServeError> {
     // Start the control plane's database now, so that the first request does not wait for it. This also makes a second
     // `aegis serve` on the same data folder fail immediately.
     lab.control().await?;
     let run_store = RunStore::new(lab.clone());
-    let sessions = Arc::new(Sessions::new(lab.clone(), run_store.clone(), limits));
+    let sessions = Arc::new(sessions(run_store.clone()));
     sessions.recover().await;
     let matrix_queue = Arc::new(MatrixQueue::new(lab.clone(), run_store.clone()));
     let board = Arc::new(Board::new(lab.clone(), run_store.clone(), sessions.clone(), matrix_queue.clone()));

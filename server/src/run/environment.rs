@@ -446,7 +446,22 @@ impl EnvironmentParts {
         let faults = state.faults.open().iter();
         first.extend(faults.map(|(fault, what)| Kind::FaultBegan { fault: *fault, what: what.clone() }));
         state.id.clone_from(&id);
-        (id, self.recorder.new_segment(Kind::Ended { why: EndReason::Segment }, first))
+        let log = self.recorder.new_segment(Kind::Ended { why: EndReason::Segment }, first);
+        for (name, _, incarnation) in self.replicas.alive() {
+            if let Some(catalog) = self
+                .state_watch
+                .look(|run| Some(run.replicas.get(&name)?.catalog.clone()))
+                .filter(|catalog| !catalog.is_empty())
+            {
+                self.recorder.record(
+                    crate::clock::now_us(),
+                    None,
+                    Source::Replica { name, incarnation },
+                    Kind::CatalogBound { catalog },
+                );
+            }
+        }
+        (id, log)
     }
 }
 

@@ -1,6 +1,7 @@
 //! Tests of the HTTP server with real stores.
 
 mod back;
+mod catalog;
 mod end;
 mod homework;
 mod incident;

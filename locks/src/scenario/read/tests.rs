@@ -166,9 +166,9 @@ fn wrong_keys_and_values_name_what_is_allowed() {
     "#);
     assert_snapshot!(script("mutant = [\"session/pooled\", \"binder/proces-start\"]", &[FIRE]), @r#"
     bad.toml:4:11: `session/pooled` is not supported yet
-        allowed: `binder/process-start`; write a strategy's mutant as `strategy = "strategy/mutant"`
+        allowed: `binder/process-start`, `binder/local-time`; write a strategy's mutant as `strategy = "strategy/mutant"`
     bad.toml:4:29: no mutant is called "binder/proces-start", did you mean `binder/process-start`?
-        allowed: `binder/process-start`; write a strategy's mutant as `strategy = "strategy/mutant"`
+        allowed: `binder/process-start`, `binder/local-time`; write a strategy's mutant as `strategy = "strategy/mutant"`
     "#);
     assert_snapshot!(script("[setup.replica.C]\nlease_ms = 10", &[FIRE]), @r#"
     bad.toml:4:16: `margin_ms` 50 is not below the lease of `C`

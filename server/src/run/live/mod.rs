@@ -45,6 +45,7 @@ struct Shared {
     lab: Arc<Lab>,
     run_store: RunStore,
     limits: Limits,
+    initial_setup: Setup,
     /// The folder with the journal files of open sessions, used for crash recovery.
     folder: PathBuf,
     open: Mutex<Vec<Arc<LiveSession>>>,
@@ -57,9 +58,28 @@ struct Shared {
 
 impl Sessions {
     pub fn new(lab: Arc<Lab>, run_store: RunStore, limits: Limits) -> Sessions {
+        Sessions::starting_with(lab, run_store, limits, Setup::live())
+    }
+
+    pub fn starting_with(lab: Arc<Lab>, run_store: RunStore, limits: Limits, initial_setup: Setup) -> Sessions {
         let folder = lab.data_dir().root().join("live");
         let (open, opening, suspended) = (Mutex::default(), tokio::sync::Mutex::default(), Mutex::default());
-        Sessions(Arc::new(Shared { lab, run_store, limits, folder, open, opening, line: Mutex::default(), suspended }))
+        Sessions(Arc::new(Shared {
+            lab,
+            run_store,
+            limits,
+            initial_setup,
+            folder,
+            open,
+            opening,
+            line: Mutex::default(),
+            suspended,
+        }))
+    }
+
+    /// The set-up of a learner's first lab.
+    pub fn initial_setup(&self) -> Setup {
+        self.0.initial_setup.clone()
     }
 
     /// Stores the sessions that a crash of the server interrupted. Call this once, before any session is opened.
@@ -79,7 +99,7 @@ impl Sessions {
     /// The learner's lab session. If there is none, opens one with the previous lab's set-up, or the default.
     pub async fn open(&self, owner: &str) -> Result<Arc<LiveSession>, OpenError> {
         let previous = self.0.suspended().get(owner).map(|(_, setup)| setup.clone());
-        self.open_with(owner, previous.unwrap_or_else(Setup::live)).await
+        self.open_with(owner, previous.unwrap_or_else(|| self.initial_setup())).await
     }
 
     /// The learner's lab session. Opens one with the given set-up if there is none.

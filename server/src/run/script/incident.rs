@@ -272,8 +272,9 @@ fn is_move(action: &Action) -> bool {
 }
 
 fn setup_at(events: &[Arc<Event>], at_us: u64) -> Option<Setup> {
-    events.iter().rev().find_map(|event| match &event.kind {
-        Kind::Began { setup, .. } | Kind::Set { setup, .. } if event.at_us <= at_us => Some((**setup).clone()),
-        _ => None,
+    events.iter().filter(|event| event.at_us <= at_us).fold(None, |current, event| match &event.kind {
+        Kind::Began { setup, .. } | Kind::Set { setup, .. } => Some((**setup).clone()),
+        Kind::CatalogChanged { catalog } => Some(Setup { schedules: catalog.clone(), ..current? }),
+        _ => current,
     })
 }
