@@ -14,6 +14,8 @@ mod chrome;
 mod figures;
 #[path = "lab/frames.rs"]
 mod frames;
+#[path = "lab/libraries/mod.rs"]
+mod libraries;
 #[path = "lab/link.rs"]
 mod link;
 #[path = "lab/long_log.rs"]
@@ -72,6 +74,7 @@ async fn main() -> ExitCode {
     let parts = async {
         table.add("warm start", START_LIMIT, warm_start::measure(path.clone())).await;
         table.add("stores", STORES_LIMIT, on_stores(path.clone(), contentions.clone())).await;
+        table.add("libraries", STORES_LIMIT, libraries::measure(path.clone())).await;
         table.add("browser", BROWSER_LIMIT, in_browser(path.clone())).await;
         table.add("busy browser", BUSY_LIMIT, in_busy_browser(path)).await;
         table.add("wasm", START_LIMIT, wasm::measure()).await;
@@ -92,10 +95,13 @@ fn aegis() -> PathBuf {
     PathBuf::from(env!("CARGO_BIN_EXE_aegis"))
 }
 
+fn lab_config(data: PathBuf) -> LabConfig {
+    LabConfig { data_dir: Some(data), aegis: Some(aegis()), no_spare_arena: true, ..LabConfig::default() }
+}
+
 /// Opens an in-process lab, and measures arena start-up, link overhead and the strategies.
 async fn on_stores(data: PathBuf, contentions: Rc<RefCell<Vec<Contention>>>) -> Result<Vec<Figure>, Failure> {
-    let config = LabConfig { data_dir: Some(data), aegis: Some(aegis()), no_spare_arena: true, ..LabConfig::default() };
-    let lab = Lab::open(config).await?;
+    let lab = Lab::open(lab_config(data)).await?;
     let measured = async {
         let (made, arena) = arena::measure(&lab).await?;
         let figures = async {
