@@ -9,7 +9,7 @@ use crate::common;
 use std::time::Instant;
 
 use common::{data_dir, lab};
-use locks::homework::EXERCISES;
+use locks::homework::{EXERCISES, Language};
 use server::homework::grade;
 
 const TIMES: usize = 20;
@@ -20,7 +20,8 @@ async fn every_model_answer_passes_twenty_times() {
     let folder = data_dir();
     let lab = lab(folder.path()).await;
     let mut failures = Vec::new();
-    for exercise in EXERCISES {
+    // A program cannot be submitted as text. The tests in `own` grade that model answer.
+    for exercise in EXERCISES.into_iter().filter(|exercise| exercise.language != Language::Program) {
         let (mut passed, began) = (0, Instant::now());
         for time in 1..=TIMES {
             let graded = grade(&lab, exercise, exercise.model.as_bytes()).await;

@@ -71,6 +71,7 @@ pub(super) fn written_in(language: Language) -> &'static str {
         Language::Sql => "SQL on Postgres",
         Language::Toml => "a table, checked in every interleaving",
         Language::Expression => "expressions, checked by properties",
+        Language::Program => "a program, in any language",
         Language::Moves => "moves on a real lab",
         Language::Choice => "choices, tested with fault scripts",
     }

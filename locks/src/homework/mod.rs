@@ -5,7 +5,7 @@
 //! |---|---|
 //! | [`result`] | the possible results of grading |
 //! | [`mod@release`], [`lease`], [`claim`], [`fence`], [`renew`], [`rescue`], [`pay`] | exercises that run in a sandbox |
-//! | [`keep`], [`redlock`], [`break_it`], [`choose`] | exercises that need no sandbox |
+//! | [`keep`], [`redlock`], [`break_it`], [`choose`], [`own_lock`] | exercises that need no sandbox |
 //! | [`schedule`] | the test steps that a submission is run through |
 //! | [`sql`], [`lua`] | what the exercises in SQL, or in Lua, have in common |
 //! | [`reason`] | names the mistake behind a broken rule |
@@ -19,6 +19,7 @@ pub mod fence;
 pub mod keep;
 pub mod lease;
 pub mod lua;
+pub mod own_lock;
 pub mod pay;
 pub mod reason;
 pub mod redlock;
@@ -32,7 +33,7 @@ pub mod sql;
 pub use result::{Failure, Graded, Mistake};
 
 /// All exercises, in order.
-pub const EXERCISES: [&Exercise; 11] = [
+pub const EXERCISES: [&Exercise; 12] = [
     &release::EXERCISE,
     &lease::EXERCISE,
     &keep::EXERCISE,
@@ -41,6 +42,7 @@ pub const EXERCISES: [&Exercise; 11] = [
     &redlock::EXERCISE,
     &break_it::EXERCISE,
     &choose::EXERCISE,
+    &own_lock::EXERCISE,
     &renew::EXERCISE,
     &rescue::EXERCISE,
     &pay::EXERCISE,
@@ -61,6 +63,8 @@ pub enum Language {
     Moves,
     /// A strategy, a guard and parameters for each use case, as TOML.
     Choice,
+    /// A program in any language. The submission is only the name that the command line gave to it.
+    Program,
 }
 
 impl Language {
@@ -70,7 +74,7 @@ impl Language {
             Language::Lua => "lua",
             Language::Sql => "sql",
             Language::Toml | Language::Moves | Language::Choice => "toml",
-            Language::Expression => "txt",
+            Language::Expression | Language::Program => "txt",
         }
     }
 

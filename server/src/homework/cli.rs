@@ -2,17 +2,24 @@
 //!
 //! Exit status: 0 passed, 1 failed, 2 an error in the submission or wrong usage, 3 the lab failed.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::sync::Arc;
 
 use clap::Args as ClapArgs;
-use locks::homework::{EXERCISES, Exercise, Graded, exercise};
+use locks::homework::{EXERCISES, Exercise, Failure, Graded, Language, exercise};
+use locks::scenario::Scenario;
 use tokio_util::sync::CancellationToken;
 
 use crate::command::{self, BAD, DIFFERS, GOOD, NO_RESULT};
 use crate::lab::{Lab, LabConfig};
-use crate::{output, text};
+use crate::matrix::cli::{default_folder, recorded_url};
+use crate::protocol::adapter::Program;
+use crate::run::export::Export;
+use crate::{output, own, text};
+
+/// The name under which the program of exercise `own-lock` runs.
+const LOCK_NAME: &str = "mine";
 
 /// The maximum number of bytes read from a submitted file. No exercise allows a longer submission.
 const MAX_FILE_BYTES: u64 = 64 * 1024;
@@ -26,9 +33,11 @@ pub struct Args {
     /// The exercise, by name or number.
     #[arg(required_unless_present = "list")]
     exercise: Option<String>,
-    /// The file with the answer; `-` reads standard input.
+    /// The file with the answer; `-` reads standard input. For own-lock, the program: `-- python3 my_lock.py`.
     #[arg(required_unless_present = "list")]
     file: Option<PathBuf>,
+    /// The arguments of the program, for own-lock.
+    arguments: Vec<String>,
     /// Print one JSON object.
     #[arg(long)]
     json: bool,
@@ -39,6 +48,7 @@ pub struct Args {
 struct Request {
     exercise: &'static Exercise,
     submission: Vec<u8>,
+    program: Option<Program>,
     json: bool,
 }
 
@@ -62,23 +72,57 @@ fn read(args: &Args) -> Result<Request, Vec<String>> {
         return Err(vec![format!("there is no exercise {name:?}; the exercises are {}", names.join(", "))]);
     };
     let file = args.file.clone().unwrap_or_default();
+    if exercise.language == Language::Program {
+        let words = [&[file.to_string_lossy().into_owned()], &args.arguments[..]].concat();
+        let program = Some(own::options::program(&words, Path::new(".")).map_err(|error| vec![error])?);
+        return Ok(Request { exercise, submission: Vec::new(), program, json: args.json });
+    }
+    if let Some(extra) = args.arguments.first() {
+        return Err(vec![format!("exercise {} takes one file; remove {extra:?}", exercise.slug)]);
+    }
     let submission =
         command::contents(&file, MAX_FILE_BYTES).map_err(|error| vec![format!("{}: {error}", file.display())])?;
     // If the text cannot be decoded, pass on the original bytes. The grader refuses them, and names the first invalid
     // byte.
     let decoded = text::decode(&submission).ok().map(|text| text.into_owned().into_bytes());
     let submission = decoded.unwrap_or(submission);
-    Ok(Request { exercise, submission, json: args.json })
+    Ok(Request { exercise, submission, program: None, json: args.json })
 }
 
 async fn grade(request: Request, lab: Arc<Lab>, shutdown: CancellationToken) -> u8 {
-    let grading = super::grade(&lab, request.exercise, &request.submission);
+    let grading = async {
+        match &request.program {
+            Some(program) => grade_program(&lab, program).await,
+            None => super::grade(&lab, request.exercise, &request.submission).await,
+        }
+    };
     let status = match shutdown.run_until_cancelled(grading).await {
         Some(graded) => show(&request, &graded),
         None => NO_RESULT,
     };
     lab.close().await;
     status
+}
+
+/// Replaces the steps of a failure with a link to its run.
+async fn grade_program(lab: &Lab, program: &Program) -> Graded {
+    let mut graded = super::own_lock::grade_program(lab, LOCK_NAME, program, &super::Progress::default()).await;
+    if let Graded::Failed(failure) = &mut graded {
+        match record(lab, failure) {
+            Ok(url) => failure.steps = format!("While `aegis serve` runs, see the failure at {url}"),
+            Err(error) => output::error(format_args!("cannot save the failed run: {error}")),
+        }
+    }
+    graded
+}
+
+fn record(lab: &Lab, failure: &Failure) -> Result<String, Box<dyn std::error::Error>> {
+    let scenario = Scenario::parse(&failure.steps).map_err(|_| "its scenario is invalid")?;
+    let export = Export::new(scenario, failure.evidence.iter().cloned().map(Arc::new).collect());
+    let (folder, name) = (default_folder(lab), format!("{}--homework", failure.reason));
+    std::fs::create_dir_all(&folder)?;
+    std::fs::write(folder.join(format!("{name}.json")), export.to_json()?)?;
+    Ok(recorded_url() + &name)
 }
 
 fn show(request: &Request, graded: &Graded) -> u8 {

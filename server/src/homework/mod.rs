@@ -10,7 +10,7 @@
 //! | module | what it holds |
 //! |---|---|
 //! | `claim`, `fence`, `lease`, `pay`, `release`, `renew`, `rescue` | the model that judges answers to that exercise |
-//! | `keep`, `redlock`, `break_it`, `choose` | grading of the exercise of the same name |
+//! | `keep`, `redlock`, `break_it`, `choose`, `own_lock` | grading of the exercise of the same name |
 //! | `sql`, `lua` | grading of SQL statements and Redis scripts |
 //! | `series`, `progress` | plays all schedules, reduces a random one that failed, and reports progress |
 //! | `play_sql`, `play_lua` | plays one schedule in a store |
@@ -33,6 +33,7 @@ mod graded;
 mod keep;
 mod lease;
 mod lua;
+mod own_lock;
 mod pay;
 mod play_lua;
 mod play_sql;
@@ -50,7 +51,7 @@ mod submission;
 
 use std::sync::Arc;
 
-use locks::homework::{Exercise, Graded, Mistake};
+use locks::homework::{Exercise, Graded, Language, Mistake};
 use tokio::sync::{OnceCell, Semaphore};
 
 use crate::error::LabError;
@@ -130,6 +131,9 @@ async fn grade_text(lab: &Arc<Lab>, exercise: &'static Exercise, text: &str, pro
         return failed(format!("{MAX_QUEUED} submissions are already being graded or waiting. Try again shortly"));
     };
     let Ok(_permit) = homework.grading.acquire().await else { return failed("the lab is shutting down".to_owned()) };
+    if exercise.language == Language::Program {
+        return Box::pin(own_lock::grade(lab, text, progress)).await;
+    }
     let (lab, text, progress) = (lab.clone(), text.to_owned(), progress.clone());
     // Grade in a separate task, so that the sandbox is removed even if this future is dropped.
     match tokio::spawn(async move { grade_in_sandbox(&lab, exercise, &text, &progress).await }).await {

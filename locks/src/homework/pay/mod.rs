@@ -9,7 +9,7 @@ use super::{Exercise, Language};
 use crate::ids::Endpoint;
 
 pub const EXERCISE: Exercise = Exercise {
-    number: 11,
+    number: 12,
     slug: "pay",
     title: "Pay once through a crash",
     language: Language::Sql,

@@ -9,7 +9,7 @@ use super::{Exercise, Language};
 use crate::ids::Endpoint;
 
 pub const EXERCISE: Exercise = Exercise {
-    number: 9,
+    number: 10,
     slug: "renew",
     title: "Renew when the reply is late",
     language: Language::Lua,

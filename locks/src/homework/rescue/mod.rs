@@ -9,7 +9,7 @@ use super::{Exercise, Language};
 use crate::ids::Endpoint;
 
 pub const EXERCISE: Exercise = Exercise {
-    number: 10,
+    number: 11,
     slug: "rescue",
     title: "Rescue dead claims",
     language: Language::Sql,

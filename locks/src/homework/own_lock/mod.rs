@@ -1,0 +1,31 @@
+//! Exercise 9: a whole lock, as an adapter program. The server measures it with scripts of the failure matrix.
+
+use super::{Exercise, Language};
+
+pub const EXERCISE: Exercise = Exercise {
+    number: 9,
+    slug: "own-lock",
+    title: "Write the whole lock",
+    language: Language::Program,
+    starter: "mine\n",
+    model: include_str!("model.py"),
+    text: include_str!("text.md"),
+    hints: [
+        "The store ends the lease by itself. How does a holder that cannot reach the store find out?",
+        "The reply to a command can be as old as a pause is long. When did the lease begin, at the earliest?",
+        "Read the clock before each acquire and renew command. Answer with valid_until_ms: that time, plus the lease, minus a margin.",
+    ],
+};
+
+/// The faults that a lease covers without a guard. A fault is skipped if it concerns another store than the lock's.
+pub const FAULTS: [&str; 9] = [
+    "two-at-once",
+    "crash-while-holding",
+    "pause-while-acquiring",
+    "cut-off",
+    "cut-from-store-only",
+    "lost-reply-to-acquire",
+    "lost-reply-to-release",
+    "postgres-restart",
+    "coordinator-restart",
+];

@@ -1,0 +1,87 @@
+//! Grades exercise `own-lock`. A submission names a lock that the command line has offered; it is never a command.
+
+use std::sync::Arc;
+
+use futures_util::future::join_all;
+use locks::homework::own_lock::FAULTS;
+use locks::homework::{Failure, Graded};
+use locks::matrix::Coverage;
+use tokio::sync::Semaphore;
+use tokio_util::sync::CancellationToken;
+
+use super::Progress;
+use crate::lab::Lab;
+use crate::matrix::cell::{Cell, TrialResult};
+use crate::matrix::faults;
+use crate::own::{self, OwnError, OwnLock};
+use crate::protocol::adapter::Program;
+use crate::run::export::judged;
+
+const CONCURRENT_RUNS: usize = 3;
+
+pub(super) async fn grade(lab: &Lab, text: &str, progress: &Progress) -> Graded {
+    let name = text.trim().to_ascii_lowercase();
+    let offered = own::all(lab);
+    let Some(lock) = offered.iter().find(|lock| lock.name == name.trim_start_matches("own/")) else {
+        let names: Vec<_> = offered.iter().map(|lock| lock.name.as_str()).collect();
+        return Graded::mistake(match names.is_empty() {
+            true => "this lab has no own lock; start it with: aegis serve --lock mine='python3 my_lock.py'".to_owned(),
+            false => format!("write only the name of one of this lab's own locks: {}", names.join(", ")),
+        });
+    };
+    grade_program(lab, &lock.name, &lock.program, progress).await
+}
+
+pub(super) async fn grade_program(lab: &Lab, name: &str, program: &Program, progress: &Progress) -> Graded {
+    progress.set_total(1 + FAULTS.len());
+    let lock = match progress.track("0", "the protocol", own::load(lab, name, program)).await {
+        Ok(lock) if lock.problems.is_empty() => lock,
+        Ok(lock) => return Graded::mistake(lock.problems.join("\n")),
+        Err(OwnError::Adapter { mistake, .. }) => return Graded::mistake(mistake),
+        Err(error) => return Graded::LabFailed { why: error.to_string() },
+    };
+    let permits = Semaphore::new(CONCURRENT_RUNS);
+    let plays = FAULTS.into_iter().filter_map(faults::find).zip(1..).map(|(fault, number): (_, u32)| {
+        let (lock, permits) = (&lock, &permits);
+        async move {
+            let _permit = permits.acquire().await;
+            progress.track(&number.to_string(), fault.title, Box::pin(play(lab, lock, fault, number))).await
+        }
+    });
+    join_all(plays).await.into_iter().sum::<Result<u32, _>>().map_or_else(|graded| *graded, Graded::passed)
+}
+
+/// Returns the number of scenarios that the lock survived: 1, or 0 if the fault concerns another store.
+async fn play(lab: &Lab, lock: &Arc<OwnLock>, fault: &'static faults::Fault, number: u32) -> Result<u32, Box<Graded>> {
+    let lab_failed = |why: String| Box::new(Graded::LabFailed { why });
+    let cell = Cell { own: Some(lock.clone()), ..Cell::new(fault, lock.strategy(), None) };
+    let Some(mut trial) = cell.trial().map_err(|error| lab_failed(error.to_string()))? else { return Ok(0) };
+    trial.tag = format!("homework/own-lock/{number}");
+    let result = trial.run(lab, &CancellationToken::new()).await.map_err(|error| lab_failed(error.to_string()))?;
+    match result.coverage {
+        Coverage::Covered => Ok(1),
+        Coverage::NotCovered => Err(Box::new(Graded::Failed(Box::new(failure(fault, number, result))))),
+        _ => Err(lab_failed(format!("{} was inconclusive: {}", fault.name, result.why.unwrap_or_default()))),
+    }
+}
+
+fn failure(fault: &faults::Fault, number: u32, TrialResult { figures, scenario, events, .. }: TrialResult) -> Failure {
+    let verdict = judged(&events);
+    let finding = verdict.overlaps.iter().chain(&verdict.stale_effects).find(|finding| finding.certain);
+    let counts =
+        format!("Missed slots: {}. Most effects of one slot: {}.", figures.missed_slots, figures.effects_per_slot);
+    let mut observed = vec![finding.map_or(counts, |finding| format!("{}.", finding.text))];
+    observed.extend(figures.adapter_failures);
+    Failure {
+        schedule: number.to_string(),
+        title: fault.title.to_owned(),
+        reason: fault.name.to_owned(),
+        why: figures.advice.map(|advice| advice.cost).unwrap_or_default(),
+        expected: "One replica works at a time, and each slot has one effect.".to_owned(),
+        observed: observed.join(" "),
+        steps: scenario.to_toml(),
+        evidence: events.iter().map(|event| (**event).clone()).collect(),
+        at: finding.and_then(|finding| finding.events.last().copied()).unwrap_or(0),
+        run: None,
+    }
+}
