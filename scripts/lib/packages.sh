@@ -162,6 +162,8 @@ need_browser() {
 
 need_checkers() {
     have shellcheck || need shellcheck shellcheck
+    # The tests of own locks run adapters in Python.
+    have python3 || need python3 python3
 }
 
 as_root() {

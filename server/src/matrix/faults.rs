@@ -34,6 +34,7 @@ impl LockLocation {
             LockAt::Hidden => match info.uses {
                 [Endpoint::Redis(_)] => LockLocation::OneNode,
                 [Endpoint::Redis(_), ..] => LockLocation::Quorum,
+                [Endpoint::ZooKeeper] => LockLocation::ZooKeeper,
                 _ => LockLocation::Postgres,
             },
             LockAt::SlotRow => LockLocation::Claim,

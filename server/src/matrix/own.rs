@@ -43,7 +43,9 @@ pub(super) fn adapt(scenario: &mut Scenario) {
         }
         let breaks_connections = matches!(
             step.action,
-            Action::Node(NodeAction::Start(_)) | Action::Failover(_) | Action::Postgres(PostgresAction::Restart)
+            Action::Node(NodeAction::Start(_) | NodeAction::Wipe(_))
+                | Action::Failover(_)
+                | Action::Postgres(PostgresAction::Restart)
         );
         scenario.steps.push(step);
         // Give B new connections. Otherwise its first command could fail, which would look as if the lock had held.

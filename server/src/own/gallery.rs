@@ -58,6 +58,7 @@ pub const ALL: &[Entry] = &[
         packages: &["psycopg[binary]==3.3.10"],
         settings: "one session per lock",
     },
+    Entry { name: "kazoo", script: &["kazoo_lock.py"], packages: &["kazoo==2.11.0"], settings: "one session per lock" },
 ];
 
 pub fn find(name: &str) -> Result<&'static Entry, String> {

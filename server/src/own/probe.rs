@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use locks::ids::Endpoint;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::sync::mpsc;
 
@@ -19,8 +20,17 @@ pub(super) async fn check(lab: &Lab, program: &Program) -> Result<Report, OwnErr
         return Err(OwnError::SharedStores);
     }
     let arena = lab.arena(&BTreeMap::new()).await?;
-    let report =
-        check_in(&arena, program).await.map_err(|error| LabError::Lab(format!("cannot check the adapter: {error}")));
+    let failed = |error| LabError::Lab(format!("cannot check the adapter: {error}"));
+    let report = async {
+        let report = check_in(&arena, program).await.map_err(failed)?;
+        if !report.needs_zookeeper() {
+            return Ok(report);
+        }
+        // ZooKeeper is optional and slow to start, so it starts only after an adapter has named it.
+        arena.start_coordinator(Endpoint::ZooKeeper).await?;
+        check_in(&arena, program).await.map_err(failed)
+    }
+    .await;
     arena.close().await;
     Ok(report?)
 }
@@ -31,7 +41,11 @@ async fn check_in(arena: &Arena, program: &Program) -> Result<Report, Box<dyn st
     // Adapters get no port of the bank, so its address is never used.
     let links =
         Links::start(|endpoint| arena.upstream(endpoint).unwrap_or(Upstream::Unix(Default::default())), sender)?;
-    let own_ports = links.add(NAME)?;
+    if let Some(upstream) = arena.upstream(Endpoint::ZooKeeper) {
+        links.set_upstream(Endpoint::ZooKeeper, upstream);
+    }
+    let mut own_ports = links.add(NAME)?;
+    own_ports.retain(|store, _| arena.store(*store).is_some());
     let addresses = Addresses { ports: links.add_adapter_ports(NAME)?, database: arena.postgres_login().database };
     let for_reading = Addresses { ports: own_ports, ..Addresses::default() };
 

@@ -41,7 +41,15 @@ impl Addresses {
             self.database
         );
         let redis: Vec<String> = (1..=Endpoint::REDIS_NODES).map(|node| self.redis_url(node)).collect();
-        json!({ "op": "hello", "protocol": 1, "replica": replica, "postgres": postgres, "redis": redis }).to_string()
+        json!({
+            "op": "hello",
+            "protocol": 1,
+            "replica": replica,
+            "postgres": postgres,
+            "redis": redis,
+            "zookeeper": self.of(Endpoint::ZooKeeper),
+        })
+        .to_string()
     }
 
     pub fn redis_url(&self, node: u8) -> String {

@@ -1,5 +1,6 @@
 //! Own locks, tested through the command line with the adapter `lock.py`.
 
+mod homework;
 mod pages;
 
 use std::fs;
@@ -152,4 +153,11 @@ async fn adapter_may_create_tables_but_cannot_read_those_of_the_lab() {
     assert!(error.to_string().contains("permission denied"), "{error}");
     arena.close().await;
     lab.close().await;
+}
+
+#[test]
+fn zookeeper_starts_for_an_adapter_that_names_it() {
+    let folder = Folder::new();
+    fs::write(folder.0.path().join("lock.py"), include_str!("zookeeper.py")).unwrap();
+    assert_eq!(results(&folder.cells(0, "", "--faults two-at-once,coordinator-data-loss")), ["covered", "not-covered"]);
 }

@@ -51,6 +51,7 @@ impl Profile {
                 (redlock::INFO.uses, redlock::INFO.lock_at)
             }
             Some(Endpoint::Redis(_)) => (&[Endpoint::Redis(1)], LockAt::Keys { nodes: 1, quorum: 1 }),
+            Some(Endpoint::ZooKeeper) => (&[Endpoint::ZooKeeper], LockAt::Hidden),
             _ => (&[Endpoint::Postgres], LockAt::Hidden),
         };
         Info {
@@ -81,7 +82,7 @@ pub const INFO: Info = Info {
         ("idle", "slot due", "acquiring"),
         ("acquiring", "granted, and a guard needs the fence", "publishing"),
         ("acquiring", "granted", "entering"),
-        ("acquiring", "granted after cancellation", "releasing"),
+        ("acquiring", "granted too late, or cancelled", "releasing"),
         ("acquiring", "refused, or an error", "idle"),
         ("publishing", "fence published", "entering"),
         ("publishing", "not published, or cancelled", "releasing"),

@@ -50,9 +50,15 @@ pub fn main() -> ExitCode {
 }
 
 impl Report {
+    pub fn needs_zookeeper(&self) -> bool {
+        self.profile.info().uses.contains(&Endpoint::ZooKeeper)
+    }
     async fn check(&mut self, program: &Program, addresses: &Addresses, for_reading: &Addresses) -> Result<(), String> {
         let mut a = Client::start("A", program, addresses).await?;
         self.profile = profile(&a)?;
+        if self.needs_zookeeper() && !for_reading.ports.contains_key(&Endpoint::ZooKeeper) {
+            return Err("ZooKeeper is not running.".to_owned());
+        }
         let mut b = Client::start("B", program, addresses).await?;
         self.passed.push(format!("hello: {}", self.profile.title));
 
@@ -182,10 +188,10 @@ fn profile(client: &Client) -> Result<Profile, String> {
     let nodes: Vec<u8> = (1..=Endpoint::REDIS_NODES).filter(|node| uses.contains(&Endpoint::Redis(*node))).collect();
     let is_supported = match uses.first() {
         Some(Endpoint::Redis(_)) => nodes == [1] || nodes.len() == usize::from(Endpoint::REDIS_NODES),
-        store => store == Some(&Endpoint::Postgres),
+        store => matches!(store, Some(Endpoint::Postgres | Endpoint::ZooKeeper)),
     };
     if !is_supported {
-        let text = "\"uses\" must list the lock's store: \"postgres\", \"redis-1\", or \"redis-1\" to \"redis-5\".";
+        let text = "\"uses\" must list the lock's store: \"postgres\", \"zookeeper\", \"redis-1\", or \"redis-1\" to \"redis-5\".";
         return Err(client.mistake(text, expected("hello").1));
     }
     let title = shortened(hello["lock"].as_str().unwrap_or("unnamed lock"), 80);

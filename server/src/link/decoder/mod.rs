@@ -7,6 +7,7 @@ mod postgres;
 mod redis;
 #[cfg(test)]
 mod tests;
+mod zookeeper;
 
 use locks::action::Direction;
 use locks::ids::Endpoint;
@@ -79,6 +80,7 @@ impl Decoder {
     pub(super) fn new(endpoint: Endpoint) -> Decoder {
         let protocol: Box<dyn Protocol> = match endpoint {
             Endpoint::Postgres => Box::<postgres::Postgres>::default(),
+            Endpoint::ZooKeeper => Box::<zookeeper::ZooKeeper>::default(),
             _ => Box::new(redis::Redis),
         };
         Decoder { protocol: Some(protocol), unread: Default::default(), requests: 0, replies: 0, last_write: 0 }

@@ -47,12 +47,25 @@ fn postgres_statements_are_shown_with_their_parameters() {
     }
 }
 
+#[test]
+fn zookeeper_pings_are_omitted_and_do_not_end_a_hold() {
+    let ints = |ints: &[i32]| ints.iter().flat_map(|int| int.to_be_bytes()).collect::<Vec<_>>();
+    for chunk in 1..50 {
+        let decoder = &mut Decoder::new(Endpoint::ZooKeeper);
+        let requests = [ints(&[4, 0]), ints(&[8, -2, 11]), ints(&[14, 1, 1, 2]), b"/a".to_vec()].concat();
+        assert_eq!(feed(decoder, Request, &requests, chunk), ["(connect)", "create /a (held)"]);
+        assert_eq!(feed(decoder, Reply, &ints(&[4, 0, 16, -2, 0, 0, 0]), chunk), ["connected"]);
+        assert!(decoder.is_writing());
+        assert_eq!(feed(decoder, Reply, &ints(&[16, 1, 0, 0, -110]), chunk), ["node exists"]);
+    }
+}
+
 proptest! {
     #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
 
     #[test]
     fn any_bytes_give_printable_text(bytes in "(\0\0\0\x08\0\x03\0\0)?([QPBSDEZ]\0\0\0[\0-\x0c]|[*$%:][-0-9]{1,2}\r\n|[\0-\x03é]){0,40}") {
-        for endpoint in [Endpoint::Postgres, Endpoint::Redis(1)] {
+        for endpoint in [Endpoint::Postgres, Endpoint::Redis(1), Endpoint::ZooKeeper] {
             let decoder = &mut Decoder::new(endpoint);
             for direction in [Request, Reply] {
                 prop_assert!(!feed(decoder, direction, bytes.as_bytes(), 7).concat().contains(char::is_control));

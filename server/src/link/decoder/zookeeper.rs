@@ -1,0 +1,63 @@
+//! Decodes ZooKeeper's protocol: the operation and path of a request, and the error code of a reply.
+
+use super::{Cursor, Protocol, Request, Unreadable, one_line};
+
+/// The transaction ids that ZooKeeper reserves for messages which the log omits.
+const NOTIFICATION: i64 = -1;
+const PING: i64 = -2;
+
+/// The first message in each direction is a handshake, which has no header.
+#[derive(Default)]
+pub(super) struct ZooKeeper {
+    has_request: bool,
+    has_reply: bool,
+}
+
+impl Protocol for ZooKeeper {
+    fn request(&mut self, input: &mut Cursor) -> Result<Option<Request>, Unreadable> {
+        let mut body = Cursor(sized(input)?);
+        if !std::mem::replace(&mut self.has_request, true) {
+            return Ok(Some(Request { text: "(connect)".to_owned(), may_write: false }));
+        }
+        let (name, may_write) = match (field(&mut body, 4)?, field(&mut body, 4)?) {
+            (PING, _) => return Ok(None),
+            (_, 1 | 15 | 19 | 21) => ("create", true),
+            (_, 2) => ("delete", true),
+            (_, 3) => ("exists", false),
+            (_, 4) => ("getData", false),
+            (_, 5) => ("setData", true),
+            (_, 8 | 12) => ("getChildren", false),
+            (_, 14) => ("multi", true),
+            (_, -11) => ("closeSession", true),
+            _ => ("(other)", false),
+        };
+        let path = sized(&mut body).ok().filter(|path| path.starts_with(b"/")).unwrap_or_default();
+        Ok(Some(Request { text: one_line(&format!("{name} {}", String::from_utf8_lossy(path))), may_write }))
+    }
+
+    fn reply(&mut self, input: &mut Cursor) -> Result<Option<String>, Unreadable> {
+        let mut body = Cursor(sized(input)?);
+        if !std::mem::replace(&mut self.has_reply, true) {
+            return Ok(Some("connected".to_owned()));
+        }
+        let (id, _zxid, error) = (field(&mut body, 4)?, field(&mut body, 8)?, field(&mut body, 4)?);
+        Ok((id != PING && id != NOTIFICATION).then(|| match error {
+            0 => "ok".to_owned(),
+            -101 => "no node".to_owned(),
+            -110 => "node exists".to_owned(),
+            -112 => "session expired".to_owned(),
+            code => format!("error {code}"),
+        }))
+    }
+}
+
+/// Reads a length, and then that many bytes.
+fn sized<'a>(input: &mut Cursor<'a>) -> Result<&'a [u8], Unreadable> {
+    let length = usize::try_from(input.int(4)?).map_err(|_| Unreadable::Invalid)?;
+    input.bytes(length)
+}
+
+/// Reads an integer from a complete message. No more bytes will come, so a short message is invalid.
+fn field(body: &mut Cursor, size: usize) -> Result<i64, Unreadable> {
+    body.int(size).map_err(|_| Unreadable::Invalid)
+}
