@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use locks::action::{Action, NodeAction, PostgresAction};
-use locks::event::{Event, Kind};
+use locks::event::{Event, Kind, Reply};
 use locks::guard::Guard;
 use locks::scenario::{Scenario, Step};
 use locks::strategy::Info;
@@ -62,4 +62,19 @@ pub(super) fn adapt(scenario: &mut Scenario) {
 pub(super) fn failed_without_fault(events: &[Arc<Event>]) -> bool {
     let mut healthy = events.iter().take_while(|event| !matches!(event.kind, Kind::FaultBegan { .. }));
     healthy.any(|event| matches!(event.kind, Kind::AdapterFailed { .. }))
+}
+
+/// Whether the script gave up on an adapter before the first fault, and the adapter then answered after all. The
+/// script's steps were out of order from there on, so the run proves nothing.
+pub(super) fn was_only_slow(events: &[Arc<Event>]) -> bool {
+    let healthy = events.iter().take_while(|event| !matches!(event.kind, Kind::FaultBegan { .. }));
+    healthy.enumerate().any(|(index, event)| {
+        let Kind::AdapterFailed { name, hangs: true, .. } = &event.kind else { return false };
+        events[index..].iter().any(|later| match &later.kind {
+            Kind::Answered { attempt: Some(attempt), reply: Reply::Adapter { .. }, .. } => {
+                attempt.replica == *name && attempt.incarnation == 1
+            }
+            _ => false,
+        })
+    })
 }

@@ -46,6 +46,9 @@ def misbehave():
         print('{"granted": true}\n{"granted": true}', flush=True)
     if flags & {"hangs", "half-line", "out-of-turn"}:
         signal.pause()
+    if "slow" in flags:
+        flags.remove("slow")
+        time.sleep(11)  # a script waits 8 seconds for an answer
     if "stubborn" in flags:
         signal.signal(signal.SIGTERM, signal.SIG_IGN)
         subprocess.run("sleep 600 &", shell=True, start_new_session=True)

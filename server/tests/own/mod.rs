@@ -161,3 +161,8 @@ fn zookeeper_starts_for_an_adapter_that_names_it() {
     fs::write(folder.0.path().join("lock.py"), include_str!("zookeeper.py")).unwrap();
     assert_eq!(results(&folder.cells(0, "", "--faults two-at-once,coordinator-data-loss")), ["covered", "not-covered"]);
 }
+
+#[test]
+fn late_answer_without_a_fault_is_inconclusive() {
+    assert_eq!(results(&Folder::new().cells(3, "later slow", "--faults two-at-once")), ["inconclusive"]);
+}
