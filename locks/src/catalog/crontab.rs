@@ -17,9 +17,9 @@ const WRAPPERS: [&str; 22] = [
     "sh", "bash", "python", "python3", "php", "perl", "ruby", "node", "java", "bundle",
 ];
 
-/// Reads a crontab whose lines use `time_zone` until `CRON_TZ` changes it. `existing` are the names of the schedules
+/// Reads a crontab whose lines use `time_zone` until `CRON_TZ` changes it. `existing` are the schedules
 /// that the new ones will join.
-pub fn read(text: &str, time_zone: &str, existing: &[&str]) -> Imported {
+pub fn read(text: &str, time_zone: &str, existing: &[Schedule]) -> Imported {
     let mut reader = Reader { time_zone, existing, variables: BTreeMap::new(), schedules: Vec::new() };
     let mut skipped = Vec::new();
     let text = text.trim_start_matches('\u{feff}').replace("\r\n", "\n");
@@ -36,7 +36,7 @@ pub fn read(text: &str, time_zone: &str, existing: &[&str]) -> Imported {
 
 struct Reader<'a> {
     time_zone: &'a str,
-    existing: &'a [&'a str],
+    existing: &'a [Schedule],
     variables: BTreeMap<String, String>,
     schedules: Vec<Schedule>,
 }
@@ -78,13 +78,25 @@ impl Reader<'_> {
             _ => words.len().min(5),
         };
         let (cron, command) = (words[..fields].join(" "), &words[fields..]);
-        if self.existing.len() + self.schedules.len() >= MAX_SCHEDULES {
-            return Err(CatalogError::TooMany.to_string());
-        }
+
         let zone = self.variables.get("CRON_TZ").filter(|zone| !zone.is_empty()).map_or(self.time_zone, String::as_str);
         let zone = timetable::zone(zone).map_err(|error| format!("CRON_TZ above this line: {error}"))?.name();
         Timetable::new(&cron, zone).map_err(|error| error.to_string())?;
-        let name = self.unused_name(&self.job_name(command));
+        let name = self.job_name(command);
+        let is_same_job = |old: &&Schedule| {
+            let has_name = old
+                .name
+                .strip_prefix(&name)
+                .is_some_and(|suffix| matches!(suffix.trim_end_matches(char::is_numeric), "-") || suffix.is_empty());
+            has_name && old.cron == cron && old.time_zone == zone
+        };
+        if let Some(old) = self.existing.iter().find(is_same_job) {
+            return Err(format!("the catalog already has this job as {}", old.name));
+        }
+        if self.existing.len() + self.schedules.len() >= MAX_SCHEDULES {
+            return Err(CatalogError::TooMany.to_string());
+        }
+        let name = self.unused_name(&name);
         self.schedules.push(Schedule { time_zone: zone.to_owned(), ..Schedule::new(&name, &cron) });
         Ok(())
     }
@@ -114,8 +126,7 @@ impl Reader<'_> {
     }
 
     fn unused_name(&self, name: &str) -> String {
-        let is_used =
-            |name: &str| self.existing.contains(&name) || self.schedules.iter().any(|other| other.name == name);
+        let is_used = |name: &str| self.existing.iter().chain(&self.schedules).any(|other| other.name == name);
         let numbered = (2..=MAX_SCHEDULES).map(|number| format!("{name}-{number}"));
         std::iter::once(name.to_owned()).chain(numbered).find(|name| !is_used(name)).unwrap_or_default()
     }

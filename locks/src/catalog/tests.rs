@@ -44,10 +44,11 @@ fn errors_name_the_mistake() {
 fn crontab_from_windows_is_imported_and_skipped_lines_are_listed() {
     let text = "\u{feff}# jobs\r\nB=/opt/backup.sh\r\n0 1 * * * $B --password=x\r\nCRON_TZ = “Asia/Tokyo”\r\n\
         @daily\troot cd /srv && python3 send_mail.py\r\n@reboot start\r\nCRON_TZ=Mars/Base\r\n0 2 * * * lost\r\n";
-    let Imported { schedules, skipped } = crontab::read(text, "UTC", &["backup"]);
+    let Imported { schedules, skipped } = crontab::read(text, "UTC", &[Schedule::new("backup", "@daily")]);
     let mail = Schedule { time_zone: "Asia/Tokyo".to_owned(), ..Schedule::new("send-mail", "@daily") };
     assert_eq!(schedules, [Schedule::new("backup-2", "0 1 * * *"), mail]);
     assert_eq!(skipped.iter().map(|(line, _)| *line).collect::<Vec<_>>(), [6, 8]);
+    assert_eq!(crontab::read(text, "UTC", &schedules).schedules, [], "a second import must add nothing");
 }
 
 #[test]
@@ -76,7 +77,7 @@ proptest! {
 
     #[test]
     fn any_crontab_gives_a_valid_catalog(text in r"((([*1-5] ){4}[*1-7]|([*0-9,/LW#é-]{1,4} ){5}|@daily) \PC{0,40}\n){0,30}") {
-        let imported = crontab::read(&text, "UTC", &["settle-invoices", "dispatch-orders", "send-digests"]);
+        let imported = crontab::read(&text, "UTC", &defaults());
         prop_assert_eq!(imported.schedules.len() + imported.skipped.len(), text.lines().filter(|line| !line.starts_with('#')).count());
         let catalog = apply(defaults(), &imported.schedules.iter().map(Change::adding).collect::<Vec<_>>()).unwrap();
         prop_assert_eq!(parse(&to_toml(&catalog)).unwrap(), catalog);

@@ -6,7 +6,7 @@ use axum::extract::Query;
 use axum::routing::post;
 use axum::{Form, Json, Router};
 use locks::catalog::timetable::{self, InvalidSchedule, Timetable};
-use locks::catalog::{Imported, crontab};
+use locks::catalog::{Imported, Schedule, crontab};
 use serde::Deserialize;
 
 use super::App;
@@ -42,15 +42,15 @@ async fn preview(Form(form): Form<Preview>) -> Json<Result<Vec<String>, String>>
 #[derive(Deserialize)]
 struct Import {
     time_zone: String,
-    /// The names of the existing schedules, separated by commas.
-    #[serde(default)]
+    /// The existing schedules, as JSON.
     existing: String,
 }
 
 async fn read_crontab(Query(import): Query<Import>, file: Bytes) -> Result<Json<Imported>, ApiError> {
     timetable::zone(&import.time_zone).map_err(|error| ApiError::Bad(error.to_string()))?;
     let text = text::decode(&file).map_err(ApiError::Bad)?.into_owned();
-    let read =
-        move || crontab::read(&text, &import.time_zone, &import.existing.split_terminator(',').collect::<Vec<_>>());
+    let existing: Vec<Schedule> = serde_json::from_str(&import.existing)
+        .map_err(|error| ApiError::Bad(format!("`existing` must be a list of schedules: {error}")))?;
+    let read = move || crontab::read(&text, &import.time_zone, &existing);
     tokio::task::spawn_blocking(read).await.map(Json).map_err(ApiError::lab)
 }

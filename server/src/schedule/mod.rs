@@ -150,14 +150,14 @@ fn change(verb: &str, target: &Target, mut settings: Value) -> Result<u8, String
 fn import(path: &Path, source: &Path, time_zone: &str) -> Result<u8, String> {
     timetable::zone(time_zone).map_err(|error| error.to_string())?;
     let text = read_text(source, crontab::MAX_BYTES)?;
-    let mut file = CatalogFile::open_or_empty(path)?;
-    let existing: Vec<&str> = file.schedules.iter().map(|schedule| schedule.name.as_str()).collect();
-    let imported = crontab::read(&text, time_zone, &existing);
+    let mut file = CatalogFile::open_or_empty(path)
+        .map_err(|error| format!("{error}\nName the catalog first, and the crontab second."))?;
+    let imported = crontab::read(&text, time_zone, &file.schedules);
     for (line, reason) in &imported.skipped {
         output::error(format_args!("{}:{line}: not imported: {reason}", source.display()));
     }
     if imported.schedules.is_empty() {
-        return Err(format!("{} has no job to import; a job looks like `0 6 * * * backup.sh`", source.display()));
+        return Err(format!("{} has no new job to import; a job looks like `0 6 * * * backup.sh`", source.display()));
     }
     file.save(&imported.schedules.iter().map(Change::adding).collect::<Vec<_>>())?;
     list(&file);

@@ -7,18 +7,19 @@ use serde_json::json;
 use super::{Input, change_catalog};
 use crate::client::http::{self, Body};
 use crate::components::view_state::view_state;
-use crate::stage::view::catalog;
 
 #[component]
 pub(super) fn CrontabImport() -> impl IntoView {
     let state = view_state();
     let (time_zone, error, result) = (RwSignal::new("UTC".to_owned()), RwSignal::new(None), RwSignal::new(None));
+    let has_file = RwSignal::new(false);
     let upload = move |event: web_sys::Event| {
         let input: web_sys::HtmlInputElement = event_target(&event);
         let Some(file) = input.files().and_then(|files| files.get(0)) else { return };
         let zone = js_sys::encode_uri_component(&time_zone.get());
-        let path =
-            format!("/api/schedules/crontab?time_zone={zone}&existing={}", state.with_live(catalog::names).join(","));
+        let existing = js_sys::encode_uri_component(&state.with_live(|stage| json!(stage.catalog).to_string()));
+        let path = format!("/api/schedules/crontab?time_zone={zone}&existing={existing}");
+        has_file.set(true);
         result.set(None);
         error.set(None);
         leptos::task::spawn_local(async move {
@@ -45,7 +46,10 @@ pub(super) fn CrontabImport() -> impl IntoView {
             <Input label="Time zone of lines without CRON_TZ" name="crontab_zone" value=time_zone />
             <p><label class="btn upload">"Choose a file" <input class="sr" type="file" on:change=upload /></label></p>
             <p class="muted">"Only the times are imported. The commands are never run."</p>
-            <div role="status">{move || result.get().map(summary)}</div>
+            <div role="status">
+                {move || (has_file.get() && result.read().is_none() && error.read().is_none()).then_some("Importing …")}
+                {move || result.get().map(summary)}
+            </div>
             <p class="bad" role="alert">{error}</p>
         </section>
     }

@@ -23,8 +23,9 @@ pub(super) fn Schedules() -> impl IntoView {
                 <thead>
                     <tr>
                         <th>"schedule"</th>
+                        <th>"cron"</th>
                         {state.owner.then(|| view! { <th>"change"</th> })}
-                        <th>"cron"</th><th>"time zone"</th><th>"work"</th><th>"missed slots"</th>
+                        <th>"time zone"</th><th>"work"</th><th>"missed slots"</th>
                         <th>"timers of the replicas"</th>
                     </tr>
                 </thead>
@@ -62,8 +63,8 @@ fn Row(name: String, editing: RwSignal<Option<Schedule>>, error: RwSignal<Option
     view! {
         <tr data-schedule=name.get_value()>
             <td class="b">{name.get_value()}{status}</td>
-            {state.owner.then(|| view! { <td><Buttons name schedule editing error /></td> })}
             <td class="mono">{field(|schedule| schedule.cron)}</td>
+            {state.owner.then(|| view! { <td><Buttons name schedule editing error /></td> })}
             <td>{field(|schedule| schedule.time_zone)}</td>
             <td>{field(|schedule| schedule.work_ms.map_or("default".to_owned(), |ms| format!("{ms} ms")))}</td>
             <td>{field(|schedule| schedule.misfire.description().to_owned())}</td>
