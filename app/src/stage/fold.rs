@@ -242,6 +242,8 @@ impl Stage {
                 attempt.move_to(TaskState::Running, at);
                 let (schedule, began_us) = (attempt.slot.schedule.clone(), attempt.began_us);
                 let elsewhere = began_us < self.store_us;
+                let is_hidden =
+                    self.setup.info(&self.setup.strategy).is_some_and(|info| info.lock_at == LockAt::Hidden);
                 self.track.end_wait(id, at);
                 self.track.begin_section(track::Section {
                     seq: event.seq,
@@ -252,6 +254,7 @@ impl Stage {
                     span: (at, None),
                     denied: Vec::new(),
                     elsewhere,
+                    is_hidden,
                 });
             }
             Kind::EffectSent { attempt: id, slot, epoch, .. } => {

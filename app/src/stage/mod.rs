@@ -180,14 +180,15 @@ impl Stage {
         self.asks_a_store() && self.strategy().is_none_or(|info| info.lock_at != LockAt::Hidden)
     }
 
+    /// Whether there is a lock, but the lab cannot read it in the store.
+    pub fn hides_the_lock(&self) -> bool {
+        self.asks_a_store() && !self.shows_the_lock()
+    }
+
     /// Explains why [`Stage::shows_the_lock`] is false.
     pub fn no_lock_note(&self) -> String {
         let strategy = &self.setup.strategy;
-        if self.asks_a_store() {
-            format!("{strategy} names no key to read")
-        } else {
-            format!("{strategy} asks no store")
-        }
+        if self.asks_a_store() { "not readable".to_owned() } else { format!("{strategy} asks no store") }
     }
 
     /// Whether the strategy uses a store.

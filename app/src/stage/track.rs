@@ -35,6 +35,8 @@ pub struct Section {
     /// Whether a strategy change has altered where locks are stored since this attempt began. If so, current lock
     /// readings do not apply to this section.
     pub elsewhere: bool,
+    /// Whether the lab cannot read the section's lock in the store.
+    pub is_hidden: bool,
 }
 
 /// An interval during which the store reported the same lock holder.

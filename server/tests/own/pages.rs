@@ -29,6 +29,18 @@ fn recorded_run_opens_where_the_program_is_missing() {
     assert!(answer.status == 409 && answer.body.contains("--lock x="), "{}", answer.body);
 }
 
+#[test]
+fn page_claims_nothing_about_a_lock_that_the_lab_cannot_read() {
+    let folder = Folder::new();
+    std::fs::write(folder.0.path().join("lock.py"), include_str!("lock.py").replace(r#"["my:{lock}"]"#, "[]")).unwrap();
+    folder.cells(0, "fence", "--faults pause-past-lease");
+    let lab = Served::spawn(&mut folder.command("serve --port 0"), folder.0);
+    let link = lab.get("/matrix/recorded/pause-past-lease--own.x--none");
+    let page = Learner::new(&lab).page(link.header("location").unwrap());
+    assert!(page.contains("cannot read this lock") && page.contains("1 ≠ 2, current"));
+    assert!(!page.contains("· store agrees") && !page.contains("No lock is used"));
+}
+
 #[tokio::test]
 async fn matrix_page_explains_a_cell_and_notices_an_edited_adapter() {
     let folder = Folder::new();

@@ -129,7 +129,11 @@ pub fn caption(stage: &Stage, schedule: &str, now_us: u64) -> Caption {
             [one] => format!("{one} was told “busy”."),
             many => format!("{} were told “busy”.", listed(many)),
         };
-        let store = if holds { "The store agrees." } else { "The store was last read before that." };
+        let store = match holds {
+            true => "The store agrees.",
+            false if stage.hides_the_lock() => "The lab cannot read this lock in the store.",
+            false => "The store was last read before that.",
+        };
         return plain(what, format!("{stopped}{store} {refused}").trim_end().to_owned());
     }
     let waiting: Vec<&str> = attempts

@@ -245,7 +245,7 @@ fn first_joint(
     // There is nothing to compare with if the strategy uses no store, or if the grant predates a strategy change.
     if !stage.shows_the_lock() || attempt.is_some_and(|attempt| believes && !stage.concerns(attempt)) {
         return match (is_inside, inside) {
-            (true, 2..) => Joint::Harm,
+            (true, 2..) if !stage.hides_the_lock() => Joint::Harm,
             (true, _) => Joint::Open,
             _ => Joint::Equal,
         };

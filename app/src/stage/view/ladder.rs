@@ -184,9 +184,15 @@ fn seen_before(stage: &Stage, subject: &Subject<'_>) -> Seen {
     let of_lock = before.iter().filter(|e| e.lock == subject.lock && e.answer == EffectAnswer::Accepted);
     // A lock's epochs only ever grow.
     let holds = stage.track.holds.iter().filter(|hold| hold.lock == subject.lock && hold.span.0 <= subject.at_us);
+    // The store does not show the fences of an own lock, so take them from its holders.
+    let fences = stage.track.sections.iter().filter(|section| {
+        stage.setup.strategy.own().is_some()
+            && section.lock == subject.lock
+            && (stage.strategy_us..=subject.at_us).contains(&section.span.0)
+    });
     Seen {
         highest_epoch: of_lock.filter_map(|effect| effect.epoch).max(),
-        current_epoch: holds.filter_map(|hold| hold.epoch).max(),
+        current_epoch: fences.filter_map(|section| section.epoch).max().or(holds.filter_map(|hold| hold.epoch).max()),
         effects_of_slot: accepted(before, subject.slot).count() as u32,
     }
 }

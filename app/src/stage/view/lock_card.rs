@@ -85,7 +85,14 @@ pub fn lock_card(stage: &Stage, schedule: &str, now_us: u64) -> LockCard {
                 None => format!("as {endpoint} reports it"),
             },
         },
-        ring: ring(shown, now_us),
+        ring: match stage.hides_the_lock() {
+            true => Ring {
+                note: "unknown".to_owned(),
+                label: "The lab cannot read this lock".to_owned(),
+                ..ring(None, now_us)
+            },
+            false => ring(shown, now_us),
+        },
         waiting: waiting(stage, schedule),
         holder: lock.and_then(|lock| lock.owner.as_ref()).map(|owner| owner.replica.clone()),
         epoch: lock.and_then(|lock| lock.epoch).map_or_else(dash, |epoch| epoch.to_string()),

@@ -64,6 +64,9 @@ pub fn face(view: &MapView<'_>, endpoint: Endpoint) -> Face {
     if !is_used(view.stage, endpoint) {
         return plain("idle", None, if short { "unused" } else { "not used" }.to_owned());
     }
+    if view.stage.hides_the_lock() && view.stage.strategy().is_some_and(|info| info.uses.contains(&endpoint)) {
+        return plain("", None, "in use".to_owned());
+    }
     let text = match endpoint {
         Endpoint::Postgres => match view.stage.tables.audit.len() {
             _ if short => String::new(),
@@ -125,9 +128,12 @@ fn in_redis(view: &MapView<'_>, endpoint: Endpoint) -> Option<Face> {
     let lock = view.stage.lock_of(view.schedule);
     let is_alive =
         |key: &crate::stage::tables::Key| key.pttl_ms < 0 || key.at_us + key.pttl_ms as u64 * 1000 > view.now_us;
-    let (_, key) = keys
-        .iter()
-        .find(|(name, key)| name.strip_suffix(&lock).is_some_and(|rest| rest.ends_with(':')) && is_alive(key))?;
+    let setup = &view.stage.setup;
+    let own_key = setup.profile(&setup.strategy).and_then(|profile| profile.key_of(&lock));
+    let is_lock = |name: &String| {
+        own_key.as_ref() == Some(name) || name.strip_suffix(&lock).is_some_and(|rest| rest.ends_with(':'))
+    };
+    let (_, key) = keys.iter().find(|(name, key)| is_lock(name) && is_alive(key))?;
     let left = (key.at_us + key.pttl_ms.max(0) as u64 * 1000).saturating_sub(view.now_us) / 10_000 * 10_000;
     let text = match (key.pttl_ms < 0, view.geometry.small) {
         (true, true) => String::new(),

@@ -181,7 +181,7 @@ fn label(
     let epoch = section.epoch.map(|epoch| format!("epoch {epoch}"));
     let candidates: Vec<String> = match (denied, epoch) {
         (true, _) => vec!["inside · store denies".to_owned(), "store denies".to_owned(), "denied".to_owned()],
-        (false, Some(epoch)) if section.elsewhere => {
+        (false, Some(epoch)) if section.elsewhere || section.is_hidden => {
             vec![format!("inside · {epoch} · store not asked"), format!("inside · {epoch}"), epoch]
         }
         (false, Some(epoch)) => vec![format!("inside · {epoch} · store agrees"), format!("inside · {epoch}"), epoch],
