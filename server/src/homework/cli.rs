@@ -107,7 +107,9 @@ async fn grade(request: Request, lab: Arc<Lab>, shutdown: CancellationToken) -> 
 /// Replaces the steps of a failure with a link to its run.
 async fn grade_program(lab: &Lab, program: &Program) -> Graded {
     let mut graded = super::own_lock::grade_program(lab, LOCK_NAME, program, &super::Progress::default()).await;
-    if let Graded::Failed(failure) = &mut graded {
+    if let Graded::Failed(failure) = &mut graded
+        && !failure.evidence.is_empty()
+    {
         match record(lab, failure) {
             Ok(url) => failure.steps = format!("While `aegis serve` runs, see the failure at {url}"),
             Err(error) => output::error(format_args!("cannot save the failed run: {error}")),

@@ -18,6 +18,7 @@ use crate::protocol::adapter::Program;
 use crate::run::export::judged;
 
 const CONCURRENT_RUNS: usize = 3;
+const RESTART_ROW: u32 = 8;
 
 pub(super) async fn grade(lab: &Lab, text: &str, progress: &Progress) -> Graded {
     let name = text.trim().to_ascii_lowercase();
@@ -36,19 +37,39 @@ pub(super) async fn grade_program(lab: &Lab, name: &str, program: &Program, prog
     progress.set_total(1 + FAULTS.len());
     let lock = match progress.track("0", "the protocol", own::load(lab, name, program)).await {
         Ok(lock) if lock.problems.is_empty() => lock,
-        Ok(lock) => return Graded::mistake(lock.problems.join("\n")),
+        Ok(lock) => return Graded::Failed(Box::new(failed_check(&lock.problems))),
         Err(OwnError::Adapter { mistake, .. }) => return Graded::mistake(mistake),
         Err(error) => return Graded::LabFailed { why: error.to_string() },
     };
     let permits = Semaphore::new(CONCURRENT_RUNS);
     let plays = FAULTS.into_iter().filter_map(faults::find).zip(1..).map(|(fault, number): (_, u32)| {
-        let (lock, permits) = (&lock, &permits);
+        // The restarts of the two stores share the last row on the page.
+        let (lock, permits, number) = (&lock, &permits, number.min(RESTART_ROW));
         async move {
             let _permit = permits.acquire().await;
             progress.track(&number.to_string(), fault.title, Box::pin(play(lab, lock, fault, number))).await
         }
     });
-    join_all(plays).await.into_iter().sum::<Result<u32, _>>().map_or_else(|graded| *graded, Graded::passed)
+    join_all(plays)
+        .await
+        .into_iter()
+        .sum::<Result<u32, _>>()
+        .map_or_else(|graded| *graded, |survived| Graded::passed(1 + survived))
+}
+
+fn failed_check(problems: &[String]) -> Failure {
+    Failure {
+        schedule: "0".to_owned(),
+        title: "The protocol, without faults".to_owned(),
+        reason: "protocol".to_owned(),
+        why: problems.iter().filter_map(|problem| problem.lines().next()).collect::<Vec<_>>().join(" "),
+        expected: "No mistakes.".to_owned(),
+        observed: format!("Mistakes: {}.", problems.len()),
+        steps: problems.join("\n"),
+        evidence: Vec::new(),
+        at: 0,
+        run: None,
+    }
 }
 
 /// Returns the number of scenarios that the lock survived: 1, or 0 if the fault concerns another store.

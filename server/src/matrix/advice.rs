@@ -24,8 +24,8 @@ const OWN_TOKEN: &str =
     "Release only if the store still has your token, in one atomic command, and never reuse a token.";
 const IDEMPOTENT: &str = "A lock cannot know that the effect has already happened. Let the receiver accept one effect per \
     slot, for example with a unique key (--guards unique-slot).";
-const RENEW: &str = "Renew the lease during the work and stop if a renewal fails, or use a lease that is longer than the \
-    longest run (--lease-ms, --work-ms). This script does not renew.";
+const RENEW: &str = "Renew the lease during the work (measure that with --renew), or use a lease that is longer than \
+    the longest run (--lease-ms, --work-ms).";
 
 pub fn explain(fault: &str, figures: &Figures, profile: &Profile, events: &[Arc<Event>]) -> Advice {
     let hangs = events.iter().any(|event| matches!(event.kind, Kind::AdapterFailed { hangs: true, .. }));

@@ -173,10 +173,10 @@ impl Trial {
             Figures { adapter_failures: adapters::failures(&finished.events), ..Figures::of(&finished.verdict) };
         let (coverage, why) = match finished.outcome {
             Outcome::Held if own::was_only_slow(&finished.events) => {
-let why = "the adapter answered very late without a fault; if the machine is busy, use --jobs 1";
-(Coverage::Inconclusive, Some(why.to_owned()))
-}
-Outcome::Held if own::failed_without_fault(&finished.events) => (Coverage::NotCovered, None),
+                let why = "the adapter answered very late without a fault; if the machine is busy, use --jobs 1";
+                (Coverage::Inconclusive, Some(why.to_owned()))
+            }
+            Outcome::Held if own::failed_without_fault(&finished.events) => (Coverage::NotCovered, None),
             Outcome::Held | Outcome::Failed => match machine::too_busy(&finished.events, &figures, self.disconnected) {
                 Some(why) => (Coverage::Inconclusive, Some(why)),
                 None => (figures.coverage(!self.scenario.setup.guard.is_empty()), None),

@@ -89,7 +89,14 @@ impl Selection {
     fn read(args: &Args) -> Result<Selection, Vec<String>> {
         let mut problems = Vec::new();
         let programs = args.locks.programs().map_err(|error| vec![error])?;
-        let mut strategies: Vec<StrategyName> = args.strategies.iter().map(|name| name.as_str().into()).collect();
+        let mut strategies: Vec<StrategyName> = args
+            .strategies
+            .iter()
+            .map(|name| match strategy::info(name).is_none() && programs.contains_key(name) {
+                true => format!("own/{name}").into(),
+                false => name.as_str().into(),
+            })
+            .collect();
         if strategies.is_empty() {
             strategies = strategy::ALL.iter().map(|info| info.name.into()).collect();
         }
@@ -213,7 +220,9 @@ async fn measure(args: Args, selection: Selection, lab: Arc<Lab>, cancel: Cancel
                 .map_or_else(|| (recorded_url(), ""), |folder| (folder.join("").display().to_string(), ".json")),
         ),
     };
-    if matrix.cells.iter().any(|measured| matrix.misses_requirement(measured)) {
+    if matrix.cells.iter().any(|measured| matrix.misses_requirement(measured))
+        || matrix.rejected_locks().next().is_some()
+    {
         status = status.max(DIFFERS);
     }
     if let Some(file) = &args.junit

@@ -11,13 +11,19 @@ use crate::text::shortened;
 pub(super) fn report(matrix: &Matrix) -> String {
     let count = |name| matrix.cells.iter().filter(|measured| element(matrix, measured) == name).count();
     let (tests, failures, errors, skipped) = (matrix.cells.len(), count("failure"), count("error"), count("skipped"));
+    let rejected = matrix.rejected_locks().count();
+    let (tests, failures) = (tests + rejected, failures + rejected);
     let mut xml = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n".to_owned();
     xml += &format!(
         r#"<testsuite name="aegis" tests="{tests}" failures="{failures}" errors="{errors}" skipped="{skipped}">"#
     );
     for measured in &matrix.cells {
         let (cell, element) = (&measured.cell, element(matrix, measured));
-        let lines = [describe(measured)].into_iter().chain(measured.why.clone()).chain(matrix.explanation(measured));
+        let lines = [describe(measured)]
+            .into_iter()
+            .chain(measured.why.clone())
+            .chain(cell.timing.note())
+            .chain(matrix.explanation(measured));
         // XML cannot contain control characters, not even escaped ones.
         let lines: Vec<String> = lines.map(|line| escape(&shortened(&line, 2000)).into_owned()).collect();
         let message = if element == "system-out" { String::new() } else { format!(" message=\"{}\"", lines[0]) };
@@ -28,6 +34,11 @@ pub(super) fn report(matrix: &Matrix) -> String {
             guard_name(cell.guard)
         );
         xml += &format!("<{element}{message}>{}</{element}></testcase>", lines.join("\n"));
+    }
+    for lock in matrix.rejected_locks() {
+        let text = shortened(&lock.problems.join(" "), 2000);
+        xml += &format!("\n  <testcase classname=\"{}\" name=\"protocol check\">", lock.strategy());
+        xml += &format!("<failure message=\"{}\"/></testcase>", escape(&text));
     }
     xml + "\n</testsuite>\n"
 }

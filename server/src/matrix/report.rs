@@ -34,10 +34,19 @@ impl Matrix {
         self.required.contains(&measured.cell.fault.name) && (measured.cell.own.is_some() || self.own_locks.is_empty())
     }
 
-    /// Whether a required fault is not covered, or could not be tested. A fault that cannot happen to the lock passes.
+    /// Whether a required fault is not covered, or was not tested. A fault of another store passes only if it applies
+    /// to another required lock.
     pub fn misses_requirement(&self, measured: &Measured) -> bool {
-        let is_untested = measured.coverage == Coverage::NotApplicable && measured.why.is_some();
+        let mut row = self.cells.iter().filter(|other| other.cell.fault.name == measured.cell.fault.name);
+        let applies_to_any = row.any(|other| self.is_required(other) && other.coverage != Coverage::NotApplicable);
+        let is_untested = measured.coverage == Coverage::NotApplicable && (measured.why.is_some() || !applies_to_any);
         self.is_required(measured) && (measured.coverage == Coverage::NotCovered || is_untested)
+    }
+
+    /// The measured own locks in which the protocol check found mistakes. They fail `--require`, whatever they cover.
+    pub fn rejected_locks(&self) -> impl Iterator<Item = &Arc<OwnLock>> {
+        let measured = self.own_locks.iter().filter(|lock| self.strategies.contains(&lock.strategy()));
+        measured.filter(|lock| !self.required.is_empty() && !lock.problems.is_empty())
     }
 
     /// The explanation of an own lock's result, one sentence or two per line.
@@ -46,6 +55,9 @@ impl Matrix {
         let mut lines = figures.adapter_failures.clone();
         if let Some(advice) = &figures.advice {
             lines.extend([format!("Cost: {}", advice.cost), format!("What helps: {}", advice.remedy)]);
+        }
+        if !lines.is_empty() && measured.coverage == Coverage::Covered {
+            lines.push("The job was not harmed, but that replica was out of service. Timeouts on store commands prevent hangs.".to_owned());
         }
         if !lines.is_empty() {
             lines.extend(self.link_to(measured).map(|link| format!("Run: {link}")));
@@ -105,6 +117,9 @@ impl Matrix {
     fn write(&self, out: &mut String) -> fmt::Result {
         for guard in &self.guards {
             self.write_table(out, *guard)?;
+        }
+        if let Some(note) = self.cells.first().and_then(|measured| measured.cell.timing.note()) {
+            writeln!(out, "{note}\n")?;
         }
         for strategy in self.strategies.iter().filter(|name| name.own().is_some()) {
             self.write_own_lock(out, strategy)?;
@@ -219,7 +234,7 @@ fn harm(figures: &Figures) -> String {
         parts.push(format!("{} missed", figures.missed_slots));
     }
     if parts.is_empty() && figures.overlaps > 0 {
-        parts.push(format!("{} replicas inside at once", figures.overlaps + 1));
+        parts.push("replicas inside at once".to_owned());
     }
     if !figures.adapter_failures.is_empty() {
         parts.push("adapter failed".to_owned());

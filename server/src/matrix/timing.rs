@@ -21,6 +21,9 @@ pub struct Timing {
     /// The longest pause of a replica (default: longer than the lease).
     #[arg(long, value_name = "MS", value_parser = value_parser!(u64).range(1..=MAX_MS))]
     pub pause_ms: Option<u64>,
+    /// Renew the lease during the work under every fault.
+    #[arg(long)]
+    pub renew: bool,
 }
 
 impl Timing {
@@ -28,11 +31,22 @@ impl Timing {
         self == Timing::default()
     }
 
+    /// Tells the reader of a report which numbers its results hold for. `None` for the default timing.
+    pub(super) fn note(self) -> Option<String> {
+        let lengths = [("a lease", self.lease_ms), ("work", self.work_ms), ("pauses", self.pause_ms)];
+        let mut parts: Vec<_> =
+            lengths.into_iter().filter_map(|(what, ms)| Some(format!("{what} of {} ms", ms?))).collect();
+        parts.extend(self.renew.then(|| "renewal".to_owned()));
+        let caveat = "\"Covered\" holds only for these settings: a pause or work that ends within the lease does not test its expiry.";
+        (!parts.is_empty()).then(|| format!("Measured with {}. {caveat}", parts.join(", ")))
+    }
+
     pub(super) fn apply(self, fault: &str, scenario: &mut Scenario) {
         if let Some(lease_ms) = self.lease_ms {
             scale_to_lease(scenario, lease_ms);
         }
         let setup = &mut scenario.setup;
+        setup.renew |= self.renew;
         // In these scripts, A's fault ends when B gets the lock or stops waiting. So B's timeout sets the fault's length.
         let fault_ms = match fault {
             "work-longer-than-lease" => self.work_ms,

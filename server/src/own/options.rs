@@ -105,6 +105,11 @@ fn parse_command(command: &str, folder: &Path) -> Result<Program, String> {
 
 pub fn program(words: &[String], folder: &Path) -> Result<Program, String> {
     let (command, args) = words.split_first().ok_or("a lock needs a command, such as 'python3 my_lock.py'")?;
+    if command.contains([' ', '=']) && !folder.join(command).exists() {
+        return Err(format!(
+            "{command:?} is not a program; write its arguments as separate words, and set variables with `env NAME=value`"
+        ));
+    }
     let folder = folder.canonicalize().map_err(|error| format!("{}: {error}", folder.display()))?;
     let env = INHERITED.iter().filter_map(|name| Some(((*name).to_owned(), std::env::var(name).ok()?))).collect();
     Ok(Program { command: command.clone(), args: args.to_vec(), folder, env })

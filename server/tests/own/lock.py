@@ -63,6 +63,8 @@ def acquire(ask):
         until = deadline(ask)
         if (redis("EXISTS", key) == ":0" and redis(*command) if "two-steps" in flags else redis(*command, "NX")) == "+OK":
             fence = int(redis("INCR", "fence")[1:]) if "fence" in flags else None
+            if "typo" in flags:
+                return {"granted": True, "validUntilMs": until}
             return {"granted": True, "valid_until_ms": deadline(ask) if "late-count" in flags else until, "fence": fence}
         if time.time() >= give_up:
             return {"granted": False}
@@ -74,6 +76,8 @@ def deadline(ask):
 
 
 def renew(ask):
+    if "idle-renew" in flags:
+        return {"held": True}
     until = deadline(ask)
     held = redis("EVAL", IF_OURS % "'pexpire', KEYS[1], ARGV[2]", 1, key, token, ask["lease_ms"]) == ":1"
     return {"held": held, "valid_until_ms": until}

@@ -67,7 +67,12 @@ const DEFECTS: [(&str, &str); 5] = [
 #[test]
 fn check_names_each_defect_and_shows_the_lines() {
     let folder = Folder::new();
-    for (flag, message) in DEFECTS.into_iter().chain([("plain-del", "late release freed B's lock")]) {
+    let mistakes = [
+        ("plain-del", "late release freed B's lock"),
+        ("idle-renew", "A renewed the lock while B"),
+        ("typo", "unknown field"),
+    ];
+    for (flag, message) in DEFECTS.into_iter().chain(mistakes) {
         let text = folder.run(1, &format!("lock check -- python3 lock.py {flag}"));
         assert!([message, r#"sent:     {"op":"#, "expected: {"].iter().all(|part| text.contains(part)), "{text}");
     }
@@ -84,8 +89,8 @@ fn adapter_that_fails_during_a_run_is_named_and_not_covered() {
 
 #[test]
 fn adapter_that_ignores_signals_and_leaves_children_is_named_and_killed() {
-    let text = Folder::new()
-        .run(0, "matrix --lock x='python3 lock.py stubborn' --strategies own/x --require crash-while-holding");
+    let text =
+        Folder::new().run(0, "matrix --lock x='python3 lock.py stubborn' --strategies x --faults crash-while-holding");
     assert!(text.contains("ignores SIGTERM") && text.contains("leaves child processes behind"), "{text}");
 }
 
@@ -165,4 +170,20 @@ fn zookeeper_starts_for_an_adapter_that_names_it() {
 #[test]
 fn late_answer_without_a_fault_is_inconclusive() {
     assert_eq!(results(&Folder::new().cells(3, "later slow", "--faults two-at-once")), ["inconclusive"]);
+}
+
+#[test]
+fn requirement_fails_if_the_check_found_a_mistake_or_nothing_was_tested() {
+    let folder = Folder::new();
+    assert_eq!(results(&folder.cells(1, "plain-del", "--require two-at-once --junit report.xml")), ["covered"]);
+    let report = fs::read_to_string(folder.0.path().join("report.xml")).unwrap();
+    assert!(report.contains("failures=\"1\"") && report.contains("late release"), "{report}");
+    assert_eq!(results(&folder.cells(1, "", "--require postgres-restart")), ["not-applicable"]);
+}
+
+#[test]
+fn renewal_covers_long_work_and_is_named_in_the_report() {
+    let options = "--strategies x --require work-longer-than-lease --lease-ms 6000 --renew";
+    let text = Folder::new().run(0, &format!("matrix --lock x='python3 lock.py' {options}"));
+    assert!(text.contains("Measured with a lease of 6000 ms, renewal."), "{text}");
 }

@@ -24,8 +24,10 @@ extern "C" {
 #[component]
 pub(super) fn Editor(session: Session) -> impl IntoView {
     let area = NodeRef::<Textarea>::new();
-    let file = session.task.with_value(|task| format!("{}.{}", task.slug, task.extension));
-    let command = format!("aegis grade {} {file}", session.task.read_value().slug);
+    let (file, command) = session.task.with_value(|task| match task.slug.as_str() {
+        "own-lock" => ("the name of your lock".to_owned(), "aegis grade own-lock -- COMMAND".to_owned()),
+        slug => (format!("{slug}.{}", task.extension), format!("aegis grade {slug} {slug}.{}", task.extension)),
+    });
     let submit = move |event: SubmitEvent| {
         event.prevent_default();
         session.submit();

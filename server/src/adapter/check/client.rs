@@ -55,8 +55,12 @@ impl Client {
             Ok(Ok(answer)) => return Ok(answer),
             Ok(Err(Failure::WrongAnswer { line, expected, .. })) => {
                 self.received = line;
-                let text = "The adapter gave a wrong answer, or answered out of turn. Write one JSON line per request, \
-                            and write logs to standard error.";
+                let text = match self.received.contains(protocol::expected(op).0) {
+                    true => "A field of the adapter's answer has a wrong value.",
+                    false => {
+                        "The adapter gave a wrong answer, or answered out of turn. Write one JSON line per request."
+                    }
+                };
                 return Err(self.mistake(text, &expected));
             }
             Ok(Err(failure)) => format!("The adapter {failure}"),

@@ -67,6 +67,7 @@ impl Report {
             return Err(a.mistake("A did not get the lock, although it was free.", GRANTED));
         }
         self.passed.push("A acquires the free lock".to_owned());
+        self.problems.extend(unknown_field(&a));
         self.profile.has_lease = !first.never_expires;
         self.profile.has_deadline = first.valid_until_ms.is_some();
         self.profile.has_fence = first.fence.is_some();
@@ -155,10 +156,15 @@ impl Report {
             // The library has no leases that are short enough to wait for.
             return a.release().await.map(drop);
         }
+        self.check_renewal(a, b, Duration::from_millis(short.lease_ms.unwrap_or(SHORT_MS))).await?;
         let has_expired = b.acquire(LONG_MS, 4 * SHORT_MS).await?.success == Some(true);
         let text =
             "A's lease of one second did not expire. If the lock has no lease, add \"lease_ms\":null to a grant.";
         self.expect(has_expired, "B takes over an expired lease", b.mistake(text, GRANTED));
+        if has_expired && a.renew(SHORT_MS).await?.success == Some(true) {
+            let text = "A renewed the lock while B held it. Renew only if the store still has your own token.";
+            self.problems.push(a.mistake(text, r#"{"held":false}"#));
+        }
         a.release().await?;
         if has_expired {
             let is_kept = a.acquire(LONG_MS, 0).await?.success != Some(true);
@@ -166,6 +172,27 @@ impl Report {
             self.expect(is_kept, "A's late release leaves B's lock alone", a.mistake(text, REFUSED));
             b.release().await?;
         }
+        Ok(())
+    }
+
+    /// Renews A's lock beyond its first lease. B must stay out for a whole lease after each confirmed renewal.
+    async fn check_renewal(&mut self, a: &mut Client, b: &mut Client, lease: Duration) -> Result<(), String> {
+        for _ in 0..4 {
+            let asked = Instant::now();
+            if a.renew(SHORT_MS).await?.success != Some(true) {
+                return Ok(());
+            }
+            tokio::time::sleep(lease / 3).await;
+            if b.acquire(LONG_MS, 0).await?.success == Some(true) {
+                // On a busy machine, the renewed lease may really be over.
+                if asked.elapsed() < lease {
+                    let text = "B got the lock right after A had renewed it. Renew must extend the lease in the store.";
+                    self.problems.push(b.mistake(text, REFUSED));
+                }
+                return b.release().await.map(drop);
+            }
+        }
+        self.passed.push("renew extends the lease".to_owned());
         Ok(())
     }
 
@@ -179,6 +206,17 @@ impl Report {
             self.problems.push("The adapter leaves child processes behind. The lab kills them.".to_owned());
         }
     }
+}
+
+/// Reports a misspelt field in a grant, which would otherwise be ignored.
+fn unknown_field(client: &Client) -> Option<String> {
+    const FIELDS: [&str; 7] = ["granted", "valid_until_ms", "fence", "lease_ms", "renews", "reason", "error"];
+    let grant: serde_json::Map<_, _> = serde_json::from_str(&client.received).ok()?;
+    let name = shortened(grant.keys().find(|name| !FIELDS.contains(&name.as_str()))?, 80);
+    Some(
+        client
+            .mistake(&format!("The grant has the unknown field {name:?}. Choose from {}.", FIELDS.join(", ")), GRANTED),
+    )
 }
 
 /// Reads the client's answer to `hello`.
