@@ -29,6 +29,9 @@ pub const LAB_LOGINS: &str = "local all aegis_replica,aegis_reader,aegis_adapter
 local all all scram-sha-256
 local replication aegis scram-sha-256";
 
+/// The first Postgres version that starts worker processes for I/O.
+const IO_WORKERS: (u32, u32) = (18, 0);
+
 const INITDB_LIMIT: Duration = Duration::from_secs(60);
 /// Time limit for an immediate shutdown.
 const QUIT_LIMIT: Duration = Duration::from_secs(5);
@@ -168,8 +171,14 @@ impl Cluster {
     /// Starts Postgres. Returns when it accepts connections.
     pub async fn start(&self, launcher: &PostgresLauncher) -> Result<Process, StoreError> {
         let pid_file = self.data.join("postmaster.pid");
-        let args =
+        let mut args =
             vec!["-D".to_owned(), self.data.display().to_string(), "-k".to_owned(), self.sockets.display().to_string()];
+        // Leave out background processes that the lab does not need. As arguments, these settings also reach a
+        // control plane that exists already.
+        args.push("--max_logical_replication_workers=0".to_owned());
+        if launcher.postgres.postgres.version >= IO_WORKERS {
+            args.push("--io_method=sync".to_owned());
+        }
         let spawned = launcher
             .warden
             .spawn(Spawn {
