@@ -9,6 +9,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{self, Arc, PoisonError};
 use std::time::Duration;
 
+use locks::ids::Endpoint;
 use locks::setup::NodeSetup;
 use tokio::sync::{Mutex, OnceCell};
 use tokio::task::JoinHandle;
@@ -64,7 +65,7 @@ pub struct Lab {
     folder: LabFolder,
     /// Number of the last subfolder that was handed out.
     last_folder: AtomicU32,
-    /// An arena that is prepared in advance, so that the next run starts at once.
+    /// An arena whose files are copied in advance, so that the next run starts sooner. It has no processes.
     spare_arena: Mutex<Option<JoinHandle<Result<Arena, LabError>>>>,
     control: OnceCell<Control>,
     extensions: sync::Mutex<HashMap<TypeId, Arc<dyn Any + Send + Sync>>>,
@@ -139,40 +140,55 @@ impl Lab {
             extensions: sync::Mutex::default(),
         };
         if !lab.config.no_spare_arena {
-            *lab.spare_arena.lock().await = Some(lab.spawn_arena(BTreeMap::new()));
+            *lab.spare_arena.lock().await = Some(lab.spawn_arena());
         }
         Ok(Arc::new(lab))
     }
 
-    /// Returns an arena whose Redis nodes are configured as in `nodes`. Uses the spare arena if possible, and prepares
-    /// a new spare in the background.
-    pub async fn arena(&self, nodes: &BTreeMap<String, NodeSetup>) -> Result<Arena, LabError> {
+    /// Returns an arena in which Postgres and all Redis nodes run. `setups` has the settings of the nodes.
+    pub async fn arena(&self, setups: &BTreeMap<String, NodeSetup>) -> Result<Arena, LabError> {
+        self.arena_with_nodes(setups, (1..=Endpoint::REDIS_NODES).collect()).await
+    }
+
+    /// Like [`Lab::arena`], but starts only the Redis nodes that are in `nodes` or have settings.
+    pub(crate) async fn arena_with_nodes(
+        &self,
+        setups: &BTreeMap<String, NodeSetup>,
+        nodes: Vec<u8>,
+    ) -> Result<Arena, LabError> {
         if self.arena_config.warden.is_gone() {
             return Err(LabError::WardenGone);
         }
-        // Cluster mode can only be set when a node starts, so the spare arena is of no use.
-        if nodes.values().any(|node| node.cluster) {
-            return join(self.spawn_arena(nodes.clone())).await;
-        }
+        let (arena, setups) = (self.prepared_arena().await?, setups.clone());
+        // A separate task finishes the start even if the caller is cancelled, so that no store is left half started.
+        join(tokio::spawn(async move {
+            if let Err(error) = arena.start(&setups, &nodes).await {
+                arena.close().await;
+                return Err(error);
+            }
+            Ok(arena)
+        }))
+        .await
+    }
+
+    /// Uses the spare arena if possible, and prepares a new spare in the background.
+    async fn prepared_arena(&self) -> Result<Arena, LabError> {
         let spare = {
             let mut slot = self.spare_arena.lock().await;
             let spare = slot.take();
             if !self.config.no_spare_arena {
-                *slot = Some(self.spawn_arena(BTreeMap::new()));
+                *slot = Some(self.spawn_arena());
             }
             spare
         };
         if let Some(spare) = spare {
             match join(spare).await {
-                Ok(arena) => {
-                    arena.set_nodes(nodes).await?;
-                    return Ok(arena);
-                }
+                Ok(arena) => return Ok(arena),
                 // If the cause persists, creating a new arena below returns the error.
                 Err(error) => tracing::warn!(%error, "could not prepare spare stores for the next run"),
             }
         }
-        join(self.spawn_arena(nodes.clone())).await
+        join(self.spawn_arena()).await
     }
 
     /// An empty reservation of Postgres connections for a new run. Runs with private stores never have to wait.
@@ -183,12 +199,12 @@ impl Lab {
         }
     }
 
-    /// Opens an arena in a separate task, for cancellation safety. If the caller is cancelled, the task still finishes
-    /// and drops the arena, so no arena is left half open.
-    fn spawn_arena(&self, nodes: BTreeMap<String, NodeSetup>) -> JoinHandle<Result<Arena, LabError>> {
+    /// Prepares an arena in a separate task, for cancellation safety. If the caller is cancelled, the task still
+    /// finishes and drops the arena, so no arena is left half open.
+    fn spawn_arena(&self) -> JoinHandle<Result<Arena, LabError>> {
         let folder = self.new_folder();
         let config = self.arena_config.clone();
-        tokio::spawn(async move { Arena::open(config, folder, &nodes).await })
+        tokio::spawn(Arena::prepare(config, folder))
     }
 
     /// Returns an unused path inside the lab's folder. The caller must create the subfolder and remove it afterwards.

@@ -10,6 +10,7 @@ mod compatibility;
 mod control;
 mod coordinators;
 mod doctor;
+mod footprint;
 mod homework;
 mod homework_choose;
 mod homework_files;

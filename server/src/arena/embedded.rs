@@ -1,10 +1,11 @@
-//! Private stores of one arena: a Postgres copied from the template and five Redis nodes, all started at the same time.
-//! This takes about 0.2 s and 50 MB, so every run can have its own.
+//! Private stores of one arena: a Postgres copied from the template, five Redis nodes, etcd and ZooKeeper. Each store
+//! has a process only after it was asked to start.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use futures_util::future::join_all;
 use locks::ids::Endpoint;
 use locks::setup::NodeSetup;
 use sqlx::postgres::PgConnectOptions;
@@ -26,6 +27,8 @@ use crate::warden::limits::Limits;
 
 /// The folder of the Postgres cluster within an arena's folder.
 pub(crate) const POSTGRES: &str = "postgres";
+
+const NO_SUCH_NODE: LabError = LabError::NotApplicable("there is no such Redis node");
 
 #[derive(Clone, Debug)]
 pub struct EmbeddedConfig {
@@ -77,11 +80,11 @@ impl NodePair {
 }
 
 impl Embedded {
-    pub(super) async fn open(
+    /// Copies the Postgres template. Starts no process.
+    pub(super) async fn prepare(
         stores: &EmbeddedConfig,
         config: &super::ArenaConfig,
         folder: &Path,
-        setups: &BTreeMap<String, NodeSetup>,
     ) -> Result<Embedded, LabError> {
         let sockets = Sockets::for_folder(folder, config.user.as_ref())?;
         let redis = redis_node::RedisLauncher {
@@ -91,49 +94,62 @@ impl Embedded {
         };
         let node = |number: u8| {
             let name = Endpoint::Redis(number).to_string();
-            let setup = setups.get(&name).cloned().unwrap_or_default();
             let log = folder.join(format!("{name}.log"));
-            let node = Node { name, folder: sockets.folder().to_owned(), log, setup };
-            Store::redis(node, redis.clone())
+            let node = Node { name, folder: sockets.folder().to_owned(), log, setup: NodeSetup::default() };
+            NodePair::new(Store::redis(node, redis.clone()))
         };
-        let postgres = async {
-            let (template, user) = (stores.template.clone(), config.user.clone());
-            let data = folder.join(POSTGRES);
-            let to = data.clone();
-            let copied = tokio::task::spawn_blocking(move || template.copy(&to, user.as_ref())).await;
-            copied.map_err(|error| LabError::Lab(error.to_string()))??;
-            let cluster = Cluster {
-                data,
-                sockets: sockets.folder().to_owned(),
-                log: folder.join("postgres.log"),
-                password: stores.template.password().to_owned(),
-            };
-            let launcher = cluster::PostgresLauncher {
-                warden: config.warden.clone(),
-                postgres: stores.postgres.clone(),
-                user: config.user.clone(),
-                limits: Limits::default(),
-            };
-            let standby = Standby::new(folder, cluster.clone(), launcher.clone());
-            Store::postgres(cluster, launcher).await.map(|postgres| (postgres, standby))
+        let (template, user) = (stores.template.clone(), config.user.clone());
+        let data = folder.join(POSTGRES);
+        let to = data.clone();
+        let copied = tokio::task::spawn_blocking(move || template.copy(&to, user.as_ref())).await;
+        copied.map_err(|error| LabError::Lab(error.to_string()))??;
+        let cluster = Cluster {
+            data,
+            sockets: sockets.folder().to_owned(),
+            log: folder.join("postgres.log"),
+            password: stores.template.password().to_owned(),
         };
-        let ((postgres, standby), one, two, three, four, five) =
-            tokio::try_join!(postgres, node(1), node(2), node(3), node(4), node(5))?;
+        let launcher = cluster::PostgresLauncher {
+            warden: config.warden.clone(),
+            postgres: stores.postgres.clone(),
+            user: config.user.clone(),
+            limits: Limits::default(),
+        };
+        let standby = Standby::new(folder, cluster.clone(), launcher.clone());
+        let postgres = Store::postgres(cluster, launcher);
         let options =
             postgres.superuser().ok_or_else(|| LabError::Lab("the Postgres store has no superuser".to_owned()))?;
-        let nodes = [one, two, three, four, five].map(NodePair::new).into();
+        let nodes = (1..=Endpoint::REDIS_NODES).map(node).collect();
         let (etcd, zookeeper) = (OnceCell::new(), OnceCell::new());
         Ok(Embedded { postgres, options, nodes, standby, etcd, zookeeper, redis, folder: folder.to_owned(), sockets })
     }
 
+    /// Starts Postgres, the Redis nodes in `nodes`, and those that have settings, all at the same time.
+    pub(super) async fn start(&self, setups: &BTreeMap<String, NodeSetup>, nodes: &[u8]) -> Result<(), LabError> {
+        let mut nodes = nodes.to_vec();
+        for (name, setup) in setups {
+            let Ok(Endpoint::Redis(node)) = name.parse() else { return Err(NO_SUCH_NODE) };
+            self.pair(node).ok_or(NO_SUCH_NODE)?.first.set_node(setup);
+            nodes.push(node);
+        }
+        // Let every start finish even if one fails. A cancelled start would leave a process that `close` cannot find.
+        let nodes = join_all(nodes.into_iter().map(|node| self.start_node(node)));
+        let (postgres, nodes) = tokio::join!(self.postgres.start(), nodes);
+        postgres.and(nodes.into_iter().collect())
+    }
+
+    pub(super) async fn start_node(&self, node: u8) -> Result<(), LabError> {
+        self.pair(node).ok_or(NO_SUCH_NODE)?.primary().start().await
+    }
+
     /// Starts a standby process for a Redis node, unless one exists. The run sets up replication afterwards.
     pub(super) async fn start_replica(&self, node: u8) -> Result<(), LabError> {
-        let Some(pair) = self.pair(node) else { return Err(LabError::NotApplicable("there is no such Redis node")) };
+        let pair = self.pair(node).ok_or(NO_SUCH_NODE)?;
         let name = format!("{}-replica", Endpoint::Redis(node));
         let log = self.folder.join(format!("{name}.log"));
         let setup = pair.first.node_setup();
         let node = Node { name, folder: self.sockets.folder().to_owned(), log, setup };
-        pair.second.get_or_try_init(|| Store::redis(node, self.redis.clone())).await?;
+        pair.second.get_or_try_init(|| Store::redis(node, self.redis.clone()).started()).await?;
         Ok(())
     }
 
@@ -141,7 +157,7 @@ impl Embedded {
         let start = || async {
             let installed = Installed::find(store).map_err(LabError::NotApplicable)?;
             let server = Server::new(installed, &self.folder, self.sockets.folder())?;
-            Store::coordinator(server, self.redis.warden.clone(), self.redis.user.clone()).await
+            Store::coordinator(server, self.redis.warden.clone(), self.redis.user.clone()).started().await
         };
         let cell = if store == Endpoint::Etcd { &self.etcd } else { &self.zookeeper };
         cell.get_or_try_init(start).await.map(drop)
@@ -158,25 +174,7 @@ impl Embedded {
         self.nodes.get(usize::from(node).checked_sub(1)?)
     }
 
-    /// Changes settings of running Redis nodes.
-    pub(super) async fn set_nodes(&self, setups: &BTreeMap<String, NodeSetup>) -> Result<(), LabError> {
-        for (name, setup) in setups {
-            let Ok(endpoint @ Endpoint::Redis(_)) = name.parse() else {
-                return Err(LabError::NotApplicable("there is no such Redis node"));
-            };
-            let Some(store) = self.store(endpoint) else {
-                return Err(LabError::NotApplicable("there is no such Redis node"));
-            };
-            let mut connection = redis_node::connect(redis_node::unix(&store.socket())).await?;
-            let values = [("maxmemory", &setup.maxmemory), ("maxmemory-policy", &setup.maxmemory_policy)];
-            for (key, value) in values.into_iter().filter_map(|(key, value)| Some((key, value.as_ref()?))) {
-                redis::cmd("CONFIG").arg("SET").arg(key).arg(value).query_async::<()>(&mut connection).await?;
-            }
-            store.set_node(setup);
-        }
-        Ok(())
-    }
-
+    /// Also returns a Redis node that has not started yet, because its address is known already.
     pub(super) fn store(&self, endpoint: Endpoint) -> Option<&Store> {
         match endpoint {
             Endpoint::Postgres => Some(&self.postgres),

@@ -84,28 +84,22 @@ pub struct Arena {
 }
 
 impl Arena {
-    /// Creates an arena in `folder`, which must not exist yet.
-    pub(crate) async fn open(
-        config: Arc<ArenaConfig>,
-        folder: PathBuf,
-        nodes: &BTreeMap<String, NodeSetup>,
-    ) -> Result<Arena, LabError> {
+    /// Creates an arena in `folder`, which must not exist yet. It has no processes until [`Arena::start`].
+    pub(crate) async fn prepare(config: Arc<ArenaConfig>, folder: PathBuf) -> Result<Arena, LabError> {
         private_folder(&folder, config.user.as_ref())?;
         let stores = match &config.stores {
-            StoreConfig::Embedded(own) => {
-                Stores::Embedded(Box::new(Embedded::open(own, &config, &folder, nodes).await?))
-            }
+            StoreConfig::Embedded(own) => Stores::Embedded(Box::new(Embedded::prepare(own, &config, &folder).await?)),
             StoreConfig::Shared(shared) => Stores::Shared(Box::new(Shared::open(shared, &folder).await?)),
         };
         let replicas = replica::Replicas::default();
         Ok(Arena { folder, config, stores: Arc::new(stores), replicas, closed: AtomicBool::new(false) })
     }
 
-    /// Changes the settings of running Redis nodes. The new settings survive a restart.
-    pub(crate) async fn set_nodes(&self, nodes: &BTreeMap<String, NodeSetup>) -> Result<(), LabError> {
+    /// Starts Postgres, the Redis nodes in `nodes`, and those that have settings. The settings survive a restart.
+    pub(crate) async fn start(&self, setups: &BTreeMap<String, NodeSetup>, nodes: &[u8]) -> Result<(), LabError> {
         match &*self.stores {
-            Stores::Embedded(own) => own.set_nodes(nodes).await,
-            Stores::Shared(_) if nodes.is_empty() => Ok(()),
+            Stores::Embedded(own) => own.start(setups, nodes).await,
+            Stores::Shared(_) if setups.is_empty() => Ok(()),
             Stores::Shared(_) => Err(LabError::NotApplicable("settings of shared Redis nodes")),
         }
     }
@@ -202,10 +196,11 @@ impl Arena {
         }
     }
 
-    /// The process of a store. `None` for the bank, and for shared stores, whose processes the lab must not touch.
+    /// The process of a store. `None` for the bank, for a store that has never started, and for shared stores, whose
+    /// processes the lab must not touch.
     pub fn store(&self, endpoint: Endpoint) -> Option<&Store> {
         match &*self.stores {
-            Stores::Embedded(own) => own.store(endpoint),
+            Stores::Embedded(own) => own.store(endpoint).filter(|store| store.incarnation() > 0),
             Stores::Shared(_) => None,
         }
     }
@@ -216,6 +211,22 @@ impl Arena {
         let all =
             Endpoint::of_replicas().chain(replicas).chain(Endpoint::COORDINATORS).chain([Endpoint::PostgresReplica]);
         all.filter_map(|endpoint| Some((endpoint, self.store(endpoint)?)))
+    }
+
+    /// The numbers of the Redis nodes that have started, including those that were killed since. Shared nodes always
+    /// count as started.
+    pub fn started_nodes(&self) -> Vec<u8> {
+        (1..=Endpoint::REDIS_NODES)
+            .filter(|node| self.is_shared() || self.store(Endpoint::Redis(*node)).is_some())
+            .collect()
+    }
+
+    /// Starts a Redis node, unless it is running.
+    pub(crate) async fn start_node(&self, node: u8) -> Result<(), LabError> {
+        match &*self.stores {
+            Stores::Embedded(own) => own.start_node(node).await,
+            Stores::Shared(_) => Ok(()),
+        }
     }
 
     /// Starts the process for a replica of a Redis node, if there is none yet.

@@ -112,7 +112,7 @@ impl Standby {
 
     async fn run(&self, cluster: Cluster, sockets: Sockets) -> Result<Running, LabError> {
         Ok(Running {
-            store: Store::postgres(cluster.clone(), self.launcher.clone()).await?,
+            store: Store::postgres(cluster.clone(), self.launcher.clone()).started().await?,
             cluster,
             _sockets: sockets,
         })

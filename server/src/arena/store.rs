@@ -30,22 +30,26 @@ enum Program {
 }
 
 impl Store {
-    pub(super) async fn postgres(cluster: Cluster, launcher: cluster::PostgresLauncher) -> Result<Store, LabError> {
-        Store::new(Program::Postgres(cluster, launcher)).await
+    pub(super) fn postgres(cluster: Cluster, launcher: cluster::PostgresLauncher) -> Store {
+        Store::new(Program::Postgres(cluster, launcher))
     }
 
-    pub(super) async fn redis(node: Node, launcher: redis_node::RedisLauncher) -> Result<Store, LabError> {
-        Store::new(Program::Redis(std::sync::Mutex::new(node), launcher)).await
+    pub(super) fn redis(node: Node, launcher: redis_node::RedisLauncher) -> Store {
+        Store::new(Program::Redis(std::sync::Mutex::new(node), launcher))
     }
 
-    pub(super) async fn coordinator(server: Server, warden: Warden, user: Option<User>) -> Result<Store, LabError> {
-        Store::new(Program::Coordinator(server, warden, user)).await
+    pub(super) fn coordinator(server: Server, warden: Warden, user: Option<User>) -> Store {
+        Store::new(Program::Coordinator(server, warden, user))
     }
 
-    async fn new(program: Program) -> Result<Store, LabError> {
-        let store = Store { program, running: Mutex::new(None), last_started: std::sync::Mutex::new((0, 0)) };
-        store.start().await?;
-        Ok(store)
+    /// Starts no process yet.
+    fn new(program: Program) -> Store {
+        Store { program, running: Mutex::new(None), last_started: std::sync::Mutex::new((0, 0)) }
+    }
+
+    pub(super) async fn started(self) -> Result<Store, LabError> {
+        self.start().await?;
+        Ok(self)
     }
 
     /// The pid of the process that was started last. For Postgres this is the postmaster.
@@ -83,7 +87,7 @@ impl Store {
         Ok(())
     }
 
-    /// Starts the store after a kill. Does nothing if it is running.
+    /// Starts the store, for the first time or after a kill. Does nothing if it is running.
     pub async fn start(&self) -> Result<(), LabError> {
         let mut running = self.running.lock().await;
         if running.as_ref().is_some_and(|process| process.exit().is_none()) {

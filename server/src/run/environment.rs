@@ -31,7 +31,7 @@ use super::replicas::Replicas;
 use super::state_watch::StateWatch;
 use super::stores::Stores;
 use super::traffic::Traffic;
-use super::{catalog, connections, coordinators, postgres_pair};
+use super::{catalog, connections, coordinators, postgres_pair, redis_nodes};
 use crate::arena::Arena;
 use crate::arena::budget::Reservation;
 use crate::bank::{Bank, Settled};
@@ -170,15 +170,20 @@ impl Environment {
         let own_locks = crate::own::all(lab);
         plan.setup.own_locks = own_locks.iter().map(|lock| (lock.name.clone(), lock.profile.clone())).collect();
         super::adapters::check(&plan.setup)?;
-        let arena = Arc::new(lab.arena(&plan.setup.node).await.map_err(ActError::arena)?);
+        let arena = lab.arena_with_nodes(&plan.setup.node, redis_nodes::used_by(&plan.setup));
+        let arena = Arc::new(arena.await.map_err(ActError::arena)?);
         check_observable(&arena, &plan.setup)?;
         let recorder = Recorder::default();
         let state_watch = Arc::new(StateWatch::new(recorder.clone()));
         let traffic = Arc::new(Traffic::new(recorder.clone()));
         let (id, setup) = (new_run_id(), plan.setup.clone());
 
-        let observer = Observer::start(&arena, recorder.clone(), state_watch.clone());
-        let observer = Arc::new(observer.await.map_err(ActError::lab)?);
+        let (effect_sender, effects) = mpsc::unbounded_channel();
+        let (observer, bank) = tokio::join!(
+            Observer::start(&arena, recorder.clone(), state_watch.clone()),
+            Bank::start(arena.postgres_options(), &setup.guard, effect_sender),
+        );
+        let (observer, bank) = (Arc::new(observer.map_err(ActError::lab)?), bank.map_err(ActError::lab)?);
         let catalog = catalog::with_cadence(setup.catalog(), setup.every_s);
         recorder.note(began(&id, &plan, &setup, &catalog));
         if let Some(time) = &setup.start_time {
@@ -189,8 +194,6 @@ impl Environment {
         }
         observer.write_catalog(&catalog).await?;
 
-        let (effect_sender, effects) = mpsc::unbounded_channel();
-        let bank = Bank::start(arena.postgres_options(), &setup.guard, effect_sender).await.map_err(ActError::lab)?;
         let (message_sender, messages) = mpsc::unbounded_channel();
         let upstream = |endpoint| arena.upstream(endpoint).unwrap_or_else(|| bank.address().into());
         let links = Links::start(upstream, message_sender).map_err(ActError::lab)?;

@@ -15,6 +15,7 @@
 //! | [`traffic`], [`correlate`] | write messages of replicas and links to the log, each with its command |
 //! | [`observer`] | reads locks, keys and rows directly from the stores |
 //! | [`outsider`], [`keys`], [`backends`] | commands that are sent to a store by the lab, not by a replica |
+//! | `redis_nodes`, `coordinators` | start Redis nodes, etcd and ZooKeeper when the run first needs them |
 //! | [`redis_pair`] | a Redis node with a replica: replication and failover |
 //! | `connections` | how many connections to Postgres a run needs |
 //! | [`aliases`] | which replica a name in a script refers to |
@@ -43,6 +44,7 @@ pub mod log;
 pub mod observer;
 pub mod outsider;
 mod postgres_pair;
+mod redis_nodes;
 pub mod redis_pair;
 pub mod replicas;
 pub mod report;

@@ -14,7 +14,7 @@ mod rows;
 mod statements;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use locks::event::{Kind, Problem, Whose};
@@ -34,7 +34,7 @@ use crate::arena::Arena;
 
 /// How long one read or statement may take.
 const READ_LIMIT: Duration = Duration::from_secs(5);
-/// How long subscribing to all Redis nodes may take.
+/// How long subscribing to Redis nodes may take.
 const SUBSCRIBE_LIMIT: Duration = Duration::from_secs(2);
 /// How long closing the connections may take.
 const CLOSE_LIMIT: Duration = Duration::from_millis(500);
@@ -52,7 +52,8 @@ pub struct Observer {
     requests: mpsc::UnboundedSender<ReadRequest>,
     /// The latest flush marker received on the `NOTIFY` channel. See [`Observer::flush_notices`].
     marks: watch::Receiver<u64>,
-    tasks: Vec<JoinHandle<()>>,
+    expired: Arc<Expired>,
+    tasks: Mutex<Vec<JoinHandle<()>>>,
 }
 
 /// Asks the reading task to read all known locks.
@@ -64,7 +65,7 @@ enum ReadRequest {
 }
 
 impl Observer {
-    /// Connects to all stores and starts the background tasks.
+    /// Connects to the stores that have started, and starts the background tasks.
     pub async fn start(
         arena: &Arc<Arena>,
         recorder: Recorder,
@@ -80,9 +81,17 @@ impl Observer {
         let nodes = Reader::new(arena.clone(), pool.clone(), expired.clone());
         let lines = lines::Reader::new(arena.clone(), pool.clone(), recorder.clone());
         tasks.push(tokio::spawn(read_locks(pool.clone(), nodes, lines, received, recorder.clone(), state_watch)));
+        let observer =
+            Observer { pool, reader: arena.reader_options(), requests, marks, expired, tasks: Mutex::new(tasks) };
+        observer.watch_keys(arena, &recorder, &arena.started_nodes()).await;
+        Ok(observer)
+    }
+
+    /// Logs the keys of these Redis nodes from now on. Call this once for each node.
+    pub(super) async fn watch_keys(&self, arena: &Arc<Arena>, recorder: &Recorder, nodes: &[u8]) {
         let (subscribing, mut all_subscribed) = mpsc::channel::<()>(1);
-        tasks.extend((1..=Endpoint::REDIS_NODES).map(|node| {
-            let (expired, requests) = (expired.clone(), requests.clone());
+        self.tasks.lock().unwrap_or_else(PoisonError::into_inner).extend(nodes.iter().map(|&node| {
+            let (expired, requests) = (self.expired.clone(), self.requests.clone());
             let on_change = move |key: &str, event: &str| {
                 expired.update(node, key, event);
                 let _ = requests.send(ReadRequest::Changed);
@@ -90,11 +99,10 @@ impl Observer {
             tokio::spawn(keys::observe(arena.clone(), node, recorder.clone(), on_change, subscribing.clone()))
         }));
         drop(subscribing);
-        // The channel closes when all nodes are subscribed. The run starts even if a subscription is missing.
+        // The channel closes when all nodes are subscribed. The run goes on even if a subscription is missing.
         if timeout(SUBSCRIBE_LIMIT, all_subscribed.recv()).await.is_err() {
-            tracing::warn!("starting the run without keyspace notifications from some Redis nodes");
+            tracing::warn!("the run goes on without keyspace notifications from some Redis nodes");
         }
-        Ok(Observer { pool, reader: arena.reader_options(), requests, marks, tasks })
     }
 
     /// Schedules a read of all known locks, without waiting for it. Call this whenever a lock may have changed.
@@ -157,7 +165,7 @@ impl Observer {
     }
 
     fn stop(&self) {
-        self.tasks.iter().for_each(JoinHandle::abort);
+        self.tasks.lock().unwrap_or_else(PoisonError::into_inner).iter().for_each(JoinHandle::abort);
     }
 }
 

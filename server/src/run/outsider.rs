@@ -10,6 +10,7 @@ use serde_json::Value;
 
 use super::environment::Environment;
 use super::error::ActError;
+use super::redis_nodes;
 use crate::stores::{reader, redis_node};
 
 /// How long a statement may take.
@@ -24,7 +25,10 @@ pub fn note(env: &Environment, to: Endpoint, text: impl Into<String>, answer: im
 pub async fn connect(env: &Environment, to: Endpoint) -> Result<MultiplexedConnection, ActError> {
     env.stores.check_runs(to)?;
     match to {
-        Endpoint::Redis(node) => env.arena.connect_redis(node).await.map_err(ActError::lab),
+        Endpoint::Redis(node) => {
+            redis_nodes::ready(env, node).await?;
+            env.arena.connect_redis(node).await.map_err(ActError::lab)
+        }
         _ => {
             let store = env.stores.private(to)?;
             redis_node::connect(redis_node::unix(&store.socket())).await.map_err(ActError::lab)
@@ -36,7 +40,10 @@ pub async fn connect(env: &Environment, to: Endpoint) -> Result<MultiplexedConne
 pub async fn connect_reader(env: &Environment, to: Endpoint) -> Result<MultiplexedConnection, ActError> {
     env.stores.check_runs(to)?;
     match to {
-        Endpoint::Redis(node) => env.arena.connect_redis_reader(node).await.map_err(ActError::lab),
+        Endpoint::Redis(node) => {
+            redis_nodes::ready(env, node).await?;
+            env.arena.connect_redis_reader(node).await.map_err(ActError::lab)
+        }
         _ => {
             let socket = redis_node::unix(&env.stores.private(to)?.socket());
             reader::redis(socket, reader::READER_ROLE, reader::READER_ROLE, "").await.map_err(ActError::lab)

@@ -10,7 +10,7 @@ use tokio::time::{Instant, sleep};
 
 use super::environment::Environment;
 use super::error::ActError;
-use super::outsider;
+use super::{outsider, redis_nodes};
 use crate::clock::now_us;
 
 /// The timeout for a Redis replica's initial sync.
@@ -26,6 +26,7 @@ pub async fn ready(env: &Environment, node: u8) -> Result<(), ActError> {
     if env.arena.store(Endpoint::RedisReplica(node)).is_some() {
         return Ok(());
     }
+    redis_nodes::ready(env, node).await?;
     env.stores.check_runs(Endpoint::Redis(node))?;
     env.arena.start_replica(node).await.map_err(ActError::arena)?;
     env.stores.record_start(Endpoint::RedisReplica(node)).await;

@@ -103,7 +103,7 @@ async fn changes_of_redis_keys_are_logged() {
         tag: None,
         script: String::new(),
         pairs: Default::default(),
-        setup: Setup { strategy: "none".into(), ..Setup::default() },
+        setup: Setup { strategy: "redlock".into(), ..Setup::default() },
         live: false,
     };
     let env = Environment::open(&lab, plan).await.unwrap();

@@ -1,6 +1,6 @@
 //! Faults of Redis nodes: loss of memory, clock jumps, lost scripts, failover.
 
-use locks::event::{Fault, Kind};
+use locks::event::{Fault, Kind, ProcessName, ProcessState};
 use locks::ids::Endpoint;
 use server::run::runner::Outcome;
 
@@ -9,6 +9,36 @@ use super::{assert_held, count, run_text};
 fn script(steps: &[&str]) -> String {
     let steps: String = steps.iter().map(|step| format!("[[step]]\n{step}\n")).collect();
     format!("name = \"nodes\"\ntitle = \"A node is disturbed\"\n[setup]\nstrategy = \"none\"\n{steps}")
+}
+
+#[tokio::test]
+async fn a_node_starts_at_the_first_step_that_needs_it() {
+    let finished = run_text(&script(&[
+        "elapse = { ms = 1000 }",
+        "reset = true",
+        "set = { strategy = \"redis-set-nx\", lease_ms = 60000, node_timeout_ms = 5000 }",
+        "assert = { redis = \"EXISTS x\", node = \"redis-2\", is = 0 }",
+        "node = { kill = \"redis-3\" }",
+        "set = { strategy = \"redlock\" }",
+        "node = { start = \"redis-3\" }",
+        "fire = { schedule = \"settle-invoices\", to = \"A\" }",
+        "advance = { replica = \"A\", until = \"effect\" }",
+        "assert = { lock = { holder = \"A\" } }",
+    ]))
+    .await;
+    assert_held(&finished);
+    let (mut step, mut starts) = (0, Vec::new());
+    for event in &finished.events {
+        match event.kind {
+            Kind::StepBegan { .. } => step += 1,
+            Kind::Process {
+                process: ProcessName::Store(Endpoint::Redis(node)), state: ProcessState::Started, ..
+            } => starts.push((step, node)),
+            _ => {}
+        }
+    }
+    starts.sort_unstable();
+    assert_eq!(starts, [(3, 1), (4, 2), (5, 3), (6, 4), (6, 5), (7, 3)], "pairs of step and node");
 }
 
 #[tokio::test]

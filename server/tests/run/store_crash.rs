@@ -58,7 +58,8 @@ async fn a_live_session_reports_the_crash_and_works_again_after_a_restart_of_the
 
 #[tokio::test]
 async fn the_run_of_a_scenario_ends_with_the_reason() {
-    let text = "name = \"crash\"\ntitle = \"A Redis node crashes\"\n[[step]]\nwait = { ms = 600000 }\n";
+    let text = "name = \"crash\"\ntitle = \"A Redis node crashes\"\n[setup]\nstrategy = \"redlock\"\n\
+                [[step]]\nwait = { ms = 600000 }\n";
     let scenario = Scenario::parse(text).unwrap();
     let data = data_dir();
     let lab = lab(data.path()).await;

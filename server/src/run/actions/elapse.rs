@@ -31,7 +31,7 @@ pub(super) async fn run(env: &Environment, ms: u64) -> Result<(), ActError> {
     let shift_ms = i64::try_from(ms).map_err(ActError::lab)?;
     env.state().elapsed_ms += ms;
     shift_rows(env, shift_ms).await?;
-    for node in 1..=Endpoint::REDIS_NODES {
+    for node in env.arena.started_nodes() {
         keys::shift_expiries(env, Endpoint::Redis(node), shift_ms).await?;
     }
     coordinators::elapse(env, ms).await?;

@@ -14,7 +14,7 @@ use crate::clock::now_us;
 use crate::run::environment::Environment;
 use crate::run::error::ActError;
 use crate::run::outsider;
-use crate::run::{coordinators, keys};
+use crate::run::{coordinators, keys, redis_nodes};
 
 pub(super) async fn run(env: &Environment, action: &NodeAction) -> Result<(), ActError> {
     if let NodeAction::Kill(node)
@@ -22,10 +22,13 @@ pub(super) async fn run(env: &Environment, action: &NodeAction) -> Result<(), Ac
     | NodeAction::Pause(node)
     | NodeAction::Resume(node)
     | NodeAction::Wipe(node) = *action
-        && node.is_coordinator()
     {
-        coordinators::ready(env, node).await?;
-        env.stores.private(node)?;
+        if let Endpoint::Redis(number) = node {
+            redis_nodes::ready(env, number).await?;
+        } else if node.is_coordinator() {
+            coordinators::ready(env, node).await?;
+            env.stores.private(node)?;
+        }
     }
     match *action {
         NodeAction::Wipe(node) => {

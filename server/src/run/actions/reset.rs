@@ -1,8 +1,6 @@
 //! `reset`: ends every fault, starts any stopped store, empties all stores, and restarts every replica. The run keeps
 //! its event log.
 
-use std::collections::BTreeSet;
-
 use locks::event::ProcessState;
 use locks::ids::Endpoint;
 
@@ -76,9 +74,8 @@ async fn empty_stores(env: &Environment) -> Result<(), ActError> {
     env.observer.execute(RECREATE_ADAPTER_SCHEMA).await?;
     coordinators::delete_all(env).await?;
     env.bank.clear().await.map_err(ActError::lab)?;
-    let nodes: BTreeSet<Endpoint> = (1..=Endpoint::REDIS_NODES).map(Endpoint::Redis).collect();
-    for node in nodes {
-        keys::delete_all(env, node).await?;
+    for node in env.arena.started_nodes() {
+        keys::delete_all(env, Endpoint::Redis(node)).await?;
     }
     Ok(())
 }

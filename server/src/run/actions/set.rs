@@ -9,7 +9,7 @@ use crate::protocol::control::Control;
 use crate::run::connections;
 use crate::run::environment::{Environment, check_observable, replicated_node};
 use crate::run::error::ActError;
-use crate::run::{coordinators, postgres_pair, redis_pair};
+use crate::run::{coordinators, postgres_pair, redis_nodes, redis_pair};
 
 pub(super) async fn run(env: &Environment, change: &SetupChange) -> Result<(), ActError> {
     if let Some(name) = &change.strategy {
@@ -26,6 +26,7 @@ pub(super) async fn run(env: &Environment, change: &SetupChange) -> Result<(), A
         env.stores.check_runs(Endpoint::Postgres)?;
     }
     connections::reserve(&env.reservation, &setup).await?;
+    redis_nodes::ready_for(env, &setup).await?;
     if let Some(node) = replicated_node(&setup) {
         redis_pair::ready(env, node).await?;
     }

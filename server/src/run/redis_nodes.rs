@@ -1,0 +1,37 @@
+//! The Redis nodes of a run. A node starts when a strategy, a fault or a command first needs it. Until then, scenarios
+//! and pages treat it as a running node without keys.
+
+use futures_util::future::join_all;
+use locks::ids::Endpoint;
+use locks::setup::Setup;
+
+use super::environment::Environment;
+use super::error::ActError;
+
+/// The nodes that replicas may connect to. The adapter of an own lock gets the addresses of all nodes.
+pub fn used_by(setup: &Setup) -> Vec<u8> {
+    let is_used = |node: &u8| {
+        setup.strategy_names().any(|name| {
+            name.own().is_some() || setup.info(name).is_some_and(|info| info.uses.contains(&Endpoint::Redis(*node)))
+        })
+    };
+    (1..=Endpoint::REDIS_NODES).filter(is_used).collect()
+}
+
+pub async fn ready_for(env: &Environment, setup: &Setup) -> Result<(), ActError> {
+    join_all(used_by(setup).into_iter().map(|node| ready(env, node))).await.into_iter().collect()
+}
+
+/// Starts and observes the node, unless the run has started it before. So a killed node stays down.
+pub async fn ready(env: &Environment, node: u8) -> Result<(), ActError> {
+    if env.arena.is_shared() || env.stores.state(Endpoint::Redis(node)).is_some() {
+        return Ok(());
+    }
+    // A separate task finishes the start even if the step is cancelled, so that the arena can kill the process.
+    let arena = env.arena.clone();
+    let start = tokio::spawn(async move { arena.start_node(node).await });
+    start.await.map_err(ActError::lab)?.map_err(ActError::arena)?;
+    env.stores.record_start(Endpoint::Redis(node)).await;
+    env.observer.watch_keys(&env.arena, &env.recorder, &[node]).await;
+    Ok(())
+}
