@@ -4,7 +4,7 @@ use std::time::Duration;
 
 const LABS_PER_CORE: usize = 4;
 /// The memory that is planned for one lab and one lesson scene, in bytes.
-const BYTES_PER_LAB: u64 = 512 << 20;
+const BYTES_PER_LAB: u64 = 384 << 20;
 
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {
@@ -54,7 +54,7 @@ mod tests {
     #[test]
     fn the_scarcer_resource_limits_the_labs() {
         assert_eq!(labs_for(2, Some(64 << 30)), 8);
-        assert_eq!(labs_for(16, Some(2 << 30)), 4);
+        assert_eq!(labs_for(16, Some(3 << 30)), 8);
         assert_eq!(labs_for(1, Some(1 << 20)), 1);
         assert_eq!(labs_for(1, None), 4);
     }
