@@ -19,6 +19,11 @@ use crate::run::log::Recorder;
 
 /// The reply of `PTTL` for a key that does not exist.
 pub(super) const GONE: i64 = -2;
+/// Longer values are shortened in the log.
+const LOGGED_CHARS: usize = 1000;
+/// The last byte that is read of a value. A character has up to four bytes. Reading all of a huge value would fill the
+/// node's memory with the reply, and the node would then refuse locks.
+const LAST_BYTE: isize = 4 * LOGGED_CHARS as isize;
 /// The pause before a lost connection is opened again.
 const RETRY_DELAY: Duration = Duration::from_millis(20);
 
@@ -80,14 +85,18 @@ async fn read(
     known: &mut BTreeSet<String>,
 ) -> Result<(), LabError> {
     let before_us = clock::now_us();
-    let read = redis::pipe().get(key).pttl(key).query_async::<(Option<Vec<u8>>, i64)>(reading).await;
+    let read = redis::pipe()
+        .exists(key)
+        .getrange(key, 0, LAST_BYTE)
+        .pttl(key)
+        .query_async::<(bool, Vec<u8>, i64)>(reading)
+        .await;
     let after_us = clock::now_us();
     match read {
-        Ok((value, pttl_ms)) => {
-            // The key may have expired between `GET` and `PTTL`.
-            let value = value
-                .filter(|_| pttl_ms != GONE)
-                .map(|bytes| crate::text::shortened(&String::from_utf8_lossy(&bytes), 1000));
+        Ok((exists, bytes, pttl_ms)) => {
+            // The key may have expired between `EXISTS` and `PTTL`.
+            let value = (exists && pttl_ms != GONE)
+                .then(|| crate::text::shortened(&String::from_utf8_lossy(&bytes), LOGGED_CHARS));
             match value {
                 Some(_) => known.insert(key.to_owned()),
                 None => known.remove(key),
