@@ -116,3 +116,20 @@ async fn a_paused_holder_resumes_by_itself_and_a_lock_that_held_becomes_a_test()
     );
     assert!(text.contains("pause = ") && setup.replicas.len() == 3, "{text}");
 }
+
+#[tokio::test]
+async fn a_deposed_kubernetes_leader_becomes_a_test() {
+    let served = Served::start();
+    let lab = Lab::open(&served, "stubborn").await;
+    lab.act(json!({ "set": { "strategy": "k8s-lease", "lease_ms": 6000 } }));
+    let holder = lab.pause_holder(600);
+    let other = if holder == "A" { "B" } else { "A" };
+    lab.until_running(1).await;
+    lab.act(json!({ "elapse": { "ms": 6000 } }));
+    lab.act(json!({ "fire": { "schedule": SCHEDULE, "to": [other], "again": true } }));
+    lab.until_running(1).await;
+    lab.act(json!({ "resume": holder }));
+    lab.until_running(0).await;
+    let (text, scenario) = lab.regression_test();
+    assert_eq!(scenario.expect.effects_per_slot, Some(Bound::exactly(2)), "{text}");
+}

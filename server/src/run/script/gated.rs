@@ -8,6 +8,7 @@ use locks::ids::Gate;
 use locks::machine::LockState;
 use locks::scenario::LIMIT_MS;
 use locks::setup::{Gated, Handler, Setup};
+use locks::strategy::LockAt;
 
 use super::incident::{Attempt, Incident, Times};
 
@@ -15,6 +16,18 @@ use super::incident::{Attempt, Incident, Times};
 const GENEROUS_TIMEOUT_MS: u64 = 2000;
 /// Longer leases are skipped with `elapse` instead of being waited for.
 const MAX_AWAITED_LEASE_MS: u64 = 5000;
+
+/// A Kubernetes candidate takes over only after it has watched the Lease for one duration. In the lab it has watched
+/// since an earlier slot. A test has no earlier slot, so a new leader must wait that long.
+pub(super) fn let_candidates_watch(incident: &mut Incident) {
+    for attempt in incident.attempts.iter().filter(|attempt| attempt.times.granted.is_some()).skip(1) {
+        let own = incident.setup.of_replica(&attempt.id.replica);
+        if own.info(&own.strategy).is_some_and(|info| info.lock_at == LockAt::LeaseObject) {
+            let replica = incident.setup.replica.entry(attempt.id.replica.clone()).or_default();
+            replica.acquire_timeout_ms = Some(own.lease_ms.saturating_add(LIMIT_MS));
+        }
+    }
+}
 
 pub(super) fn setup(incident: &Incident) -> Setup {
     let Incident { attempts, moves, .. } = incident;

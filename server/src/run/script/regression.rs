@@ -41,7 +41,8 @@ pub async fn write(
     schedule: &str,
     cancel: &CancellationToken,
 ) -> Result<RegressionTest, RegressionError> {
-    let incident = incident::find(events, schedule).ok_or(RegressionError::NoIncident)?;
+    let mut incident = incident::find(events, schedule).ok_or(RegressionError::NoIncident)?;
+    gated::let_candidates_watch(&mut incident);
     let scenario = scenario(events, &incident).map_err(RegressionError::NotRepeated)?;
     let mut tries = 1;
     let verdict = loop {
