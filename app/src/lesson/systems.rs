@@ -38,7 +38,7 @@ fn commands(info: &'static Info) -> AnyView {
     };
     let hold = info
         .command(None, "renew")
-        .unwrap_or("-- Keep the connection open.\n-- Postgres ends it after three idle leases.");
+        .unwrap_or("-- Keep the connection open.\n-- The lab sets an idle timeout of three leases.");
     let release = info.command(None, "complete").unwrap_or(info.text_of(None, "release"));
     let texts = [info.texts(None, acquire).join("\n\n"), hold.to_owned(), release.to_owned()];
     let cells = texts.map(|text| view! { <td><pre>{text}</pre></td> }).collect_view();
