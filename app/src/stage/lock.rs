@@ -53,11 +53,17 @@ impl Lock {
             return false;
         }
         let changed = (self.state, &self.token, &self.owner) != (reading.state, &reading.token, &reading.owner);
-        if changed && self.state == LockState::Held {
+        // A Kubernetes leader keeps its Lease from one attempt to the next.
+        let stays_leader = reading.store == Endpoint::Etcd
+            && (reading.state, &reading.token) == (self.state, &self.token)
+            && self.owner.as_ref().map(|id| &id.replica) == reading.owner.as_ref().map(|id| &id.replica);
+        if changed && !stays_leader && self.state == LockState::Held {
             let over = self.expires_us.is_some_and(|expires| expires <= read_us);
             let end = if over || reading.state == LockState::Expired { HoldEnd::Expired } else { HoldEnd::Released };
             let at_us = match (end, self.expires_us) {
                 (HoldEnd::Expired, Some(expires)) => expires.min(read_us),
+                // The release may have come while the store was being read.
+                (HoldEnd::Released, _) => reading.at.until_us,
                 _ => read_us,
             };
             self.before = Some(PreviousHold { owner: self.owner.take(), epoch: self.epoch, end, at_us });

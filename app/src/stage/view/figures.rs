@@ -113,7 +113,10 @@ pub fn duplicates(stage: &Stage) -> Option<String> {
         count => format!("{count} slots"),
     };
     schedules.dedup();
-    Some(format!("{} settled {slots} of {} more than once", stage.setup.sink, listed(&schedules)))
+    let is_fenced =
+        stage.setup.guard.contains(&locks::guard::Guard::CurrentEpoch) && stage.verdict.stale_effects.is_empty();
+    let remedy = if is_fenced { " (repeats need unique-slot)" } else { "" };
+    Some(format!("{} settled {slots} of {} more than once{remedy}", stage.setup.sink, listed(&schedules)))
 }
 
 /// Name the schedules and the period that the counters cover. `None` if they cover a whole run with one schedule.

@@ -182,7 +182,7 @@ fn settled<'a>(stage: &'a Stage, schedule: &str) -> Option<Subject<'a>> {
 fn seen_before(stage: &Stage, subject: &Subject<'_>) -> Seen {
     let before = stage.track.effects.get(..subject.before).unwrap_or_default();
     let of_lock = before.iter().filter(|e| e.lock == subject.lock && e.answer == EffectAnswer::Accepted);
-    // A lock's epochs only ever grow.
+    // The latest epoch is the current one. After a failover, it may not be the highest.
     let holds = stage.track.holds.iter().filter(|hold| hold.lock == subject.lock && hold.span.0 <= subject.at_us);
     // The store does not show the fences of an own lock, so take them from its holders.
     let fences = stage.track.sections.iter().filter(|section| {
@@ -192,7 +192,10 @@ fn seen_before(stage: &Stage, subject: &Subject<'_>) -> Seen {
     });
     Seen {
         highest_epoch: of_lock.filter_map(|effect| effect.epoch).max(),
-        current_epoch: fences.filter_map(|section| section.epoch).max().or(holds.filter_map(|hold| hold.epoch).max()),
+        current_epoch: fences
+            .filter_map(|section| section.epoch)
+            .max()
+            .or(holds.filter_map(|hold| hold.epoch).next_back()),
         effects_of_slot: accepted(before, subject.slot).count() as u32,
     }
 }
