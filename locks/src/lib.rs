@@ -19,6 +19,8 @@
 //! | [`judge`] | the verdict on a run, computed from its event log |
 //! | [`role`] | which replica holds a lock and which ones wait for it, computed from the event log |
 //! | [`matrix`] | whether a lock covers a failure, computed from a verdict |
+//! | [`model`] | replicas, stores and sink as a model, for model checks. Needs the feature `strategies` |
+//! | [`search`] | the shortest way to a double or lost payment in that model, as a scenario |
 //! | [`lesson`] | the steps of the lesson: text, tasks, scenes and stages |
 //! | [`homework`] | the exercises, and the results of grading. Needs the feature `scenario` |
 
@@ -34,9 +36,12 @@ pub mod lesson;
 pub mod log_model;
 pub mod machine;
 pub mod matrix;
+#[cfg(feature = "strategies")]
+pub mod model;
 pub mod packed;
 mod pattern;
 pub mod role;
 pub mod scenario;
+pub mod search;
 pub mod setup;
 pub mod strategy;

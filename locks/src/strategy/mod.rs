@@ -64,6 +64,15 @@ macro_rules! registry {
             })*
             Ok(visitor.visit::<own::OwnLock>(None))
         }
+
+        /// Like [`dispatch`], for the model. `None` if no built-in strategy has this name.
+        #[cfg(feature = "strategies")]
+        pub(crate) fn dispatch_model<V: crate::model::ModelVisitor>(name: &str, visitor: V) -> Option<V::Out> {
+            $(if name == $module::INFO.name {
+                return Some(visitor.visit::<$module::$machine>());
+            })*
+            None
+        }
     };
 }
 

@@ -1,10 +1,10 @@
 //! Invariants that the model checker can check for any strategy.
 
 use locks::guard::Guard;
+use locks::model::world::World;
 use locks::strategy::Strategy;
 
 use crate::lab::Lab;
-use crate::world::World;
 
 /// Generates one function per invariant: its name, its description in reports, and the condition on each state.
 macro_rules! invariants {

@@ -8,7 +8,6 @@
 // These tests report numbers of states and counterexamples on standard output.
 #![allow(clippy::print_stdout)]
 
-mod command;
 mod invariants;
 mod lab;
 mod none;
@@ -21,7 +20,5 @@ mod redis_set_nx;
 mod redlock;
 mod saved_scenarios;
 mod scenario;
-mod steps;
 mod story;
 mod takeover;
-mod world;

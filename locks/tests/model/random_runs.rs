@@ -7,6 +7,7 @@
 use std::cell::Cell;
 
 use locks::guard::Guard;
+use locks::model::world::{Step, World};
 use locks::setup::{Handler, Setup};
 use locks::strategy::pg_claim::PgClaim;
 use locks::strategy::pg_lease::PgLease;
@@ -22,7 +23,6 @@ use crate::invariants::*;
 use crate::lab::{Bounds, Invariant, Lab};
 use crate::pg_claim::slot_ends_once;
 use crate::story::Checkable;
-use crate::world::{Step, World};
 
 const RUNS: u32 = 1000;
 const STEPS: usize = 250;

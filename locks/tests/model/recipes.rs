@@ -4,99 +4,17 @@
 //! A clock step is one second, because etcd counts in seconds. Every grant is over after two steps.
 
 use locks::guard::Guard;
-use locks::ids::At;
 use locks::setup::Setup;
-use locks::strategy::etcd_lease::{EtcdAction, EtcdLease};
-use locks::strategy::k8s_lease::{K8sLease, LeaseAction};
-use locks::strategy::pg_advisory::{AdvisoryAction, PgAdvisory};
-use locks::strategy::pg_skip_locked::{JobAction, PgSkipLocked};
-use locks::strategy::recipe::{Action, RecipeCommand};
-use locks::strategy::redis_queue::{QueueAction, RedisQueue};
-use locks::strategy::zookeeper::{NodeAction, ZooKeeper};
-use locks::strategy::{Reply, Session};
+use locks::strategy::etcd_lease::EtcdLease;
+use locks::strategy::k8s_lease::K8sLease;
+use locks::strategy::pg_advisory::PgAdvisory;
+use locks::strategy::pg_skip_locked::PgSkipLocked;
+use locks::strategy::redis_queue::RedisQueue;
+use locks::strategy::zookeeper::ZooKeeper;
 
-use crate::command::{LockChange, ModelCommand};
 use crate::invariants::*;
 use crate::lab::{Bounds, Invariant, Lab};
 use crate::story::{Checkable, check};
-use crate::world::LOCK;
-
-pub trait ModelAction: Action {
-    const LOCK_SESSION: Option<Session> = None;
-
-    /// The holder's name or token. A token of the model ends with its replica's name.
-    fn holder(store: &Self::Store, now: At) -> Option<&str>;
-
-    fn close_connection(_store: &mut Self::Store, _replica: &str) {}
-}
-
-impl<A: ModelAction> ModelCommand for RecipeCommand<A> {
-    const LOCK_SESSION: Option<Session> = A::LOCK_SESSION;
-
-    fn epoch(store: &Self::Store) -> Option<u64> {
-        store.epochs.published.get(LOCK).copied()
-    }
-
-    fn lock_change(&self, _: &Reply) -> LockChange {
-        LockChange::None
-    }
-
-    fn holds(store: &Self::Store, replica: &str, now: At) -> Option<bool> {
-        Some(A::holder(&store.lock, now).is_some_and(|holder| holder.ends_with(replica)))
-    }
-
-    fn close_connection(store: &mut Self::Store, host: &str) {
-        A::close_connection(&mut store.lock, host);
-    }
-}
-
-impl ModelAction for AdvisoryAction {
-    const LOCK_SESSION: Option<Session> = Some(Session("lock"));
-
-    fn holder(store: &Self::Store, now: At) -> Option<&str> {
-        store.holder(now)
-    }
-
-    fn close_connection(store: &mut Self::Store, replica: &str) {
-        store.held.take_if(|(holder, _)| holder == replica);
-    }
-}
-
-impl ModelAction for JobAction {
-    const LOCK_SESSION: Option<Session> = Some(Session("lock"));
-
-    fn holder(store: &Self::Store, now: At) -> Option<&str> {
-        store.holder(now)
-    }
-
-    fn close_connection(store: &mut Self::Store, replica: &str) {
-        store.open.remove(replica);
-    }
-}
-
-impl ModelAction for QueueAction {
-    fn holder(store: &Self::Store, now: At) -> Option<&str> {
-        store.holder(now)
-    }
-}
-
-impl ModelAction for LeaseAction {
-    fn holder(store: &Self::Store, _: At) -> Option<&str> {
-        Some(&store.holder)
-    }
-}
-
-impl ModelAction for EtcdAction {
-    fn holder(store: &Self::Store, now: At) -> Option<&str> {
-        store.holder(now)
-    }
-}
-
-impl ModelAction for NodeAction {
-    fn holder(store: &Self::Store, now: At) -> Option<&str> {
-        store.holder(now)
-    }
-}
 
 const STEP_MS: u64 = 1000;
 
@@ -168,7 +86,10 @@ fn violates<S: Checkable>(mutant: &'static str, invariant: fn() -> Invariant<S>)
 
 #[test]
 fn broken_variants_fail_without_a_pause() {
-    violates::<RedisQueue>("reaps-live", sections_never_overlap);
+    // This variant reaps after two seconds, so the lease must be longer.
+    let long_lease = Setup { lease_ms: 3 * STEP_MS, ..setup::<RedisQueue>() };
+    let reaping = lab::<RedisQueue>(long_lease, Some("reaps-live"), Bounds::no_pauses(), Vec::new());
+    check("reaps-live", reaping, &[sections_never_overlap]);
     violates::<K8sLease>("host-identity", sections_never_overlap);
     violates::<EtcdLease>("host-lease", sections_never_overlap);
     violates::<EtcdLease>("own-key-unchecked", only_holders_enter);

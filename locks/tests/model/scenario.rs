@@ -10,6 +10,7 @@ use std::collections::BTreeSet;
 use locks::action::{Action, Advance, Direction, Fire, Links, NodeAction, Wait};
 use locks::ids::{Endpoint, Gate};
 use locks::machine::{LockState, Outcome};
+use locks::model::world::{LOCK, Message, NAMES, Position, Step, World};
 use locks::scenario::{Bound, Expect, Scenario, Step as ScriptStep};
 use locks::setup::Setup;
 use locks::strategy::Op;
@@ -17,7 +18,6 @@ use stateright::{Model, Path};
 
 use crate::lab::{Fault, Lab};
 use crate::story::Checkable;
-use crate::world::{LOCK, Message, NAMES, Position, Step, World};
 
 /// The timeout of each scenario step. A step that waits for a lease to expire gets the lease duration on top.
 const LIMIT_MS: u64 = 10_000;
@@ -92,7 +92,7 @@ impl<S: Checkable> Lab<S> {
     fn next_undisturbed_step(&self, world: &World<S>, r: usize) -> Option<Step> {
         let arrives = world.in_flight.keys().find(|id| id.replica == r).map(|id| Step::Arrive(*id));
         let works = (world.replicas[r].position == Position::Working).then_some(Step::Finish(r));
-        arrives.or_else(|| self.own_step(world, r)).or(works)
+        arrives.or_else(|| self.rules().own_step(world, r)).or(works)
     }
 }
 
@@ -163,7 +163,7 @@ impl<S: Checkable> Script<'_, S> {
     /// Adds a wait for the lock's expiry if this clock step ends a grant. Replicas that still believe they hold the
     /// lock are paused during the wait.
     fn pass_time(&mut self, before: &World<S>, after: &World<S>) {
-        let holds = |world: &World<S>, r| world.observed.votes_for(r, world.now) >= self.lab.quorum();
+        let holds = |world: &World<S>, r| world.observed.votes_for(r, world.now) >= self.lab.rules().quorum();
         if !(0..NAMES.len()).any(|r| holds(before, r) && !holds(after, r)) {
             return;
         }

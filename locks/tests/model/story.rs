@@ -2,14 +2,14 @@
 
 use std::fmt::Write as _;
 
+use locks::model::command::ModelCommand;
+use locks::model::world::{GUARDS, Message, MessageId, NAMES, Step, World};
 use locks::setup::Setup;
 use locks::strategy::{Op, Strategy};
 use stateright::{Checker, Model, Path};
 
-use crate::command::ModelCommand;
 use crate::lab::{Invariant, Lab};
 use crate::scenario::{NotScriptable, ScenarioHeader, scenario_for};
-use crate::world::{GUARDS, Message, MessageId, NAMES, Step, World};
 
 /// A strategy that the model can run.
 pub trait Checkable: Strategy<Op: Sync + ModelCommand<Store: Send + Sync>> + Sync {}

@@ -2,6 +2,7 @@
 //! tight: a shorter limit has a counterexample. Pauses and late messages are excluded, because they could prolong any
 //! wait.
 
+use locks::model::world::World;
 use locks::setup::Setup;
 use locks::strategy::LockAt;
 use locks::strategy::pg_claim::PgClaim;
@@ -12,7 +13,6 @@ use locks::strategy::redlock::Redlock;
 
 use crate::lab::{Bounds, Invariant, Lab};
 use crate::story::{Checkable, check};
-use crate::world::World;
 
 /// How long a replica waits for a busy lock. This outlasts every check, so no replica gives up.
 const PATIENCE_MS: u64 = 1000;

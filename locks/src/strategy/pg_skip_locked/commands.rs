@@ -38,7 +38,7 @@ pub struct JobTable {
 pub struct Transaction {
     locked: Option<Slot>,
     idle_ms: u64,
-    ends: At,
+    pub ends: At,
 }
 
 impl JobTable {

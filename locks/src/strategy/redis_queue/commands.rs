@@ -7,6 +7,9 @@ use crate::ids::{At, Slot, Token};
 use crate::strategy::recipe::{Action, Request, int, text};
 use crate::strategy::{Language, Param, Reply, Wire};
 
+/// The age from which `REAP_BY_AGE` is certain to reap a worker. That script counts whole seconds.
+const REAPED_AFTER_MS: u64 = 2000;
+
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum QueueAction {
     Ensure {
@@ -40,8 +43,8 @@ pub struct QueueModel {
     unique: BTreeSet<Slot>,
     /// The next slot is at the front.
     queue: VecDeque<Slot>,
-    /// The registered workers, and when their heartbeats expire.
-    workers: BTreeMap<Token, At>,
+    /// The registered workers, each with the times at which it registered and at which its heartbeat expires.
+    workers: BTreeMap<Token, (At, At)>,
     working: BTreeMap<Token, Slot>,
 }
 
@@ -52,7 +55,7 @@ impl QueueModel {
     }
 
     fn is_alive(&self, token: &Token, now: At) -> bool {
-        self.workers.get(token).is_some_and(|until| *until > now)
+        self.workers.get(token).is_some_and(|(_, until)| *until > now)
     }
 
     fn move_back(&mut self, token: &Token) -> Option<Slot> {
@@ -105,13 +108,17 @@ impl Action for QueueAction {
                 int(model.queue.len() as u64)
             }
             Self::Renew { .. } if !model.is_alive(token, now) => Param::Null,
-            Self::Begin { lease_ms } | Self::Renew { lease_ms } => {
-                model.workers.insert(token.clone(), now.plus(lease_ms));
+            Self::Begin { lease_ms } => {
+                model.workers.insert(token.clone(), (now, now.plus(lease_ms)));
                 text("OK")
             }
-            // In the model, every worker is old enough to be reaped by age.
+            Self::Renew { lease_ms } => {
+                model.workers.entry(token.clone()).and_modify(|(_, until)| *until = now.plus(lease_ms));
+                text("OK")
+            }
             Self::Reap { by_age } => {
-                let dead = model.workers.clone().into_iter().filter(|(_, until)| by_age || *until <= now);
+                let dies_at = |(since, until): (At, At)| if by_age { since.plus(REAPED_AFTER_MS) } else { until };
+                let dead = model.workers.clone().into_iter().filter(|(_, times)| dies_at(*times) <= now);
                 int(dead.filter_map(|(worker, _)| model.move_back(&worker)).count() as u64)
             }
             Self::Acquire | Self::AcquireWaiting { .. } => {

@@ -1,14 +1,12 @@
 //! Adapts each strategy's commands to the model checker, and injects faults into the modelled stores.
 
-use locks::ids::{At, Endpoint};
-use locks::strategy::none::NoCommand;
-use locks::strategy::pg_claim::{ClaimAction, ClaimStatement, ClaimTables, FinalState, SlotState};
-use locks::strategy::pg_lease::{LeaseStatement, LeaseTables};
-use locks::strategy::pg_row_lock::{OpenTransaction, RowLockAction, RowLockStatement, RowLockTables};
-use locks::strategy::redis_keys::{KeyLockCommand, KeyLockModel};
-use locks::strategy::{Op, Param, Reply, Session};
-
-use crate::world::LOCK;
+use crate::ids::{At, Endpoint};
+use crate::strategy::none::NoCommand;
+use crate::strategy::pg_claim::{ClaimAction, ClaimStatement, ClaimTables, FinalState, SlotState};
+use crate::strategy::pg_lease::{LeaseStatement, LeaseTables};
+use crate::strategy::pg_row_lock::{OpenTransaction, RowLockAction, RowLockStatement, RowLockTables};
+use crate::strategy::redis_keys::{KeyLockCommand, KeyLockModel};
+use crate::strategy::{Op, Param, Reply, Session};
 
 /// How a command has changed the lock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -20,12 +18,15 @@ pub enum LockChange {
     None,
 }
 
+#[diagnostic::on_unimplemented(note = "add the strategy's commands to locks/src/model/command.rs")]
 pub trait ModelCommand: Op {
     /// The session that the lock is bound to, if any. Commands in that session cannot change another replica's lock.
     const LOCK_SESSION: Option<Session> = None;
+    /// Whether an effect in that session counts only after a command that [`ModelCommand::commits`].
+    const HAS_TRANSACTION: bool = false;
 
     /// The published epoch, which the sink reads.
-    fn epoch(store: &Self::Store) -> Option<u64>;
+    fn epoch(store: &Self::Store, lock: &str) -> Option<u64>;
 
     /// Runs the command on the modelled store. `standby` holds the data of the Redis standby, if there is one.
     fn execute(&self, store: &mut Self::Store, _standby: Option<&Self::Store>, now: At) -> Reply {
@@ -73,23 +74,32 @@ pub trait ModelCommand: Op {
 
     /// The store notices that a host has closed the connection of [`ModelCommand::LOCK_SESSION`].
     fn close_connection(_store: &mut Self::Store, _host: &str) {}
+
+    /// Whether the host's lock session holds a lock or an open transaction, and has not reached its idle limit.
+    fn has_session(_store: &Self::Store, _host: &str, _now: At) -> bool {
+        false
+    }
+
+    fn commits(&self) -> bool {
+        false
+    }
 }
 
 impl ModelCommand for NoCommand {
-    fn epoch(_: &()) -> Option<u64> {
+    fn epoch(_: &(), _: &str) -> Option<u64> {
         None
     }
 }
 
 impl ModelCommand for LeaseStatement {
-    fn epoch(store: &LeaseTables) -> Option<u64> {
-        store.epochs.get(LOCK).copied()
+    fn epoch(store: &LeaseTables, lock: &str) -> Option<u64> {
+        store.epochs.get(lock).copied()
     }
 }
 
 impl ModelCommand for KeyLockCommand {
-    fn epoch(store: &KeyLockModel) -> Option<u64> {
-        store.epochs.published.get(LOCK).copied()
+    fn epoch(store: &KeyLockModel, lock: &str) -> Option<u64> {
+        store.epochs.published.get(lock).copied()
     }
 
     /// Runs the command with a simplified `WAIT`: the standby acknowledges if it has the key with this token.
@@ -131,8 +141,8 @@ impl ModelCommand for KeyLockCommand {
 }
 
 impl ModelCommand for ClaimStatement {
-    fn epoch(store: &ClaimTables) -> Option<u64> {
-        store.epochs.get(LOCK).copied()
+    fn epoch(store: &ClaimTables, lock: &str) -> Option<u64> {
+        store.epochs.get(lock).copied()
     }
 
     /// Rescuing a dead replica's slot counts as a grant, unless the rescue marks the slot as `doubtful`.
@@ -151,9 +161,10 @@ impl ModelCommand for ClaimStatement {
 
 impl ModelCommand for RowLockStatement {
     const LOCK_SESSION: Option<Session> = Some(Session("lock"));
+    const HAS_TRANSACTION: bool = true;
 
-    fn epoch(store: &RowLockTables) -> Option<u64> {
-        store.epochs.published.get(LOCK).copied()
+    fn epoch(store: &RowLockTables, lock: &str) -> Option<u64> {
+        store.epochs.published.get(lock).copied()
     }
 
     /// The end of a transaction changes no rows, but releases the lock.
@@ -170,15 +181,23 @@ impl ModelCommand for RowLockStatement {
 
     /// Postgres closes the connection of a transaction that was idle for too long.
     fn can_arrive(&self, store: &RowLockTables, now: At) -> bool {
-        let is_open =
-            |held: &OpenTransaction| held.bound_ms.is_none_or(|bound_ms| held.idle_since.plus(bound_ms) > now);
         match self.action {
             RowLockAction::Ensure | RowLockAction::Begin { .. } | RowLockAction::Epoch(_) => true,
-            _ => store.open.get(&self.host).is_some_and(is_open),
+            _ => Self::has_session(store, &self.host, now),
         }
     }
 
     fn close_connection(store: &mut RowLockTables, host: &str) {
         store.open.remove(host);
+    }
+
+    fn has_session(store: &RowLockTables, host: &str, now: At) -> bool {
+        let is_open =
+            |held: &OpenTransaction| held.bound_ms.is_none_or(|bound_ms| held.idle_since.plus(bound_ms) > now);
+        store.open.get(host).is_some_and(is_open)
+    }
+
+    fn commits(&self) -> bool {
+        self.action == RowLockAction::Commit
     }
 }

@@ -1,14 +1,13 @@
 //! The state that the model checker explores: clock, store, replicas, messages and sinks.
 
+use crate::action::Direction;
+use crate::guard::Guard;
+use crate::ids::{At, CommandId, Endpoint, Slot};
+use crate::machine::Outcome;
+use crate::strategy::{Op, Reply, Session, Strategy};
 use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::hash::Hash;
-
-use locks::action::Direction;
-use locks::guard::Guard;
-use locks::ids::{At, CommandId, Endpoint};
-use locks::machine::Outcome;
-use locks::strategy::{Op, Reply, Session, Strategy};
 
 pub const NAMES: [&str; 2] = ["A", "B"];
 /// The name of the only lock.
@@ -41,6 +40,8 @@ pub struct Replica<S> {
     /// Whether the replica is in its critical section.
     pub inside: bool,
     pub position: Position,
+    /// The slot that a queue handed out instead of the one that was due.
+    pub taken: Option<Slot>,
     /// The id, send time and deadline of each pending command.
     pub unanswered: Vec<(CommandId, At, At)>,
     /// Whether the replica has sent its effect and still awaits the sink's reply.
@@ -54,7 +55,7 @@ pub enum Position {
     Nowhere,
     AtEnter { not_after: Option<At> },
     Working,
-    AtEffect { epoch: Option<u64> },
+    AtEffect { epoch: Option<u64>, within: Option<Session> },
 }
 
 /// Identifies a message. Each replica has at most one message of a kind in flight.
@@ -76,6 +77,7 @@ pub enum Message<O> {
         to: Endpoint,
         session: Session,
         sent: At,
+        retry: bool,
     },
     Reply {
         reply: Reply,

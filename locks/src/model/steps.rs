@@ -3,18 +3,15 @@
 //! The order of steps decides which of the shortest counterexamples is found. Replicas act before time passes. Slots,
 //! effects and timeouts come as late as possible, in this order.
 
+use super::command::ModelCommand;
+use super::rules::{Fault, Rules};
+use super::world::{CLOSE, LOCK, Message, MessageId, NAMES, Observations, Position, Replica, Step, World};
+use crate::action::Direction;
+use crate::ids::{At, Endpoint, Slot, Token};
+use crate::strategy::{EffectAnswer, Input, Reply, Strategy, WorkEnd};
 use std::collections::BTreeMap;
 
-use locks::action::Direction;
-use locks::ids::{At, Endpoint, Slot, Token};
-use locks::strategy::{EffectAnswer, Input, Reply, Strategy, WorkEnd};
-use stateright::{Model, Property};
-
-use crate::command::ModelCommand;
-use crate::lab::{Fault, Lab};
-use crate::world::{CLOSE, LOCK, Message, MessageId, NAMES, Observations, Position, Replica, Step, World};
-
-impl<S> Lab<S>
+impl<S> Rules<'_, S>
 where
     S: Strategy<Op: ModelCommand>,
 {
@@ -65,32 +62,25 @@ where
         S::Op::promote(&mut world.store, standby, node).then_some(())
     }
 
-    /// Whether time may pass. With [`Bounds::no_delays`](crate::lab::Bounds::no_delays), all messages must arrive
+    /// Whether time may pass. With [`Bounds::no_delays`](super::rules::Bounds::no_delays), all messages must arrive
     /// first.
     fn may_time_pass(&self, world: &World<S>) -> bool {
         !self.bounds.no_delays || world.in_flight.is_empty()
     }
-}
 
-impl<S> Model for Lab<S>
-where
-    S: Strategy<Op: Sync + ModelCommand<Store: Send + Sync>> + Sync,
-{
-    type State = World<S>;
-    type Action = Step;
-
-    fn init_states(&self) -> Vec<World<S>> {
+    pub fn first_world(&self) -> World<S> {
         let replica = |strategy: &S| Replica {
             strategy: strategy.clone(),
             alive: true,
             fired: false,
             inside: false,
             position: Position::Nowhere,
+            taken: None,
             unanswered: Vec::new(),
             effect_open: false,
             outcome: None,
         };
-        vec![World {
+        World {
             now: At(0),
             store: Default::default(),
             standby: matches!(self.bounds.fault, Some(Fault::FailsOver { .. })).then(Default::default),
@@ -101,10 +91,10 @@ where
             deaths: 0,
             faults: 0,
             away: None,
-        }]
+        }
     }
 
-    fn actions(&self, world: &World<S>, steps: &mut Vec<Step>) {
+    pub fn possible_steps(&self, world: &World<S>, steps: &mut Vec<Step>) {
         if self.is_finished(world) {
             return;
         }
@@ -162,65 +152,56 @@ where
         }
     }
 
-    fn next_state(&self, last: &World<S>, step: Step) -> Option<World<S>> {
-        let mut world = last.clone();
+    /// Returns `None` if the step is impossible or changes nothing. The world must then be discarded.
+    pub fn take_step(&self, world: &mut World<S>, step: Step) -> Option<()> {
         match step {
-            Step::Time => {
-                world.now = world.now.plus(self.bounds.moment_ms);
-                let now = world.now;
-                world.observed.votes.retain(|_, until| *until > now);
-                S::Op::drop_expired(&mut world.store, now);
-                if let Some(standby) = &mut world.standby {
-                    S::Op::drop_expired(standby, now);
-                }
-                world.away = world.away.filter(|(_, until)| *until > now);
-            }
-            Step::Fault => self.fault(&mut world)?,
+            Step::Time => self.set_clock(world, world.now.plus(self.bounds.moment_ms)),
+            Step::Fault => self.fault(world)?,
             Step::CatchUp => world.standby = Some(world.store.clone()),
             Step::Fire(r) => {
                 world.replicas[r].fired = true;
                 let slot = Slot { schedule: LOCK.to_owned(), fire_ms: 0 };
                 let token = Token(format!("token of {}", NAMES[r]));
                 let due = Input::Due { attempt: self.attempt(r), slot, lock: LOCK.to_owned(), token, jitter: 0 };
-                self.feed(&mut world, r, due);
+                self.feed(world, r, due);
             }
-            Step::Tick(r) => self.feed(&mut world, r, Input::Tick),
+            Step::Tick(r) => self.feed(world, r, Input::Tick),
             Step::Enter(r) => {
                 let Position::AtEnter { not_after } = world.replicas[r].position.clone() else { return None };
                 if not_after.is_none_or(|until| world.now < until) {
-                    self.enter(&mut world, r);
+                    self.enter(world, r);
                 } else {
                     world.replicas[r].position = Position::Nowhere;
-                    self.feed(&mut world, r, Input::EnterRefused { attempt: self.attempt(r) });
+                    self.feed(world, r, Input::EnterRefused { attempt: self.attempt(r) });
                 }
             }
             Step::Finish(r) => {
                 world.replicas[r].position = Position::Nowhere;
-                self.feed(&mut world, r, Input::WorkEnded { attempt: self.attempt(r), how: WorkEnd::Done });
+                self.feed(world, r, Input::WorkEnded { attempt: self.attempt(r), how: WorkEnd::Done });
             }
             Step::SendEffect(r) => {
-                let Position::AtEffect { epoch } = world.replicas[r].position.clone() else { return None };
+                let Position::AtEffect { epoch, .. } = world.replicas[r].position.clone() else { return None };
                 world.replicas[r].position = Position::Nowhere;
                 world.replicas[r].effect_open = true;
                 let id = MessageId { replica: r, direction: Direction::Request, command: None };
                 world.in_flight.insert(id, Message::Effect { epoch });
-                self.feed(&mut world, r, Input::EffectSent { attempt: self.attempt(r) });
+                self.feed(world, r, Input::EffectSent { attempt: self.attempt(r) });
             }
             Step::Arrive(id) => {
                 let message = world.in_flight.remove(&id)?;
-                self.arrive(&mut world, id, message);
+                self.arrive(world, id, message);
             }
             Step::TimedOut(r) => {
                 let late = world.replicas[r].unanswered.iter().position(|(.., until)| *until <= world.now)?;
                 let (command, sent, _) = world.replicas[r].unanswered.remove(late);
                 let back = MessageId { replica: r, direction: Direction::Reply, command: Some(command) };
                 world.in_flight.remove(&back);
-                self.feed(&mut world, r, Input::Reply { command, sent, reply: Reply::Unknown });
+                self.feed(world, r, Input::Reply { command, sent, reply: Reply::Unknown });
             }
             Step::EffectTimedOut(r) => {
                 world.replicas[r].effect_open = false;
                 let answer = EffectAnswer::Unknown;
-                self.feed(&mut world, r, Input::EffectAnswered { attempt: self.attempt(r), answer });
+                self.feed(world, r, Input::EffectAnswered { attempt: self.attempt(r), answer });
             }
             Step::Die(r) => {
                 world.deaths += 1;
@@ -238,10 +219,17 @@ where
                 }
             }
         }
-        Some(world)
+        Some(())
     }
 
-    fn properties(&self) -> Vec<Property<Self>> {
-        self.invariants.iter().map(|(name, invariant)| Property::always(name, *invariant)).collect()
+    /// Moves the clock to `now`, and forgets what has expired by then.
+    pub fn set_clock(&self, world: &mut World<S>, now: At) {
+        world.now = now;
+        world.observed.votes.retain(|_, until| *until > now);
+        S::Op::drop_expired(&mut world.store, now);
+        if let Some(standby) = &mut world.standby {
+            S::Op::drop_expired(standby, now);
+        }
+        world.away = world.away.filter(|(_, until)| *until > now);
     }
 }

@@ -1,0 +1,62 @@
+//! "How can this break?": searches the model for the shortest way to a double or lost payment.
+//!
+//! The search takes only moves that a scenario can force, so every way that it finds can be played on real stores.
+//!
+//! | file | content |
+//! |---|---|
+//! | `scope` | the set-up that is searched and played, and the bounds |
+//! | `state` | runs the model from one gate to the next |
+//! | `moves` | which moves are possible in a state, and which states are harmful |
+//! | `shortest` | the breadth-first search |
+//! | `script` | moves as sentences and as a scenario |
+
+#[cfg(feature = "strategies")]
+mod moves;
+#[cfg(feature = "strategies")]
+mod scope;
+#[cfg(feature = "strategies")]
+mod script;
+#[cfg(feature = "strategies")]
+mod shortest;
+#[cfg(feature = "strategies")]
+mod state;
+#[cfg(all(test, feature = "strategies", feature = "scenario"))]
+mod tests;
+
+#[cfg(feature = "strategies")]
+pub use {
+    scope::{Scope, SearchError},
+    script::Way,
+    shortest::{Searched, search},
+};
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Harm {
+    /// The sink accepts two payments for one slot.
+    Double,
+    /// The same, and both replicas were in their critical sections before the first payment.
+    TwoHolders,
+    /// Every replica has finished the slot or is dead, and the slot is not paid.
+    Lost,
+}
+
+impl Harm {
+    pub const ALL: [Harm; 3] = [Harm::Double, Harm::TwoHolders, Harm::Lost];
+
+    pub fn name(self) -> &'static str {
+        match self {
+            Harm::Double => "double",
+            Harm::TwoHolders => "two-holders",
+            Harm::Lost => "lost",
+        }
+    }
+
+    pub fn title(self) -> &'static str {
+        match self {
+            Harm::Double => "Double payment",
+            Harm::TwoHolders => "Double payment by two holders at once",
+            Harm::Lost => "Lost payment",
+        }
+    }
+}

@@ -1,0 +1,109 @@
+//! What a search covers. The model and the real run use the same set-up, with the same times.
+
+use crate::guard::Guard;
+use crate::ids::Endpoint;
+use crate::setup::Setup;
+use crate::strategy::pg_row_lock::idle_limit_ms;
+use crate::strategy::{self, Info, LockAt, Mutant, Unknown};
+
+pub(super) const MAX_MOVES: usize = 8;
+pub(super) const MAX_FAULTS: usize = 2;
+/// The real run waits for grants to expire and for work to end. Longer times are scaled down to this.
+pub(super) const MAX_WAIT_MS: u64 = 6000;
+/// A store timeout that a busy machine does not reach by accident.
+const TIMEOUT_MS: u64 = 2000;
+
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum SearchError {
+    #[error("The lab has no model of an own lock. Test it in the failure matrix at /matrix.")]
+    NoModel,
+    #[error("The lease must be longer than its safety margin of {0} ms.")]
+    ShortLease(u64),
+    #[error(transparent)]
+    Unknown(#[from] Unknown),
+}
+
+#[derive(Clone, Debug)]
+pub struct Scope {
+    pub(super) setup: Setup,
+    pub(super) info: &'static Info,
+    pub(super) mutant: Option<&'static Mutant>,
+    is_shortened: bool,
+}
+
+impl Scope {
+    pub fn of(wanted: &Setup) -> Result<Scope, SearchError> {
+        let (info, mutant) = strategy::find(&wanted.strategy)?;
+        if wanted.strategy.own().is_some() {
+            return Err(SearchError::NoModel);
+        }
+        if wanted.lease_ms <= wanted.margin_ms {
+            return Err(SearchError::ShortLease(wanted.margin_ms));
+        }
+        let grant_ms = grant_ms(info, wanted.lease_ms).max(wanted.lease_ms);
+        // Cut very long work first. Otherwise scaling would leave almost nothing of a short lease.
+        let [work_ms, wait_ms] =
+            [wanted.work_ms, wanted.acquire_timeout_ms].map(|ms| ms.min(grant_ms.saturating_mul(2).max(MAX_WAIT_MS)));
+        let longest_ms = grant_ms.max(work_ms).max(wait_ms).max(MAX_WAIT_MS);
+        let scaled = |ms: u64| (u128::from(ms) * u128::from(MAX_WAIT_MS) / u128::from(longest_ms)) as u64;
+        let setup = Setup {
+            strategy: wanted.strategy.clone(),
+            lease_ms: scaled(wanted.lease_ms).max(scaled(wanted.margin_ms) + 1),
+            margin_ms: scaled(wanted.margin_ms),
+            work_ms: scaled(work_ms),
+            acquire_timeout_ms: scaled(wait_ms),
+            handler: wanted.handler,
+            renew: wanted.renew,
+            guard: Guard::LADDER.into_iter().filter(|guard| wanted.guard.contains(guard)).collect(),
+            sink: wanted.sink,
+            clock: wanted.clock,
+            store_timeout_ms: TIMEOUT_MS,
+            node_timeout_ms: TIMEOUT_MS,
+            ..Setup::default()
+        };
+        let times = |setup: &Setup| (setup.lease_ms, setup.work_ms, setup.acquire_timeout_ms);
+        Ok(Scope { is_shortened: times(&setup) != times(wanted), setup, info, mutant })
+    }
+
+    pub(super) fn has_lock(&self) -> bool {
+        self.info.lock_at != LockAt::Nowhere
+    }
+
+    pub(super) fn has_one_redis(&self) -> bool {
+        self.info.uses == [Endpoint::Redis(1)]
+    }
+
+    /// A time that outlasts every grant. etcd rounds leases up to seconds, and stores notice an expiry a little late.
+    pub(super) fn pause_ms(&self) -> u64 {
+        grant_ms(self.info, self.setup.lease_ms).next_multiple_of(1000) + 1000
+    }
+
+    /// The bounds in plain words.
+    pub fn describe(&self) -> Vec<String> {
+        let Setup { lease_ms, work_ms, acquire_timeout_ms, .. } = self.setup;
+        let faults = match (self.has_lock(), self.has_one_redis()) {
+            (false, _) => "One replica may crash.".to_owned(),
+            (true, false) => "One crash and one pause that outlasts the lock.".to_owned(),
+            (true, true) => format!(
+                "Up to {MAX_FAULTS} of these faults: a crash, a pause that outlasts the lock, a restart of Redis."
+            ),
+        };
+        let mut lines = vec![
+            format!("Two replicas with the same settings, one slot, and up to {MAX_MOVES} moves. One replica that skipped the slot may get it again."),
+            faults,
+            "Not searched: network faults, failovers, other faults of stores, wrong clocks, shared host names, and several slots at once.".to_owned(),
+        ];
+        if self.is_shortened {
+            lines.push(format!("Times are shortened to keep the real run short: lease {lease_ms} ms, work {work_ms} ms, waiting for the lock {acquire_timeout_ms} ms."));
+        }
+        if let Some(mutant) = self.mutant.filter(|mutant| mutant.broken) {
+            lines.push(format!("The shortest way may not need this variant's defect: {}", mutant.text));
+        }
+        lines
+    }
+}
+
+/// How long the store keeps the lock of a silent holder.
+pub(super) fn grant_ms(info: &Info, lease_ms: u64) -> u64 {
+    if info.has_lease || info.lock_at == LockAt::Nowhere { lease_ms } else { idle_limit_ms(lease_ms) }
+}

@@ -1,0 +1,179 @@
+//! Writes the moves of a way twice: as sentences for the page, and as a scenario for the real stores.
+
+use super::{Harm, Scope};
+use crate::action::{Action, Advance, Fire, NodeAction, Wait};
+use crate::guard::Guard;
+use crate::ids::{Endpoint, Gate};
+use crate::machine::Outcome;
+use crate::model::world::{LOCK, NAMES};
+use crate::scenario::{Expect, Scenario, Step};
+
+/// Long enough for a replica to wait for the lock and then do the longest work.
+const ADVANCE_LIMIT_MS: u64 = 20_000;
+/// Time for Postgres to notice a closed connection, and to free its locks.
+const CLOSE_MS: u64 = 300;
+
+/// Numbers are indexes into [`NAMES`].
+#[derive(Clone)]
+pub(super) enum Move {
+    Run {
+        replica: usize,
+        deeds: Vec<Deed>,
+        until: Gate,
+        outcome: Option<Outcome>,
+    },
+    /// The marked replicas are paused, and more time passes than any grant lasts.
+    Pause([bool; 2]),
+    Crash(usize),
+    RestartRedis,
+    /// After every grant has expired, this replica handles the schedule's next slot.
+    NextSlot(usize),
+}
+
+/// Something that a replica does on its way to a gate.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+pub(super) enum Deed {
+    Resumes,
+    GetsSlot,
+    GetsSlotAgain,
+    Waits,
+    TakesLock,
+    Works,
+    WorksLong,
+    GivesUp,
+    Pays,
+    PaysAgain,
+    PaysInTransaction,
+    Commits,
+    CannotPay,
+    IsRejected(Guard),
+}
+
+#[derive(Clone, Debug)]
+pub struct Way {
+    /// One sentence for each move.
+    pub moves: Vec<String>,
+    pub scenario: Scenario,
+}
+
+impl Way {
+    pub(super) fn new(scope: &Scope, harm: Harm, moves: &[Move]) -> Way {
+        let actions = moves.iter().enumerate().flat_map(|(index, one)| one.actions(scope, index == 0));
+        let scenario = Scenario {
+            name: format!("search-{}", harm.name()),
+            title: format!("How can this break? {}", harm.title()),
+            timed: false,
+            setup: scope.setup.clone(),
+            steps: actions.map(|action| Step { span: 0..0, action }).collect(),
+            expect: Expect::default(),
+            homework: None,
+        };
+        Way { moves: moves.iter().map(|one| one.sentence(scope)).collect(), scenario }
+    }
+}
+
+impl Move {
+    fn actions(&self, scope: &Scope, is_first: bool) -> Vec<Action> {
+        let name = |r: usize| vec![NAMES[r].to_owned()];
+        let fire = |r, again| Action::Fire(Fire { schedule: LOCK.to_owned(), to: Some(name(r)), again });
+        let advance =
+            |r, gate| Action::Advance(Advance { replica: name(r), until: Some(gate), limit_ms: ADVANCE_LIMIT_MS });
+        let outlast_grants = Action::Wait(Wait::Ms(scope.pause_ms()));
+        match *self {
+            Move::Run { replica, ref deeds, ref until, .. } => {
+                let start = deeds.iter().filter_map(|deed| match deed {
+                    Deed::Resumes => Some(Action::Resume(name(replica))),
+                    Deed::GetsSlot | Deed::GetsSlotAgain => Some(fire(replica, !is_first)),
+                    _ => None,
+                });
+                start.chain([advance(replica, until.clone())]).collect()
+            }
+            Move::Pause(paused) => (0..NAMES.len())
+                .filter(|r| paused[*r])
+                .map(|r| Action::Pause(name(r)))
+                .chain([outlast_grants])
+                .collect(),
+            Move::Crash(r) if scope.info.has_lease => vec![Action::Kill(name(r))],
+            Move::Crash(r) => vec![Action::Kill(name(r)), Action::Wait(Wait::Ms(CLOSE_MS))],
+            Move::RestartRedis => {
+                [NodeAction::Kill, NodeAction::Start].map(|act| Action::Node(act(Endpoint::Redis(1)))).into()
+            }
+            Move::NextSlot(r) => vec![outlast_grants, fire(r, false), advance(r, Gate::Done)],
+        }
+    }
+
+    fn sentence(&self, scope: &Scope) -> String {
+        let seconds = scope.pause_ms() / 1000;
+        let limit = if scope.info.has_lease { "the lease" } else { "Postgres lets a lock's session stay idle" };
+        match self {
+            Move::Run { replica, deeds, until, outcome } => {
+                let (name, end) = (NAMES[*replica], ending(until, *outcome));
+                let deeds: Vec<String> = deeds.iter().map(|deed| deed.words()).collect();
+                if deeds.is_empty() {
+                    format!("{name} {end}.")
+                } else {
+                    format!("{name} {} and {end}.", deeds.join(", "))
+                }
+            }
+            Move::Pause(paused) => {
+                let what = match paused {
+                    [false, false] => "Nothing happens",
+                    [true, false] => "A is paused",
+                    [false, true] => "B is paused",
+                    [true, true] => "A and B are paused",
+                };
+                format!("{what} for {seconds} s, longer than {limit}.")
+            }
+            Move::Crash(r) => format!("{} crashes.", NAMES[*r]),
+            Move::RestartRedis => "Redis restarts and loses its keys.".to_owned(),
+            Move::NextSlot(r) => {
+                format!("{seconds} s later, {} gets the next slot. The first slot stays unpaid.", NAMES[*r])
+            }
+        }
+    }
+}
+
+fn ending(gate: &Gate, outcome: Option<Outcome>) -> String {
+    let next = match gate {
+        Gate::Done if outcome == Some(Outcome::Skipped) => return "skips the work".to_owned(),
+        Gate::Done if outcome == Some(Outcome::Lost) => return "finishes without paying".to_owned(),
+        Gate::Done => return "finishes".to_owned(),
+        Gate::Enter => "start the work",
+        Gate::Effect => "pay",
+        Gate::Leave => "leave its critical section",
+        Gate::Send(command) => match command.as_deref() {
+            Some("acquire") => "ask for the lock",
+            Some("release") => "release the lock",
+            Some("publish") => "publish its epoch",
+            Some("complete") => "mark the slot as done",
+            Some("rescue") => "take over the expired claim",
+            Some("key") => "write the slot's idempotency key",
+            Some("expire") => "set the expiry of its lock",
+            Some("confirm") => "confirm its lock",
+            _ => "send its next command",
+        },
+    };
+    format!("is about to {next}")
+}
+
+impl Deed {
+    fn words(self) -> String {
+        match self {
+            Deed::Resumes => "wakes up",
+            Deed::GetsSlot => "gets the slot",
+            Deed::GetsSlotAgain => "gets the same slot again",
+            Deed::Waits => "waits",
+            Deed::TakesLock => "takes the lock",
+            Deed::Works => "does the work",
+            Deed::WorksLong => "works longer than one grant of the lock lasts",
+            Deed::GivesUp => "gives up (its lock has run out)",
+            Deed::Pays => "pays",
+            Deed::PaysAgain => "makes a second payment",
+            Deed::PaysInTransaction => "pays in its open transaction",
+            Deed::Commits => "commits",
+            Deed::CannotPay => "cannot pay (its connection is closed)",
+            Deed::IsRejected(guard) => return format!("has its payment rejected by the guard {guard}"),
+        }
+        .to_owned()
+    }
+}

@@ -1,0 +1,98 @@
+//! A breadth-first search over moves. Of the ways with the fewest moves, it returns one with the fewest faults.
+
+use std::collections::BTreeSet;
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
+
+use super::Harm;
+use super::moves::Moves;
+use super::scope::{MAX_MOVES, Scope, SearchError};
+use super::script::{Move, Way};
+use super::state::State;
+use crate::model::ModelVisitor;
+use crate::model::command::ModelCommand;
+use crate::model::rules::{Bounds, Fault, Rules};
+use crate::model::world::{NAMES, Observations};
+use crate::strategy::{Strategy, dispatch_model};
+
+#[derive(Clone, Debug)]
+pub struct Searched {
+    pub way: Option<Way>,
+    /// The number of different states that were checked.
+    pub states: usize,
+    /// No way with this many moves or fewer leads to the harm.
+    pub safe_moves: usize,
+    /// Whether the caller stopped the search before it reached its bound.
+    pub was_stopped: bool,
+}
+
+/// `must_stop` is called regularly with the number of states so far, so that the caller can limit time and memory.
+pub fn search(scope: &Scope, harm: Harm, must_stop: &dyn Fn(usize) -> bool) -> Result<Searched, SearchError> {
+    dispatch_model(scope.info.name, Search { scope, harm, must_stop }).ok_or(SearchError::NoModel)
+}
+
+struct Search<'a> {
+    scope: &'a Scope,
+    harm: Harm,
+    must_stop: &'a dyn Fn(usize) -> bool,
+}
+
+impl ModelVisitor for Search<'_> {
+    type Out = Searched;
+
+    fn visit<S: Strategy<Op: ModelCommand>>(self) -> Searched {
+        let Search { scope, harm, must_stop } = self;
+        let strategies = NAMES.map(|host| S::new(&scope.setup, scope.mutant.map(|mutant| mutant.name), host));
+        let bounds = Bounds { closes: true, ..Bounds::faulty(Fault::Forgets { node: 1, away_ms: 0 }) };
+        let moves = Moves { rules: Rules { strategies: &strategies, setup: &scope.setup, bounds: &bounds }, scope };
+        // Only the states at the current depth are kept whole. A hash stands for each earlier one.
+        let (mut seen, hasher) = (BTreeSet::new(), BuildHasherDefault::<DefaultHasher>::default());
+        let mut level = vec![(Vec::<Move>::new(), State::new(&moves.rules))];
+        for safe_moves in 0..MAX_MOVES {
+            let mut shortest: Option<(usize, Vec<Move>)> = None;
+            for (path, before) in std::mem::take(&mut level) {
+                if must_stop(seen.len()) {
+                    let way = shortest.map(|(_, path)| Way::new(scope, harm, &path));
+                    return Searched { way, states: seen.len(), safe_moves, was_stopped: true };
+                }
+                for (next, mut state) in moves.after(&before) {
+                    // Observations have no effect on later moves, but would make equal states look different.
+                    state.world.observed = Observations::default();
+                    if !seen.insert(hasher.hash_one(&state)) {
+                        continue;
+                    }
+                    let path = [&path[..], &[next]].concat();
+                    if shortest.as_ref().is_none_or(|(faults, _)| state.faults() < *faults)
+                        && let Some(proof) = moves.proof(&state, harm)
+                    {
+                        shortest = Some((state.faults(), [path, proof].concat()));
+                    } else {
+                        level.push((path, state));
+                    }
+                }
+            }
+            if let Some((_, path)) = shortest {
+                return Searched {
+                    way: Some(Way::new(scope, harm, &path)),
+                    states: seen.len(),
+                    safe_moves,
+                    was_stopped: false,
+                };
+            }
+        }
+        Searched { way: None, states: seen.len(), safe_moves: MAX_MOVES, was_stopped: false }
+    }
+}
+
+impl Searched {
+    /// The result in plain words. It is a statement about the model only.
+    pub fn summary(&self) -> String {
+        let Searched { states, safe_moves, .. } = self;
+        match (&self.way, self.was_stopped) {
+            (Some(_), _) => "The shortest way in the model:".to_owned(),
+            (None, false) => format!("The model has no way with up to {safe_moves} moves ({states} states checked)."),
+            (None, true) => format!(
+                "The search reached its limit of time or memory after {states} states. The model has no way with up to {safe_moves} moves; longer ways were not checked."
+            ),
+        }
+    }
+}
