@@ -99,6 +99,28 @@ pub struct TestFile {
     pub text: String,
 }
 
+/// The answer to "How can this break?" for one kind of harm.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct SearchReport {
+    /// What the model checker found, or up to which bound it found nothing.
+    pub summary: String,
+    pub moves: Vec<String>,
+    /// What the search covers. The same for every kind of harm.
+    pub scope: Vec<String>,
+    /// `None` if the model checker found no way.
+    pub real_run: Option<RealRun>,
+}
+
+/// The result of playing the model checker's moves on real stores.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct RealRun {
+    /// `None` if the run could not start.
+    pub id: Option<String>,
+    pub confirms: bool,
+    /// What the run's log shows.
+    pub verdict: String,
+}
+
 /// The maximum length of a run's name.
 pub const MAX_NAME_CHARS: usize = 100;
 

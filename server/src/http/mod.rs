@@ -25,6 +25,7 @@
 //! | `POST /api/schedules/preview`, `/api/schedules/crontab` | next fire times; the schedules in a crontab |
 //! | `POST /api/runs/{id}/pause-holder`, `/fire-again` | one-click faults, see `live` |
 //! | `POST /api/runs/{id}/regression-test?schedule=S` | an incident of the run as a scenario with expectations |
+//! | `POST /api/search/{harm}` | find and play the shortest way to a double or lost payment, see `search` |
 //! | `PUT /api/runs/{id}/name` | name a run; the body is the name as text |
 //! | `POST /runs/{id}/end` | end and store a live run |
 //! | `GET /runs/{id}/latest` | redirect to the live run that continues a full one |
@@ -44,6 +45,7 @@ pub mod problem;
 mod regression;
 mod runs;
 mod schedules;
+mod search;
 pub mod serve;
 mod sse;
 mod unread;
@@ -125,9 +127,10 @@ fn router(app: App) -> Router {
         .merge(pages::router())
         .layer(CompressionLayer::new().compress_when(compressible))
         .layer(TimeoutLayer::with_status_code(StatusCode::SERVICE_UNAVAILABLE, REQUEST_LIMIT));
-    // Grading and regression tests get a longer timeout, because they run on real stores and wait for leases.
+    // Grading, regression tests and searches get a longer timeout, because they run on real stores and wait for leases.
     let graded = homework::router()
         .merge(regression::router())
+        .merge(search::router())
         .layer(CompressionLayer::new())
         .layer(TimeoutLayer::with_status_code(StatusCode::SERVICE_UNAVAILABLE, GRADING_LIMIT));
     Router::new()

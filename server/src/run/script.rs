@@ -1,6 +1,7 @@
 //! Turns the event log of a run into a scenario that replays the run. Used to save a live session as a file, and to
 //! replay a session under other strategies. The scenario has no expectations.
 
+pub mod counterexample;
 mod gated;
 mod incident;
 pub mod regression;

@@ -1,4 +1,6 @@
-//! One visit to a busy lab: wait in the line, use the tool bar, and find the run again.
+//! The line of a busy lab, and the tool bar of a run.
+
+use std::time::Duration;
 
 use fantoccini::Locator;
 use serde_json::{Value, json};
@@ -59,6 +61,37 @@ async fn visitor_waits_for_a_lab_and_keeps_a_named_run() {
         let visible = "[...document.querySelectorAll('.runs td:nth-child(2) a')].filter(a => a.checkVisibility())";
         chrome.until(filter, &format!("return {visible}.map(a => a.textContent).join() === {title}")).await;
     }
+    chrome.close().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the page and a browser: scripts/test runs it"]
+async fn search_follows_the_setup_and_links_to_the_real_run() {
+    let lab = Served::start();
+    let chrome = Chrome::calm(1440, 900).await;
+    chrome.client.goto(&format!("{}/lab", lab.url)).await.unwrap();
+    chrome.client.wait().for_element(Locator::Css(".map .sto")).await.expect("the lab should open");
+    let says = async |harm: &str, text: &str| {
+        let script = format!("return document.getElementById('search-{harm}').innerText.includes({text:?})");
+        chrome.until_within(Duration::from_secs(120), text, &script).await;
+    };
+    chrome.press("How can this break?").await;
+    says("double", "B gets the slot, does the work, makes a second payment").await;
+    says("two-holders", "Confirmed on real stores. The run's log shows 2 payments").await;
+    says("lost", "no way with up to 8 moves").await;
+    assert_eq!(chrome.accessibility_problems(None).await, Vec::<String>::new());
+    let link = chrome.value("the link to the run", "return document.querySelector('#search-double a').href").await;
+
+    chrome.script("document.querySelector('dialog[open]').close()").await;
+    chrome.choose("Guard", "unique-slot").await;
+    let has_guard = "return document.querySelector('.runbar').textContent.includes('guard unique-slot')";
+    chrome.until("the run has the guard", has_guard).await;
+    chrome.press("How can this break?").await;
+    says("double", "no way with up to 8 moves").await;
+    says("lost", "no way with up to 8 moves").await;
+
+    chrome.client.goto(link.as_str().unwrap()).await.unwrap();
+    shows(&chrome, "How can this break? Double payment").await;
     chrome.close().await;
 }
 

@@ -11,4 +11,5 @@ mod matrix;
 mod origin;
 mod pages;
 mod race;
+mod search;
 mod slow;

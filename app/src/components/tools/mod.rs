@@ -10,10 +10,12 @@ use crate::data::MAX_NAME_CHARS;
 use crate::stage::Stage;
 
 mod regression;
+mod search;
 mod share;
 mod shortcuts;
 
 use regression::SaveTest;
+use search::Search;
 use share::Share;
 use shortcuts::Shortcuts;
 
@@ -38,6 +40,7 @@ pub(super) fn ToolBar(can_rename: bool) -> impl IntoView {
             {has_shortcuts.then(|| view! { <Shortcuts status /> })}
             <p class="tools-status ink2" role="status">{move || status.get().or_else(guest_note)}</p>
             {can_rename.then(|| view! { <RunName status /> })}
+            <Search />
             <Share />
             <SaveTest />
             {end}

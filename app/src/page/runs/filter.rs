@@ -4,8 +4,12 @@ use crate::data::RunLine;
 use crate::stage::view::words;
 
 /// The name of each group, and how the tags of its runs begin.
-pub(super) const GROUPS: [(&str, &[&str]); 3] =
-    [("Matrix", &["matrix/", "race/"]), ("Lesson", &["lesson/"]), ("Homework", &["homework/"])];
+pub(super) const GROUPS: [(&str, &[&str]); 4] = [
+    ("Matrix", &["matrix/", "race/"]),
+    ("Lesson", &["lesson/"]),
+    ("Homework", &["homework/"]),
+    ("How can this break?", &["search/"]),
+];
 
 /// Returns `None` for runs of the lab and of scenario files.
 pub(super) fn group_of(run: &RunLine) -> Option<&'static str> {

@@ -1,0 +1,83 @@
+//! "How can this break?": searches the model for one kind of harm, plays the way on real stores, and stores that run.
+//! The request's body has the settings that differ from those of a new lab.
+
+use std::time::{Duration, Instant};
+
+use app::data::{RealRun, SearchReport};
+use axum::extract::{Path, State};
+use axum::routing::post;
+use axum::{Json, Router};
+use locks::search::{Harm, Scope, SearchError, search};
+use locks::setup::{Setup, SetupChange};
+use tokio::sync::Semaphore;
+use tokio::time::timeout;
+use tokio_util::sync::CancellationToken;
+
+use super::App;
+use super::learner::Learner;
+use super::problem::ApiError;
+use crate::run::script::counterexample;
+
+const QUEUE_LIMIT: Duration = Duration::from_secs(60);
+const SEARCH_LIMIT: Duration = Duration::from_secs(10);
+/// The limit for the search and the real runs together.
+const TOTAL_LIMIT: Duration = Duration::from_secs(70);
+/// Limits the memory of a search. A state takes a few kilobytes.
+const MAX_STATES: usize = 30_000;
+
+static SEARCHES: Semaphore = Semaphore::const_new(2);
+
+pub fn router() -> Router<App> {
+    Router::new().route("/api/search/{harm}", post(answer))
+}
+
+fn invalid(error: SearchError) -> ApiError {
+    ApiError::Bad(error.to_string())
+}
+
+async fn answer(
+    State(app): State<App>,
+    Path(harm): Path<Harm>,
+    learner: Learner,
+    Json(settings): Json<SetupChange>,
+) -> Result<Json<SearchReport>, ApiError> {
+    let mut setup = Setup::live();
+    setup.apply(&settings);
+    let scope = Scope::of(&setup).map_err(invalid)?;
+    let busy = |_| ApiError::Full("The lab is busy with other searches. Try again in a minute.".to_owned());
+    let permit = timeout(QUEUE_LIMIT, SEARCHES.acquire()).await.map_err(busy)?;
+    // The work has its own task, so that it still cleans up after a timeout or a disconnect has cancelled it.
+    let cancel = app.shutdown.child_token();
+    let cancel_on_drop = cancel.clone().drop_guard();
+    let mut task = tokio::spawn(async move {
+        let _permit = permit;
+        search_and_play(&app, &learner, scope, harm, &cancel).await
+    });
+    let report = match timeout(TOTAL_LIMIT, &mut task).await {
+        Ok(report) => report,
+        Err(_) => {
+            drop(cancel_on_drop);
+            task.await
+        }
+    };
+    report.map_err(ApiError::lab)?.map(Json)
+}
+
+async fn search_and_play(
+    app: &App,
+    learner: &Learner,
+    scope: Scope,
+    harm: Harm,
+    cancel: &CancellationToken,
+) -> Result<SearchReport, ApiError> {
+    let (described, stop, began) = (scope.describe(), cancel.clone(), Instant::now());
+    let must_stop = move |states: usize| states >= MAX_STATES || began.elapsed() >= SEARCH_LIMIT || stop.is_cancelled();
+    let searching = tokio::task::spawn_blocking(move || search(&scope, harm, &must_stop));
+    let searched = searching.await.map_err(ApiError::lab)?.map_err(invalid)?;
+    let report = SearchReport { summary: searched.summary(), moves: Vec::new(), scope: described, real_run: None };
+    let Some(way) = searched.way else { return Ok(report) };
+    let run = counterexample::play(&app.lab, &way.scenario, harm, cancel).await;
+    let (confirms, verdict) = counterexample::verdict(&run, harm);
+    let id = if run.events.is_empty() { None } else { Some(app.run_store.save(Some(&learner.0), &run.events).await?) };
+    Ok(SearchReport { moves: way.moves, real_run: Some(RealRun { id, confirms, verdict }), ..report })
+}

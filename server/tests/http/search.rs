@@ -1,0 +1,66 @@
+//! "How can this break?" on real stores.
+
+use std::io::{Read, Write};
+use std::time::Duration;
+
+use app::data::SearchReport;
+use serde_json::{Value, json};
+
+use crate::common::learner::Learner;
+use crate::common::served::Served;
+
+/// Waits as long as the server may take, which is longer than `Learner::post` does.
+fn search(learner: &Learner, harm: &str, settings: &Value) -> SearchReport {
+    let (mut connection, body, mut answer) = (learner.lab.connect(), settings.to_string(), String::new());
+    connection.set_read_timeout(Some(Duration::from_secs(150))).unwrap();
+    write!(
+        connection,
+        "POST /api/search/{harm} HTTP/1.1\r\nHost: localhost:{}\r\nCookie: {}\r\nConnection: close\r\n\
+         Content-Type: application/json\r\nContent-Length: {}\r\n\r\n{body}",
+        learner.lab.port,
+        learner.cookie,
+        body.len()
+    )
+    .unwrap();
+    connection.read_to_string(&mut answer).unwrap();
+    serde_json::from_str(answer.split_once("\r\n\r\n").unwrap().1).expect(&answer)
+}
+
+#[test]
+fn real_runs_confirm_the_ways_of_the_model_and_are_stored() {
+    let served = Served::start();
+    let learner = Learner::new(&served);
+    for (harm, mut settings, payments) in [
+        ("two-holders", json!({ "strategy": "pg-lease" }), 2),
+        ("double", json!({ "strategy": "pg-skip-locked/reads-before-lock", "sink": "ledger" }), 2),
+        ("double", json!({ "strategy": "redis-queue" }), 2),
+        ("lost", json!({ "strategy": "redlock", "guard": ["unique-slot"] }), 0),
+    ] {
+        // The longest lease leaves a busy machine the most time.
+        settings["lease_ms"] = json!(600_000);
+        let report = search(&learner, harm, &settings);
+        let run = report.real_run.as_ref().expect(&report.summary);
+        assert!(run.confirms, "{settings}: {report:#?}");
+        let id = run.id.as_ref().unwrap();
+        let log: Vec<Value> = serde_json::from_str(&learner.page(&format!("/api/runs/{id}/log"))).unwrap();
+        let accepted = log.iter().filter(|event| event["kind"] == "effect_settled" && event["answer"] == "accepted");
+        assert_eq!(accepted.count(), payments, "{settings}");
+        assert!(learner.page("/api/runs").contains(id));
+    }
+}
+
+#[test]
+fn a_search_without_a_way_names_its_bound_and_bad_requests_name_their_fault() {
+    let served = Served::start();
+    let learner = Learner::new(&served);
+    let report = search(&learner, "double", &json!({ "guard": ["unique-slot"] }));
+    assert!(report.real_run.is_none() && report.summary.contains("up to 8 moves"), "{report:?}");
+    for (settings, text) in [
+        (json!({ "strategy": "own/mine" }), "/matrix"),
+        (json!({ "strategy": "unknown" }), "pg-lease"),
+        (json!({ "lease_ms": 0 }), "safety margin"),
+    ] {
+        let answer = learner.post("/api/search/lost", &settings);
+        assert!(answer.status == 422 && answer.body.contains(text), "{settings}: {}", answer.body);
+    }
+}
