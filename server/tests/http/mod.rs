@@ -12,4 +12,5 @@ mod matrix;
 mod origin;
 mod pages;
 mod race;
+mod search;
 mod slow;
