@@ -105,7 +105,7 @@ async fn a_paused_holder_resumes_by_itself_and_a_lock_that_held_becomes_a_test()
     let lab = Lab::open(&served, "cooperative").await;
     lab.post(REGRESSION_TEST, json!({}), 409);
     lab.post("pause-holder", json!({ "schedule": SCHEDULE, "seconds": 0 }), 422);
-    lab.post("pause-holder", json!({ "schedule": "unknown", "seconds": 1 }), 409);
+    lab.post("pause-holder", json!({ "schedule": "unknown", "seconds": 1 }), 422);
     lab.pause_holder(1);
     lab.until_running(0).await;
     let (text, Scenario { expect, setup, .. }) = lab.regression_test();

@@ -37,7 +37,7 @@ fn page_claims_nothing_about_a_lock_that_the_lab_cannot_read() {
     let lab = Served::spawn(&mut folder.command("serve --port 0"), folder.0);
     let link = lab.get("/matrix/recorded/pause-past-lease--own.x--none");
     let page = Learner::new(&lab).page(link.header("location").unwrap());
-    assert!(page.contains("cannot read this lock") && page.contains("1 ≠ 2, current"));
+    assert!(page.contains("cannot read this lock") && page.contains("accepts: 2 is current"));
     assert!(!page.contains("· store agrees") && !page.contains("No lock is used"));
 }
 
