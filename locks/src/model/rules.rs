@@ -3,7 +3,7 @@
 //!
 //! Every step may also happen late or never. A pause is time that passes without steps of a replica. A crash is a pause
 //! that never ends, and a lost message is a message that never arrives. With [`Bounds::no_pauses`], a replica takes
-//! each step as soon as it can, so that it is never paused. Crashes are then separate steps.
+//! each step without delay. A crash then cannot be an endless pause, so the model has a separate step for it.
 //!
 //! Mutual exclusion depends only on the Redis nodes that both replicas reach. The other nodes are simplified: an
 //! unreachable node refuses every command, and a node that only one replica reaches replies at once. This loses no

@@ -91,7 +91,7 @@ async fn serve(context: &Context, adapter: &mut Adapter, mut inbox: mpsc::Unboun
     }
 }
 
-/// Converts a time of the machine's wall clock. The adapter does not see a shift of the replica's clock.
+/// Converts an adapter's Unix time to the lease clock. Ignores clock faults, because they do not affect adapters.
 fn on_lease_clock(wall_ms: u64) -> At {
     // Read the lease clock first. A pause between the two readings then cannot extend the lease.
     now().plus(wall_ms).minus(chrono::Utc::now().timestamp_millis().unsigned_abs())
