@@ -14,6 +14,8 @@ const OPEN_LIMIT: Duration = Duration::from_secs(2);
 const STALL_LIMIT: Duration = Duration::from_millis(100);
 /// How long the session may take to write and store 50,000 events.
 const WRITTEN: Duration = Duration::from_secs(150);
+/// How long scrubbing may take. Each of its 236 inputs waits for two frames, so it takes at least 8 seconds.
+const SCRUBBED: Duration = Duration::from_secs(60);
 /// How many times the log is opened.
 const TIMES: usize = 3;
 
@@ -65,7 +67,7 @@ pub async fn measure(visit: &Visit) -> Result<Vec<Figure>, Failure> {
         let ms = visit.chrome.script("return window.opened").await;
         opened.push(Duration::from_secs_f64(ms.as_f64().ok_or("the page gave no time")? / 1000.0));
     }
-    let took = visit.asynchronous(SCRUB).await?;
+    let took = visit.asynchronous_within(SCRUBBED, SCRUB).await?;
     let mut scrubbed = Many::default();
     for ms in took.as_array().into_iter().flatten().filter_map(Value::as_f64) {
         scrubbed.push(Duration::from_secs_f64(ms / 1000.0));

@@ -109,9 +109,7 @@ impl Visit {
             self.run,
             self.run
         );
-        let timeouts = fantoccini::wd::TimeoutConfiguration::new(Some(limit + SCRIPT_LIMIT), None, None);
-        self.chrome.client.update_timeouts(timeouts).await?;
-        match self.chrome.client.execute_async(&script, Vec::new()).await?.as_u64() {
+        match self.asynchronous_within(limit + SCRIPT_LIMIT, &script).await?.as_u64() {
             Some(events) if events > 0 => Ok(events),
             _ => Err(format!("the session was not stored within {limit:?}").into()),
         }
@@ -119,7 +117,12 @@ impl Visit {
 
     /// Executes a script that returns its result by calling its last argument.
     pub async fn asynchronous(&self, script: &str) -> Result<Value, Failure> {
-        let timeouts = fantoccini::wd::TimeoutConfiguration::new(Some(SCRIPT_LIMIT), None, None);
+        self.asynchronous_within(SCRIPT_LIMIT, script).await
+    }
+
+    /// Like [`Visit::asynchronous`], with another time limit.
+    pub async fn asynchronous_within(&self, limit: Duration, script: &str) -> Result<Value, Failure> {
+        let timeouts = fantoccini::wd::TimeoutConfiguration::new(Some(limit), None, None);
         self.chrome.client.update_timeouts(timeouts).await?;
         Ok(self.chrome.client.execute_async(script, Vec::new()).await?)
     }
