@@ -45,6 +45,7 @@ impl Page {
             Page::Start => ("/", "", page::start::page().to_html()),
             Page::Run(run) if run.owner && run.live => ("/lab", "Lab", stage("Lab", *run)),
             Page::Run(run) => ("/runs", "Run", stage("Run", *run)),
+            Page::Lesson(page @ LessonPage::Systems) => ("/systems", page.title(), page.main().to_html()),
             Page::Lesson(lesson) => ("/lesson", lesson.title(), lesson.main().to_html()),
             Page::Matrix(matrix) => ("/matrix", "Matrix", crate::matrix::ROOT.render(*matrix).to_html()),
             Page::Homework(HomeworkPage::List(standing)) => {

@@ -7,8 +7,14 @@ use crate::components::icons::Icon;
 /// Icons, hatches and other SVG definitions. Pictures refer to them by id.
 const SYMBOLS: &str = include_str!("marks.svg");
 
-const PAGES: [(&str, &str); 5] =
-    [("/lesson", "Lesson"), ("/lab", "Lab"), ("/matrix", "Matrix"), ("/homework", "Homework"), ("/runs", "Runs")];
+const PAGES: [(&str, &str); 6] = [
+    ("/lesson", "Lesson"),
+    ("/lab", "Lab"),
+    ("/matrix", "Matrix"),
+    ("/systems", "Systems"),
+    ("/homework", "Homework"),
+    ("/runs", "Runs"),
+];
 
 /// Renders the top bar and highlights the link whose path is `here`. `frame.js` handles the buttons.
 pub(crate) fn bar(here: &'static str) -> AnyView {
