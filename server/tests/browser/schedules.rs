@@ -41,6 +41,7 @@ async fn learner_edits_the_catalog_and_sees_an_outdated_replica() {
     let run = one.script("return document.querySelector('a[href^=\"/runs/\"].run-id').pathname").await;
     one.fetched(&format!("/api{}/actions", run.as_str().unwrap()), "POST", r#"{"pause":"B"}"#).await;
     click("[aria-label='Delete mail']").await;
+    click("[aria-label='Really delete mail']").await;
     one.reads("[data-schedule=mail]", "mail (deleted)").await;
     one.reads("[data-schedule=mail]", "Bstill 30 2 * * * Europe/Berlin").await;
 

@@ -85,12 +85,24 @@ fn Buttons(
     let send = move |verb: &str| change_catalog(state, json!({ verb: name.get_value() }), error, || ());
     let toggle = move || if schedule.get().is_some_and(|schedule| schedule.paused) { "Resume" } else { "Pause" };
     let label = move |verb: &str| format!("{verb} {}", name.get_value());
+    // Deleting takes two clicks. Moving the focus away cancels it.
+    let is_confirming = RwSignal::new(false);
+    let delete_text = move || if is_confirming.get() { "Really delete" } else { "Delete" };
+    let delete = move |_| {
+        if is_confirming.get() {
+            send("delete");
+        }
+        is_confirming.set(!is_confirming.get());
+    };
     view! {
         <Show when=move || schedule.read().is_some()>
             <span class="row row-5">
                 <button class="btn btn-s" aria-label=label("Edit") on:click=move |_| editing.set(schedule.get())>"Edit"</button>
                 <button class="btn btn-s" aria-label=move || label(toggle()) on:click=move |_| send(toggle())>{toggle}</button>
-                <button class="btn btn-s" aria-label=label("Delete") on:click=move |_| send("delete")>"Delete"</button>
+                <button
+                    class="btn btn-s catalog-delete" class:bad=is_confirming aria-label=move || label(delete_text())
+                    on:click=delete on:blur=move |_| _ = is_confirming.try_set(false)
+                >{delete_text}</button>
             </span>
         </Show>
     }
