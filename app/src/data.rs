@@ -27,7 +27,7 @@ pub struct RunPage {
 #[derive(Clone, Debug, PartialEq, BorshSerialize, BorshDeserialize)]
 pub enum Heading {
     None,
-    /// A notice that this lab continues with the set-up of a closed one.
+    /// A notice that the learner's lab was closed, and that this new lab has the same set-up.
     NewLab {
         previous_run: String,
     },
@@ -83,7 +83,7 @@ pub struct MovesPage {
 /// The page on which a learner waits for a lab.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct LinePage {
-    /// The position in the line, from 1. 0 means that the learner's lab is starting.
+    /// The learner's position in the waiting line, from 1. 0 means that the learner's lab is starting.
     pub position: usize,
     pub labs: usize,
     /// The address to request when a lab is free.
@@ -102,12 +102,12 @@ pub struct TestFile {
 /// The answer to "How can this break?" for one kind of harm.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct SearchReport {
-    /// What the model checker found, or up to which bound it found nothing.
+    /// A sentence that says what the model checker found, or how far it searched without finding anything.
     pub summary: String,
     pub moves: Vec<String>,
-    /// What the search covers. The same for every kind of harm.
+    /// Sentences that describe the limits of the search. They are the same for every kind of harm.
     pub scope: Vec<String>,
-    /// `None` if the model checker found no way.
+    /// `None` if the model checker found no counterexample.
     pub real_run: Option<RealRun>,
 }
 
@@ -117,11 +117,10 @@ pub struct RealRun {
     /// `None` if the run could not start.
     pub id: Option<String>,
     pub confirms: bool,
-    /// What the run's log shows.
+    /// A sentence that says what happened in the run, according to its log.
     pub verdict: String,
 }
 
-/// The maximum length of a run's name.
 pub const MAX_NAME_CHARS: usize = 100;
 
 /// One line of the list of runs.

@@ -158,7 +158,7 @@ impl Endpoint {
         Self::COORDINATORS.contains(&self)
     }
 
-    /// The store that this one copies. `None` unless this is a replication link.
+    /// The primary store of this replication link. `None` if this endpoint is not a replication link.
     pub fn primary(self) -> Option<Endpoint> {
         match self {
             Endpoint::RedisReplica(node) => Some(Endpoint::Redis(node)),

@@ -83,7 +83,7 @@ pub struct Figures {
     /// How the adapter of an own lock failed during the run.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub adapter_failures: Vec<String>,
-    /// For an own lock that does not cover the fault: what that costs, and what helps.
+    /// If an own lock does not cover the fault: the consequences, and a change that would cover it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub advice: Option<Advice>,
 }

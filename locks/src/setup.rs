@@ -158,7 +158,8 @@ pub struct ReplicaSetup {
     pub isolation: Option<String>,
     /// How far the replica's wall clock is ahead when the run begins, in milliseconds.
     pub clock_shift_ms: Option<i64>,
-    /// Simulates outdated time zone data: maps a zone to the zone whose rules the replica's timers use for it.
+    /// Simulates outdated time zone data. For a schedule in the key's zone, the replica uses the rules of the value's
+    /// zone.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub zone_rules: BTreeMap<String, String>,
 }
@@ -220,7 +221,7 @@ pub struct Setup {
     /// If set, timers follow a scripted clock. It starts at this time (RFC 3339), and only `time` steps move it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub start_time: Option<String>,
-    /// The own locks that the run may use, by name. The lab fills this in: a scenario file cannot.
+    /// The user's own locks that the run may use, by name. Only the server sets this field; a scenario file cannot.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub own_locks: BTreeMap<String, Profile>,
 }
@@ -290,7 +291,7 @@ impl Setup {
         setup
     }
 
-    /// The run's strategy, followed by those of single replicas.
+    /// The run's strategy, followed by the strategies that individual replicas use instead.
     pub fn strategy_names(&self) -> impl Iterator<Item = &StrategyName> {
         [&self.strategy].into_iter().chain(self.replica.values().filter_map(|own| own.strategy.as_ref()))
     }
@@ -309,13 +310,13 @@ impl Setup {
         if self.schedules.is_empty() { catalog::defaults() } else { self.schedules.clone() }
     }
 
-    /// Applies either all changes or none.
+    /// Applies the changes to the catalog. If one change fails, none is applied.
     pub fn change_catalog(&mut self, changes: &[Change]) -> Result<(), CatalogError> {
         self.schedules = catalog::apply(self.catalog(), changes)?;
         Ok(())
     }
 
-    /// How long a replica works on a slot. Its own setting takes priority over the schedule's, and that over the run's.
+    /// How long a replica works on a slot: the replica's `work_ms` if set, else the schedule's, else the run's.
     pub fn work_ms_of(&self, replica: &str, schedule: Option<&Schedule>) -> u64 {
         let of_replica = self.replica.get(replica).and_then(|own| own.work_ms);
         of_replica.or(schedule.and_then(|schedule| schedule.work_ms)).unwrap_or(self.work_ms)

@@ -203,7 +203,7 @@ fn handlers() -> Vec<Group> {
     vec![("", all.map(|handler| choice(words::handler(handler), words::handler_text(handler))).into())]
 }
 
-/// All strategies, each followed by its variants, and then the own locks.
+/// The options of the strategy menu: each built-in strategy with its variants, then the user's own locks.
 fn strategies(setup: &Setup) -> Vec<Group> {
     let own: Vec<Choice> =
         setup.own_locks.iter().map(|(name, lock)| choice(format!("own/{name}"), &lock.title)).collect();

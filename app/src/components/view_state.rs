@@ -21,7 +21,7 @@ mod tests;
 
 /// Initial scale of the timeline, in pixels per second.
 const DEFAULT_ZOOM: f64 = 420.0;
-/// At this scale, a minute fits on a phone.
+/// The lowest zoom of the timeline. At this zoom, one minute fits on a phone's screen.
 const MIN_ZOOM: f64 = 3.0;
 
 /// A message for the user, such as the reason why an action was rejected.
@@ -57,7 +57,6 @@ pub(crate) enum Head {
 #[derive(Clone, Copy)]
 pub(crate) struct ViewState {
     pub id: StoredValue<String>,
-    /// The run's name.
     pub title: RwSignal<String>,
     /// Whether the user may send actions to the run.
     pub owner: bool,

@@ -1,4 +1,4 @@
-//! What the page of an exercise shows, ready for display. In texts, backticks mark code.
+//! The data of an exercise's page, ready for display. In its texts, backticks mark code.
 
 use serde::{Deserialize, Serialize};
 
@@ -54,14 +54,14 @@ pub struct RunningSchedule {
     pub title: String,
 }
 
-/// Everything that a new submission can change.
+/// The parts of an exercise's page that a new submission can change.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Results {
     pub exercises: Vec<ExerciseLink>,
     pub shown: Option<Report>,
     /// `None` until the learner has passed.
     pub solution: Option<Solution>,
-    /// Newest first.
+    /// The learner's submissions, newest first.
     pub attempts: Vec<AttemptLine>,
 }
 

@@ -6,7 +6,7 @@ struct Syntax {
     /// Comments and strings, as `(opening, closing, CSS class)`. The first match wins.
     spans: &'static [(&'static str, &'static str, &'static str)],
     keywords: &'static str,
-    /// SQL ignores the case of keywords. Its strings may span lines, and have no backslash escapes.
+    /// Whether SQL rules apply: keywords ignore case, and strings may span lines and have no backslash escapes.
     is_sql: bool,
 }
 

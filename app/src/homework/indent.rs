@@ -56,7 +56,7 @@ fn insert(replaced: Range<usize>, whitespace: String) -> Edit {
 mod tests {
     use super::*;
 
-    /// Presses a key in a text whose selection is marked with brackets.
+    /// Simulates a key press in the text `marked`, in which brackets mark the selection.
     fn press(marked: &str, key: Key) -> Option<String> {
         let position = |mark| marked.encode_utf16().position(|unit| unit == u16::from(mark)).unwrap();
         let text = marked.replace(['[', ']'], "");

@@ -13,7 +13,7 @@ use crate::stage::wire::{Answer, WireRow};
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 pub struct StepLine {
-    /// The step's last event. At this event, the inspector shows the step's reply and changes.
+    /// The sequence number of the step's last event, at which the inspector shows the step's reply and changes.
     pub seq: u64,
     /// `None` for the grader's own steps.
     pub replica: Option<String>,
@@ -64,7 +64,7 @@ pub(crate) fn wire(stage: &Stage, now_us: u64, max: usize) -> Vec<WireLine> {
     lines
 }
 
-/// The sandbox's tables and keys. It has no audit table and no bank, so their empty sheets are left out.
+/// The sandbox's tables and keys. A sandbox has no audit table and no bank, so those sheets are left out.
 pub(crate) fn sheets(stage: &Stage) -> Vec<Sheet> {
     let mut sheets = rows::sheets(stage, None);
     sheets.retain(|sheet| !sheet.rows.is_empty());

@@ -1,4 +1,4 @@
-//! Puts the result of a submission into words.
+//! Builds the text of the report on a graded submission.
 
 use locks::homework::{EXERCISES, Failure, Graded, Language, Mistake};
 

@@ -64,7 +64,7 @@ impl Session {
 
     /// The text that the learner typed on an earlier visit, if it never reached the server.
     pub fn unsaved_draft(self) -> Option<String> {
-        // A query string asks for the starter or an earlier attempt instead of the draft.
+        // Ignore the unsaved draft if the URL has a query string, which selects the starter or an earlier attempt.
         window().location().search().ok().filter(String::is_empty)?;
         storage()?.get_item(&self.storage_key()).ok()?
     }
@@ -81,7 +81,7 @@ impl Session {
         }
     }
 
-    /// Makes a reload show the draft, and not the starter or an earlier attempt.
+    /// Removes the URL's query string, so that a reload shows the draft and not the starter or an earlier attempt.
     fn clear_query(self) {
         if window().location().search().is_ok_and(|query| !query.is_empty()) {
             _ = window()
@@ -90,7 +90,7 @@ impl Session {
         }
     }
 
-    /// Sends one request at a time, so that an older text cannot overwrite a newer one.
+    /// Saves the draft. Sends one request at a time, so that an older text cannot overwrite a newer one.
     async fn save(self) {
         let response = loop {
             sleep(SAVE_DELAY_MS).await;

@@ -91,7 +91,8 @@ fn each_result_is_shown_with_its_own_words() {
     assert!(error.contains("Line 4.") && error.contains("ln mark\">4<"), "{error}");
     let lab = page(Graded::LabFailed { why: "redis-server did not start".to_owned() });
     assert!(lab.contains("Not your fault. The attempt is not counted"), "{lab}");
-    // The legend names every result once. The page's own result also has a label and a screen reader announcement.
+    // Each kind of result appears once in the legend. The displayed result also appears in its label and in the
+    // announcement for screen readers.
     for (html, word) in
         [(&passed, "Passed"), (&failed, "Failed"), (&error, "Error in your code"), (&lab, "The lab failed")]
     {

@@ -161,7 +161,7 @@ fn input(field: &'static Field, decision: RwSignal<Decision>) -> AnyView {
 fn save_while_typing(decision: RwSignal<Decision>, status: RwSignal<String>) {
     let (saved, is_saving) = (StoredValue::new(decision.get_untracked()), RwSignal::new(false));
     Effect::new(move |_| {
-        // Ordinary requests are aborted when the page closes, but a beacon is still sent.
+        // Save with a beacon when the page closes, because the browser then aborts ordinary requests.
         window_event_listener_untyped("pagehide", move |_| {
             let current = decision.get_untracked();
             if current != saved.get_value()
@@ -178,7 +178,7 @@ fn save_while_typing(decision: RwSignal<Decision>, status: RwSignal<String>) {
             if current != saved.get_value() {
                 status.set(SAVING.to_owned());
             } else if !is_saving.get() && *status.read_untracked() == SAVING {
-                // The learner has undone a change before it was sent.
+                // Nothing to save: the learner undid the change before it was sent.
                 status.set("Saved.".to_owned());
             }
         }

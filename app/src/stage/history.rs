@@ -63,7 +63,7 @@ impl History {
             | Kind::Entered { lock, .. } => Job::of_lock(lock).schedule,
             _ => return None,
         };
-        // A deleted schedule is no longer in the catalog, but it has slots.
+        // Include the schedules of past slots, because a deleted schedule is no longer in the catalog.
         let names = self.end.catalog.iter().map(|known| &known.name).chain(self.end.slots.keys());
         names.map(String::as_str).find(|name| *name == schedule)
     }

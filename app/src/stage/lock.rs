@@ -62,7 +62,7 @@ impl Lock {
             let end = if over || reading.state == LockState::Expired { HoldEnd::Expired } else { HoldEnd::Released };
             let at_us = match (end, self.expires_us) {
                 (HoldEnd::Expired, Some(expires)) => expires.min(read_us),
-                // The release may have come while the store was being read.
+                // Use the time at which the read ended, because the release may have happened during the read.
                 (HoldEnd::Released, _) => reading.at.until_us,
                 _ => read_us,
             };

@@ -204,7 +204,7 @@ impl Topology {
             ProcessState::Stopped => Process::Stopped,
             ProcessState::Gone => Process::Dead,
         };
-        // A standby copies the data of its primary, so a new one did not come back empty.
+        // Do not report a restarted standby as empty: a standby copies the data of its primary.
         let copies = endpoint.primary().is_some();
         if state == ProcessState::Started
             && !copies

@@ -35,7 +35,7 @@ pub struct Section {
     /// Whether a strategy change has altered where locks are stored since this attempt began. If so, current lock
     /// readings do not apply to this section.
     pub elsewhere: bool,
-    /// Whether the lab cannot read the section's lock in the store.
+    /// Whether the lock of this critical section is an own lock that the lab cannot read in the store.
     pub is_hidden: bool,
 }
 

@@ -163,7 +163,8 @@ impl Wire {
         }
     }
 
-    /// Applies a message between an adapter and a store. It belongs to the schedule that its text names, if any.
+    /// Records a message between an adapter and a store. If the message names a schedule, it is listed under that
+    /// schedule.
     pub(super) fn push_of_adapter(&mut self, event: &Event, replica: &str, to: Endpoint, catalog: &[Schedule]) {
         let Kind::AdapterTraffic { connection, nth, direction, text, .. } = &event.kind else { return };
         let route = Route::AdapterToStore { connection: *connection, nth: *nth };

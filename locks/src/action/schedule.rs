@@ -48,7 +48,7 @@ pub(super) fn write(update: &CatalogUpdate) -> String {
 
 #[cfg(feature = "scenario")]
 pub(super) fn read(node: &Node, problems: &mut Problems) -> Option<Action> {
-    // Enough to delete a full catalog and add a new one.
+    // The maximum number of changes in one action: enough to replace every schedule of a full catalog.
     const MAX_CHANGES: usize = 2 * crate::catalog::MAX_SCHEDULES;
     let items = if let NodeValue::List(items) = &node.value { items } else { std::slice::from_ref(node) };
     if !(1..=MAX_CHANGES).contains(&items.len()) {

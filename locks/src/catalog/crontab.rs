@@ -1,5 +1,5 @@
-//! Reads a crontab file into schedules. A command only gives its schedule a name. It is neither run nor stored, because
-//! commands often contain secrets.
+//! Converts a crontab file into schedules. A line's command is used only to name the schedule. Commands are never run,
+//! and never stored, because they often contain secrets.
 
 use std::collections::BTreeMap;
 
@@ -11,14 +11,14 @@ pub const MAX_BYTES: usize = 64 * 1024;
 /// The import stops after this many skipped lines, because the file is probably not a crontab.
 const MAX_SKIPPED: usize = 100;
 
-/// Users, shells, interpreters and wrappers, which do not tell what a job does.
+/// Words to skip when a job is named after its command: users, shells, interpreters and wrappers.
 const WRAPPERS: [&str; 22] = [
     "root", "www-data", "postgres", "nobody", "sudo", "env", "nice", "ionice", "timeout", "flock", "chronic", "exec",
     "sh", "bash", "python", "python3", "php", "perl", "ruby", "node", "java", "bundle",
 ];
 
-/// Reads a crontab whose lines use `time_zone` until `CRON_TZ` changes it. `existing` are the schedules
-/// that the new ones will join.
+/// Parses a crontab. Its lines use `time_zone` until `CRON_TZ` sets another zone. `existing` lists the schedules that
+/// are already in the catalog.
 pub fn read(text: &str, time_zone: &str, existing: &[Schedule]) -> Imported {
     let mut reader = Reader { time_zone, existing, variables: BTreeMap::new(), schedules: Vec::new() };
     let mut skipped = Vec::new();

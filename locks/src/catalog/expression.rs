@@ -17,7 +17,7 @@ const NICKNAMES: [(&str, &str); 7] = [
     ("@annually", "0 0 1 1 *"),
 ];
 
-/// The name and the values of each field.
+/// The name and the allowed values of each cron field.
 const FIELDS: [(&str, &str); 6] = [
     ("second", "0 to 59"),
     ("minute", "0 to 59"),
@@ -29,8 +29,8 @@ const FIELDS: [(&str, &str); 6] = [
 
 pub(super) struct Expression {
     cron: Cron,
-    /// True if neither the minute nor the hour starts with `*`. Cron runs such a job exactly once even if a change of
-    /// daylight saving time skips or repeats its time.
+    /// True if neither the minute nor the hour starts with `*`. Cron runs such a job exactly once, even if daylight
+    /// saving time skips or repeats the job's local time.
     pub(super) has_fixed_time: bool,
 }
 
@@ -56,7 +56,7 @@ impl Expression {
     }
 }
 
-/// Splits an expression into its fields. Expands nicknames, and adds the second if it is missing.
+/// Splits an expression into six fields. Expands nicknames such as `@daily`, and adds a missing seconds field.
 fn six_fields(text: &str) -> Result<[&str; 6], InvalidSchedule> {
     let words: Vec<&str> = text.split_whitespace().collect();
     let has_command = |fields: usize| InvalidSchedule::HasCommand(words[..fields].join(" "));
@@ -86,7 +86,7 @@ pub(super) fn is_field(word: &str) -> bool {
 fn compile(fields: &[&str; 6]) -> Option<Cron> {
     // Cron fires if either day field matches. But if one of them starts with `*`, as `*/2` does, both must match.
     let needs_both_days = fields[3].starts_with('*') || fields[5].starts_with('*');
-    // Sloppy ranges allow `1/5` (every five, starting with one), as Quartz and many others do.
+    // `sloppy_ranges` accepts `1/5` (every fifth value, starting at 1), as Quartz and many other schedulers do.
     let parser = CronParser::builder().sloppy_ranges(true).dom_and_dow(needs_both_days).build();
     let has_empty_item = fields.iter().any(|field| field.split(',').any(str::is_empty));
     parser.parse(&fields.join(" ")).ok().filter(|_| !has_empty_item)

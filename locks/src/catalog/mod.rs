@@ -21,9 +21,10 @@ pub use crate::scenario::read::schedule::parse;
 pub use crate::scenario::write::catalog as to_toml;
 pub use change::{CatalogError, Change, Edit, apply};
 
-/// Each replica opens its own connections for every schedule, which limits their number.
+/// The number of schedules is limited, because each replica opens its own connections for every schedule.
 pub const MAX_SCHEDULES: usize = 20;
-/// The longest name, in bytes. It must fit into Postgres' `application_name`, after the replica's name.
+/// The maximum length of a schedule's name, in bytes. Postgres' `application_name` must hold both the replica's name
+/// and this name.
 pub const MAX_NAME: usize = 30;
 
 /// The names and descriptions of the schedules in a run that defines none.
@@ -37,7 +38,7 @@ const DEFAULTS: [(&str, &str); 3] = [
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 pub struct Schedule {
     pub name: String,
-    /// A cron expression or an interval. In a set-up, it is empty for a default schedule that follows `every_s`.
+    /// A cron expression or an interval. Empty in a set-up's default schedules, which fire every `every_s` seconds.
     pub cron: String,
     /// The time zone's IANA name, such as `Asia/Tokyo`.
     pub time_zone: String,
@@ -98,7 +99,7 @@ pub enum Misfire {
 impl Misfire {
     pub const RULES: [Misfire; 3] = [Misfire::First, Misfire::All, Misfire::Skip];
 
-    /// The name in scenario files.
+    /// The policy's keyword in scenario files.
     pub fn name(self) -> &'static str {
         match self {
             Misfire::First => "first",

@@ -13,7 +13,7 @@ use crate::scenario::read::hints::hint;
 const MAX_BYTES: usize = 250;
 /// No change of daylight saving time moves the clock further than this.
 const LONGEST_SHIFT: TimeDelta = TimeDelta::hours(3);
-/// Ends the search if an expression matches only local times that do not exist.
+/// Limits the search for a fire time. An expression may match only local times that daylight saving time skips.
 const MAX_CANDIDATES: usize = 20_000;
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -85,8 +85,8 @@ impl Timetable {
             Rule::Cron(expression) => expression,
         };
         let utc = DateTime::from_timestamp(ms.div_euclid(1000), 0)?.naive_utc();
-        // Near a repeated hour, the next fire time can have an earlier local time than now. So search with the offsets
-        // from before and after the clock change.
+        // When the clocks go back, the next fire time can have an earlier local time than now. So search with both UTC
+        // offsets: the one before and the one after the clock change.
         let mut offsets = vec![self.offset_at(utc - LONGEST_SHIFT), self.offset_at(utc + LONGEST_SHIFT)];
         offsets.dedup();
         let first_with = |offset: TimeDelta| {
@@ -98,7 +98,7 @@ impl Timetable {
         offsets.into_iter().filter_map(first_with).min()
     }
 
-    /// The instants at which a matching local time fires.
+    /// Converts a local time that matches the expression into the zero, one or two instants at which the job fires.
     fn instants(&self, local: NaiveDateTime, exactly_once: bool) -> [Option<DateTime<Tz>>; 2] {
         match self.zone.from_local_datetime(&local) {
             LocalResult::Single(at) => [Some(at), None],

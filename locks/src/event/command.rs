@@ -73,7 +73,7 @@ pub enum Reply {
     /// The adapter of an own lock replied.
     Adapter {
         line: String,
-        /// The line's `valid_until_ms`, converted to the replica's lease clock.
+        /// The `valid_until_ms` of the adapter's answer, converted to the replica's lease clock.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         valid_until: Option<At>,
     },

@@ -51,7 +51,7 @@ pub enum Fault {
         node: Endpoint,
         shift_ms: i64,
     },
-    /// A Redis node or Postgres fails over to its replica. Ends when that one answers in its place.
+    /// A Redis node or Postgres fails over to its replica. The fault ends when the promoted replica answers.
     Failover {
         node: Endpoint,
     },

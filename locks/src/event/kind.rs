@@ -104,7 +104,8 @@ pub enum Kind {
     CatalogBound {
         catalog: Vec<Schedule>,
     },
-    /// The scripted time was set. The runner reports this first, then each replica after it has fired its due slots.
+    /// A `time` step has moved the scripted clock. The runner logs this event first. Each replica then logs it after
+    /// firing its due slots.
     TimeSet {
         /// Milliseconds since the Unix epoch.
         time_ms: i64,
@@ -290,7 +291,7 @@ pub enum Kind {
     /// A link read a message between an adapter and a store.
     AdapterTraffic {
         connection: u64,
-        /// Counts the requests of the connection. A reply has the number of its request.
+        /// The number of the request within its connection. A reply has the same number as its request.
         nth: u64,
         direction: Direction,
         text: String,
@@ -373,7 +374,7 @@ pub enum Kind {
         nth: u32,
     },
 
-    /// A queue handed a replica another slot than the one that was due. The attempt works on this slot.
+    /// A queue gave the replica a different slot from the one that was due. The attempt now works on `slot`.
     SlotTaken {
         attempt: AttemptId,
         slot: Slot,

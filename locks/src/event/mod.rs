@@ -59,8 +59,8 @@ impl Event {
     }
 }
 
-/// The table, and its only column, under which `row` events list what waits for a schedule's lock: replicas in a line,
-/// or slots in a queue.
+/// The name of a pseudo-table in `row` events, and of its only column. It lists the replicas that wait for a schedule's
+/// lock, or the slots that wait in the schedule's queue.
 pub const WAITING: &str = "waiting";
 
 /// One line of a replica's output, as JSON. The server adds `seq` and `source` when the line arrives.

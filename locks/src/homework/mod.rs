@@ -63,7 +63,7 @@ pub enum Language {
     Moves,
     /// A strategy, a guard and parameters for each use case, as TOML.
     Choice,
-    /// A program in any language. The submission is only the name that the command line gave to it.
+    /// An adapter program in any language. The submission stores only the adapter's name from the command line.
     Program,
 }
 

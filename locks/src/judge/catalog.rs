@@ -36,7 +36,7 @@ impl Catalogs {
         }
     }
 
-    /// Whether the replica fired the slot by a timer that had been replaced before the slot's time.
+    /// Whether the replica fired the slot with an outdated timer: the schedule was changed before the slot was due.
     pub fn is_removed(&self, replica: &str, slot: &Slot) -> bool {
         let Some(bound) = self.bound.get(replica) else { return false };
         self.replaced

@@ -80,7 +80,7 @@ pub(super) struct AttemptFacts {
     pub began_us: u64,
     /// Whether the latest acquire command timed out, and no later `look` command confirmed the grant.
     pub is_grant_unconfirmed: bool,
-    /// Whether the attempt locks within a transaction, session or lease of its own, which no other attempt can end.
+    /// Whether the attempt's lock is bound to its own transaction, session or lease, which no other attempt can end.
     pub is_in_transaction: bool,
     pub has_sent_effect: bool,
     /// Whether an outdated timer started the attempt, for a slot that the catalog no longer has.
@@ -189,7 +189,8 @@ impl Facts {
             Kind::Began { wall_ms, .. } => self.began = Some((event.at_us, *wall_ms)),
             Kind::Ended { .. } => self.ended = Some(at),
             Kind::SlotTaken { attempt, .. } => {
-                // The slot that was due must still happen, even if no attempt is left at it.
+                // The attempt switches to another slot. Record its original slot as fired, so that the judge still
+                // expects an effect for that slot.
                 if let Some(due) = self.attempt_mut(attempt, at).slot.clone() {
                     self.fired.entry(due).or_insert(FiredSlot { at_us: event.at_us, replicas: u32::MAX });
                 }
@@ -316,7 +317,8 @@ fn took_effect(reply: &Reply) -> bool {
     match reply {
         Reply::Rows { affected, .. } => *affected > 0,
         Reply::Redis(answer) => !matches!(answer, Param::Null | Param::Int(0) | Param::Bool(false)),
-        // Only a release counts. A library may wait inside `acquire`, so the grant's own time is more precise.
+        // For an adapter, count only releases. A library may wait inside `acquire`, so that command's time says little
+        // about when the lock was granted.
         Reply::Adapter { line, .. } => crate::strategy::own::protocol::success("release", line) == Some(true),
         Reply::Busy | Reply::Refused { .. } | Reply::NotSent | Reply::Unknown => false,
     }

@@ -22,7 +22,7 @@ pub enum LockChange {
 pub trait ModelCommand: Op {
     /// The session that the lock is bound to, if any. Commands in that session cannot change another replica's lock.
     const LOCK_SESSION: Option<Session> = None;
-    /// Whether an effect in that session counts only after a command that [`ModelCommand::commits`].
+    /// Whether an effect in the lock's session counts only after a commit (see [`ModelCommand::commits`]).
     const HAS_TRANSACTION: bool = false;
 
     /// The published epoch, which the sink reads.
@@ -48,7 +48,8 @@ pub trait ModelCommand: Op {
         }
     }
 
-    /// Whether the store has this replica as the holder. `None`: count the grants of [`ModelCommand::lock_change`].
+    /// Whether the store names this replica as the holder. If this returns `None`, the model uses the grants that
+    /// [`ModelCommand::lock_change`] reports instead.
     fn holds(_store: &Self::Store, _replica: &str, _now: At) -> Option<bool> {
         None
     }

@@ -1,5 +1,5 @@
-//! A model of the lab that runs the strategies' own state machines and commands. The checks in `tests/model` explore
-//! all of its steps. [`crate::search`] explores the series of steps that a scenario can force on real stores.
+//! A model of the lab that runs the strategies' real state machines and commands. The checks in `tests/model` explore
+//! every step of the model. [`crate::search`] explores only the steps that a scenario can force on real stores.
 
 pub mod command;
 pub mod recipes;

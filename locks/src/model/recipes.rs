@@ -1,5 +1,5 @@
-//! Adapts the strategies that follow a recipe to the model. No single reply grants their locks, so the model asks the
-//! store who holds the lock.
+//! Adapts the recipe strategies (see `strategy::recipe`) to the model. They acquire a lock with several commands, so
+//! the model reads the holder from the store instead of from a reply.
 
 use super::command::{LockChange, ModelCommand};
 use crate::ids::{At, Endpoint};
@@ -18,7 +18,7 @@ pub trait ModelAction: Action {
     /// The command that commits the lock's transaction, if there is one.
     const COMMIT: Option<&'static Self> = None;
 
-    /// The holder's name or token. A token of the model ends with its replica's name.
+    /// The holder's name or token. In the model, every token ends with the name of its replica.
     fn holder(store: &Self::Store, now: At) -> Option<&str>;
 
     fn close_connection(_store: &mut Self::Store, _replica: &str) {}
@@ -56,7 +56,7 @@ impl<A: ModelAction> ModelCommand for RecipeCommand<A> {
         matches!(self, RecipeCommand::Lock(_, action) if Some(action) == A::COMMIT)
     }
 
-    /// A recipe has one store. Only the loss of its data is modelled.
+    /// The only modelled fault is that the recipe's store loses its data. Clock jumps have no effect.
     fn disturb(store: &mut Self::Store, _: Endpoint, by_ms: Option<u64>) -> bool {
         by_ms.is_none() && std::mem::take(&mut store.lock) != A::Store::default()
     }

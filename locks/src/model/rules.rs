@@ -33,7 +33,7 @@ pub struct Bounds {
     pub reach: [&'static [u8]; 2],
     /// A fault that may happen to a store, once.
     pub fault: Option<Fault>,
-    /// Whether every message arrives before time passes. Checks that measure how long something takes need this.
+    /// If true, every message arrives before the clock advances. Checks that measure durations need this.
     pub no_delays: bool,
     /// If true, a dead replica's connections close at once, as after a process crash. If false, the stores do not
     /// notice the death, as after a machine or network failure.
@@ -206,7 +206,7 @@ where
         self.feed(world, r, Input::Entered { attempt: self.attempt(r) });
     }
 
-    /// Run a command on a store, and record how it has changed the lock.
+    /// Runs a command on a store, and records how the command changed the lock.
     fn execute(&self, world: &mut World<S>, r: usize, at: Endpoint, op: &S::Op) -> Reply {
         let now = world.now;
         let reply = op.execute(&mut world.store, world.standby.as_ref(), now);

@@ -152,7 +152,8 @@ where
         }
     }
 
-    /// Returns `None` if the step is impossible or changes nothing. The world must then be discarded.
+    /// Applies a step to `world`. Returns `None` if the step is impossible or changes nothing. The caller must then
+    /// discard `world`.
     pub fn take_step(&self, world: &mut World<S>, step: Step) -> Option<()> {
         match step {
             Step::Time => self.set_clock(world, world.now.plus(self.bounds.moment_ms)),

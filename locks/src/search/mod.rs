@@ -35,7 +35,8 @@ pub use {
 pub enum Harm {
     /// The sink accepts two payments for one slot.
     Double,
-    /// The same, and both replicas were in their critical sections before the first payment.
+    /// The sink accepts two payments for one slot, and both replicas were in their critical sections before the first
+    /// payment.
     TwoHolders,
     /// Every replica has finished the slot or is dead, and the slot is not paid.
     Lost,

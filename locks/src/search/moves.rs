@@ -1,4 +1,4 @@
-//! The moves that are possible in a state, and the states in which harm is done.
+//! Lists the moves that are possible in a search state, and detects states with a double or lost payment.
 
 use super::Harm;
 use super::scope::{MAX_FAULTS, Scope};
@@ -11,7 +11,7 @@ use crate::model::rules::Rules;
 use crate::model::world::{NAMES, Step};
 use crate::strategy::{LockScope, Strategy};
 
-/// More gates than any attempt passes.
+/// An upper bound on the number of gates that one attempt passes.
 const MAX_GATES: usize = 32;
 
 pub(super) struct Moves<'a, S> {
@@ -20,9 +20,10 @@ pub(super) struct Moves<'a, S> {
 }
 
 impl<S: Strategy<Op: ModelCommand>> Moves<'_, S> {
-    /// Each possible move with its result. Among equally short ways, the search prefers earlier entries.
+    /// Each possible move, with the state that it leads to. The search prefers earlier entries among equally short
+    /// paths.
     pub fn after(&self, state: &State<S>) -> Vec<(Move, State<S>)> {
-        // A moves first. The other order is symmetric.
+        // Always let replica A move first. The replicas are identical, so starting with B would find nothing new.
         if !state.world.replicas[0].fired {
             return self.runs(state, 0);
         }
@@ -50,7 +51,7 @@ impl<S: Strategy<Op: ModelCommand>> Moves<'_, S> {
             state.deeds.push(Deed::Resumes);
             state.resume(&self.rules, r);
         }
-        // `advance` stops at the first gate with the given name, so each name ends one move at most.
+        // Create at most one move per gate name, because the action `advance` stops at the first gate with that name.
         let mut seen = Vec::new();
         if is_again || !replica.fired {
             state.has_fired_again |= is_again;
@@ -93,14 +94,14 @@ impl<S: Strategy<Op: ModelCommand>> Moves<'_, S> {
     }
 
     fn restart(&self, before: &State<S>) -> Option<(Move, State<S>)> {
-        // A paused replica could not reconnect before its next command.
+        // Do not restart Redis while a replica is paused: that replica could not reconnect before its next command.
         let is_possible = self.scope.has_one_redis() && before.world.faults == 0 && before.paused == [false; 2];
         let mut state = is_possible.then(|| before.clone())?;
         self.rules.take_step(&mut state.world, Step::Fault)?;
         Some((Move::RestartRedis, state))
     }
 
-    /// If the harm is done in this state, returns the further moves that prove it.
+    /// If `state` shows this harm, returns the extra moves (often none) that are needed to demonstrate it.
     pub fn proof(&self, state: &State<S>, harm: Harm) -> Option<Vec<Move>> {
         match harm {
             Harm::Double => (state.payments > 1).then(Vec::new),
@@ -109,7 +110,8 @@ impl<S: Strategy<Op: ModelCommand>> Moves<'_, S> {
         }
     }
 
-    /// A store that keeps slots may hand an unpaid one out later. It gets that chance before the payment counts as lost.
+    /// Checks for a lost payment. A strategy that stores its slots may retry an unpaid slot later, so the next slot is
+    /// run before the payment counts as lost.
     fn proof_of_loss(&self, state: &State<S>) -> Option<Vec<Move>> {
         let replicas = &state.world.replicas;
         if state.payments > 0 || replicas.iter().any(|replica| replica.alive && replica.outcome.is_none()) {

@@ -1,4 +1,4 @@
-//! What a search covers. The model and the real run use the same set-up, with the same times.
+//! The set-up and the bounds of a search. The model and the confirming real run use the same set-up and durations.
 
 use crate::guard::Guard;
 use crate::ids::Endpoint;
@@ -8,9 +8,9 @@ use crate::strategy::{self, Info, LockAt, Mutant, Unknown};
 
 pub(super) const MAX_MOVES: usize = 8;
 pub(super) const MAX_FAULTS: usize = 2;
-/// The real run waits for grants to expire and for work to end. Longer times are scaled down to this.
+/// The longest lease, work or wait in a search. Longer durations are scaled down, to keep the real run short.
 pub(super) const MAX_WAIT_MS: u64 = 6000;
-/// A store timeout that a busy machine does not reach by accident.
+/// The store timeout: long enough that commands do not time out merely because the machine is busy.
 const TIMEOUT_MS: u64 = 2000;
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -41,7 +41,7 @@ impl Scope {
             return Err(SearchError::ShortLease(wanted.margin_ms));
         }
         let grant_ms = grant_ms(info, wanted.lease_ms).max(wanted.lease_ms);
-        // Cut very long work first. Otherwise scaling would leave almost nothing of a short lease.
+        // Cap very long work and waits before scaling. Otherwise a short lease would be scaled down to almost zero.
         let [work_ms, wait_ms] =
             [wanted.work_ms, wanted.acquire_timeout_ms].map(|ms| ms.min(grant_ms.saturating_mul(2).max(MAX_WAIT_MS)));
         let longest_ms = grant_ms.max(work_ms).max(wait_ms).max(MAX_WAIT_MS);
@@ -73,12 +73,13 @@ impl Scope {
         self.info.uses == [Endpoint::Redis(1)]
     }
 
-    /// A time that outlasts every grant. etcd rounds leases up to seconds, and stores notice an expiry a little late.
+    /// A pause long enough for every grant to expire. It allows for etcd, which rounds leases up to whole seconds, and
+    /// for stores that notice an expiry late.
     pub(super) fn pause_ms(&self) -> u64 {
         grant_ms(self.info, self.setup.lease_ms).next_multiple_of(1000) + 1000
     }
 
-    /// The bounds in plain words.
+    /// Describes the limits of the search in sentences for the page.
     pub fn describe(&self) -> Vec<String> {
         let Setup { lease_ms, work_ms, acquire_timeout_ms, .. } = self.setup;
         let faults = match (self.has_lock(), self.has_one_redis()) {
@@ -103,7 +104,7 @@ impl Scope {
     }
 }
 
-/// How long the store keeps the lock of a silent holder.
+/// How long the store keeps a lock after its holder has stopped sending commands.
 pub(super) fn grant_ms(info: &Info, lease_ms: u64) -> u64 {
     if info.has_lease || info.lock_at == LockAt::Nowhere { lease_ms } else { idle_limit_ms(lease_ms) }
 }

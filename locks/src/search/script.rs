@@ -1,4 +1,4 @@
-//! Writes the moves of a way twice: as sentences for the page, and as a scenario for the real stores.
+//! Converts the moves of a counterexample into sentences for the page, and into a scenario for the real stores.
 
 use super::{Harm, Scope};
 use crate::action::{Action, Advance, Fire, NodeAction, Wait};
@@ -8,12 +8,12 @@ use crate::machine::Outcome;
 use crate::model::world::{LOCK, NAMES};
 use crate::scenario::{Expect, Scenario, Step};
 
-/// Long enough for a replica to wait for the lock and then do the longest work.
+/// The time limit of an `advance` step: enough for a replica to wait for the lock and then do the longest work.
 const ADVANCE_LIMIT_MS: u64 = 20_000;
 /// Time for Postgres to notice a closed connection, and to free its locks.
 const CLOSE_MS: u64 = 300;
 
-/// Numbers are indexes into [`NAMES`].
+/// One move of a counterexample. Replicas are identified by their index in [`NAMES`].
 #[derive(Clone)]
 pub(super) enum Move {
     Run {
@@ -22,7 +22,7 @@ pub(super) enum Move {
         until: Gate,
         outcome: Option<Outcome>,
     },
-    /// The marked replicas are paused, and more time passes than any grant lasts.
+    /// Pauses each replica whose flag is true, until every grant has expired.
     Pause([bool; 2]),
     Crash(usize),
     RestartRedis,

@@ -1,4 +1,4 @@
-//! A breadth-first search over moves. Of the ways with the fewest moves, it returns one with the fewest faults.
+//! A breadth-first search for the counterexample with the fewest moves. Ties go to the one with the fewest faults.
 
 use std::collections::BTreeSet;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
@@ -19,7 +19,7 @@ pub struct Searched {
     pub way: Option<Way>,
     /// The number of different states that were checked.
     pub states: usize,
-    /// No way with this many moves or fewer leads to the harm.
+    /// The depth that was searched completely: no sequence of this many moves or fewer causes the harm.
     pub safe_moves: usize,
     /// Whether the caller stopped the search before it reached its bound.
     pub was_stopped: bool,
@@ -44,7 +44,7 @@ impl ModelVisitor for Search<'_> {
         let strategies = NAMES.map(|host| S::new(&scope.setup, scope.mutant.map(|mutant| mutant.name), host));
         let bounds = Bounds { closes: true, ..Bounds::faulty(Fault::Forgets { node: 1, away_ms: 0 }) };
         let moves = Moves { rules: Rules { strategies: &strategies, setup: &scope.setup, bounds: &bounds }, scope };
-        // Only the states at the current depth are kept whole. A hash stands for each earlier one.
+        // To save memory, keep full states only for the current depth, and only hashes of earlier states.
         let (mut seen, hasher) = (BTreeSet::new(), BuildHasherDefault::<DefaultHasher>::default());
         let mut level = vec![(Vec::<Move>::new(), State::new(&moves.rules))];
         for safe_moves in 0..MAX_MOVES {
@@ -55,7 +55,8 @@ impl ModelVisitor for Search<'_> {
                     return Searched { way, states: seen.len(), safe_moves, was_stopped: true };
                 }
                 for (next, mut state) in moves.after(&before) {
-                    // Observations have no effect on later moves, but would make equal states look different.
+                    // Clear the observations. They do not affect later moves, but would make equal states hash
+                    // differently.
                     state.world.observed = Observations::default();
                     if !seen.insert(hasher.hash_one(&state)) {
                         continue;
@@ -84,7 +85,7 @@ impl ModelVisitor for Search<'_> {
 }
 
 impl Searched {
-    /// The result in plain words. It is a statement about the model only.
+    /// Describes the result in a sentence for the page. The result holds for the model only, not for real stores.
     pub fn summary(&self) -> String {
         let Searched { states, safe_moves, .. } = self;
         match (&self.way, self.was_stopped) {

@@ -1,5 +1,5 @@
-//! Runs the model as a gated scenario runs the lab. Messages arrive at once, except for commands that wait at a closed
-//! gate. Time passes only while a replica works or waits, and during a pause.
+//! The state of a search, which moves the model's replicas from gate to gate, like a gated scenario. Messages arrive at
+//! once, except for commands that wait at a closed gate. Time passes only while a replica works, waits or is paused.
 
 use super::scope::{MAX_WAIT_MS, grant_ms};
 use super::script::Deed;
@@ -11,10 +11,10 @@ use crate::model::world::{LOCK, Message, MessageId, NAMES, Position, Step, World
 use crate::setup::{Handler, Setup};
 use crate::strategy::{EffectAnswer, Input, LockAt, Op, Reply, Strategy};
 
-/// A replica that has reached no gate after this many steps never will.
+/// Limits the loops that advance a replica, which may otherwise retry forever without reaching a gate.
 const MAX_STEPS: usize = 10_000;
 
-/// The slot whose payments are counted has the number 0.
+/// The slot with the given number. The search counts only the payments of slot 0.
 fn slot(number: i64) -> Slot {
     Slot { schedule: LOCK.to_owned(), fire_ms: number }
 }
@@ -57,7 +57,7 @@ impl<S: Strategy<Op: ModelCommand>> State<S> {
         usize::from(self.world.deaths + self.world.faults) + usize::from(self.has_paused)
     }
 
-    /// Gives replica `r` the latest slot.
+    /// Fires the latest slot on replica `r`.
     pub fn fire(&mut self, rules: &Rules<S>, r: usize) {
         let replica = &mut self.world.replicas[r];
         let token = Token(format!("token {}{} of {}", self.slot, if replica.fired { "b" } else { "a" }, NAMES[r]));
@@ -74,7 +74,7 @@ impl<S: Strategy<Op: ModelCommand>> State<S> {
     }
 
     pub fn crash(&mut self, rules: &Rules<S>, r: usize) -> Option<()> {
-        // Commands at a gate were never sent.
+        // Drop the replica's commands that wait at a gate, because it has not sent them yet.
         self.world.in_flight.retain(|id, _| id.replica != r);
         rules.take_step(&mut self.world, Step::Die(r))?;
         self.deliver_ungated(rules);
@@ -92,7 +92,7 @@ impl<S: Strategy<Op: ModelCommand>> State<S> {
         }
     }
 
-    /// Lets time pass until replica `r` is at a gate. `None` if it retries without end.
+    /// Advances the clock until replica `r` is at a gate. Returns `None` if the replica never reaches one.
     pub fn reach_gate(&mut self, rules: &Rules<S>, r: usize) -> Option<Gate> {
         let limit = self.world.now.plus(2 * MAX_WAIT_MS);
         for _ in 0..MAX_STEPS {
@@ -109,7 +109,7 @@ impl<S: Strategy<Op: ModelCommand>> State<S> {
 
     /// Lets replica `r` pass its gate. `None` if it would then block in Postgres until the other replica moves.
     pub fn pass_gate(&mut self, rules: &Rules<S>, r: usize) -> Option<()> {
-        // Guards of the ledger take locks, which a transaction keeps until it ends.
+        // The ledger's guards take database locks. The other replica holds those locks until its transaction ends.
         let is_ledger_locked = self.uncommitted[1 - r].is_some() && !rules.setup.guard.is_empty();
         match self.world.replicas[r].position {
             Position::AtEnter { .. } => self.work(rules, r)?,
@@ -144,8 +144,8 @@ impl<S: Strategy<Op: ModelCommand>> State<S> {
         Some(())
     }
 
-    /// Unlike the model's own sinks, this one has the set-up's guards, tells the replica about a rejection, and knows
-    /// transactions.
+    /// Delivers replica `r`'s payment to the sink. Unlike the sinks in `crate::model`, this sink applies the set-up's
+    /// guards, reports rejections to the replica, and supports transactions.
     fn pay(&mut self, rules: &Rules<S>, r: usize, epoch: Option<u64>, is_in_session: bool) {
         let own = self.world.replicas[r].taken.clone().unwrap_or_else(|| slot(self.slot));
         let current_epoch = S::Op::epoch(&self.world.store, &S::info().scope.lock_of(&own));
@@ -178,7 +178,7 @@ impl<S: Strategy<Op: ModelCommand>> State<S> {
         S::Op::has_session(&self.world.store, NAMES[r], self.world.now)
     }
 
-    /// The next timer of replica `r`, if the replica is able to handle it.
+    /// When replica `r`'s next timer is due. `None` if there is none, or if the replica is dead, paused or blocked.
     fn timer(&self, rules: &Rules<S>, r: usize) -> Option<At> {
         let replica = &self.world.replicas[r];
         let is_blocked = rules.setup.handler == Handler::Blocking && replica.position == Position::Working;
@@ -245,7 +245,7 @@ impl<S: Strategy<Op: ModelCommand>> State<S> {
         self.world.standby = None;
     }
 
-    /// Answers a command that never reaches its store.
+    /// Fails a command with `reply`, without delivering the command to its store.
     fn fail(&mut self, rules: &Rules<S>, id: MessageId, reply: Reply) {
         self.world.in_flight.remove(&id);
         if let Some(command) = id.command {

@@ -28,7 +28,7 @@ fn a_paused_holder_is_the_shortest_way_to_two_holders() {
 
 #[test]
 fn strategy_variant_guard_and_sink_decide_which_harm_is_possible() {
-    // The number of moves to each of `Harm::ALL`, or 0 if there is no way.
+    // For each of `Harm::ALL`: the number of moves in the shortest counterexample, or 0 if there is none.
     for (setup, expected) in [
         (setup("none", &[], Bank), [2, 3, 0]),
         (setup("none", &[UniqueSlot], Bank), [0, 0, 0]),

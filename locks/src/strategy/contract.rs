@@ -47,7 +47,7 @@ pub trait Strategy: Clone + Eq + Hash + Debug + Send + 'static {
     /// The driver calls this before each input, with the replica's wall clock in microseconds since the Unix epoch.
     fn set_wall_clock(&mut self, _wall_us: i64) {}
 
-    /// Whether a command is in flight although no attempt runs. A driver that is ending repeats [`Input::Shutdown`]
+    /// Whether a command is in flight although no attempt runs. During shutdown, the driver repeats [`Input::Shutdown`]
     /// until this is false.
     fn awaits_reply(&self) -> bool {
         false
@@ -62,7 +62,7 @@ pub trait Op: Clone + Eq + Hash + Debug + Send + 'static {
     /// Run the command on the model. `store_now` is the time of the store's clock.
     fn apply(&self, store: &mut Self::Store, store_now: At) -> Reply;
 
-    /// Whether the statement depends on the connection that carried the session's previous one. If that connection is
+    /// Whether the statement must use the same connection as the session's previous statement. If that connection is
     /// lost, the driver answers with `Reply::NotSent`.
     fn needs_same_connection(&self) -> bool {
         false
@@ -186,7 +186,7 @@ pub enum Output<O> {
     },
     /// Close a session's connection. The driver opens a new one.
     Discard { session: Session },
-    /// A queue handed out another slot than the one that was due. The attempt works on this slot from now on.
+    /// A queue gave the replica a different slot from the one that was due. The attempt now works on `slot`.
     Takes { attempt: AttemptId, slot: Slot },
     /// Enter the critical section. Answered by `Entered` or `EnterRefused`.
     Enter {

@@ -46,8 +46,8 @@ pub struct Mutant {
     pub commands: Commands,
 }
 
-/// The variant of strategies whose lock is a committed row. The lab starts a standby for it, and the strategy's
-/// sessions commit synchronously.
+/// The variant `sync-standby`, for strategies whose lock is a committed row. The lab starts a Postgres standby, and
+/// each commit waits for that standby.
 pub const SYNC_STANDBY: Mutant = Mutant {
     name: "sync-standby",
     text: "Postgres answers only when its standby has the change. A failover then loses no grant, but without the \
@@ -84,7 +84,7 @@ pub enum LockAt {
     /// There is no lock.
     #[default]
     Nowhere,
-    /// An own lock that the lab cannot read.
+    /// The lock is a user's own lock, and the lab cannot read it in the store.
     Hidden,
     /// A row of the table `locks`, named after the lock.
     LocksRow,
@@ -119,8 +119,8 @@ pub enum Epochs {
     /// A sequence in Postgres supplies a number before each try, and the replica publishes it after the grant. This
     /// only happens if a guard of the set-up checks epochs.
     Minted,
-    /// The store numbers its changes, and the replica publishes the number of its grant. This only happens if a guard
-    /// of the set-up checks epochs.
+    /// The epoch is the store's own revision number of the grant. The replica publishes it only if a guard of the
+    /// set-up checks epochs.
     Own,
 }
 
@@ -144,12 +144,12 @@ impl Info {
         self.transitions.iter().find(|row| row.0 == from && row.2 == to).map(|row| row.1)
     }
 
-    /// Like [`Info::command`], for a variant's name. Empty if there is no such command.
+    /// Like [`Info::command`], but takes the variant by name. Returns an empty text if there is no such command.
     pub fn text_of(&self, mutant: Option<&str>, name: &str) -> &'static str {
         self.command(mutant.and_then(|mutant| self.mutant(mutant)), name).unwrap_or_default()
     }
 
-    /// The texts of those named commands that the strategy or its variant has.
+    /// The texts of the commands in `names`. Commands that the strategy or variant does not have are left out.
     pub fn texts(&self, mutant: Option<&str>, names: &[&str]) -> Vec<&'static str> {
         names.iter().map(|name| self.text_of(mutant, name)).filter(|text| !text.is_empty()).collect()
     }

@@ -1,5 +1,5 @@
-//! A model of a line of waiters, as `etcd-lease` and `zookeeper` keep it. Each place belongs to a lease (in ZooKeeper:
-//! a session), and disappears with it. The first place holds the lock.
+//! A model of the line of waiters that `etcd-lease` and `zookeeper` keep in their stores. Each entry ("place") belongs
+//! to a lease (in ZooKeeper: a session), and is deleted when that lease ends. The first waiter holds the lock.
 
 use std::collections::BTreeMap;
 
@@ -7,15 +7,15 @@ use crate::ids::{At, Token};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Line {
-    /// The length and the end of each lease.
+    /// The duration in milliseconds and the expiry time of each lease.
     leases: BTreeMap<Token, (u64, At)>,
-    /// The places by their numbers.
+    /// The token of each waiter, keyed by its sequence number. The lowest number holds the lock.
     pub(super) places: BTreeMap<u64, Token>,
     pub(super) last_number: u64,
 }
 
 impl Line {
-    /// The token of the first place.
+    /// The token of the lock's holder: the first waiter whose lease has not expired.
     pub fn holder(&self, now: At) -> Option<&str> {
         let is_alive = |token: &&Token| self.leases.get(token).is_some_and(|(_, ends)| *ends > now);
         self.places.values().find(is_alive).map(|token| token.0.as_str())
@@ -38,18 +38,18 @@ impl Line {
         self.leases.insert(token.clone(), (ms, now.plus(ms)));
     }
 
-    /// Returns false if the lease has ended.
+    /// Renews the token's lease. Returns false if the lease has already ended.
     pub(super) fn extend(&mut self, token: &Token, now: At) -> bool {
         self.leases.get_mut(token).map(|(ms, ends)| *ends = now.plus(*ms)).is_some()
     }
 
-    /// Returns false if the lease had ended before.
+    /// Ends the token's lease and removes the token from the line. Returns false if the lease had already ended.
     pub(super) fn revoke(&mut self, token: &Token) -> bool {
         self.places.retain(|_, of| of != token);
         self.leases.remove(token).is_some()
     }
 
-    /// Adds a place at the end, and returns its number.
+    /// Adds a waiter at the end of the line, and returns its sequence number.
     pub(super) fn join(&mut self, token: &Token) -> u64 {
         self.last_number += 1;
         self.places.insert(self.last_number, token.clone());

@@ -115,11 +115,11 @@ fn slot_rows<O: Op>(sent: &[(CommandId, At, O)]) -> Vec<[Reply; 4]> {
     ]
 }
 
-/// Strategies that read the values in their replies, and so need those of the store's model.
+/// Strategies that read the values in replies. The tests must take their replies from the store's model.
 const FOLLOW_A_RECIPE: [&str; 6] =
     ["pg-advisory", "pg-skip-locked", "redis-queue", "k8s-lease", "etcd-lease", "zookeeper"];
 
-/// The model's reply to the latest command, if all commands have arrived and nobody else uses the store.
+/// The model's reply to the latest command, assuming that all commands arrived and no other replica uses the store.
 fn reply_without_rivals<O: Op>(sent: &[(CommandId, At, O)]) -> Reply {
     let mut store = O::Store::default();
     sent.iter().fold(Reply::Unknown, |_, (_, at, op)| op.apply(&mut store, *at))
@@ -155,7 +155,7 @@ fn answer<S: Strategy>(
                 Language::Sql => [granted(1), granted(2), rows(0), Reply::Busy],
                 _ => [ok(), count(1), count(0), nil()],
             };
-            // A recipe has many steps. With as many errors, few of its attempts would get the lock.
+            // Inject fewer errors into recipes. They send many commands, so few attempts would get the lock otherwise.
             let is_spared = FOLLOW_A_RECIPE.contains(&S::info().name) && dice.roll(3) > 0;
             let reply = match if is_spared { 0 } else { dice.roll(7) } {
                 4 => Reply::NotSent,

@@ -1,7 +1,7 @@
-//! The strategies that follow a recipe. No single reply grants their locks, so the checks ask the store's model who
-//! holds the lock.
+//! Model checks of the recipe strategies. They acquire a lock with several commands, so the checks read the holder from
+//! the store's model instead of from a reply.
 //!
-//! A clock step is one second, because etcd counts in seconds. Every grant is over after two steps.
+//! A clock step is one second, because etcd counts in seconds. Every grant expires after two steps.
 
 use locks::guard::Guard;
 use locks::setup::Setup;
@@ -19,7 +19,7 @@ use crate::story::{Checkable, check};
 const STEP_MS: u64 = 1000;
 
 fn setup<S: Checkable>() -> Setup {
-    // A lock without a lease ends after three leases.
+    // Make every grant last two steps. A session lock ends at its idle limit, which is three times `lease_ms`.
     let lease_ms = if S::info().has_lease { 2 * STEP_MS } else { 2 * STEP_MS / 3 };
     Setup { lease_ms, margin_ms: 1, store_timeout_ms: 2 * STEP_MS, ..Setup::default() }
 }
@@ -36,7 +36,7 @@ fn lab<S: Checkable>(
     Lab { strategies, setup, bounds: Bounds { moment_ms: STEP_MS, last_moment: 2, ..bounds }, invariants }
 }
 
-/// Only a pause lets two replicas in, and `current-epoch` then rejects the stale effect.
+/// Checks that two replicas overlap only after a pause, and that `current-epoch` then rejects the stale effect.
 fn excludes_unless_paused<S: Checkable>() {
     let (name, setup) = (S::info().name, setup::<S>());
     let renewing = Setup { renew: true, ..setup.clone() };
@@ -86,7 +86,7 @@ fn violates<S: Checkable>(mutant: &'static str, invariant: fn() -> Invariant<S>)
 
 #[test]
 fn broken_variants_fail_without_a_pause() {
-    // This variant reaps after two seconds, so the lease must be longer.
+    // This variant treats a worker as dead after two seconds. The defect shows only with a longer lease.
     let long_lease = Setup { lease_ms: 3 * STEP_MS, ..setup::<RedisQueue>() };
     let reaping = lab::<RedisQueue>(long_lease, Some("reaps-live"), Bounds::no_pauses(), Vec::new());
     check("reaps-live", reaping, &[sections_never_overlap]);

@@ -28,7 +28,7 @@ pub(super) fn Scenario() -> impl IntoView {
         });
     });
     let export = format!("/api/runs/{}/export", state.id.get_value());
-    // Only its owner can use a live run as the script of a race.
+    // A live run can become the script of a race only for the run's owner.
     let can_race = state.owner || state.stream.get_untracked() == Stream::None;
     let race = move || {
         steps.track();

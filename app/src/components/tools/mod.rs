@@ -1,4 +1,4 @@
-//! The bar below the set-up: one-click faults, the run's name, and the ways to keep or pass on a run.
+//! The toolbar below the set-up: one-click faults, the run's name, and buttons to save or share the run.
 
 use leptos::html;
 use leptos::prelude::*;

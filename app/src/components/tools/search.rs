@@ -1,4 +1,4 @@
-//! The dialog "How can this break?". It asks the server about one kind of harm after the other, and keeps the answers
+//! The dialog "How can this break?". It requests one search for each kind of harm, in turn, and caches the results
 //! until the set-up changes.
 
 use leptos::html;
@@ -69,7 +69,7 @@ fn ask(body: String, answers: Answers) {
     leptos::task::spawn_local(async move {
         for harm in Harm::ALL {
             let answer = http::json("POST", &format!("/api/search/{}", harm.name()), Body::Json(&body)).await;
-            // The signal is gone if the dialog shows another set-up by now.
+            // Stop searching if the set-up has changed, which disposes of the `answers` signal.
             if answers.try_update(|answers| answers.push(answer)).is_none() {
                 break;
             }
@@ -112,7 +112,7 @@ fn results(setup: &Setup) -> AnyView {
 }
 
 fn part(harm: Harm, index: usize, answers: Answers) -> AnyView {
-    // Later answers must not redraw this part, which may have the focus.
+    // The memo keeps later answers from rerendering this part, which would lose the keyboard focus.
     let turn = Memo::new(move |_| answers.read().len().cmp(&index));
     let content = move || {
         let is_next = turn.get().is_eq();

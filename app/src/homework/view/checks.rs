@@ -32,7 +32,7 @@ pub(super) fn Checks(session: Session) -> impl IntoView {
 }
 
 fn row(session: Session, index: usize, key: String, title: &str) -> AnyView {
-    // Keys that are not numbers are internal.
+    // Show the check's key only if it is a number. Other keys are internal names.
     let number = key.starts_with(|c: char| c.is_ascii_digit()).then(|| key.clone());
     let look = Memo::new(move |_| match status(session, index, &key) {
         Status::Unknown => ("", None, ""),

@@ -1,4 +1,5 @@
-//! The editor: a plain text area in a form. In the browser its text is transparent, above a highlighted copy.
+//! The editor: a plain text area in a form. For syntax highlighting, the browser makes the text transparent and shows a
+//! coloured copy behind it.
 
 use leptos::ev::{KeyboardEvent, MouseEvent, SubmitEvent};
 use leptos::html::{Pre, Textarea};
@@ -16,7 +17,7 @@ const MIN_ROWS: usize = 10;
 
 #[wasm_bindgen]
 extern "C" {
-    /// The only browser function that edits a text area and keeps its undo history.
+    /// `execCommand` is the only way to edit a text area without clearing its undo history.
     #[wasm_bindgen(js_namespace = document, js_name = execCommand)]
     fn exec_command(command: &str, show_ui: bool, value: &str);
 }
@@ -80,7 +81,7 @@ fn CodeArea(session: Session, area: NodeRef<Textarea>) -> impl IntoView {
         let html = highlight::html(&session.task.read_value().extension, &session.text.read());
         lines_html(session, html.split('\n').map(str::to_owned))
     };
-    // Browsers drop the first line break in a text area.
+    // Add a leading line break, because HTML parsers drop the first one in a text area.
     let initial = format!("\n{}", escaped(&session.text.read_untracked()));
     view! {
         <div class="editor" class:live=is_hydrated>
@@ -117,7 +118,7 @@ fn lines_html(session: Session, lines: impl Iterator<Item = String>) -> String {
     lines.zip(1..).map(|(line, number)| format!("<span class=\"{}\">{line}</span>", class(number))).collect()
 }
 
-/// `tab_leaves` is set by Escape, so that keyboard users can leave the editor.
+/// Handles a key press in the editor. Escape sets `tab_leaves`, so that the next Tab moves the focus out of the editor.
 fn handle_key(session: Session, tab_leaves: StoredValue<bool>, event: &KeyboardEvent) {
     let (name, leaves) = (event.key(), tab_leaves.get_value());
     if name != "Shift" {

@@ -135,7 +135,7 @@ fn code_block(label: &'static str, extension: &str, code: &str) -> AnyView {
         .into_any()
 }
 
-/// Shows text, with the parts between backticks as code.
+/// Renders text, and formats the parts between backticks as code.
 pub(super) fn with_code(text: &str) -> AnyView {
     let parts = text.split('`').map(str::to_owned).enumerate().filter(|(_, part)| !part.is_empty());
     let parts = parts.map(|(index, part)| match index % 2 {

@@ -1,4 +1,4 @@
-//! The progress of grading, and then its result. Each kind of result has its own colour, icon and name.
+//! Shows the progress of grading, and then the result. Each kind of result has its own colour, icon and name.
 
 use leptos::prelude::*;
 

@@ -8,7 +8,7 @@ use crate::components::event_link::EventLink;
 use crate::components::icons::Icon;
 use crate::homework::replay::StepLine;
 
-/// A step can insert thousands of rows. Only this many changes are listed.
+/// The maximum number of changes listed for one step. A step can insert thousands of rows.
 const MAX_CHANGES: usize = 4;
 
 #[component]
@@ -41,7 +41,7 @@ fn row(step: StepLine, links_events: bool) -> AnyView {
         changes.push(format!("and {hidden} more"));
     }
     let class = if violation.is_some() { "fail" } else { "" };
-    // On the exercise's page, the explanation is already above the table.
+    // Omit the explanation on the exercise's page, which already shows it above the table.
     let violation = violation.map(|why| with_code(if links_events { &why } else { "This step broke the rule." }));
     let violation = violation.map(|why| view! { <p class="viol"><Icon name="oct" small=true /><span>{why}</span></p> });
     view! {

@@ -97,7 +97,8 @@ fn MainButton(state: MatrixState) -> impl IntoView {
     content.into_any()
 }
 
-/// Links that select a strategy. A narrow screen shows only its column, and a wide one scrolls to it.
+/// Links that select a strategy. A narrow screen then shows only that strategy's column, and a wide screen scrolls to
+/// it.
 #[component]
 pub(super) fn StrategyLinks(state: MatrixState) -> impl IntoView {
     let strategies = state.page.read_untracked().strategies.clone();

@@ -3,7 +3,7 @@
 use crate::data::RunLine;
 use crate::stage::view::words;
 
-/// The name of each group, and how the tags of its runs begin.
+/// The name of each group of runs, and the tag prefixes that put a run into that group.
 pub(super) const GROUPS: [(&str, &[&str]); 4] = [
     ("Matrix", &["matrix/", "race/"]),
     ("Lesson", &["lesson/"]),

@@ -13,7 +13,7 @@ pub struct Binding {
     pub is_outdated: bool,
 }
 
-/// The names in the catalog, followed by deleted schedules that a replica still has.
+/// The names of the catalog's schedules, followed by deleted schedules for which a replica still has a timer.
 pub fn names(stage: &Stage) -> Vec<String> {
     let alive = stage.replicas.values().filter(|replica| replica.process != Process::Dead);
     let mut names = Vec::new();

@@ -182,9 +182,9 @@ fn settled<'a>(stage: &'a Stage, schedule: &str) -> Option<Subject<'a>> {
 fn seen_before(stage: &Stage, subject: &Subject<'_>) -> Seen {
     let before = stage.track.effects.get(..subject.before).unwrap_or_default();
     let of_lock = before.iter().filter(|e| e.lock == subject.lock && e.answer == EffectAnswer::Accepted);
-    // The latest epoch is the current one. After a failover, it may not be the highest.
+    // The current epoch is the one granted last. After a failover, that may not be the highest epoch.
     let holds = stage.track.holds.iter().filter(|hold| hold.lock == subject.lock && hold.span.0 <= subject.at_us);
-    // The store does not show the fences of an own lock, so take them from its holders.
+    // The store does not show an own lock's epochs, so take them from the replicas' critical sections.
     let fences = stage.track.sections.iter().filter(|section| {
         stage.setup.strategy.own().is_some()
             && section.lock == subject.lock

@@ -23,7 +23,7 @@ pub struct LockCard {
     pub token: String,
     /// The Redis nodes that store the holder's token. `None` unless the lock spans several nodes.
     pub nodes: Option<String>,
-    /// The replicas in the lock's line, or the slots in its queue. `None` if the store keeps neither.
+    /// The replicas that wait for the lock, or the slots that wait in the queue. `None` if the store tracks neither.
     pub waiting: Option<String>,
     /// The previous holder, and how it lost or released the lock.
     pub before: String,

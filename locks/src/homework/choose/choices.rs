@@ -71,7 +71,7 @@ fn choice(mut table: Table, problems: &mut Problems) -> Option<Choice> {
 }
 
 fn strategy(node: &Node, problems: &mut Problems) -> Option<StrategyName> {
-    // The stories are about teams that run only Postgres or Redis.
+    // Offer only Postgres and Redis strategies, because the teams in the exercise's stories run no other stores.
     let names = || ["pg-lease", "pg-claim", "pg-row-lock", "redis-set-nx", "redlock"].into_iter();
     let found = match &node.value {
         Value::Text(text) => names().find(|name| name == text),

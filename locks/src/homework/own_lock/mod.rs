@@ -1,4 +1,4 @@
-//! Exercise 9: a whole lock, as an adapter program. The server measures it with scripts of the failure matrix.
+//! Exercise 9: write a complete lock as an adapter program. The server grades it with scenarios of the failure matrix.
 
 use super::{Exercise, Language};
 
@@ -17,7 +17,7 @@ pub const EXERCISE: Exercise = Exercise {
     ],
 };
 
-/// The faults that a lease covers without a guard. A fault is skipped if it concerns another store than the lock's.
+/// The faults that a lease must cover without a guard. Faults of a store that does not keep the lock are skipped.
 pub const FAULTS: [&str; 9] = [
     "two-at-once",
     "crash-while-holding",

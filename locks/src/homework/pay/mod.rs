@@ -1,4 +1,4 @@
-//! The exercise about an idempotency key, which makes a payment happen once although its transaction is repeated.
+//! The exercise about idempotency keys: an invoice must be paid only once, even if its transaction is retried.
 
 mod schedules;
 

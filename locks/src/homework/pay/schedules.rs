@@ -1,4 +1,5 @@
-//! The bank pays as soon as the learner's statement returns a row. A rollback after that stands for a crash.
+//! The test schedules of the exercise `pay`. The bank pays as soon as the learner's statement returns a row. A rollback
+//! after the payment simulates a crash.
 
 use crate::homework::schedule::{Arg, Random, Replica, Schedule, Step, learner};
 

@@ -1,11 +1,11 @@
-//! All times are whole minutes, so no key expires by itself while a schedule runs.
+//! The test schedules of the exercise `renew`. Leases last whole minutes, so no key expires by itself during a test.
 
 use crate::homework::lua;
 use crate::homework::schedule::{Arg, Random, Replica, Schedule, Step};
 
 const KEY: &str = "lock:settle";
 const MINUTE_MS: i64 = 60_000;
-/// The replicas' clocks when a schedule begins.
+/// The time on the replicas' clocks when a test schedule begins.
 const START_MS: i64 = 5_000_000;
 const RANDOM_SCHEDULES: u64 = 40;
 
@@ -17,7 +17,7 @@ fn elapse(minutes: i64) -> Step {
     Step::Elapse(minutes * MINUTE_MS)
 }
 
-/// A renewal arrives at Redis. It was sent `sent_min` minutes after the schedule began.
+/// The step in which a renewal arrives at Redis. The replica sent it `sent_min` minutes after the schedule began.
 fn renew(by: Replica, key: &str, token: &str, lease_min: i64, sent_min: i64) -> Step {
     let (lease, sent) = (Arg::Int(lease_min * MINUTE_MS), Arg::Int(START_MS + sent_min * MINUTE_MS));
     Step::Submit(by, vec![Arg::text(key), Arg::text(token), lease, sent])

@@ -1,4 +1,5 @@
-//! Heartbeats are an odd number of minutes old, and limits are even. So no claim dies while a schedule runs.
+//! The test schedules of the exercise `rescue`. A heartbeat's age always differs from the age limit by at least a
+//! minute, so no claim expires by itself during a test.
 
 use crate::homework::schedule::{Arg, Random, Replica, Schedule, Step, grader, learner};
 use crate::homework::sql::{LOOK, install_look_gate};

@@ -43,7 +43,8 @@ pub(super) fn schedules(node: &Node, problems: &mut Problems) -> Vec<Schedule> {
     schedules
 }
 
-/// Few characters are allowed, because the name becomes part of keys, paths and session names in the stores.
+/// Reads a schedule's name. Few characters are allowed, because the name becomes part of keys, paths and session names
+/// in the stores.
 pub(crate) fn schedule_name(node: &Node, key: &str, problems: &mut Problems) -> Option<String> {
     let name = text(node, key, problems)?.to_ascii_lowercase();
     let is_valid =
@@ -70,7 +71,8 @@ pub(crate) fn schedule_settings(table: &mut Table<'_>, problems: &mut Problems) 
     }
 }
 
-/// Returns an invalid expression too, after reporting it. Otherwise a second error would call it missing.
+/// Reads a cron expression. An invalid expression is reported but still returned, so that the caller does not also
+/// report it as missing.
 fn cron(node: &Node, problems: &mut Problems) -> Option<String> {
     let cron = text(node, "cron", problems)?.split_whitespace().collect::<Vec<_>>().join(" ");
     reported(Timetable::new(&cron, "UTC"), node, problems);

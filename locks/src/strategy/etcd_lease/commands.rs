@@ -1,4 +1,4 @@
-//! The requests of `etcd-lease`, and their effect on a model of the line.
+//! The requests of `etcd-lease`, and their effect on a model of the line of waiters.
 
 use super::*;
 use crate::ids::{At, Token};
@@ -16,13 +16,13 @@ pub enum EtcdAction {
     LookUnchecked,
     Renew,
     Release,
-    /// Leaves the line without having held the lock.
+    /// Revokes the lease of a waiter that never got the lock.
     Rollback,
     DeleteAll,
 }
 
-/// The replica chooses the id of its lease, so that it can revoke a lease whose grant was never answered. This is the
-/// FNV-1a hash of the token, cut to 63 bits.
+/// The etcd lease id for a token: its FNV-1a hash, cut to 63 bits. The replica chooses the id itself, so that it can
+/// revoke the lease even if etcd's reply to the grant is lost.
 fn lease_id(token: &Token) -> u64 {
     token
         .0

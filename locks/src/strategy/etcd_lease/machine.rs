@@ -1,4 +1,4 @@
-//! `etcd-lease` as a [`Recipe`]. A waiter looks at the line again and again, and renews its lease meanwhile.
+//! `etcd-lease` as a [`Recipe`]. A waiter polls until its key is the oldest, and renews its lease meanwhile.
 
 use super::*;
 use crate::ids::{At, Token};
@@ -13,7 +13,7 @@ pub struct EtcdRecipe {
     mutant: Option<&'static str>,
     host: String,
     lease_ms: u64,
-    /// When the lease was requested, or last renewed in the line.
+    /// When the lease was requested, or last renewed while waiting for the lock.
     renewed: At,
     /// The revision of the attempt's key.
     revision: i64,
@@ -71,9 +71,9 @@ impl Recipe for EtcdRecipe {
                 self.revision = *own;
                 if own == first { self.granted(self.renewed) } else { Next::Busy("busy") }
             }
-            // The key exists already, or the lease has expired. A look tells which.
+            // Either the key exists already, or the lease has expired. Read the keys to find out which.
             (EtcdAction::Acquire, _) => Next::Send(EtcdAction::Look),
-            // Renew once more, so that the work has a whole lease.
+            // This attempt's key is now the oldest. Renew the lease first, so that the work starts with a full lease.
             (EtcdAction::Look, [_, Param::Text(first), Param::Int(revision)]) if *first == answer.request.token.0 => {
                 (self.is_first, self.revision) = (true, *revision);
                 Next::Send(EtcdAction::Renew)

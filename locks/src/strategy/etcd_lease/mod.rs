@@ -20,13 +20,14 @@ const HOST_LEASE: &str = "host-lease";
 const UNLOCK_BY_NAME: &str = "unlock-by-name";
 
 const GRANT: &str = r#"lease/grant {"ID": "$1", "TTL": "$2"}"#;
-/// Joins the line, and reads its first key. `~` sorts after every token.
+/// Creates the replica's key under the lock's prefix, and reads the oldest key there. The range ends at `~`, which
+/// sorts after every token.
 const ACQUIRE: &str = r#"kv/txn {
 "compare": [{"key": "/locks/$1/$2", "target": "CREATE", "create_revision": 0}],
 "success": [{"request_put": {"key": "/locks/$1/$2", "value": "$2", "lease": "$3"}},
   {"request_range": {"key": "/locks/$1/", "range_end": "/locks/$1/~",
     "sort_target": "CREATE", "sort_order": "ASCEND", "limit": 1}}]}"#;
-/// Reads the first key of the line, but only if the replica's own key still exists.
+/// Reads the oldest key under the lock's prefix, but only if the replica's own key still exists.
 const LOOK: &str = r#"kv/txn {
 "compare": [{"key": "/locks/$1/$2", "target": "CREATE", "result": "GREATER", "create_revision": 0}],
 "success": [{"request_range": {"key": "/locks/$1/", "range_end": "/locks/$1/~",

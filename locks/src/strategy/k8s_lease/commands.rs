@@ -11,7 +11,7 @@ use crate::strategy::{Language, Reply, Wire};
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct LeaseSpec {
-    /// Empty after the leader has resigned.
+    /// The leader's identity. Empty after the leader has resigned.
     pub holder_identity: String,
     pub lease_duration_seconds: u64,
     pub acquire_time: String,
@@ -43,7 +43,7 @@ impl LeaseObject {
     }
 }
 
-/// Formats microseconds since the Unix epoch as in RFC 3339. Such texts sort like the times.
+/// Formats microseconds since the Unix epoch as an RFC 3339 timestamp. The strings sort in time order.
 pub(super) fn timestamp(wall_us: i64) -> String {
     let (seconds, micros) = (wall_us.max(0) / 1_000_000, wall_us.max(0) % 1_000_000);
     let (mut year, mut month, mut day) = (1970, 1, seconds / 86_400);
@@ -65,7 +65,7 @@ pub(super) fn timestamp(wall_us: i64) -> String {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum LeaseAction {
     Look,
-    /// `name` is `acquire`, `renew` or `release`. `revision` is the one that the replica has seen last.
+    /// Writes the Lease if its revision is still `revision`. `name` is `acquire`, `renew` or `release`.
     Write {
         name: &'static str,
         revision: u64,
@@ -75,7 +75,7 @@ pub enum LeaseAction {
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct StoredLease {
-    /// 0 if there is no Lease.
+    /// The Lease's revision in etcd, or 0 if there is no Lease.
     revision: u64,
     json: String,
     pub holder: String,

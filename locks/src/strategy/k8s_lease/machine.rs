@@ -1,5 +1,5 @@
-//! `k8s-lease` as a [`Recipe`]. From its first slot on, the leader renews between slots, and the others watch. Each
-//! slot begins with a write by the leader, whose revision is the epoch.
+//! `k8s-lease` as a [`Recipe`]. Between slots, the leader renews the Lease and the other replicas poll it. The leader
+//! also writes the Lease at the start of each slot, and uses that write's revision as the epoch.
 
 use super::commands::timestamp;
 use super::*;
@@ -16,7 +16,7 @@ pub type K8sLease = RecipeMachine<ElectionRecipe>;
 pub struct ElectionRecipe {
     mutant: Option<&'static str>,
     host: String,
-    /// The same for all attempts. Empty before the first one.
+    /// The replica's identity in the election. The first attempt sets it, and later attempts reuse it.
     identity: String,
     lease_ms: u64,
     wall_us: i64,
@@ -56,8 +56,8 @@ impl ElectionRecipe {
         LeaseAction::Write { name, revision, spec }
     }
 
-    /// Remembers what a reply says about the Lease. Returns whether the replica has written it, or `None` if the reply
-    /// says nothing.
+    /// Stores the Lease's state from a reply. Returns whether this replica wrote the Lease, or `None` if the reply does
+    /// not contain that information.
     fn observe(&mut self, action: &LeaseAction, reply: &Reply, now: At) -> Option<bool> {
         let has_written = took_effect(reply)? && *action != LeaseAction::Look;
         let seen = match (action, values(reply)) {
@@ -132,7 +132,7 @@ impl Recipe for ElectionRecipe {
         match self.observe(action, reply, now) {
             _ if !self.leads() => Renewal::Lost,
             Some(true) => Renewal::Renewed,
-            // If the Lease is still this replica's, an earlier renewal was written although it timed out.
+            // Retry. If this replica still holds the Lease, the conflict came from its own renewal that timed out.
             Some(false) | None => Renewal::TryAgain,
         }
     }

@@ -41,7 +41,7 @@ impl Op for Request {
     fn apply(&self, tables: &mut EpochTables, _: At) -> Reply {
         match self {
             Request::Publish(statement) => statement.apply(tables),
-            // There is no model of a user's program.
+            // The model cannot simulate a user's adapter, so the reply is unknown.
             _ => Reply::Unknown,
         }
     }
@@ -167,7 +167,7 @@ impl OwnLock {
                 Some("acquire") => self.acquired(attempt, now, reply, out),
                 Some("publish") => self.published(attempt, reply, out),
                 Some("renew") => attempt.renewed(*sent, reply, out),
-                // A release that was withdrawn at its gate is sent again.
+                // The release is finished, unless it was withdrawn at its gate (`NotSent`). Then it is sent again.
                 Some(_) if *reply != Reply::NotSent => attempt.phase = Phase::Settling,
                 _ => {}
             },
@@ -223,7 +223,7 @@ impl OwnLock {
         }
         (attempt.grant.epoch, attempt.grant.not_after) = (answer.fence, valid_until);
         if valid_until.is_some_and(|deadline| deadline <= now) {
-            // Do not log this grant: it would look newer than that of the replica which holds the lock by now.
+            // Do not log this expired grant: the judge would take it for newer than the current holder's grant.
             attempt.end.get_or_insert((Outcome::Skipped, "grant expired before entering"));
         }
         attempt.lease_ms = answer.lease_ms.unwrap_or(self.lease_ms);
@@ -238,7 +238,8 @@ impl OwnLock {
         }
     }
 
-    /// Enters even if a higher fence was published before. Rejecting an old fence is the guard's job.
+    /// Handles the reply to `publish`. The replica enters even if a higher fencing token was published before, because
+    /// rejecting old tokens is the guard's job.
     fn published(&self, attempt: &mut Attempt, reply: &Reply, out: &mut Outputs) {
         if !matches!(reply, Reply::Rows { .. }) {
             out.push(Output::Discard { session: EPOCHS });

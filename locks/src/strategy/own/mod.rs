@@ -24,17 +24,17 @@ pub fn is_session(name: &str) -> bool {
     name.rsplit('/').next() == Some(SESSION)
 }
 
-/// A lock's name becomes part of URLs and file names.
+/// Allows only names that are safe in URLs and file names.
 pub fn is_valid_name(name: &str) -> bool {
     (1..=30).contains(&name.len()) && name.chars().all(|c| matches!(c, 'a'..='z' | '0'..='9' | '-' | '_'))
 }
 
-/// What the protocol check found out about an adapter. Runs store this in their log, but never the command.
+/// What the protocol check found out about an adapter. Runs log this profile, but never the adapter's command line.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 pub struct Profile {
     /// The adapter's own description, such as `redis-py 8.2.1`.
     pub title: String,
-    /// The stores that the adapter uses. The first one keeps the lock.
+    /// The stores that the adapter uses. The lock itself is in the first store.
     pub uses: Vec<Endpoint>,
     /// The lock's Redis key, with the placeholder `{lock}`. `None` if the lab cannot read the lock.
     pub key: Option<String>,

@@ -25,7 +25,7 @@ fn invalid_answers_are_explained() {
     }
 }
 
-/// A reply to the request `name`. Most values of `choice` give a success.
+/// A reply to the request `name`. `choice` selects the kind of reply, and most values select a success.
 fn reply(name: &str, choice: usize, now: At) -> Reply {
     let line = match (name, choice % 6) {
         ("publish", 0) => return Reply::Unknown,

@@ -1,4 +1,4 @@
-//! `pg-advisory` as a [`Recipe`]. A waiting replica asks again and again, and never blocks in Postgres.
+//! `pg-advisory` as a [`Recipe`]. A waiting replica polls for the lock, and never blocks in Postgres.
 
 use super::*;
 use crate::ids::At;

@@ -20,8 +20,8 @@ const KEEPS_CONNECTION: &str = "keeps-connection";
 const LOCK_IN_WHERE: &str = "lock-in-where";
 const SHORT_KEY: &str = "short-key";
 
-/// Returns a row if the lock was free. The idle limit applies only from then on, so that Postgres does not close the
-/// connection between slots.
+/// Returns a row if the lock was acquired. Sets the session's idle timeout only in that case, so that Postgres does not
+/// close the connection between slots.
 const ACQUIRE: &str = "\
 select set_config('idle_session_timeout', $2::text, false)
  where pg_try_advisory_lock(hashtextextended($1::text, 0))";
@@ -29,7 +29,7 @@ select set_config('idle_session_timeout', $2::text, false)
 const RELEASE: &str = "\
 select set_config('idle_session_timeout', '0', false)
  where pg_advisory_unlock(hashtextextended($1::text, 0))";
-/// Succeeds as long as the connection, and so the lock, exists.
+/// Checks that the connection is alive, which means that the session still holds the lock.
 const CONFIRM: &str = "select 1";
 
 const ACQUIRE_IN_WHERE: &str = "\

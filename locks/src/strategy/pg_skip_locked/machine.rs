@@ -9,8 +9,8 @@ use crate::strategy::{Param, Reply, SessionSpec};
 
 pub type PgSkipLocked = RecipeMachine<JobRecipe>;
 
-/// Without these, the planner runs a subquery once per row. It also does so when its statistics are from a table with
-/// one row.
+/// The planner settings that the variant `LIMIT_IN_SUBQUERY` turns off, so that Postgres runs the subquery once per
+/// row. In production, statistics from a table with one row cause the same plan.
 const OTHER_PLANS: [&str; 5] =
     ["enable_hashagg", "enable_hashjoin", "enable_mergejoin", "enable_material", "enable_sort"];
 

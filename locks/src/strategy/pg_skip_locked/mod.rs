@@ -19,7 +19,8 @@ pub use machine::PgSkipLocked;
 const LIMIT_IN_SUBQUERY: &str = "limit-in-subquery";
 const READS_BEFORE_LOCK: &str = "reads-before-lock";
 
-/// `on conflict` alone would wait for the transaction that is working on the row.
+/// Inserts the slot's row. Checks for the row first, because `on conflict` alone would wait for a transaction that is
+/// working on the row.
 const ENSURE: &str = "\
 insert into slot_jobs (slot, schedule, fire_ms)
 select $1::text, $2::text, $3::bigint
@@ -32,7 +33,7 @@ update slot_jobs set state = 'done'
                 where schedule = $1::text and state = 'due'
                 order by fire_ms limit 1 for update skip locked)
 returning slot";
-/// Succeeds as long as the connection, and so the transaction, exists.
+/// Checks that the connection is alive, which means that the transaction is still open.
 const CONFIRM: &str = "select 1";
 const COMMIT: &str = "commit";
 const ROLLBACK: &str = "rollback";

@@ -1,7 +1,8 @@
-//! An attempt up to its critical section: follow the recipe, get an epoch if a guard needs one, enter.
+//! The first part of an attempt: run the recipe's commands, get an epoch if a guard needs one, and enter the critical
+//! section.
 //!
-//! If the store has no number of its own, the replica mints one after the grant, and then checks that it still holds
-//! the lock. So each epoch was drawn under the lock, and a later grant always has a higher one.
+//! If the store provides no epoch, the replica takes one from a Postgres sequence after the grant, and then checks that
+//! it still holds the lock. So each epoch is taken under the lock, and a later grant always has a higher epoch.
 
 use super::machine::{Attempt, Command, Outputs, Phase};
 use super::{Answer, Next, Recipe, RecipeCommand, RecipeMachine, took_effect};
@@ -85,7 +86,7 @@ impl<R: Recipe> RecipeMachine<R> {
         }
     }
 
-    /// Why the attempt must not use its grant.
+    /// The reason why the attempt must not use its grant, or `None` if the grant is usable.
     fn why_useless(&self, attempt: &Attempt, now: At) -> Option<&'static str> {
         if attempt.is_cancelled {
             Some("cancelled")

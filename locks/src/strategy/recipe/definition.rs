@@ -10,7 +10,7 @@ use crate::strategy::{Info, Op, Param, Reply, Session, SessionSpec, Wire};
 
 pub const LOCK: Session = Session("lock");
 
-/// What an attempt asks for.
+/// Identifies an attempt, and the slot and lock that it asks for.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Request {
     pub attempt: AttemptId,
@@ -19,9 +19,9 @@ pub struct Request {
     pub token: Token,
 }
 
-/// One command of a recipe. The [`Request`] supplies the names in it.
+/// One command of a recipe. The lock, slot and token in the command come from the [`Request`].
 pub trait Action: Clone + Eq + Hash + Debug + Send + 'static {
-    /// See [`Op::Store`]. The models know one schedule.
+    /// The model of the store, for a single schedule. See [`Op::Store`].
     type Store: Clone + Eq + Hash + Debug + Default;
 
     fn wire(&self, request: &Request) -> Wire;
@@ -77,7 +77,7 @@ impl<A: Action> Op for RecipeCommand<A> {
     }
 }
 
-/// The reply to a command of the acquisition.
+/// The store's reply to a command that was sent to acquire the lock.
 pub struct Answer<'a> {
     pub request: &'a Request,
     pub reply: &'a Reply,
@@ -87,13 +87,13 @@ pub struct Answer<'a> {
     pub patience_ms: u64,
 }
 
-/// How the acquisition goes on.
+/// What the state machine does next while it acquires the lock.
 pub enum Next<A> {
     Send(A),
     Granted {
-        /// When the command was sent from which the store counts the grant's time.
+        /// The start of the lease: when the replica sent the command that started or last renewed it.
         since: At,
-        /// The store's own number for this grant.
+        /// The grant's epoch, if the store provides one, such as an etcd revision.
         epoch: Option<u64>,
         /// The slot that a queue handed out.
         slot: Option<Slot>,
@@ -105,7 +105,7 @@ pub enum Next<A> {
 }
 
 impl<A> Next<A> {
-    /// The step after a reply that the recipe has no use for.
+    /// The next step after an error, or after any other reply that the recipe does not expect.
     pub fn after_error(reply: &Reply) -> Next<A> {
         match reply {
             Reply::Busy => Next::Busy("busy"),
@@ -118,13 +118,13 @@ impl<A> Next<A> {
     }
 }
 
-/// How far an attempt got before it ends.
+/// How far an attempt got, which decides how the recipe releases the lock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Ending {
     NotGranted,
     /// The attempt had the lock, but does not know of an accepted effect.
     Unfinished,
-    /// The sink has the slot's effect.
+    /// The sink has accepted an effect for the slot.
     Done,
 }
 
@@ -135,8 +135,8 @@ pub enum Renewal {
     TryAgain,
 }
 
-/// The part of a strategy that differs from recipe to recipe. A recipe whose [`Info`] has no lease is bound to the
-/// connection of its session [`LOCK`].
+/// The strategy-specific commands that the shared state machine runs. If the recipe's [`Info`] has no lease, the lock
+/// ends with the connection of the session [`LOCK`].
 pub trait Recipe: Clone + Eq + Hash + Debug + Send + 'static {
     type Action: Action;
     const INFO: &'static Info;
@@ -155,7 +155,7 @@ pub trait Recipe: Clone + Eq + Hash + Debug + Send + 'static {
     /// The first command of an attempt.
     fn start(&mut self) -> Self::Action;
 
-    /// The first command of a further try, after [`Next::Busy`].
+    /// The first command of a retry after [`Next::Busy`].
     fn retry(&mut self, now: At, patience_ms: u64) -> Self::Action;
 
     fn next(&mut self, action: &Self::Action, answer: &Answer) -> Next<Self::Action>;
@@ -175,7 +175,7 @@ pub trait Recipe: Clone + Eq + Hash + Debug + Send + 'static {
         }
     }
 
-    /// The command that gives up what the attempt has in the store. `None`: there is nothing to give up.
+    /// The command that releases the attempt's lock or removes it from the waiters. `None` if no command is needed.
     fn release(&self, ending: Ending) -> Option<Self::Action>;
 
     /// The command to send every third of a lease while no attempt runs.
@@ -183,13 +183,13 @@ pub trait Recipe: Clone + Eq + Hash + Debug + Send + 'static {
         None
     }
 
-    /// The command that gives up what the replica keeps between slots. `is_working`: the handler was told to stop, but
-    /// still runs.
+    /// The command that releases a lock kept between slots, such as a leader's Lease. `is_working` is true if the
+    /// handler was told to stop but still runs.
     fn resign(&self, _is_working: bool) -> Option<Self::Action> {
         None
     }
 
-    /// A defect: the connection is used again after a timeout.
+    /// Whether the connection is reused after a timeout. Only deliberately broken variants do that.
     fn keeps_connection(&self) -> bool {
         false
     }
@@ -202,7 +202,7 @@ pub fn lock_session(to: Endpoint, prepare: Vec<&'static str>) -> SessionSpec {
     SessionSpec { session: LOCK, to, prepare, settings: Vec::new(), needs_all_keys: false }
 }
 
-/// Whether the store said yes or no. `None` after an error or a timeout.
+/// Whether the command succeeded in the store. `None` after an error or a timeout.
 pub fn took_effect(reply: &Reply) -> Option<bool> {
     match reply {
         Reply::Rows { affected, .. } => Some(*affected > 0),

@@ -1,4 +1,5 @@
-//! An attempt from its critical section on: renew the grant, release it, and wait for the sink's answer.
+//! The second part of an attempt, after entering the critical section: renew the grant, release it, and wait for the
+//! sink's answer.
 
 use super::machine::{Attempt, Outputs, Phase};
 use super::{Ending, LOCK, Recipe, RecipeCommand, RecipeMachine, Renewal, took_effect};
@@ -13,7 +14,8 @@ impl<R: Recipe> RecipeMachine<R> {
     pub(super) fn on_input(&mut self, attempt: &mut Attempt, now: At, input: &Input, out: &mut Outputs<R>) {
         match input {
             Input::Cancel { .. } | Input::Shutdown => attempt.is_cancelled = true,
-            // Before the grant, a command that depends on the lost connection is not sent, which ends the attempt.
+            // A connection lost before the grant needs no handling here: the next command that needs the connection
+            // fails with `NotSent`, which ends the attempt.
             Input::SessionLost { session } => {
                 attempt.has_lost_session |= *session == LOCK && !R::INFO.has_lease && attempt.held_since.is_some();
             }
@@ -80,7 +82,7 @@ impl<R: Recipe> RecipeMachine<R> {
         }
     }
 
-    /// Releases the lock as soon as its connection is free.
+    /// Releases the lock, but first waits for any reply that is pending on the lock's connection.
     pub(super) fn give_back(&mut self, attempt: &mut Attempt, now: At, out: &mut Outputs<R>) {
         self.timer = None;
         attempt.tries = 0;
@@ -98,7 +100,7 @@ impl<R: Recipe> RecipeMachine<R> {
 
     fn release(&mut self, attempt: &mut Attempt, out: &mut Outputs<R>) {
         let ending = match attempt.answer {
-            // `unique-slot` rejects only a slot that is done. A queue must not hand that slot out again.
+            // A rejection by `unique-slot` means that the slot is already done, so a queue must not retry it.
             Some(EffectAnswer::Accepted | EffectAnswer::Rejected(Guard::UniqueSlot)) => Ending::Done,
             _ if attempt.held_since.is_some() => Ending::Unfinished,
             _ => Ending::NotGranted,

@@ -1,4 +1,5 @@
-//! The state of a recipe's machine, and what it does between attempts. `acquire` and `hold` handle an attempt.
+//! The state of [`RecipeMachine`], and its behaviour between attempts. The modules `acquire` and `hold` handle an
+//! attempt.
 
 use super::{Action, LOCK, Recipe, RecipeCommand, Request, lock_session};
 use crate::ids::{At, CommandId, Endpoint, SinkName};
@@ -36,7 +37,7 @@ pub(super) struct Attempt {
     pub jitter: u16,
     /// The number of retries of the current operation: acquire, renew or release.
     pub tries: u16,
-    /// No try to acquire, or later to release, begins after this time.
+    /// The deadline for retries: first of the acquisition, later of the release.
     pub give_up_at: At,
     /// When the grant or its latest renewal was requested. `None` before the grant.
     pub held_since: Option<At>,
@@ -52,7 +53,7 @@ pub(super) struct Attempt {
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Phase {
-    /// A command from before the attempt is still in flight.
+    /// The attempt waits for the reply to a command that was sent before the attempt began.
     Starting,
     Acquiring,
     Publishing,
@@ -200,7 +201,7 @@ impl<R: Recipe> RecipeMachine<R> {
         }
     }
 
-    /// Returns the command that a reply belongs to. After a timeout, closes its connection.
+    /// Returns the command that a reply belongs to. If the command timed out, also closes its connection.
     fn take_answered(&mut self, id: CommandId, reply: &Reply, out: &mut Outputs<R>) -> Option<Command<R>> {
         let command = self.in_flight.take_if(|_| id.0 == self.commands)?;
         if *reply == Reply::Unknown && !self.recipe.keeps_connection() {
@@ -266,7 +267,7 @@ impl<R: Recipe> RecipeMachine<R> {
         self.push(RecipeCommand::Epoch(statement), Some(attempt), out);
     }
 
-    /// A command without an attempt waits at no gate.
+    /// Sends a command. Commands that belong to no attempt do not stop at gates.
     pub(super) fn push(&mut self, op: Command<R>, attempt: Option<&Attempt>, out: &mut Outputs<R>) {
         let (to, session, blocks_ms) = Self::route(&op);
         self.commands = self.commands.wrapping_add(1);

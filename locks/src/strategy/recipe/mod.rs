@@ -22,8 +22,8 @@ pub(super) use definition::{LOCK, found, int, lock_session, nothing, text, took_
 #[cfg(feature = "strategies")]
 pub use machine::RecipeMachine;
 
-/// Builds a transition table. `granted` and `busy` say in the strategy's own words how a try ends. `session` and
-/// `lease` add the rows for the release of such a lock.
+/// Builds a transition table. `granted` and `busy` are the strategy's labels for getting and not getting the lock. A
+/// first argument `session` or `lease` adds the transitions for that kind of lock.
 macro_rules! transitions {
     (session, $granted:literal, $busy:literal) => {
         $crate::strategy::recipe::transitions!(

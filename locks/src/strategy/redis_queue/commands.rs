@@ -7,7 +7,7 @@ use crate::ids::{At, Slot, Token};
 use crate::strategy::recipe::{Action, Request, int, text};
 use crate::strategy::{Language, Param, Reply, Wire};
 
-/// The age from which `REAP_BY_AGE` is certain to reap a worker. That script counts whole seconds.
+/// The age at which `REAP_BY_AGE` is certain to treat a worker as dead. That script counts whole seconds.
 const REAPED_AFTER_MS: u64 = 2000;
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -22,7 +22,7 @@ pub enum QueueAction {
         by_age: bool,
     },
     Acquire,
-    /// Waits for a slot. With 0, Redis waits for ever.
+    /// Blocks until the queue has a slot. If `wait_ms` is 0, Redis blocks forever.
     AcquireWaiting {
         wait_ms: u64,
     },
@@ -34,14 +34,14 @@ pub enum QueueAction {
         unlocks: bool,
     },
     Release,
-    /// Removes a worker that got no slot.
+    /// Unregisters a worker that got no slot.
     Rollback,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct QueueModel {
     unique: BTreeSet<Slot>,
-    /// The next slot is at the front.
+    /// The slots that wait for a worker. The front one is handed out next.
     queue: VecDeque<Slot>,
     /// The registered workers, each with the times at which it registered and at which its heartbeat expires.
     workers: BTreeMap<Token, (At, At)>,
@@ -49,7 +49,7 @@ pub struct QueueModel {
 }
 
 impl QueueModel {
-    /// The token of a living worker that has a slot.
+    /// The token of a worker that has a slot and whose heartbeat has not expired.
     pub fn holder(&self, now: At) -> Option<&str> {
         self.working.keys().find(|token| self.is_alive(token, now)).map(|token| token.0.as_str())
     }

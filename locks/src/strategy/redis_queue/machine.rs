@@ -8,7 +8,7 @@ use crate::strategy::{Param, Reply, SessionSpec};
 
 pub type RedisQueue = RecipeMachine<QueueRecipe>;
 
-/// A waiting worker blocks this long at most, before it looks for dead workers again.
+/// The longest time that a worker blocks on the queue before it checks for dead workers again.
 const LONGEST_WAIT_MS: u64 = 250;
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -17,7 +17,8 @@ pub struct QueueRecipe {
     lease_ms: u64,
     /// When the latest heartbeat before the grant was sent.
     alive_since: At,
-    /// After a timeout, an `acquire` may still arrive. The worker then stays registered, so that its slot is reaped.
+    /// Whether an `acquire` has timed out and may still reach Redis. The worker then stays registered, so that other
+    /// workers can requeue a slot that it receives late.
     is_in_doubt: bool,
 }
 
@@ -26,7 +27,7 @@ impl QueueRecipe {
         match (self.mutant, patience_ms.min(self.lease_ms / 3).min(LONGEST_WAIT_MS)) {
             (Some(BRPOP), _) => QueueAction::Pop,
             (Some(KEEPS_CONNECTION), _) => QueueAction::AcquireWaiting { wait_ms: 0 },
-            // Redis may round one millisecond down to 0, which means for ever.
+            // Do not block for 1 ms: Redis may round that down to 0, which means "block forever".
             (_, 0 | 1) => QueueAction::Acquire,
             (_, wait_ms) => QueueAction::AcquireWaiting { wait_ms },
         }

@@ -1,6 +1,6 @@
-//! `redis-queue`: a reliable queue on one Redis node. A unique key lets each slot into the queue once. A worker (an
-//! attempt) moves a slot to a list of its own, and keeps a heartbeat key alive. Other workers move the slots of a
-//! worker without a heartbeat back to the queue.
+//! `redis-queue`: a reliable queue on one Redis node. A deduplication key ensures that each slot is queued only once. A
+//! worker (an attempt) moves a slot to its own list, and keeps renewing a heartbeat key. If the heartbeat expires,
+//! another worker moves the slot back to the queue.
 
 use super::recipe::transitions;
 use super::{Epochs, Info, LockAt, LockScope, Mutant, epochs};
@@ -22,25 +22,27 @@ const REAPS_LIVE: &str = "reaps-live";
 const UNLOCKS_AT_END: &str = "unlocks-at-end";
 const KEEPS_CONNECTION: &str = "keeps-connection";
 
-/// The name of one of a schedule's keys. The braces put all of them on the same node of a cluster.
+/// The name of one of a schedule's keys. The braces are a hash tag, which keeps these keys on one Redis Cluster node.
 pub fn key(schedule: &str, part: &str) -> String {
     format!("{{{schedule}}}:{part}")
 }
 
-/// Keys: the slot's unique key, the queue.
+/// Adds a slot to the queue (`KEYS[2]`), unless the slot's deduplication key (`KEYS[1]`) shows that it was queued
+/// before.
 const ENSURE: &str = "\
 if redis.call('SET', KEYS[1], 1, 'NX', 'EX', 600) then
   return redis.call('LPUSH', KEYS[2], ARGV[1])
 end
 return 0";
-/// Registers a worker. Keys: the workers, the heartbeat.
+/// Adds a worker to the set of workers (`KEYS[1]`), and creates its heartbeat key (`KEYS[2]`).
 const BEGIN: &str = "\
 local now = redis.call('TIME')[1]
 redis.call('ZADD', KEYS[1], now, ARGV[1])
 return redis.call('SET', KEYS[2], ARGV[1], 'PX', ARGV[2])";
 
-/// Keys: the workers, the queue, and the prefixes of heartbeats and of the workers' lists. A dead worker stays
-/// registered for ten minutes, because a delayed `acquire` may still fill its list.
+/// Builds a script that moves the slots of dead workers back to the queue. `KEYS` are the set of workers, the queue,
+/// the prefix of heartbeat keys, and the prefix of the workers' lists. A dead worker stays registered for ten minutes,
+/// because a delayed `acquire` may still put a slot into its list.
 macro_rules! reap {
     ($is_dead:literal) => {
         concat!(
@@ -62,13 +64,14 @@ const REAP: &str = reap!("redis.call('EXISTS', KEYS[3] .. worker) == 0");
 const ACQUIRE: &str = "LMOVE $1 $2 RIGHT LEFT";
 const ACQUIRE_WAITING: &str = "BLMOVE $1 $2 RIGHT LEFT $3";
 const RENEW: &str = "SET $1 $2 XX PX $3";
-/// Keys: the workers, the heartbeat, the worker's list. Returns 0 if the slot was moved back in the meantime.
+/// Finishes a slot: removes the worker from the set of workers (`KEYS[1]`), and deletes its heartbeat (`KEYS[2]`) and
+/// its list (`KEYS[3]`). Returns 0 if another worker has requeued the slot in the meantime.
 const COMPLETE: &str = "\
 local done = redis.call('DEL', KEYS[3])
 redis.call('DEL', KEYS[2])
 redis.call('ZREM', KEYS[1], ARGV[1])
 return done";
-/// Like [`COMPLETE`], but moves the slot back to the queue, which is the fourth key.
+/// Like [`COMPLETE`], but moves the slot back to the queue (`KEYS[4]`).
 const RELEASE: &str = "\
 local slot = redis.call('LMOVE', KEYS[3], KEYS[4], 'RIGHT', 'RIGHT')
 redis.call('DEL', KEYS[2])
@@ -83,7 +86,7 @@ end
 return 0";
 const POP: &str = "RPOP $1";
 const REAP_BY_AGE: &str = reap!("age > 1");
-/// The fourth key is the slot's unique key.
+/// Like [`COMPLETE`], but also deletes the slot's deduplication key (`KEYS[4]`), so the slot can be queued again.
 const COMPLETE_AND_UNLOCK: &str = "\
 local done = redis.call('DEL', KEYS[3])
 redis.call('DEL', KEYS[2], KEYS[4])

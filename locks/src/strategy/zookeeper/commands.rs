@@ -1,4 +1,4 @@
-//! The requests of `zookeeper`, and their effect on a model of the line.
+//! The requests of `zookeeper`, and their effect on a model of the line of waiters.
 
 use super::*;
 use crate::ids::{At, Token};
@@ -11,7 +11,7 @@ pub enum NodeAction {
     Connect {
         timeout_ms: u64,
     },
-    /// Creates the lock's folder.
+    /// Creates the lock's parent node.
     Ensure,
     Acquire,
     Look,
@@ -27,7 +27,7 @@ pub enum NodeAction {
         node: String,
     },
     Release,
-    /// Leaves the line without having held the lock.
+    /// Closes the session of a waiter that never got the lock.
     Rollback,
 }
 

@@ -23,7 +23,7 @@ pub struct NodeRecipe {
     node: String,
     /// The id of the transaction that created the node.
     zxid: u64,
-    /// The node that the attempt waits for.
+    /// The name of the preceding node, which the attempt watches.
     before: String,
 }
 
@@ -90,7 +90,8 @@ impl Recipe for NodeRecipe {
                 NodeAction::Connect { timeout_ms: self.lease_ms }
             }
             (NodeAction::Wait { .. }, Some(true), _) => return Next::Busy("busy"),
-            // The node is gone, or the connection was lost. The session and its place may still exist.
+            // The watched node is gone, or the connection was lost. The session may still exist, so list the nodes
+            // again.
             (NodeAction::Wait { .. } | NodeAction::WaitForAny { .. }, ..) => NodeAction::Look,
             (_, Some(false), _) => return Next::Failed(EXPIRED),
             _ => return Next::after_error(answer.reply),

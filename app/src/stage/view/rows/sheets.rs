@@ -58,8 +58,8 @@ pub fn sheets(stage: &Stage, schedule: Option<&str>) -> Vec<Sheet> {
             rows: rows.collect(),
         });
     }
-    // Skip `audit`, which is rendered separately below, and `schedules`, which the timeline already lists. The lock's
-    // panel shows what waits.
+    // Skip tables that are shown elsewhere: `audit` (below), `schedules` (in the timeline) and `waiting` (in the lock's
+    // panel).
     let is_shown = |table: &&String| !matches!(table.as_str(), "audit" | "schedules" | locks::event::WAITING);
     for (table, rows) in stage.tables.rows.iter().filter(|(table, _)| is_shown(table)) {
         let mut heads: Vec<(String, bool)> = Vec::new();

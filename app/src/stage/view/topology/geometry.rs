@@ -114,7 +114,8 @@ impl Geometry {
         x += unit(other) + wide;
         stores.push((Endpoint::Bank, Area { x, y, w: width - x, h }));
         let mut height = y + h;
-        // etcd and ZooKeeper each take the place of two unused Redis nodes, or go below them.
+        // Draw etcd and ZooKeeper each in place of two unused Redis nodes. If those nodes are in use, draw the store
+        // below them.
         for (store, first) in [(Endpoint::Etcd, 2), (Endpoint::ZooKeeper, 4)] {
             if !is_used(stage, store) {
                 continue;
