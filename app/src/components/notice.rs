@@ -55,7 +55,7 @@ fn end_notice(state: ViewState, why: EndReason) -> Option<AnyView> {
     let latest = format!("/runs/{}/latest", state.id.get_value());
     let (title, detail, next) = match (why, state.owner) {
         (EndReason::Segment, owner) => (
-            "This run is full and was stored",
+            "This run reached its event limit and was stored",
             "The lab continues as a new run.",
             Some(if owner { "/lab".to_owned() } else { latest }),
         ),
@@ -84,7 +84,7 @@ fn PauseNotice() -> impl IntoView {
             <div class="msg-b" role="status">
                 <Icon name="pause" />
                 <p class="b">"This run is paused"</p>
-                <p>"A lab that nobody uses fires no new slots. Set-up, stores and faults are unchanged."</p>
+                <p>"The lab was idle, so it stopped firing slots. Set-up, stores and faults are unchanged."</p>
                 {state.owner.then(|| view! { <button class="btn btn-main" on:click=go_on>"Go on"</button> })}
             </div>
         </Show>

@@ -14,7 +14,7 @@ pub(super) fn report(page: &ExercisePage, attempt: &SubmissionView) -> Report {
     match &attempt.graded {
         Graded::Passed { schedules, score, details } => {
             let headline = match (page.exercise.slug, page.exercise.language) {
-                (_, Language::Moves) => "The goal was reached in every part.".to_owned(),
+                (_, Language::Moves) => "Your moves reached the goal in every part.".to_owned(),
                 ("keep", _) => format!("No violation in {} states.", words::grouped(u64::from(*schedules))),
                 _ => no_violation(*schedules),
             };

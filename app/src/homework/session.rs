@@ -144,7 +144,7 @@ impl Session {
             || (results.attempts == self.results.read_untracked().attempts
                 && self.grading_error.read_untracked().is_some());
         self.grading_error
-            .set(is_lost.then(|| "The lab stopped before it had a result. Grade your answer again.".to_owned()));
+            .set(is_lost.then(|| "The lab stopped before grading had finished. Grade your answer again.".to_owned()));
         self.results.set(results);
         self.grading.set(None);
         // Do not take the focus from a learner who has continued typing.

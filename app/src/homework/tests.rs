@@ -132,8 +132,8 @@ fn the_list_shows_the_progress() {
 #[test]
 fn a_result_says_when_it_is_for_another_text() {
     let page = shown("release", "return 1", Some(Graded::passed(1)));
-    assert!(!render(&page).contains("for an earlier text"));
-    assert!(render(&ExercisePage { text: "return 2".to_owned(), ..page }).contains("for an earlier text"));
+    assert!(!render(&page).contains("for an earlier version"));
+    assert!(render(&ExercisePage { text: "return 2".to_owned(), ..page }).contains("for an earlier version"));
 }
 
 #[test]

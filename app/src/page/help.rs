@@ -19,7 +19,7 @@ const KEYS: [(&str, &str); 20] = [
     ("r", "remove the selected replica"),
     ("← →", "one event back or forward"),
     ("Home", "go to the start of the run"),
-    ("End", "go to the end of the run, and follow it"),
+    ("End", "go to the end of the run, and follow new events"),
     ("Space", "play or stop the picture"),
     ("+ −", "zoom the timeline"),
     ("← ↑ → ↓", "on the matrix: move between cells"),

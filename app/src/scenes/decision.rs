@@ -118,7 +118,7 @@ fn form(decision: Decision) -> AnyView {
             // Browsers have no clipboard on plain HTTP, except on localhost.
             let write = || wasm_bindgen_futures::JsFuture::from(window().navigator().clipboard().write_text(&text));
             let is_copied = window().is_secure_context() && write().await.is_ok();
-            let refused = "The browser does not let this page copy. Select the paragraph, and copy it by hand.";
+            let refused = "The browser blocks access to the clipboard. Select the paragraph and copy it yourself.";
             status.set(if is_copied { "Copied." } else { refused }.to_owned());
         });
     };

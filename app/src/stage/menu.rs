@@ -362,7 +362,7 @@ fn node_entries(stage: &Stage, endpoint: Endpoint, process: Process) -> Vec<Entr
     } else if node == "redis-1"
         && stage.strategy().is_some_and(|info| matches!(info.lock_at, LockAt::Keys { nodes: 1, .. }))
     {
-        let how = "not applicable: no replica; redis-set-nx/wait-1 has one";
+        let how = "needs a Redis replica: choose redis-set-nx/wait-1";
         list.push(entry("redo", "Fail over", how, EntryKind::Unavailable));
     }
     list.extend(cut_from_all(stage, endpoint));

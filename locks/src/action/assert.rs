@@ -75,7 +75,7 @@ pub(super) fn read(node: &Node, problems: &mut Problems) -> Option<Action> {
         }
         _ => {
             let allowed = "one of `lock`, `sql` with `is`, `redis` with `node` and `is`";
-            problems.add(&node.span, "`assert` must check exactly one thing", allowed);
+            problems.add(&node.span, "`assert` must contain exactly one check", allowed);
             return None;
         }
     };

@@ -90,7 +90,7 @@ pub(super) fn read(node: &Node, problems: &mut Problems) -> Option<Action> {
     table.done(problems);
     if found.len() != 1 {
         let allowed = "one of `kill`, `start`, `pause`, `resume`, `wipe`, `script_flush`, `clock_shift` with `ms`";
-        problems.add(&node.span, "`node` must do exactly one thing", allowed);
+        problems.add(&node.span, "`node` must contain exactly one operation", allowed);
         return None;
     }
     found.pop().flatten().map(Action::Node)

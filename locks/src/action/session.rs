@@ -32,7 +32,7 @@ pub(super) fn read(node: &Node, problems: &mut Problems) -> Option<Action> {
     let name = table.need("replica", problems).and_then(|node| replica(node, "replica", problems));
     session.insert("replica".to_owned(), name?.into());
     if table.has("do") == table.has("set") {
-        problems.add(&node.span, "`session` must do exactly one thing", "one of `do`, `set`");
+        problems.add(&node.span, "`session` must contain exactly one operation", "one of `do`, `set`");
     }
     if let Some(node) = table.get("do") {
         let words = ["begin", "commit", "rollback", "submit", "send", "pass", "answer"].map(|word| (word, word));

@@ -19,10 +19,13 @@ const MAX_CANDIDATES: usize = 20_000;
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum InvalidSchedule {
     #[error(
-        "a cron expression has five fields (minute, hour, day, month, weekday), or six with the second first, but this one has {0}"
+        "a cron expression has five fields (minute, hour, day, month, weekday), or six with seconds as the first \
+         field, but this one has {0}"
     )]
     FieldCount(usize),
-    #[error("`{text}` is not a valid {field}; use {values}, a list (1,5), a rising range (1-5), `*` or a step (*/5)")]
+    #[error(
+        "`{text}` is not a valid {field}; use {values}, a list (1,5), an ascending range (1-5), `*` or a step (*/5)"
+    )]
     Field { text: String, field: &'static str, values: &'static str },
     #[error("this looks like a crontab line with its command; leave the command out and write only `{0}`")]
     HasCommand(String),

@@ -15,7 +15,7 @@ const TIMEOUT_MS: u64 = 2000;
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SearchError {
-    #[error("The lab has no model of an own lock. Test it in the failure matrix at /matrix.")]
+    #[error("The model checker cannot search your own lock. Test the lock in the failure matrix at /matrix.")]
     NoModel,
     #[error("The lease must be longer than its safety margin of {0} ms.")]
     ShortLease(u64),
@@ -84,10 +84,10 @@ impl Scope {
         let Setup { lease_ms, work_ms, acquire_timeout_ms, .. } = self.setup;
         let faults = match (self.has_lock(), self.has_one_redis()) {
             (false, _) => "One replica may crash.".to_owned(),
-            (true, false) => "One crash and one pause that outlasts the lock.".to_owned(),
-            (true, true) => format!(
-                "Up to {MAX_FAULTS} of these faults: a crash, a pause that outlasts the lock, a restart of Redis."
-            ),
+            (true, false) => "Faults searched: one crash, and one pause that lasts until the lock expires.".to_owned(),
+            (true, true) => {
+                format!("Up to {MAX_FAULTS} of these faults: a crash, a pause until the lock expires, a Redis restart.")
+            }
         };
         let mut lines = vec![
             format!("Two replicas with the same settings, one slot, and up to {MAX_MOVES} moves. One replica that skipped the slot may get it again."),
@@ -98,7 +98,7 @@ impl Scope {
             lines.push(format!("Times are shortened to keep the real run short: lease {lease_ms} ms, work {work_ms} ms, waiting for the lock {acquire_timeout_ms} ms."));
         }
         if let Some(mutant) = self.mutant.filter(|mutant| mutant.broken) {
-            lines.push(format!("The shortest way may not need this variant's defect: {}", mutant.text));
+            lines.push(format!("The shortest failure may not depend on this variant's defect: {}", mutant.text));
         }
         lines
     }

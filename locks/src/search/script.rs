@@ -165,7 +165,7 @@ impl Deed {
             Deed::Waits => "waits",
             Deed::TakesLock => "takes the lock",
             Deed::Works => "does the work",
-            Deed::WorksLong => "works longer than one grant of the lock lasts",
+            Deed::WorksLong => "works longer than the lock lasts without renewal",
             Deed::GivesUp => "gives up (its lock has run out)",
             Deed::Pays => "pays",
             Deed::PaysAgain => "makes a second payment",

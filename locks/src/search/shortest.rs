@@ -90,7 +90,10 @@ impl Searched {
         let Searched { states, safe_moves, .. } = self;
         match (&self.way, self.was_stopped) {
             (Some(_), _) => "The shortest way in the model:".to_owned(),
-            (None, false) => format!("The model has no way with up to {safe_moves} moves ({states} states checked)."),
+            (None, false) => format!(
+                "The model checker found no way with up to {safe_moves} moves to cause this failure ({states} states \
+                 checked)."
+            ),
             (None, true) => format!(
                 "The search reached its limit of time or memory after {states} states. The model has no way with up to {safe_moves} moves; longer ways were not checked."
             ),

@@ -50,8 +50,8 @@ pub struct Mutant {
 /// each commit waits for that standby.
 pub const SYNC_STANDBY: Mutant = Mutant {
     name: "sync-standby",
-    text: "Postgres answers only when its standby has the change. A failover then loses no grant, but without the \
-           standby nobody gets the lock.",
+    text: "Postgres confirms a commit only after its standby has received it. A failover then loses no grant, but no \
+           replica gets the lock while the standby is down.",
     broken: false,
     commands: &[],
 };

@@ -31,7 +31,7 @@ pub(super) fn ToolBar(can_rename: bool) -> impl IntoView {
     let end = state.owner.then(|| {
         view! {
             <form method="post" action=format!("/runs/{}/end", state.id.get_value())>
-                <button class="btn btn-s" title="Stores this run and frees its lab">"End run"</button>
+                <button class="btn btn-s" title="Saves this run and stops its processes">"End run"</button>
             </form>
         }
     });

@@ -135,7 +135,7 @@ fn part(harm: Harm, index: usize, answers: Answers) -> AnyView {
 
 fn report(harm: Harm, SearchReport { summary, moves, real_run, .. }: SearchReport) -> AnyView {
     let Some(RealRun { id, confirms, verdict }) = real_run else {
-        return view! { <p>{summary}" That is no proof of safety: see what the search covers, below."</p> }.into_any();
+        return view! { <p>{summary}" This does not prove safety. See the search's limits below."</p> }.into_any();
     };
     let result = if confirms { "Confirmed on real stores. " } else { "The real run did not confirm the model. " };
     let link = id.map(|id| {

@@ -56,8 +56,8 @@ pub(super) fn Shortcuts(status: RwSignal<Option<String>>) -> impl IntoView {
 fn paused(stage: &Stage, reply: &Value) -> String {
     let advice = match stage.setup.handler {
         _ if !stage.asks_a_store() => "Choose a strategy to see what a lock changes.",
-        Handler::Stubborn => "When its lock has expired, fire the same slot again.",
-        _ => "To see it pay after its lease, choose the handler stubborn first.",
+        Handler::Stubborn => "Wait until its lock expires, then fire the same slot again.",
+        _ => "To see a payment after the lease expires, first choose the handler “stubborn”.",
     };
     format!("Paused {}. {advice}", reply["replica"].as_str().unwrap_or_default())
 }

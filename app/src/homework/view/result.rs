@@ -35,7 +35,7 @@ pub(super) fn ResultPanel(session: Session) -> impl IntoView {
 
 fn progress(Grading { running, done, total, is_reducing }: Grading) -> AnyView {
     let activity = match running.first() {
-        _ if is_reducing => "A random series failed. Removing the steps that do not matter …".to_owned(),
+        _ if is_reducing => "A random test failed. Removing the steps that do not matter …".to_owned(),
         Some(schedule) => format!("Running: {}", schedule.title),
         None if done == 0 => "Waiting for the stores …".to_owned(),
         None => "Saving the result …".to_owned(),
@@ -57,7 +57,7 @@ fn progress(Grading { running, done, total, is_reducing }: Grading) -> AnyView {
 fn report(session: Session, report: Report) -> AnyView {
     let Report { kind, name, headline, context, message, notes, counterexample, links, .. } = report;
     let (class, icon, kind_name) = label(kind);
-    let warning = "This result is for an earlier text. Grade again to check your changes.";
+    let warning = "This result is for an earlier version of your answer. Grade again to check your changes.";
     let outdated =
         move || session.is_outdated.get().then(|| view! { <p class="res-old"><Icon name="clock" />{warning}</p> });
     let notes = notes.iter().map(|note| view! { <p class="ink2">{with_code(note)}</p> }).collect_view();
@@ -105,9 +105,15 @@ fn failure(Counterexample { expected, observed, evidence, .. }: Counterexample) 
 #[component]
 pub(super) fn ResultLegend() -> impl IntoView {
     let kinds = [
-        (ResultKind::Passed, "No schedule broke a rule. The result says how many were tried, never “correct”."),
-        (ResultKind::Failed, "One schedule broke a rule. You get its steps, what was expected and what was observed."),
-        (ResultKind::YourError, "Your answer was refused. You get the error message, with the line if it is known."),
+        (ResultKind::Passed, "Your answer passed every test schedule. This does not prove that it is correct."),
+        (
+            ResultKind::Failed,
+            "Your answer failed a test schedule. You see its steps, and the expected and actual results.",
+        ),
+        (
+            ResultKind::YourError,
+            "Your answer could not be run. You see the error message, and the line if it is known.",
+        ),
         (ResultKind::LabFailed, "Not your fault. The attempt is not counted, and your draft is saved."),
     ];
     let kinds = kinds.map(|(kind, meaning)| {

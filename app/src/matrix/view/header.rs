@@ -18,7 +18,7 @@ pub(super) fn PageHeader(state: MatrixState) -> impl IntoView {
         <header class="mx-h">
             <div class="grow">
                 <h1>"Which failure does your lock cover?"</h1>
-                <p class="ink2">"Measured on this machine, run by run. " {move || score_text(score.get())}</p>
+                <p class="ink2">"Each result is measured on this machine. " {move || score_text(score.get())}</p>
             </div>
             <a class="btn" href="/systems">"Real systems"</a>
             <GuardLinks state />

@@ -109,7 +109,7 @@ pub fn caption(stage: &Stage, schedule: &str, now_us: u64) -> Caption {
             return plain(what, why);
         }
         if !stage.asks_a_store() {
-            return plain(what, "It took no lock. Nobody else is inside at the moment.");
+            return plain(what, "It took no lock. No other replica is running the job at the moment.");
         }
         if !holds && let Some(why) = denied(stage, &inside, now_us) {
             return plain(
@@ -132,7 +132,7 @@ pub fn caption(stage: &Stage, schedule: &str, now_us: u64) -> Caption {
         let store = match holds {
             true => "The store agrees.",
             false if stage.hides_the_lock() => "The lab cannot read this lock in the store.",
-            false => "The store was last read before that.",
+            false => "The lab has not read the store since then.",
         };
         return plain(what, format!("{stopped}{store} {refused}").trim_end().to_owned());
     }
@@ -222,7 +222,7 @@ fn two_locks(stage: &Stage, names: &[&str]) -> Option<String> {
     }
     let each: Vec<String> = names.iter().zip(&by).map(|(name, strategy)| format!("{name} by {strategy}")).collect();
     let each: Vec<&str> = each.iter().map(String::as_str).collect();
-    Some(format!("They lock the same job differently, {}: neither lock knows of the other.", listed(&each)))
+    Some(format!("They lock the same job differently, {}: the two locks do not exclude each other.", listed(&each)))
 }
 
 /// Returns an explanation if a replica is in its critical section but, according to the store, does not hold the lock.

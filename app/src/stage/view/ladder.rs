@@ -75,7 +75,7 @@ pub fn ladder(stage: &Stage, schedule: &str, now_us: u64) -> Option<Ladder> {
             None => Decision::Accepts,
         };
         let why = if decision == Decision::Unknown {
-            "epochs exist only if this guard is set".to_owned()
+            "no epoch to check: this guard was not set".to_owned()
         } else {
             why(guard, subject.epoch, &seen)
         };

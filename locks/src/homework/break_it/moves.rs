@@ -132,7 +132,7 @@ fn read_moves(node: &Node, problems: &mut Problems) -> Vec<Move> {
     if items.is_empty() || items.len() > MAX_MOVES {
         problems.add(
             &node.span,
-            format!("`moves` has an invalid number of entries: {}", items.len()),
+            format!("`moves` has too few or too many entries: {}", items.len()),
             format!("1 to {MAX_MOVES}"),
         );
     }

@@ -19,6 +19,6 @@ pub const EXERCISE: Exercise = Exercise {
     hints: [
         "In this story, how much damage does a job cause if it runs twice?",
         "Which fault does the story name, and which strategy covers it?",
-        "Which limit rules a choice out: takeover time, load, or price?",
+        "Which of the story's limits excludes a strategy: takeover time, load, or price?",
     ],
 };

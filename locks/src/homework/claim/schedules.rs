@@ -92,7 +92,7 @@ pub fn schedules() -> Vec<Schedule> {
     let mut all = vec![
         Schedule::new(
             "1",
-            "three claims, the last of a slot that fired 5 ms ago",
+            "three claims; the last slot became due only 5 ms ago",
             vec![
                 insert_slots(&[(9, -90, "done"), (8, -30, "due"), (7, -20, "due")]),
                 submit("A", 1),
@@ -145,7 +145,7 @@ pub fn schedules() -> Vec<Schedule> {
         ),
         Schedule::new(
             "7",
-            "Postgres expects one row in the table, and there are twenty",
+            "outdated statistics: Postgres expects one row, but the table has twenty",
             vec![insert_slots(&[(100, -86_500, "due")]), analyze(), insert_many(1, 19), submit("A", 1), submit("B", 1)],
         ),
     ];
@@ -192,7 +192,7 @@ pub fn schedules() -> Vec<Schedule> {
         ),
         Schedule::new(
             "12",
-            "slots of two schedules, one at the same time as a slot that is done",
+            "two schedules; a due slot has the same fire time as a finished slot",
             vec![
                 Step::Sql(
                     "insert into slot select id, schedule, now() - in_s * interval '1 s', state, null, null from (values \
@@ -232,7 +232,7 @@ fn about_order() -> [Schedule; 6] {
         ),
         Schedule::new(
             "14",
-            "a slot that fired 5 ms ago, others that fire in 600 ms, 2 s and 10 min",
+            "one slot became due 5 ms ago; others are due in 600 ms, 2 s and 10 min",
             vec![
                 align_to_tenth(),
                 insert_due(

@@ -13,7 +13,7 @@ pub fn reason(broken: &BrokenRule) -> Reason {
         ),
         ("7" | "13", _) => (
             "mixed up two locks",
-            "The epoch of one lock says nothing about another. Check the epoch of the lock that this write belongs to.",
+            "Each lock has its own epochs. Check the epoch of the lock that this write belongs to.",
         ),
         ("8", "accepted") => (
             "accepted an epoch that was never granted",

@@ -80,7 +80,7 @@ pub fn schedules() -> Vec<Schedule> {
         ),
         Schedule::new(
             "7-2",
-            "two locks with a slot of the same name",
+            "two different locks use the same slot name",
             vec![
                 grant("settle", 5, "A"),
                 grant("dispatch", 2, "B"),
@@ -93,7 +93,7 @@ pub fn schedules() -> Vec<Schedule> {
         Schedule::new("8", "an epoch that was never granted", vec![grant("settle", 2, "A"), write("A", "s1", 7)]),
         Schedule::new(
             "8-2",
-            "an epoch that differs by one, beyond 2^53",
+            "two epochs near 2^53 that differ by one",
             vec![grant("settle", (1 << 53) + 1, "A"), write("A", "s1", 1 << 53), write("A", "s2", (1 << 53) + 1)],
         ),
         Schedule::new("9", "a lock that was never granted", vec![write("A", "s1", 1)]),
@@ -127,12 +127,8 @@ pub fn schedules() -> Vec<Schedule> {
         Schedule::new(name, title, steps)
     };
     all.extend([
-        during_takeover("11-1", "B's takeover is not committed when A writes; then it is", Step::Commit(grader("B"))),
-        during_takeover(
-            "11-2",
-            "B's takeover is not committed when A writes; then it is rolled back",
-            Step::Rollback(grader("B")),
-        ),
+        during_takeover("11-1", "A writes during B's takeover, and B then commits", Step::Commit(grader("B"))),
+        during_takeover("11-2", "A writes during B's takeover, and B then rolls back", Step::Rollback(grader("B"))),
         Schedule::new(
             "12",
             "two concurrent writes of one holder",

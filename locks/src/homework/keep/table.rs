@@ -135,7 +135,11 @@ fn base(table: &mut Entries, problems: &mut Problems) -> Option<Base> {
         Value::Text(text) if text == "sent" => Some(Base::Sent),
         Value::Text(text) if text == "answered" => Some(Base::Answered),
         _ => {
-            problems.add(&node.span, "`base` must say when a lease starts", "`\"sent\"`, `\"answered\"`");
+            problems.add(
+                &node.span,
+                "`base` must name the moment from which the lease is counted",
+                "`\"sent\"`, `\"answered\"`",
+            );
             None
         }
     }

@@ -58,7 +58,7 @@ pub fn schedules() -> Vec<Schedule> {
         ),
         Schedule::new(
             "3",
-            "rows of epoch 7 that expired a second and a millisecond ago",
+            "leases with epoch 7 that expired 1 s ago and 1 ms ago",
             vec![
                 align_to_tenth(),
                 insert_lease("settle", 7, -1000),
@@ -84,7 +84,7 @@ pub fn schedules() -> Vec<Schedule> {
         ),
         Schedule::new(
             "7",
-            "A's transaction is older than the lease that it takes",
+            "A takes a lease long after its transaction began",
             vec![Step::Begin(learner("A")), Step::Wait(150), take("A", 1, 100), Step::Commit(learner("A"))],
         ),
         Schedule::new(
@@ -164,7 +164,7 @@ pub fn schedules() -> Vec<Schedule> {
         ),
         Schedule::new(
             "15",
-            "other locks, one live and one expired",
+            "the table has other locks, both held and expired",
             vec![
                 insert_lease("dispatch", 3, 60_000),
                 insert_lease("digest", 5, -60_000),

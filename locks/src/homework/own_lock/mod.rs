@@ -12,7 +12,8 @@ pub const EXERCISE: Exercise = Exercise {
     text: include_str!("text.md"),
     hints: [
         "The store ends the lease by itself. How does a holder that cannot reach the store find out?",
-        "The reply to a command can be as old as a pause is long. When did the lease begin, at the earliest?",
+        "A pause can delay a reply for any length of time. What is the earliest time at which the lease can have \
+         begun?",
         "Read the clock before each acquire and renew command. Answer with valid_until_ms: that time, plus the lease, minus a margin.",
     ],
 };

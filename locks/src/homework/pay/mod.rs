@@ -58,7 +58,8 @@ fn reason(broken: &BrokenRule) -> Reason {
         ),
         (_, "shared key") => (
             "two invoices, one key",
-            "Two different invoices got the same key. The bank took the second for a retry, and never paid it.",
+            "Two different invoices got the same key. The bank treated the second invoice as a retry, and never paid \
+             it.",
         ),
         ("7", "not open") => (
             "checked before it waited",

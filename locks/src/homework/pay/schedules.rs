@@ -61,8 +61,8 @@ pub(super) fn schedules() -> Vec<Schedule> {
     let import = Step::Sql("update invoice set id = default, cents = 1250".to_owned());
     let fixed = [
         ("1", "A pays and commits", pay_all(&[INVOICE])),
-        ("2", "B tries an invoice that is paid", pay_all(&[INVOICE]).pay("B", INVOICE)),
-        ("2-2", "A tries an invoice that does not exist", Steps::default().pay("A", INVOICE)),
+        ("2", "B tries to pay an invoice that is already paid", pay_all(&[INVOICE]).pay("B", INVOICE)),
+        ("2-2", "A tries to pay an invoice that does not exist", Steps::default().pay("A", INVOICE)),
         ("3", "A pays and crashes, so its transaction rolls back; B tries again", crashed().pay("B", INVOICE)),
         ("4", "the invoice is imported again after A's crash", crashed().then(import).pay("B", INVOICE)),
         ("5", "invoices with the same customer or number", pay_all(&[INVOICE, ("acme", 8), ("zeta", 7)])),

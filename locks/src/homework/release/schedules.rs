@@ -56,7 +56,7 @@ pub fn schedules(scripts: usize) -> Vec<Schedule> {
         let gate = ["", "", "release-2", "release-3", "release-4"].get(step).copied().unwrap_or("release-2");
         all.push(Schedule::new(
             format!("5-{step}"),
-            format!("before A's step {step} its lease expires and B acquires the lock"),
+            format!("A's lease expires and B acquires the lock before A's step {step}"),
             vec![
                 acquire(KEY, A, Some(LEASE_MS)),
                 Step::Send("A", args(KEY, A), Some(gate)),
@@ -74,15 +74,15 @@ pub fn schedules(scripts: usize) -> Vec<Schedule> {
         )
     };
     all.extend([
-        both("6", "one token is the beginning of the other", b"7f3a", b"7f3a9c"),
-        both("6-2", "tokens of 64 bytes that differ in the last one", &[b'x'; 64], &LONG),
-        both("7", "one token is the end of the other", b"b7f3", b"7f3"),
+        both("6", "one token is a prefix of the other", b"7f3a", b"7f3a9c"),
+        both("6-2", "64-byte tokens that differ only in the last byte", &[b'x'; 64], &LONG),
+        both("7", "one token is a suffix of the other", b"b7f3", b"7f3"),
         both("8", "tokens that differ in case", b"ab", b"AB"),
         both("8-2", "tokens that differ in a punctuation mark", b"a-1", b"a_1"),
-        both("9", "tokens that are the same number", b"1e2", b"100"),
+        both("9", "tokens that are the same number, written differently", b"1e2", b"100"),
         Schedule::new(
             "10",
-            "another lock, while B holds the first",
+            "A releases its lock while B holds a different lock",
             vec![
                 acquire("lock:dispatch", A, Some(LEASE_MS)),
                 acquire("lock:settle", B, Some(UNUSUAL_LEASE_MS)),
@@ -91,7 +91,7 @@ pub fn schedules(scripts: usize) -> Vec<Schedule> {
         ),
         Schedule::new(
             "10-2",
-            "two locks of one holder under one token",
+            "A holds two locks with the same token",
             vec![
                 acquire("lock:dispatch", A, Some(UNUSUAL_LEASE_MS)),
                 acquire("lock:settle", A, Some(LEASE_MS)),
@@ -110,17 +110,17 @@ pub fn schedules(scripts: usize) -> Vec<Schedule> {
         all.push(Schedule::new(format!("11-{}", number + 1), "a token of any bytes", steps.concat()));
     }
     all.extend([
-        both("12", "an older grant of the same replica", b"replica-A:1", b"replica-A:2"),
+        both("12", "a replica releases with the token of its older grant", b"replica-A:1", b"replica-A:2"),
         Schedule::new(
             "12-2",
             "a lock without expiry",
             vec![acquire(KEY, A, None), release("B", KEY, B), release("A", KEY, A)],
         ),
-        both("13", "tokens that differ in a line break at the end", b"7f3a", b"7f3a\n"),
+        both("13", "tokens that differ in a trailing line break", b"7f3a", b"7f3a\n"),
         both("13-2", "tokens that differ in a leading space", b"7f3a", b" 7f3a"),
         both("13-3", "tokens that differ in a space in the middle", b"7f 3a", b"7f3a"),
-        both("14", "tokens that differ after a byte 0", b"7f\x003a", b"7f\x009c"),
-        both("14-2", "tokens that differ in a byte 0 at the end", b"7f3a", b"7f3a\0"),
+        both("14", "tokens that differ after a NUL byte", b"7f\x003a", b"7f\x009c"),
+        both("14-2", "tokens that differ in a trailing NUL byte", b"7f3a", b"7f3a\0"),
         both("15", "tokens that differ in the first byte", b"7f3a9c21", b"af3a9c21"),
     ]);
     all.extend((1..=SEEDS).map(random_series));

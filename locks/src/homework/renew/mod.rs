@@ -72,8 +72,8 @@ fn reason(broken: &BrokenRule) -> Reason {
         ),
         _ => (
             "wrong deadline",
-            "Return a time on the replica's clock, counted from when the request was sent. A duration or a plain yes \
-             is no longer true when the reply arrives late.",
+            "Return a time on the replica's clock, counted from when the request was sent. A duration or a plain “yes” \
+             is outdated if the reply arrives late.",
         ),
     }
 }

@@ -17,7 +17,7 @@ pub const EXERCISE: Exercise = Exercise {
     model: include_str!("model.sql"),
     text: include_str!("text.md"),
     hints: [
-        "Which column tells a dead worker from a slow one? And whose clock wrote that column?",
+        "Which column shows whether a worker is dead or only slow? And whose clock wrote that column?",
         "A worker may be updating its row right now. Skip locked rows, and check the heartbeat in the same select \
          that locks the row.",
         "In a CTE, select the claimed slots with heartbeat_at < clock_timestamp() - $1 * interval '1 ms' for update \
@@ -78,8 +78,8 @@ fn reason(broken: &BrokenRule) -> Reason {
         ),
         (_, "written") => (
             "not written",
-            "Exactly the returned slots must become due, without worker and token. With its old token, a worker that \
-             comes back could still finish the slot.",
+            "Make the returned slots due, clear their worker and token, and change no other slot. If the token stays, \
+             the old worker could come back and still finish the slot.",
         ),
         _ => (
             "answer",

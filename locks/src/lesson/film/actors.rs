@@ -116,7 +116,7 @@ impl Actors {
                     "asks for the lock"
                 }
                 "release" if !replica.is_asking => "gives the lock back",
-                "release" if replica.says == NO_ANSWER => "gives back the lock that it may have",
+                "release" if replica.says == NO_ANSWER => "releases the lock, in case it has it",
                 _ => return,
             },
             Kind::Answered { name, reply, .. } => match (name.as_str(), reply) {
@@ -218,7 +218,7 @@ fn end(outcome: Outcome, why: &str) -> String {
         Outcome::Skipped => match why {
             "busy" | "no quorum" => "skips the slot".to_owned(),
             "grant expired before entering" | "granted too late" => {
-                "checks, finds its time over, and stays out".to_owned()
+                "sees its lease is over, and does not start".to_owned()
             }
             "already done" => "skips the slot, because it is done".to_owned(),
             why => format!("skips the slot: {why}"),

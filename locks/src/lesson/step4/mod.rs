@@ -42,11 +42,11 @@ fn answers(film: &Film, record: &Record) -> RunResult {
     let said = |says: &str| film.frames.iter().find(|frame| frame.replica("A").is_some_and(|a| a.says == says));
     let held = |frame: &Frame| frame.store.as_ref().is_some_and(|store| !store.holders.is_empty());
     let note = match (said(film::NO_ANSWER), said(film::NO_ANSWER_FROM_BANK)) {
-        (Some(frame), _) if held(frame) => "A heard nothing, but had the lock",
-        (Some(_), _) if film.frames.iter().any(held) => "A heard nothing, and got the lock later",
-        (None, Some(frame)) if frame.bank.paid_by("A").next().is_some() => "A heard nothing, but had paid",
+        (Some(frame), _) if held(frame) => "A got no reply, but had the lock",
+        (Some(_), _) if film.frames.iter().any(held) => "A got no reply, and got the lock later",
+        (None, Some(frame)) if frame.bank.paid_by("A").next().is_some() => "A got no reply, but had paid",
         (None, None) => "every answer came",
-        _ => "A heard nothing",
+        _ => "A got no reply",
     };
     RunResult { note: note.to_owned(), ..scene::payments(film, record) }
 }

@@ -42,7 +42,7 @@ const DELETE_ALL: &str = r#"kv/deleterange {"key": "/locks/$1/", "range_end": "/
 
 pub const INFO: Info = Info {
     name: "etcd-lease",
-    text: "A line of keys in etcd, each bound to a lease. The key with the lowest revision holds the lock, and \
+    text: "Each replica creates a key in etcd, bound to a lease. The key with the lowest revision holds the lock, and \
            disappears when its lease is revoked or expires.",
     mutants: &[
         Mutant {
@@ -54,8 +54,8 @@ pub const INFO: Info = Info {
         },
         Mutant {
             name: HOST_LEASE,
-            text: "Lease and key are named after the host: two processes on one host both find their key in first \
-                   place.",
+            text: "The lease and the key are named after the host: two processes on one host share the key, and both \
+                   hold the lock.",
             broken: true,
             commands: &[],
         },

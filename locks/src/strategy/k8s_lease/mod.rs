@@ -40,14 +40,14 @@ pub const INFO: Info = Info {
     mutants: &[
         Mutant {
             name: TRUSTS_TIMES,
-            text: "A candidate compares the Lease's renewTime with its own clock: a clock that is ahead deposes a \
-                   living leader.",
+            text: "A candidate compares the Lease's renewTime with its own clock: if that clock is ahead, it takes \
+                   over from a leader that is still running.",
             broken: true,
             commands: &[],
         },
         Mutant {
             name: HOST_IDENTITY,
-            text: "The identity is the host name: two processes on one host both take themselves for the leader.",
+            text: "The identity is the host name: two processes on one host both act as the leader.",
             broken: true,
             commands: &[],
         },

@@ -47,18 +47,20 @@ select set_config('idle_session_timeout', '0', false)
 
 pub const INFO: Info = Info {
     name: "pg-advisory",
-    text: "An advisory lock: a number in the memory of Postgres, in no table. The lock ends with its session: by an \
-           unlock, a closed connection, a restart of Postgres, or three leases without a statement.",
+    text: "An advisory lock: Postgres locks a number in its memory, not a table row. The lock ends with its session: \
+           by an unlock, a closed connection, a restart of Postgres, or three leases without a statement.",
     mutants: &[
         Mutant {
             name: POOLED,
-            text: "The unlock goes to another connection of a pool: it answers false, and the lock stays taken.",
+            text: "The unlock is sent on a different pooled connection: Postgres returns false, and the lock stays \
+                   held.",
             broken: true,
             commands: &[],
         },
         Mutant {
             name: KEEPS_CONNECTION,
-            text: "The connection is used again after an unanswered acquire: it holds a lock that nobody knows of.",
+            text: "The connection is reused after an acquire timed out: it may hold the lock without the replica \
+                   knowing.",
             broken: true,
             commands: &[],
         },
@@ -71,8 +73,8 @@ pub const INFO: Info = Info {
         },
         Mutant {
             name: SHORT_KEY,
-            text: "The key is a short hash of the name, so unrelated jobs block each other. Here it has one bit: \
-                   with 32 bits, a collision takes tens of thousands of names.",
+            text: "The key is a short hash of the name, so unrelated jobs block each other. This variant uses a 1-bit \
+                   hash to force a collision. A 32-bit hash collides at tens of thousands of names.",
             broken: true,
             commands: &[("acquire", ACQUIRE_SHORT), ("release", RELEASE_SHORT)],
         },

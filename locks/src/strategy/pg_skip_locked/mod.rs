@@ -64,7 +64,7 @@ pub const INFO: Info = Info {
         },
         Mutant {
             name: READS_BEFORE_LOCK,
-            text: "The slot is chosen first and locked afterwards, without a second look at its state: a slot that \
+            text: "The slot is chosen first and locked afterwards, without checking its state again: a slot that \
                    was finished in between runs again.",
             broken: true,
             commands: &[("look", LOOK), ("acquire", ACQUIRE_CHOSEN)],

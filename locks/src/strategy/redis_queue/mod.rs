@@ -106,14 +106,14 @@ pub const INFO: Info = Info {
         },
         Mutant {
             name: BRPOP,
-            text: "The worker pops the slot instead of moving it: the slot dies with the worker, and its unique key \
-                   keeps it from being queued again.",
+            text: "The worker pops the slot instead of moving it: if the worker dies, the slot is lost, and its unique \
+                   key prevents it from being queued again.",
             broken: true,
             commands: &[("acquire", POP)],
         },
         Mutant {
             name: REAPS_LIVE,
-            text: "A worker counts as dead after two seconds, whatever its heartbeat says: long work runs twice.",
+            text: "A worker counts as dead after two seconds, even if it still sends heartbeats: long jobs run twice.",
             broken: true,
             commands: &[("reap", REAP_BY_AGE)],
         },

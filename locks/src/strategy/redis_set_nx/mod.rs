@@ -64,7 +64,8 @@ pub const INFO: Info = Info {
         ),
         broken(
             SETNX_EXPIRE,
-            "SETNX first, the expiry second: a replica that dies in between leaves a lock that never expires.",
+            "SETNX creates the key, and a second command sets its expiry: a replica that dies in between leaves a lock \
+             that never expires.",
             &[("acquire", redis_keys::SET_FOR_EVER), ("expire", redis_keys::EXPIRE)],
         ),
         broken(

@@ -41,19 +41,19 @@ const WAIT_FOR_ANY: &str = "ls -w /locks/$1 $2";
 
 pub const INFO: Info = Info {
     name: "zookeeper",
-    text: "A line of numbered nodes in ZooKeeper, each of which ends with its owner's session. The lowest number \
-           holds the lock, and each waiter watches the node before its own.",
+    text: "Each replica creates a numbered node in ZooKeeper, which is deleted when the replica's session ends. The \
+           lowest number holds the lock, and each waiter watches the node before its own.",
     mutants: &[
         Mutant {
             name: CREATES_AGAIN,
-            text: "After a lost reply, the replica creates a second node, and waits behind its own first one.",
+            text: "After a lost reply, the replica creates a second node, and is then blocked by its own first node.",
             broken: true,
             commands: &[],
         },
         Mutant {
             name: OLD_NODE,
-            text: "After its session has expired, a waiter goes on with the number of its old node, and enters \
-                   before the real holder.",
+            text: "After its session has expired, a waiter keeps using the number of its deleted node, and enters \
+                   ahead of the real holder.",
             broken: true,
             commands: &[],
         },

@@ -197,7 +197,7 @@ fn label(
 pub(in super::super) fn wait_words(wait: &Wait) -> String {
     match wait.busy.len() {
         0 => "asked for the lock".to_owned(),
-        n => format!("asked for the lock, answered “busy” {n} ×"),
+        n => format!("asked for the lock, was told “busy” {n} ×"),
     }
 }
 
