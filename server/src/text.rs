@@ -22,7 +22,7 @@ pub(crate) fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, String> {
     }
 }
 
-/// Cuts untrusted text to `max_chars`, and replaces control characters, which could steer a terminal.
+/// Truncates untrusted text to `max_chars`, and replaces control characters, which a terminal would interpret.
 pub(crate) fn shortened(text: &str, max_chars: usize) -> String {
     let mut chars = text.chars().map(|c| if c.is_control() { ' ' } else { c });
     let start: String = chars.by_ref().take(max_chars).collect();

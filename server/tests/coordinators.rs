@@ -54,7 +54,7 @@ async fn shared_stores_are_optional_and_left_empty() {
     let data = data_dir();
     let lab = lab(data.path()).await;
     let host = lab.arena(&BTreeMap::new()).await.unwrap();
-    // Links give etcd, which listens on a Unix socket, a TCP port.
+    // etcd listens only on a Unix socket, so use a link to give it a TCP port.
     let links =
         Links::start(|_| host.upstream(Endpoint::Postgres).unwrap(), tokio::sync::mpsc::unbounded_channel().0).unwrap();
     for store in Endpoint::COORDINATORS {
@@ -137,7 +137,7 @@ async fn models_answer_like_the_real_stores() {
         }
     };
     compare(lease, async |_, mut wire| {
-        // An empty etcd is at revision 1, and the model at 0.
+        // Convert the model's revision to etcd's: an empty etcd starts at revision 1, and the model at 0.
         if let Some(Param::Int(revision @ 1..)) = wire.params.get_mut(1) {
             *revision += 1;
         }

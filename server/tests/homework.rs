@@ -152,7 +152,7 @@ fn summary(graded: &Graded) -> String {
 async fn a_failed_random_series_is_reduced_to_the_steps_that_matter() {
     let folder = data_dir();
     let lab = lab(folder.path()).await;
-    // Only the random series find these mistakes.
+    // Only the random test schedules detect these wrong answers.
     for (slug, right, wrong) in [
         ("renew", "'PEXPIRE', KEYS[1]", "'PEXPIRE', 'lock:settle'"),
         ("pay", "returning customer", "returning lower(customer)"),

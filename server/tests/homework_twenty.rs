@@ -20,7 +20,7 @@ async fn every_model_answer_passes_twenty_times() {
     let folder = data_dir();
     let lab = lab(folder.path()).await;
     let mut failures = Vec::new();
-    // A program cannot be submitted as text. The tests in `own` grade that model answer.
+    // Skip the exercise whose answer is a program, which cannot be submitted as text. The tests in `own` cover it.
     for exercise in EXERCISES.into_iter().filter(|exercise| exercise.language != Language::Program) {
         let (mut passed, began) = (0, Instant::now());
         for time in 1..=TIMES {

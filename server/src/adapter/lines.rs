@@ -6,7 +6,7 @@ use tokio_util::bytes::BytesMut;
 pub(super) struct Lines<R> {
     pipe: R,
     buffer: BytesMut,
-    /// The length of the buffer's prefix that is known to have no newline.
+    /// How many bytes at the start of the buffer were already searched for a newline.
     searched: usize,
     pub(super) bytes_read: usize,
     pub(super) is_closed: bool,

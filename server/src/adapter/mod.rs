@@ -1,5 +1,5 @@
-//! Runs the adapter of an own lock as a child process, and exchanges JSON lines with it. An adapter is a user's
-//! unfinished program, so nothing that it writes or omits may harm the caller.
+//! Runs the adapter of an own lock as a child process, and exchanges JSON lines with it. Adapters are written by users
+//! and may have bugs, so invalid or missing output must never crash the caller.
 
 pub mod check;
 mod lines;
@@ -20,13 +20,14 @@ use crate::protocol::adapter::Program;
 use crate::text::shortened;
 use crate::warden::processes;
 
-/// The most bytes that an adapter may write between two requests.
+/// The maximum number of bytes that an adapter may write between two requests.
 const MAX_OUTPUT: usize = 1 << 20;
-/// The most lines of other output that are logged per request.
+/// The maximum number of non-protocol output lines that are logged per request.
 const MAX_LOGGED_LINES: usize = 30;
-/// The longest answer, in bytes. Answers are written to the event log.
+/// The maximum size of an answer, in bytes. It is limited because answers are written to the event log.
 const MAX_ANSWER: usize = 16 << 10;
-/// An unfinished line is an error after this many ticks. Unlike a deadline, ticks stop while the replica is paused.
+/// A line without a newline is an error after this many ticks. Ticks are counted instead of elapsed time, so that a
+/// pause of the replica does not cause the error.
 const HALF_LINE_TICKS: u32 = 20;
 const TICK: Duration = Duration::from_millis(100);
 /// How long an adapter may take to exit.
@@ -69,7 +70,7 @@ pub struct Adapter {
     stderr: Lines<ChildStderr>,
     /// The request that has no answer yet.
     open_request: Option<&'static str>,
-    /// Lines of other output since the latest request.
+    /// The number of non-protocol output lines since the latest request.
     output_lines: usize,
 }
 
@@ -99,7 +100,7 @@ impl Adapter {
     pub async fn send(&mut self, op: &'static str, line: &str) {
         (self.open_request, self.output_lines) = (Some(op), 0);
         (self.stdout.bytes_read, self.stderr.bytes_read) = (0, 0);
-        // If the adapter is gone, `receive` reports that with its exit status.
+        // Ignore write errors. If the adapter has exited, `receive` reports its exit status.
         _ = self.stdin.write_all(format!("{line}\n").as_bytes()).await;
     }
 
@@ -150,13 +151,14 @@ impl Adapter {
         }
     }
 
-    /// The adapter's descendants, each with its start time, which tells it from a later process with the same pid.
+    /// The pid and start time of each descendant of the adapter. The start time detects a reused pid.
     pub fn descendants(&self) -> Vec<(u32, u64)> {
         let pids = self.child.id().map(processes::descendants_of).unwrap_or_default();
         pids.into_iter().filter_map(|pid| Some((pid, processes::started(pid)?))).collect()
     }
 
-    /// Closes the adapter's input, and makes sure that it exits. Returns the signal that was needed, if any.
+    /// Closes the adapter's standard input and waits for it to exit, sending SIGTERM and then SIGKILL if needed.
+    /// Returns the last signal sent.
     pub async fn close(mut self) -> Option<Signal> {
         drop(self.stdin);
         let mut needed = None;

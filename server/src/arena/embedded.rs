@@ -1,5 +1,5 @@
 //! Private stores of one arena: a Postgres copied from the template, five Redis nodes, etcd and ZooKeeper. Each store
-//! has a process only after it was asked to start.
+//! is started on demand.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -124,7 +124,7 @@ impl Embedded {
         Ok(Embedded { postgres, options, nodes, standby, etcd, zookeeper, redis, folder: folder.to_owned(), sockets })
     }
 
-    /// Starts Postgres, the Redis nodes in `nodes`, and those that have settings, all at the same time.
+    /// Starts Postgres and Redis nodes concurrently. A node is started if it is in `nodes` or has settings in `setups`.
     pub(super) async fn start(&self, setups: &BTreeMap<String, NodeSetup>, nodes: &[u8]) -> Result<(), LabError> {
         let mut nodes = nodes.to_vec();
         for (name, setup) in setups {
@@ -174,7 +174,7 @@ impl Embedded {
         self.nodes.get(usize::from(node).checked_sub(1)?)
     }
 
-    /// Also returns a Redis node that has not started yet, because its address is known already.
+    /// Looks up a store. Redis nodes are returned even before they start, because their addresses are already known.
     pub(super) fn store(&self, endpoint: Endpoint) -> Option<&Store> {
         match endpoint {
             Endpoint::Postgres => Some(&self.postgres),

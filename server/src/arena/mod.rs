@@ -95,7 +95,8 @@ impl Arena {
         Ok(Arena { folder, config, stores: Arc::new(stores), replicas, closed: AtomicBool::new(false) })
     }
 
-    /// Starts Postgres, the Redis nodes in `nodes`, and those that have settings. The settings survive a restart.
+    /// Starts Postgres, and each Redis node that is in `nodes` or has settings in `setups`. A node keeps its settings
+    /// when it restarts.
     pub(crate) async fn start(&self, setups: &BTreeMap<String, NodeSetup>, nodes: &[u8]) -> Result<(), LabError> {
         match &*self.stores {
             Stores::Embedded(own) => own.start(setups, nodes).await,
@@ -237,7 +238,7 @@ impl Arena {
         }
     }
 
-    /// Starts etcd or ZooKeeper, unless it was started before. Of a shared one, checks that it answers.
+    /// Starts etcd or ZooKeeper, unless it was started before. With shared stores, only checks that it is reachable.
     pub async fn start_coordinator(&self, store: Endpoint) -> Result<(), LabError> {
         match &*self.stores {
             Stores::Embedded(own) => own.start_coordinator(store).await,
@@ -296,7 +297,7 @@ impl Arena {
         self.spawn_command("replica", &format!("{name}.{incarnation}")).await
     }
 
-    /// Starts a hidden command of `aegis`, which ends with the arena. `name` names its log file.
+    /// Runs a hidden `aegis` subcommand in a process that ends with the arena. `name` is used for the log file.
     pub async fn spawn_command(&self, command: &str, name: &str) -> Result<ReplicaProcess, LabError> {
         self.replicas.spawn(&self.config, &self.folder, command, name).await
     }

@@ -1,7 +1,7 @@
-//! The further Postgres clusters that a failover needs: a standby, and a store for the bank.
+//! The additional Postgres clusters that a failover needs: a standby, and a store for the bank.
 //!
 //! After a promotion, the standby's data takes the primary's folder and socket, so that no client needs a new address.
-//! The old primary's data becomes the bank's own store: the bank stands for another company, and must not forget what
+//! The old primary's data becomes the bank's own store: the bank represents another company, and must not forget what
 //! it has accepted.
 
 use std::fs;
@@ -43,7 +43,7 @@ struct Running {
 }
 
 impl Standby {
-    /// Starts nothing yet.
+    /// Creates the handle without starting a process.
     pub(super) fn new(folder: &Path, primary: Cluster, launcher: PostgresLauncher) -> Standby {
         Standby { folder: folder.to_owned(), primary, launcher, standby: OnceCell::new(), bank: OnceCell::new() }
     }
@@ -67,8 +67,8 @@ impl Standby {
         self.standby.get_or_try_init(|| self.run(cluster, sockets)).await.map(drop)
     }
 
-    /// Moves the promoted standby's data to the primary's folder. Both must be down. Returns how to connect to the
-    /// bank's store.
+    /// Moves the promoted standby's data to the primary's folder. The standby and the primary must both be stopped.
+    /// Returns the connection options for the bank's store.
     pub async fn replace(&self, primary: &Store) -> Result<PgConnectOptions, LabError> {
         let standby = self.standby.get().ok_or(LabError::NotRunning)?;
         for (store, cluster) in [(primary, &self.primary), (&standby.store, &standby.cluster)] {

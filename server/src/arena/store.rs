@@ -42,7 +42,7 @@ impl Store {
         Store::new(Program::Coordinator(server, warden, user))
     }
 
-    /// Starts no process yet.
+    /// Creates the store without starting its process.
     fn new(program: Program) -> Store {
         Store { program, running: Mutex::new(None), last_started: std::sync::Mutex::new((0, 0)) }
     }
@@ -130,7 +130,7 @@ impl Store {
         Ok(())
     }
 
-    /// How to connect as superuser. `None` for other stores than Postgres.
+    /// The options for connecting as superuser. `None` if the store is not Postgres.
     pub(crate) fn superuser(&self) -> Option<sqlx::postgres::PgConnectOptions> {
         match &self.program {
             Program::Postgres(cluster, _) => Some(cluster.superuser(cluster::DATABASE)),
@@ -138,7 +138,7 @@ impl Store {
         }
     }
 
-    /// Deletes the data of a killed etcd or ZooKeeper. A killed Redis node has none.
+    /// Deletes the data of a killed etcd or ZooKeeper. Redis nodes keep no data on disk.
     pub fn delete_data(&self) -> Result<(), LabError> {
         if let Program::Coordinator(server, ..) = &self.program {
             server.delete_data()?;

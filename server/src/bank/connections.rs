@@ -26,7 +26,7 @@ impl Connections {
         Connections { options: Mutex::new(options), idle: Mutex::default() }
     }
 
-    /// Sets where new connections go.
+    /// Makes all new database connections use `options`.
     pub(super) fn move_to(&self, options: PgConnectOptions) {
         *self.options.lock().unwrap_or_else(PoisonError::into_inner) = options;
     }

@@ -103,7 +103,7 @@ impl Bank {
         self.settler.set_guards(guards);
     }
 
-    /// Tells the bank that its database is on this server now.
+    /// Points the bank at another Postgres server, after its database has moved there.
     pub fn move_to(&self, server: &PgConnectOptions) {
         self.settler.connections.move_to(database_of(server));
     }

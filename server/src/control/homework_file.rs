@@ -12,7 +12,7 @@ use super::Control;
 use super::homework::{score, storable_result};
 use crate::error::LabError;
 
-/// The maximum number of submissions per exercise in a file: the best one, and the latest others.
+/// The maximum number of submissions per exercise in a progress file. An export keeps the best and the latest ones.
 pub const MAX_SUBMISSIONS: usize = 20;
 
 /// A learner's homework, by the exercise's slug.
@@ -22,7 +22,7 @@ pub type SavedHomework = BTreeMap<String, SavedExercise>;
 #[serde(deny_unknown_fields)]
 pub struct SavedExercise {
     pub draft: Option<String>,
-    /// Oldest first.
+    /// The submissions, oldest first.
     pub submissions: Vec<SavedSubmission>,
 }
 

@@ -106,8 +106,8 @@ impl Control {
         .await?)
     }
 
-    /// The runs of a learner, newest first. `limit` applies to each kind of run, so that the many runs of the matrix
-    /// do not displace those of the lab.
+    /// The runs of a learner, newest first. `limit` applies to each kind of run separately, so that matrix runs cannot
+    /// push lab runs out of the list.
     pub async fn list_runs(&self, owner: &str, limit: u32) -> Result<Vec<StoredRun>, LabError> {
         Ok(sqlx::query_as(
             "select * from ( \

@@ -18,7 +18,7 @@ use crate::protocol::adapter::Program;
 use crate::run::export::Export;
 use crate::{output, own, text};
 
-/// The name under which the program of exercise `own-lock` runs.
+/// The lock name given to the learner's adapter in exercise `own-lock`.
 const LOCK_NAME: &str = "mine";
 
 /// The maximum number of bytes read from a submitted file. No exercise allows a longer submission.
@@ -104,7 +104,7 @@ async fn grade(request: Request, lab: Arc<Lab>, shutdown: CancellationToken) -> 
     status
 }
 
-/// Replaces the steps of a failure with a link to its run.
+/// Grades an adapter for exercise `own-lock`. A failure shows a link to the failed run instead of a list of steps.
 async fn grade_program(lab: &Lab, program: &Program) -> Graded {
     let mut graded = super::own_lock::grade_program(lab, LOCK_NAME, program, &super::Progress::default()).await;
     if let Graded::Failed(failure) = &mut graded

@@ -1,4 +1,5 @@
-//! Grades exercise `own-lock`. A submission names a lock that the command line has offered; it is never a command.
+//! Grades exercise `own-lock`. A submission is the name of a lock that was registered on the command line. Submitted
+//! text is never executed as a command.
 
 use std::sync::Arc;
 
@@ -43,7 +44,7 @@ pub(super) async fn grade_program(lab: &Lab, name: &str, program: &Program, prog
     };
     let permits = Semaphore::new(CONCURRENT_RUNS);
     let plays = FAULTS.into_iter().filter_map(faults::find).zip(1..).map(|(fault, number): (_, u32)| {
-        // The restarts of the two stores share the last row on the page.
+        // The page shows both store restart faults in its last row.
         let (lock, permits, number) = (&lock, &permits, number.min(RESTART_ROW));
         async move {
             let _permit = permits.acquire().await;
@@ -72,7 +73,8 @@ fn failed_check(problems: &[String]) -> Failure {
     }
 }
 
-/// Returns the number of scenarios that the lock survived: 1, or 0 if the fault concerns another store.
+/// Runs one fault against the lock. Returns the number of passed scenarios: 1, or 0 if the fault applies only to
+/// another store.
 async fn play(lab: &Lab, lock: &Arc<OwnLock>, fault: &'static faults::Fault, number: u32) -> Result<u32, Box<Graded>> {
     let lab_failed = |why: String| Box::new(Graded::LabFailed { why });
     let cell = Cell { own: Some(lock.clone()), ..Cell::new(fault, lock.strategy(), None) };

@@ -1,5 +1,6 @@
-//! Judges submissions to exercise `pay`. The model is the bank: it pays once for each key that a statement returns, and
-//! a rollback does not undo a payment. Invoices are identified by their names in messages, such as `invoice 7 of acme`.
+//! Judges submissions to exercise `pay`. The model simulates the bank: it pays once for each idempotency key that the
+//! learner's statement returns, and a rollback does not undo a payment. Invoices are identified by display names such
+//! as `invoice 7 of acme`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,9 +13,9 @@ use super::stop::Violation;
 
 #[derive(Default)]
 pub struct Model {
-    /// The amount of each unpaid invoice, as committed.
+    /// The amount of each invoice that is unpaid in the committed state.
     unpaid: BTreeMap<String, String>,
-    /// The key with which the bank paid each invoice.
+    /// The idempotency key with which the bank paid each invoice.
     bank: BTreeMap<String, String>,
     pending: BTreeMap<Session, Attempt>,
     /// The invoices that each open transaction has paid.
@@ -102,7 +103,7 @@ impl Model {
         Ok(())
     }
 
-    /// Checks that exactly the invoices of committed payments were marked as paid.
+    /// Checks that the statement marked an invoice as paid if and only if its payment was committed.
     fn check_changes(&mut self) -> Result<(), Violation> {
         let (committed, changed) = (std::mem::take(&mut self.committed), std::mem::take(&mut self.changed));
         if let Some(invoice) = committed.difference(&changed).next() {

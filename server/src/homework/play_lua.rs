@@ -83,7 +83,7 @@ impl Scripts {
     }
 }
 
-/// A call whose scripts have not all run yet.
+/// A call of a multi-script submission that still has scripts to run.
 struct Pending {
     /// The key, followed by the values of `ARGV`.
     args: Vec<Vec<u8>>,

@@ -1,10 +1,10 @@
-//! Tracks how far the grading of one submission has come, so that its page can show this.
+//! Tracks the grading progress of one submission, for display on the exercise page.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use app::homework::data::{Grading, RunningSchedule};
 
-/// Clones share their state: the grader writes it, and request handlers read it.
+/// A shared handle to the grading progress. The grader writes the progress, and request handlers read it.
 #[derive(Clone, Default)]
 pub struct Progress(Arc<Mutex<Grading>>);
 

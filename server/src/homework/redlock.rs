@@ -31,7 +31,7 @@ pub(super) async fn grade(lab: &Lab, text: &str, progress: &Progress) -> Graded 
     progress.track("real", "a run on five real nodes", Box::pin(confirm(lab, graded, &answer))).await
 }
 
-/// Adds a run on real nodes to the result of the property checks.
+/// Tests the answer in a run on real Redis nodes, and adds the outcome to the result of the property checks.
 async fn confirm(lab: &Lab, graded: Graded, answer: &Answer) -> Graded {
     match graded {
         Graded::Failed(failure) => Graded::Failed(Box::new(with_run(lab, *failure, answer).await)),

@@ -1,5 +1,5 @@
-//! Judges submissions to exercise `renew`. A renewal extends only the caller's own lease, never shortens it, and returns
-//! a deadline that stays true if the reply is late.
+//! Judges submissions to exercise `renew`. A renewal must extend only the caller's own lease, must never shorten it,
+//! and must return a deadline that is still safe if the reply arrives late.
 
 use locks::homework::schedule::{Arg, Step, escape};
 
@@ -20,7 +20,7 @@ pub struct Model {
 impl Judge for Model {
     fn check(&mut self, step: &Step, seen: &Observation) -> Result<(), Violation> {
         let before = std::mem::replace(&mut self.keys, seen.keys.clone());
-        // Real time passes between the steps, and must not change the result.
+        // Tolerate the real time that has passed since the first step, so that a slow machine gets the same result.
         let tolerance_ms = seen.ended_ms - *self.began_ms.get_or_insert(seen.began_ms) + ROUNDING_MS;
         let Step::Submit(_, args) = step else { return Ok(()) };
         let [key, token, Arg::Int(lease_ms), Arg::Int(sent_ms)] = args.as_slice() else { return Ok(()) };

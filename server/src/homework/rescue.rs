@@ -1,5 +1,5 @@
-//! Judges submissions to exercise `rescue`. A rescue frees exactly the dead claims that no other transaction has locked,
-//! and never waits.
+//! Judges submissions to exercise `rescue`. The statement must free exactly those claims whose heartbeat has expired
+//! and whose row no other transaction has locked. It must never wait for a row lock.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,7 +18,7 @@ pub struct Model {
     pending: BTreeMap<Session, Vec<Arg>>,
     /// The slots that each open transaction has updated.
     locked: BTreeMap<Session, BTreeSet<String>>,
-    /// Slots whose rescue was returned and committed, but not yet compared with `changed`.
+    /// Slots that a committed statement returned as rescued, and that were not yet compared with `changed`.
     rescued: BTreeSet<String>,
     /// The new versions of the rows that the learner's statement changed, by id.
     changed: BTreeMap<String, RowMap>,
@@ -84,7 +84,7 @@ impl Model {
         Ok(())
     }
 
-    /// Checks that exactly the returned slots were freed.
+    /// Checks that the statement freed the slots that it returned, and no others.
     fn check_changes(&mut self) -> Result<(), Violation> {
         for id in std::mem::take(&mut self.rescued) {
             self.slots.extend(self.changed.remove_entry(&id));

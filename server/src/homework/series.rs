@@ -26,7 +26,7 @@ pub(super) trait Player: Send {
     fn play_model_answer(&mut self, schedule: &Schedule) -> impl Future<Output = Played> + Send;
 }
 
-/// If the store crashes, returns the current schedule as `Err`.
+/// Plays the schedules until one fails. If the store crashes, returns the current schedule as `Err`.
 pub(super) async fn play_all(
     player: &mut impl Player,
     schedules: Vec<Schedule>,
@@ -57,7 +57,7 @@ pub(super) async fn play_all(
 async fn reduce(player: &mut impl Player, original: &Schedule, rule: &str) -> Option<(Schedule, Played)> {
     let deadline = Instant::now() + REDUCE_LIMIT;
     let (mut steps, mut shortest) = (original.steps.clone(), None);
-    // Go round the schedule, because one removal can make another step unnecessary.
+    // Cycle through the steps repeatedly, because removing one step can make another step unnecessary.
     let (mut index, mut tries_left) = (0, steps.len());
     while tries_left > 0 && Instant::now() < deadline {
         index = (index + steps.len() - 1) % steps.len();
@@ -76,7 +76,7 @@ async fn reduce(player: &mut impl Player, original: &Schedule, rule: &str) -> Op
             _ => {}
         }
     }
-    // Without some of its steps, a schedule may be impossible to pass.
+    // Use the reduced schedule only if the model answer passes it. Removing steps can make it impossible to pass.
     let (schedule, played) = shortest?;
     player.play_model_answer(&schedule).await.0.is_ok().then_some((schedule, played))
 }

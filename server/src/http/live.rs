@@ -78,7 +78,7 @@ struct PauseHolder {
     seconds: u64,
 }
 
-/// Responds when the holder is paused, with its name.
+/// Pauses the current lock holder, and responds with that replica's name.
 async fn pause_holder(
     State(app): State<App>,
     Path(id): Path<String>,

@@ -25,7 +25,7 @@
 //! | `POST /api/schedules/preview`, `/api/schedules/crontab` | next fire times; the schedules in a crontab |
 //! | `POST /api/runs/{id}/pause-holder`, `/fire-again` | one-click faults, see `live` |
 //! | `POST /api/runs/{id}/regression-test?schedule=S` | an incident of the run as a scenario with expectations |
-//! | `POST /api/search/{harm}` | find and play the shortest way to a double or lost payment, see `search` |
+//! | `POST /api/search/{harm}` | find and play the fewest steps to a double or lost payment, see `search` |
 //! | `PUT /api/runs/{id}/name` | name a run; the body is the name as text |
 //! | `POST /runs/{id}/end` | end and store a live run |
 //! | `GET /runs/{id}/latest` | redirect to the live run that continues a full one |

@@ -30,7 +30,7 @@ const STEPPING_LEASE_MS: u64 = 600_000;
 /// The store timeout of a step-by-step session. It is long, so that a slow store does not change the result.
 const STEPPING_TIMEOUT_MS: u64 = 2_000;
 
-/// If a lab takes longer to start, because many start at once, the waiting page is shown instead of a timeout.
+/// If a lab does not start within this time, for example under load, the learner sees the waiting page, not an error.
 const START_LIMIT: Duration = Duration::from_secs(25);
 
 pub fn router() -> Router<App> {
@@ -66,7 +66,8 @@ async fn lab(State(app): State<App>, learner: Learner) -> Response {
     })
 }
 
-/// Shows the line if the learner must wait, or else the error. The waiting page repeats the request when a lab is free.
+/// Shows the waiting page if all labs are in use, and the error otherwise. The waiting page repeats the request when a
+/// lab is free.
 fn not_opened(app: &App, error: OpenError, path: &str, fields: &[(&str, &str)]) -> Response {
     let OpenError::InLine { position } = error else { return problem(error.into()) };
     let fields = fields.iter().map(|&(name, value)| (name.to_owned(), value.to_owned())).collect();

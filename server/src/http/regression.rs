@@ -1,4 +1,4 @@
-//! "Save as a regression test": checks one test at a time on real stores, within a time limit.
+//! The handler of "Save as a regression test". Verifies one generated test at a time on real stores.
 
 use std::time::Duration;
 
@@ -15,7 +15,7 @@ use super::problem::ApiError;
 use super::runs::named_events;
 use crate::run::script::regression::{self, RegressionError};
 
-/// The time limit for waiting until other tests are done, and also for checking this one.
+/// The timeout for waiting until other tests are done. The same timeout then applies to running this test.
 const LIMIT: Duration = Duration::from_secs(60);
 
 static CHECKING: Semaphore = Semaphore::const_new(1);
@@ -37,7 +37,7 @@ async fn write(
     let events = named_events(&app, &id).await?;
     let busy = |_| ApiError::Full("The lab is checking other tests. Try again in a minute.".to_owned());
     let permit = timeout(LIMIT, CHECKING.acquire()).await.map_err(busy)?;
-    // The run has its own task, so that it still cleans up after a timeout or a disconnect has cancelled it.
+    // Run the test in a separate task, so that it cleans up even if the request times out or the client disconnects.
     let cancel = app.shutdown.child_token();
     let _cancel_on_drop = cancel.clone().drop_guard();
     let writing = tokio::spawn(async move {

@@ -1,5 +1,4 @@
-//! Previews for the catalog's editor. They change nothing. The server computes them, because the browser's program has
-//! no time zone data.
+//! Read-only previews for the schedule editor. The server computes them, because the frontend has no time zone data.
 
 use axum::body::Bytes;
 use axum::extract::Query;
@@ -21,7 +20,7 @@ pub fn router() -> Router<App> {
 struct Preview {
     cron: String,
     time_zone: String,
-    /// Empty means now.
+    /// The start time of the preview. An empty string means now.
     #[serde(default)]
     from: String,
 }

@@ -1,5 +1,5 @@
-//! "How can this break?": searches the model for one kind of harm, plays the way on real stores, and stores that run.
-//! The request's body has the settings that differ from those of a new lab.
+//! The handler of "How can this break?". Searches the model for steps that cause one kind of harm, plays these steps on
+//! real stores, and stores the run. The request body has the settings that differ from the defaults.
 
 use std::time::{Duration, Instant};
 
@@ -46,7 +46,7 @@ async fn answer(
     let scope = Scope::of(&setup).map_err(invalid)?;
     let busy = |_| ApiError::Full("The lab is busy with other searches. Try again in a minute.".to_owned());
     let permit = timeout(QUEUE_LIMIT, SEARCHES.acquire()).await.map_err(busy)?;
-    // The work has its own task, so that it still cleans up after a timeout or a disconnect has cancelled it.
+    // Search in a separate task, so that it cleans up even if the request times out or the client disconnects.
     let cancel = app.shutdown.child_token();
     let cancel_on_drop = cancel.clone().drop_guard();
     let mut task = tokio::spawn(async move {

@@ -52,7 +52,7 @@ pub struct Args {
     /// How many labs may run at the same time; further visitors wait in a line (default: by cores and memory).
     #[arg(long, value_name = "N", env = "AEGIS_LABS", value_parser = clap::value_parser!(u16).range(1..))]
     pub labs: Option<u16>,
-    /// Start each lab with the schedules of this file, as `aegis schedule` writes it.
+    /// Start each lab with the schedules in this catalog file (create one with `aegis schedule`).
     #[arg(long, value_name = "FILE")]
     pub catalog: Option<PathBuf>,
     /// Folder with the built files that the browser loads.

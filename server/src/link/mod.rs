@@ -55,7 +55,7 @@ pub struct Passed {
     pub at_us: u64,
     /// How long the link delayed the message, in microseconds.
     pub kept_us: u64,
-    /// The message's content. Only connections of adapters have it, and they report every command and reply.
+    /// The decoded message. Set only on an adapter's connections, where every command and reply is reported.
     pub decoded: Option<Decoded>,
 }
 

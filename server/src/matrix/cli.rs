@@ -41,8 +41,8 @@ pub struct Args {
     /// Guards at the sink, separated by commas: none, max-seen, current-epoch, unique-slot, or all.
     #[arg(long, value_name = "NAMES", value_delimiter = ',', default_value = "none")]
     guards: Vec<String>,
-    /// Exit with 1 unless these faults are covered. With own locks, this applies only to them. Other faults run only if
-    /// --faults names them.
+    /// Exit with 1 unless these faults are covered. If own locks are given, only own locks must cover the faults. Other
+    /// faults run only if --faults names them.
     #[arg(long, value_name = "FAULTS", value_delimiter = ',')]
     require: Vec<String>,
     /// Also write the results to this file as a JUnit report.
@@ -169,12 +169,12 @@ impl Selection {
     }
 }
 
-/// Where the runs of cells are recorded without `--record`.
+/// The folder for recorded runs if `--record` is not given.
 pub fn default_folder(lab: &Lab) -> PathBuf {
     lab.data_dir().root().join("matrix")
 }
 
-/// The start of the URL at which `aegis serve` shows the runs of the default folder.
+/// The URL prefix under which `aegis serve` shows the recorded runs in the default folder.
 pub fn recorded_url() -> String {
     format!("http://localhost:{}/matrix/recorded/", std::env::var("AEGIS_PORT").as_deref().unwrap_or("3000"))
 }

@@ -120,7 +120,7 @@ const ANY: &[LockLocation] = &[
     LockLocation::Etcd,
     LockLocation::ZooKeeper,
 ];
-/// A leader does not release its lock after a slot, and the other replicas never get their turn.
+/// Excludes leader election: a leader keeps its lock after a slot, so the other replicas never acquire it.
 const ANY_BUT_LEADER: &[LockLocation] = ANY.split_at(1).1;
 const COORDINATORS: &[LockLocation] = &[LockLocation::Etcd, LockLocation::Leader, LockLocation::ZooKeeper];
 

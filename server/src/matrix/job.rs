@@ -50,7 +50,7 @@ pub struct Job {
 }
 
 impl Job {
-    /// The scenario to run, or `None` if the fault does not apply. `own` is the strategy's lock, if it is an own one.
+    /// The scenario to run, or `None` if the fault does not apply. `own` is set if the strategy is an own lock.
     pub fn trial(&self, own: Option<Arc<crate::own::OwnLock>>) -> Result<Option<Trial>, CellError> {
         match &self.script {
             Script::Fault(fault) => Cell { own, ..Cell::new(fault, self.strategy.clone(), self.guard) }.trial(),

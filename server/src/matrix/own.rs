@@ -1,5 +1,5 @@
-//! Adapts the matrix to own locks. The lab knows neither their commands nor their rows, so their scripts wait for what
-//! the links see.
+//! Adapts the matrix scripts to own locks. The lab does not know an own lock's commands or rows, so these scripts wait
+//! for traffic on the links instead.
 
 use std::sync::Arc;
 
@@ -13,7 +13,7 @@ use locks::strategy::own::{INFO, Profile};
 /// Added to the timeout of each `advance`, so that a hanging adapter is detected before the step times out.
 const EXTRA_LIMIT_MS: u64 = 20_000;
 
-/// The script that replaces the fault's usual one if `info` is an own lock.
+/// The replacement for a fault's usual script, if `info` describes an own lock.
 pub(super) fn script(fault: &str, info: &Info) -> Option<&'static str> {
     match fault {
         _ if info.name != INFO.name => None,
@@ -35,7 +35,7 @@ pub(super) fn obstacle(scenario: &Scenario, profile: &Profile) -> Option<&'stati
 }
 
 pub(super) fn adapt(scenario: &mut Scenario) {
-    // Each schedule costs one adapter process per replica, and the scripts fire only the first.
+    // Keep only the first schedule: the scripts fire no other, and each schedule needs one adapter process per replica.
     scenario.setup.schedules = locks::catalog::defaults()[..1].to_vec();
     for mut step in std::mem::take(&mut scenario.steps) {
         if let Action::Advance(advance) = &mut step.action {
@@ -48,7 +48,7 @@ pub(super) fn adapt(scenario: &mut Scenario) {
                 | Action::Postgres(PostgresAction::Restart)
         );
         scenario.steps.push(step);
-        // Give B new connections. Otherwise its first command could fail, which would look as if the lock had held.
+        // Restart B to renew its connections. Otherwise B could fail on a dead connection and seem blocked by the lock.
         if breaks_connections {
             scenario.steps.extend(
                 [Action::Kill, Action::Start].map(|action| Step { span: 0..0, action: action(vec!["B".to_owned()]) }),
@@ -64,8 +64,8 @@ pub(super) fn failed_without_fault(events: &[Arc<Event>]) -> bool {
     healthy.any(|event| matches!(event.kind, Kind::AdapterFailed { .. }))
 }
 
-/// Whether the script gave up on an adapter before the first fault, and the adapter then answered after all. The
-/// script's steps were out of order from there on, so the run proves nothing.
+/// Whether the script timed out waiting for an adapter before the first fault, but the adapter answered later. The
+/// remaining steps then ran out of order, so the run is inconclusive.
 pub(super) fn was_only_slow(events: &[Arc<Event>]) -> bool {
     let healthy = events.iter().take_while(|event| !matches!(event.kind, Kind::FaultBegan { .. }));
     healthy.enumerate().any(|(index, event)| {

@@ -25,7 +25,7 @@ pub struct Matrix {
     pub own_locks: Vec<Arc<OwnLock>>,
     /// The faults that must be covered: by the own locks if there are any, and otherwise by all strategies.
     pub required: Vec<&'static str>,
-    /// The text before and after a cell's file name that makes a link to its run.
+    /// The URL prefix and suffix that turn a cell's file name into a link to its run.
     pub link: Option<(String, &'static str)>,
 }
 
@@ -34,8 +34,8 @@ impl Matrix {
         self.required.contains(&measured.cell.fault.name) && (measured.cell.own.is_some() || self.own_locks.is_empty())
     }
 
-    /// Whether a required fault is not covered, or was not tested. A fault of another store passes only if it applies
-    /// to another required lock.
+    /// Whether a required fault is not covered or was not tested. A fault that does not apply to this lock's store is
+    /// accepted only if it applies to another required lock.
     pub fn misses_requirement(&self, measured: &Measured) -> bool {
         let mut row = self.cells.iter().filter(|other| other.cell.fault.name == measured.cell.fault.name);
         let applies_to_any = row.any(|other| self.is_required(other) && other.coverage != Coverage::NotApplicable);
@@ -43,13 +43,13 @@ impl Matrix {
         self.is_required(measured) && (measured.coverage == Coverage::NotCovered || is_untested)
     }
 
-    /// The measured own locks in which the protocol check found mistakes. They fail `--require`, whatever they cover.
+    /// The measured own locks that had errors in the protocol check. These locks always fail `--require`.
     pub fn rejected_locks(&self) -> impl Iterator<Item = &Arc<OwnLock>> {
         let measured = self.own_locks.iter().filter(|lock| self.strategies.contains(&lock.strategy()));
         measured.filter(|lock| !self.required.is_empty() && !lock.problems.is_empty())
     }
 
-    /// The explanation of an own lock's result, one sentence or two per line.
+    /// Explains an own lock's result, as lines of text.
     pub fn explanation(&self, measured: &Measured) -> Vec<String> {
         let Some(figures) = &measured.figures else { return Vec::new() };
         let mut lines = figures.adapter_failures.clone();

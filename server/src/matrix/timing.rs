@@ -4,10 +4,10 @@ use clap::value_parser;
 use locks::action::{Action, NodeAction};
 use locks::scenario::Scenario;
 
-/// The lease of scripts that wait for it to end. Scripts with a longer one rely on it not ending.
+/// The lease in scripts that wait for the lease to expire. Scripts with a longer lease assume that it never expires.
 const SCRIPT_LEASE_MS: u64 = 3000;
 const MAX_MS: u64 = 600_000;
-/// Work must end this long before the lease in scripts that test something other than long work.
+/// The work must end at least this long before the lease expires, except in the script that tests long work.
 const WORK_MARGIN_MS: u64 = 700;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, clap::Args)]
@@ -31,7 +31,7 @@ impl Timing {
         self == Timing::default()
     }
 
-    /// Tells the reader of a report which numbers its results hold for. `None` for the default timing.
+    /// A note for the report that lists the custom timing settings. `None` for the default timing.
     pub(super) fn note(self) -> Option<String> {
         let lengths = [("a lease", self.lease_ms), ("work", self.work_ms), ("pauses", self.pause_ms)];
         let mut parts: Vec<_> =

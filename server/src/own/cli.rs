@@ -16,7 +16,7 @@ use crate::protocol::adapter::Program;
 
 #[derive(Debug, clap::Subcommand)]
 pub enum Command {
-    /// Print an adapter to start from.
+    /// Print an example adapter that you can copy and edit.
     Example {
         /// An adapter of the gallery (default: a small lock in plain Python).
         name: Option<String>,
@@ -29,7 +29,7 @@ pub enum Command {
         #[command(flatten)]
         lab: Box<LabConfig>,
     },
-    /// List the gallery's ready adapters for well-known libraries.
+    /// List the gallery: ready-made adapters for well-known lock libraries.
     List,
     /// Download the libraries of gallery adapters with pip or npm.
     Install {
@@ -92,7 +92,8 @@ async fn check(program: Program, lab: Arc<Lab>, cancel: CancellationToken) -> u8
     GOOD
 }
 
-/// Loads the locks that a command named. On failure, prints the error, closes the lab and returns the exit code.
+/// Loads the own locks given on the command line. On failure, prints the error, closes the lab and returns the exit
+/// code.
 pub async fn load_or_close(lab: &Lab, programs: &Programs, cancel: &CancellationToken) -> Result<(), u8> {
     let status = match cancel.run_until_cancelled(super::load_all(lab, programs)).await {
         _ if programs.is_empty() => return Ok(()),

@@ -11,7 +11,7 @@ use crate::protocol::adapter::Program;
 
 static FILES: Dir = include_dir!("$CARGO_MANIFEST_DIR/adapters");
 
-/// Lists the installed packages. It is written last, so an interrupted installation does not count.
+/// The file that lists the installed packages. It is written last, so it marks a complete installation.
 const STAMP: &str = "installed.txt";
 
 pub struct Entry {

@@ -47,7 +47,7 @@ pub enum OwnError {
 
 type Registry = Mutex<BTreeMap<String, Arc<OwnLock>>>;
 
-/// Checks an adapter, and offers its lock to all later runs of the lab.
+/// Runs the protocol check on an adapter, and registers its lock for all later runs of the lab.
 pub async fn load(lab: &Lab, name: &str, program: &Program) -> Result<Arc<OwnLock>, OwnError> {
     let (name, checked_version) = (name.to_owned(), version(program));
     let report = probe::check(lab, program).await?;
@@ -86,7 +86,7 @@ pub fn find(lab: &Lab, strategy: &StrategyName) -> Option<Arc<OwnLock>> {
     all(lab).into_iter().find(|lock| strategy.own() == Some(&lock.name))
 }
 
-/// A hash of the command, and of the modification times of the files that it names.
+/// A hash of the command and of the modification times of the files in it. Used to detect an edited adapter.
 pub fn version(program: &Program) -> u64 {
     let mut hasher = DefaultHasher::new();
     for word in program.args.iter().chain([&program.command]) {

@@ -13,8 +13,8 @@ use crate::protocol::adapter::Program;
 const MAX_LOCKS: usize = 12;
 const MAX_FILE_BYTES: usize = 64 * 1024;
 
-/// Adapters inherit only the variables that interpreters need to find their packages. Others may hold the addresses
-/// and passwords of real stores.
+/// The environment variables that adapters inherit: only those that interpreters need to find their packages. Other
+/// variables may contain the addresses and passwords of real stores.
 const INHERITED: [&str; 22] = [
     "PATH",
     "HOME",

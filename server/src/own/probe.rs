@@ -15,7 +15,7 @@ use crate::link::{Links, Upstream};
 use crate::protocol::adapter::{Addresses, Program};
 
 pub(super) async fn check(lab: &Lab, program: &Program) -> Result<Report, OwnError> {
-    // On shared stores, an adapter could read and change the keys of other runs.
+    // Refuse shared stores, because an adapter could read and change the keys of other runs there.
     if !lab.has_private_stores() {
         return Err(OwnError::SharedStores);
     }
@@ -38,7 +38,7 @@ pub(super) async fn check(lab: &Lab, program: &Program) -> Result<Report, OwnErr
 async fn check_in(arena: &Arena, program: &Program) -> Result<Report, Box<dyn std::error::Error + Send + Sync>> {
     const NAME: &str = "check";
     let (sender, mut messages) = mpsc::unbounded_channel();
-    // Adapters get no port of the bank, so its address is never used.
+    // Adapters never connect to the bank, so the bank's address is only a placeholder.
     let links =
         Links::start(|endpoint| arena.upstream(endpoint).unwrap_or(Upstream::Unix(Default::default())), sender)?;
     if let Some(upstream) = arena.upstream(Endpoint::ZooKeeper) {

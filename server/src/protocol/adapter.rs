@@ -11,20 +11,20 @@ use serde_json::json;
 pub struct Program {
     pub command: String,
     pub args: Vec<String>,
-    /// The working directory.
+    /// The adapter's working directory.
     pub folder: PathBuf,
-    /// The complete environment.
+    /// All environment variables of the adapter.
     pub env: Vec<(String, String)>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Adapters {
-    /// The programs, by the names of their locks.
+    /// The adapter programs, by lock name.
     pub programs: BTreeMap<String, Program>,
     pub addresses: Addresses,
 }
 
-/// Where an adapter reaches the stores.
+/// The addresses that an adapter uses to connect to the stores.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Addresses {
     /// The ports of the links on 127.0.0.1.

@@ -46,7 +46,7 @@ pub enum Control {
     Rebind,
     /// Sets the scripted clock, in milliseconds since the Unix epoch, and fires the slots that are due.
     Time { time_ms: i64 },
-    /// Applies the misfire rules of `schedules` to their slots since `since_ms`, when the replica was killed.
+    /// Applies the misfire rules of `schedules` to the slots missed since the replica was killed at `since_ms`.
     CatchUp { schedules: Vec<String>, since_ms: i64 },
     /// Cancels all attempts under way.
     Cancel,

@@ -137,7 +137,8 @@ impl Process {
                 self.fire_due_slots(self.wall_ms());
                 let context = self.context.clone();
                 tokio::task::spawn_local(async move {
-                    // Let the drivers log their new attempts first. The script's next step relies on them.
+                    // Let the drivers log their new attempts first, because the script's next step depends on those
+                    // events.
                     yield_to_ready_tasks().await;
                     context.emit(Kind::TimeSet { time_ms });
                 });

@@ -97,7 +97,7 @@ impl Timers {
         }
     }
 
-    /// Sets the timers of `schedules` back, so that their slots after `since_ms` are overdue.
+    /// Rewinds the timers of `schedules` to `since_ms`, so that the slots since then become overdue.
     pub(super) fn rewind(&mut self, schedules: &[String], since_ms: i64) {
         for bound in self.bound.iter_mut().filter(|bound| schedules.contains(&bound.schedule)) {
             bound.set(since_ms, self.fired.get(&bound.schedule));

@@ -4,7 +4,7 @@
 use locks::catalog::Schedule;
 use locks::catalog::interval::Interval;
 
-/// Gives the default schedules an expression that fires each `every_s` seconds, spread evenly over that period.
+/// Sets the default schedules to fire every `every_s` seconds, with their fire times spread evenly over that period.
 pub fn with_cadence(mut catalog: Vec<Schedule>, every_s: u64) -> Vec<Schedule> {
     let defaults = locks::catalog::defaults();
     let count = defaults.len() as u64;

@@ -53,7 +53,7 @@ pub(super) fn of_scenario(scenario: &Scenario) -> Demand {
             Action::Add(names) => setup.replicas.extend_from_slice(names),
             Action::Remove(names) => setup.replicas.retain(|name| !names.contains(name)),
             Action::Set(change) => setup.apply(change),
-            // An impossible change is reported when its step runs.
+            // Ignore an invalid catalog change here. The error is reported when its step runs.
             Action::Schedule(update) => setup.change_catalog(&update.changes).unwrap_or_default(),
             _ => continue,
         }

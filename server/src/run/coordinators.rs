@@ -1,5 +1,5 @@
-//! etcd and ZooKeeper in a run. Their links exist from the start and refuse connections. A store starts when a
-//! strategy or a fault first needs it.
+//! Manages etcd and ZooKeeper in a run. Each starts when a strategy or a fault first needs it. Until then, its links
+//! exist but refuse connections.
 
 use std::io;
 use std::time::Duration;
@@ -15,7 +15,7 @@ use super::outsider;
 
 const LIMIT: Duration = Duration::from_secs(20);
 
-/// Moves the sequence past every published epoch, and returns its value.
+/// Raises the epoch sequence to at least the highest published epoch, and returns the sequence's value.
 const RAISE_SEQUENCE: &str = "\
 select setval('lock_epochs_minted', greatest(max(epoch), (select last_value from lock_epochs_minted)))::text
   from lock_epochs having count(*) > 0";
@@ -48,8 +48,8 @@ pub async fn ready(env: &Environment, store: Endpoint) -> Result<(), ActError> {
     Ok(())
 }
 
-/// Each store counts on its own. After a change of strategy, this moves the counters past the published epochs, as a
-/// real migration must. Otherwise every new holder would be turned away as stale.
+/// Raises each store's epoch counter to the highest published epoch after a change of strategy. Each store has its own
+/// counter, so guards would otherwise reject every new holder as stale.
 pub async fn carry_epochs_over(env: &Environment, setup: &Setup) -> Result<(), ActError> {
     if !setup.needs_epochs() || env.stores.check_runs(Endpoint::Postgres).is_err() {
         return Ok(());
@@ -67,7 +67,8 @@ pub async fn carry_epochs_over(env: &Environment, setup: &Setup) -> Result<(), A
     Ok(())
 }
 
-/// Neither store can shorten a lease. So skipped time ends all leases if it is as long as they are, and otherwise none.
+/// Applies skipped time to etcd and ZooKeeper, which cannot shorten a lease. Ends all leases if `ms` is at least as
+/// long as every replica's lease, and otherwise does nothing.
 pub async fn elapse(env: &Environment, ms: u64) -> Result<(), ActError> {
     let setup = env.state().setup.clone();
     if setup.replicas.iter().any(|name| ms < setup.of_replica(name).lease_ms) {

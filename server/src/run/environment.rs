@@ -101,7 +101,8 @@ pub struct MutableState {
     pub id: RunId,
     pub setup: Setup,
     pub catalog: Vec<Schedule>,
-    /// For each killed replica: the timers' time of the kill in milliseconds, and the run's own schedules at that time.
+    /// For each killed replica: the Unix time of the kill in milliseconds (on the scripted clock, if there is one), and
+    /// the set-up's schedules at that time.
     pub killed: BTreeMap<String, (i64, Vec<Schedule>)>,
     /// The latest fired slot of each schedule.
     pub fired: BTreeMap<String, Slot>,

@@ -18,7 +18,7 @@ pub fn new_run_id() -> RunId {
     format!("{:032x}", rand::rng().random::<u128>())
 }
 
-/// Appends `ended` to a copy of an unfinished log, so that the copy can be stored or imported.
+/// Appends an `ended` event to a copy of an unfinished log, so that the copy can be stored or imported.
 pub fn end_copy(events: &mut Vec<Arc<Event>>, why: EndReason) {
     let Some(last) = events.last().filter(|last| !matches!(last.kind, Kind::Ended { .. })) else { return };
     let at_us = events.iter().map(|event| event.until_us.unwrap_or(event.at_us)).fold(0, u64::max);

@@ -129,7 +129,7 @@ impl Observer {
         let mut marks = self.marks.clone();
         let mark = *marks.borrow() + 1;
         let returned = async {
-            // A marker is lost while the listener reconnects, so repeat it.
+            // Resend the marker until it arrives, because notifications are lost while the listener reconnects.
             while *marks.borrow_and_update() < mark {
                 sqlx::query("select pg_notify($1, $2)")
                     .bind(CHANNEL)
@@ -148,8 +148,8 @@ impl Observer {
         }
     }
 
-    /// Call this when Postgres is back. Waits until row changes are reported again, so that the log misses none of the
-    /// next step.
+    /// Waits until row change notifications arrive again. Call this after Postgres restarts, so that the event log has
+    /// all row changes of the next step.
     pub async fn wait_for_notices(&self) {
         if let Err(error) = self.flush_notices().await {
             tracing::warn!(%error, "the event log may miss row changes after the start of Postgres");

@@ -1,5 +1,5 @@
-//! Postgres with a standby, for failovers. The standby follows the primary over the link `postgres/replica`. It is
-//! created when a run first needs it, and has everything that was committed until then.
+//! Postgres with a standby, for failovers. The standby replicates over the link `postgres/replica`. It is created when
+//! a run first needs it, as a copy of all data committed so far.
 
 use std::time::Duration;
 
@@ -25,13 +25,13 @@ const POLL_INTERVAL: Duration = Duration::from_millis(10);
 const FOLLOWS: &str = "select from pg_stat_replication where state = 'streaming' and sync_state = 'sync'";
 const PROMOTE: &str = "select pg_promote()";
 
-/// Starts the standby if a strategy of the set-up waits for it.
+/// Starts the standby if a strategy in the set-up uses synchronous replication.
 pub async fn ready_for(env: &Environment, setup: &Setup) -> Result<(), ActError> {
     let waits = setup.strategy_names().any(|name| name.mutant.as_deref() == Some(SYNC_STANDBY.name));
     if waits { ready(env).await } else { Ok(()) }
 }
 
-/// Starts a standby unless one runs, and waits until it follows the primary.
+/// Starts a standby unless one is running, and waits until it replicates from the primary.
 pub async fn ready(env: &Environment) -> Result<(), ActError> {
     let standby = env.arena.standby().map_err(ActError::arena)?;
     if env.stores.state(STANDBY).is_some_and(|state| state != ProcessState::Gone) {
@@ -66,7 +66,7 @@ pub async fn fail_over(env: &Environment) -> Result<(), ActError> {
     if env.stores.state(PRIMARY) != Some(ProcessState::Gone) {
         env.stores.kill(PRIMARY).await?;
     }
-    // This resets the link's connection, which drops what the link holds.
+    // Clearing the faults resets the replication connection, so the data that the link held back is lost.
     env.links.clear_faults(&name, STANDBY);
     execute(env, STANDBY, PROMOTE).await?;
     outsider::note(env, STANDBY, PROMOTE, "true");

@@ -22,7 +22,7 @@ pub async fn ready_for(env: &Environment, setup: &Setup) -> Result<(), ActError>
     join_all(used_by(setup).into_iter().map(|node| ready(env, node))).await.into_iter().collect()
 }
 
-/// Starts and observes the node, unless the run has started it before. So a killed node stays down.
+/// Starts and observes the node, unless the run has started it before. A killed node is therefore not restarted.
 pub async fn ready(env: &Environment, node: u8) -> Result<(), ActError> {
     if env.arena.is_shared() || env.stores.state(Endpoint::Redis(node)).is_some() {
         return Ok(());

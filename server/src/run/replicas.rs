@@ -30,7 +30,7 @@ use crate::warden::{Exit, Process};
 
 /// How long a replica may take to report that it is ready.
 const READY_LIMIT: Duration = Duration::from_secs(30);
-/// The same limit in a lab with own locks. Fifty interpreters can take that long to start on a small machine.
+/// Replaces `READY_LIMIT` in a lab with own locks. Fifty adapters can take this long to start on a small machine.
 const READY_LIMIT_WITH_ADAPTERS: Duration = Duration::from_secs(120);
 /// How long a replica may take to shut down before it is killed.
 const SHUTDOWN_LIMIT: Duration = Duration::from_secs(2);
@@ -210,7 +210,8 @@ impl Replicas {
         handle.ending.store(true, Ordering::Release);
         let asked_us = clock::now_us();
         if !self.programs.is_empty() {
-            // Freeze the adapters first. They would otherwise see the end of their input, and could release their locks.
+            // Freeze the adapters first. Otherwise they would see their standard input close, and could release their
+            // locks.
             _ = handle.process.stop().await;
         }
         handle.process.kill().await.map_err(ActError::lab)?;

@@ -25,7 +25,7 @@ pub struct RunState {
     pub locks: BTreeMap<LockName, ObservedLock>,
     /// The attempt that each token belongs to.
     pub owners: HashMap<Token, AttemptId>,
-    /// When each attempt first asked etcd or ZooKeeper to end its place in a line, in microseconds.
+    /// When each attempt first asked etcd or ZooKeeper to release its lock or leave the wait queue, in microseconds.
     pub resigned_us: HashMap<AttemptId, u64>,
     /// The process state of each store. Shared stores have no entry.
     pub stores: BTreeMap<Endpoint, ProcessState>,
@@ -312,8 +312,7 @@ impl RunState {
         running.all(|replica| replica.fired.is_empty() && replica.attempts.values().all(has_reply))
     }
 
-    /// Whether a running replica has an attempt under way. Its command may change a lock without any reply
-    /// passing a link.
+    /// Whether a running replica has an attempt in progress. If so, a lock may change even though no link sees a reply.
     pub fn has_attempts(&self) -> bool {
         self.replicas.values().any(|replica| replica.runs() && replica.has_next())
     }

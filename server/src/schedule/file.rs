@@ -28,7 +28,7 @@ impl CatalogFile {
         }
     }
 
-    /// Applies the changes and writes the file, unless that would make it invalid.
+    /// Applies the changes and writes the file. Fails without writing if the result would be invalid.
     pub(super) fn save(&mut self, changes: &[Change]) -> Result<(), String> {
         let name = self.path.display();
         let schedules = catalog::apply(self.schedules.clone(), changes).map_err(|error| format!("{name}: {error}"))?;

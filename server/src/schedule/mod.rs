@@ -76,10 +76,10 @@ pub struct Settings {
     /// The time zone's IANA name, such as Europe/Berlin.
     #[arg(long, value_name = "ZONE")]
     time_zone: Option<String>,
-    /// How long the job works, or `default` for the run's work time.
+    /// The job's work time in milliseconds, or `default` for the run's work time.
     #[arg(long, value_name = "MS")]
     work_ms: Option<String>,
-    /// Which missed slots run late: first, all, or skip for none.
+    /// Which missed slots still run, late: `first`, `all`, or `skip` (none).
     #[arg(long, value_name = "RULE")]
     misfire: Option<String>,
 }
@@ -99,7 +99,7 @@ pub fn main(command: Command) -> ExitCode {
 }
 
 impl Settings {
-    /// The given options, as keys of the action `schedule`.
+    /// Converts the command-line options to the JSON fields of a `schedule` action.
     fn json(&self) -> Value {
         let work_ms = self.work_ms.as_ref().map(|text| text.parse::<i64>().map_or_else(|_| json!(text), Value::from));
         let all = [

@@ -1,5 +1,5 @@
 //! Runs the locally installed Postgres and Redis. Stores listen only on Unix sockets in private folders. Only the link
-//! proxies, the web server and ZooKeeper, which knows no Unix sockets, open TCP ports.
+//! proxies, the web server and ZooKeeper, which cannot use Unix sockets, open TCP ports.
 //!
 //! | module | responsibility |
 //! |---|---|

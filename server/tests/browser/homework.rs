@@ -176,7 +176,7 @@ async fn exercise_on_a_real_store_fails_then_passes() {
 
     chrome.write(release::EXERCISE.model).await;
     chrome.until("the result is marked as old", "return document.querySelector('.res-old') !== null").await;
-    // Grading continues without the page that started it.
+    // Grading continues after the learner leaves the page that started it.
     chrome.fetched("/api/homework/release/grading", "POST", release::EXERCISE.model).await;
     chrome.refresh().await;
     let passed = "return document.querySelector('#h-result .chip-solid')?.textContent === 'Passed'";
@@ -275,7 +275,7 @@ async fn exercise_works_without_scripts() {
 const SESSIONS: &str = "return location.pathname.startsWith('/runs/') && document.getElementById('sessions') !== null
     && document.querySelector('#stage td.cmd') !== null";
 
-/// Condition: the editor is hydrated.
+/// A script that returns true once the editor is hydrated.
 const LIVE: &str = "return document.querySelector('.editor.live .paint .ln') !== null";
 
 impl Chrome {

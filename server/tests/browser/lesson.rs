@@ -89,7 +89,7 @@ async fn unsaved_decision_is_not_called_saved_and_survives_leaving_the_page() {
     one.write("[name=job]", "mail").await;
     one.reads("#decision [role=status]", "Saved.").await;
 
-    // Requests never complete from now on.
+    // Replace `fetch`, so that all further requests hang.
     one.script("window.fetch = () => new Promise(() => {})").await;
     one.write("[name=lock]", "last words").await;
     one.reads("#decision [role=status]", "Saving").await;

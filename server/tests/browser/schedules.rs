@@ -1,4 +1,4 @@
-//! The catalog's editor in the lab.
+//! Browser tests of the lab's schedule editor.
 
 use crate::common::served::Served;
 use crate::hand::Hand;
@@ -15,7 +15,7 @@ async fn learner_edits_the_catalog_and_sees_an_outdated_replica() {
         "document.querySelector('#tab-schedules').click(); return document.querySelector('#crontab')",
     )
     .await;
-    // Click by script, because the live stage above moves the buttons.
+    // Click with JavaScript, because the live stage above the buttons keeps shifting their position.
     let click =
         async |css: &str| one.until(css, &format!("document.querySelector({css:?}).click(); return true")).await;
     let write = async |name: &str, text: &str| {

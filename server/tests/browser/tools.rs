@@ -1,4 +1,4 @@
-//! The line of a busy lab, and the tool bar of a run.
+//! Browser tests of the waiting page that appears when all labs are in use, and of a run's tool bar.
 
 use std::time::Duration;
 

@@ -66,14 +66,14 @@ impl Lab<'_> {
 async fn a_double_payment_becomes_a_test_for_the_command_line() {
     let served = Served::start();
     let lab = Lab::open(&served, "stubborn").await;
-    // This fault is over before the incident, and the other schedule has nothing to do with it.
+    // Add noise that the regression test must omit: a fault that ends before the incident, and another schedule.
     lab.act(json!({ "pause": "B" }));
     lab.act(json!({ "resume": "B" }));
     lab.act(json!({ "fire": { "schedule": "send-digests" } }));
     lab.until_running(0).await;
 
     let holder = lab.pause_holder(600);
-    // "The same slot" is the slot of the paused holder, even after a newer one.
+    // Firing "the same slot" must repeat the paused holder's slot, even after a newer slot was fired.
     let other = if holder == "A" { "B" } else { "A" };
     lab.act(json!({ "fire": { "schedule": SCHEDULE, "to": [other] } }));
     lab.until_running(1).await;

@@ -27,7 +27,7 @@ fn sixteen_visitors_get_a_lab_or_a_place_in_the_line() {
     assert!((1..=14).all(|place| before.contains(&place)), "{before:?}");
     let at = |place| &learners[before.iter().position(|other| *other == place).unwrap()];
 
-    // An owner keeps the lab when changing its mode, and the lesson does not wait for a lab.
+    // A learner keeps the lab when switching its mode, and the lesson works even when all labs are in use.
     assert_eq!(at(0).press("/lab", "gated=true").status, 303);
     assert_eq!(at(9).press("/lesson/3", "open=look-then-take").status, 303);
     assert_eq!(positions(), before);

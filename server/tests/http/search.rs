@@ -1,4 +1,4 @@
-//! "How can this break?" on real stores.
+//! Tests of the search "How can this break?" on real stores.
 
 use std::io::{Read, Write};
 use std::time::Duration;
@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use crate::common::learner::Learner;
 use crate::common::served::Served;
 
-/// Waits as long as the server may take, which is longer than `Learner::post` does.
+/// Posts a search request. Uses a longer timeout than `Learner::post`, because a search can be slow.
 fn search(learner: &Learner, harm: &str, settings: &Value) -> SearchReport {
     let (mut connection, body, mut answer) = (learner.lab.connect(), settings.to_string(), String::new());
     connection.set_read_timeout(Some(Duration::from_secs(150))).unwrap();
@@ -36,7 +36,7 @@ fn real_runs_confirm_the_ways_of_the_model_and_are_stored() {
         ("double", json!({ "strategy": "redis-queue" }), 2),
         ("lost", json!({ "strategy": "redlock", "guard": ["unique-slot"] }), 0),
     ] {
-        // The longest lease leaves a busy machine the most time.
+        // Use the maximum lease, so that it does not expire by accident on a busy machine.
         settings["lease_ms"] = json!(600_000);
         let report = search(&learner, harm, &settings);
         let run = report.real_run.as_ref().expect(&report.summary);

@@ -1,4 +1,4 @@
-//! Exercise `own-lock`, on the command line and on its page.
+//! Tests of exercise `own-lock`, on the command line and on its page.
 
 use std::fs;
 

@@ -1,4 +1,4 @@
-//! Own locks in `aegis serve`.
+//! Tests of own locks on the pages of `aegis serve`.
 
 use std::time::Duration;
 

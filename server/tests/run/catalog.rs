@@ -1,4 +1,4 @@
-//! Changes of the catalog during a run.
+//! Tests that change the catalog of schedules during a run.
 
 use locks::event::Kind;
 use locks::scenario::Scenario;

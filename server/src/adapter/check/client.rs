@@ -1,4 +1,4 @@
-//! One adapter process in the protocol check. Remembers the latest exchange, to show it with a mistake.
+//! One adapter process in the protocol check. Keeps the latest request and answer, so that errors can quote them.
 
 use std::time::Duration;
 
@@ -11,16 +11,16 @@ use crate::protocol::adapter::{Addresses, Program};
 use crate::text::shortened;
 
 pub(super) const LOCK: &str = "settle-invoices";
-/// How long an answer may take, in addition to `wait_ms`.
+/// The timeout for an adapter's answer, in addition to the request's `wait_ms`.
 const ANSWER_LIMIT: Duration = Duration::from_secs(5);
-/// The additional time for starting the program, in milliseconds.
+/// The extra time that an adapter gets to start up, in milliseconds.
 const START_MS: u64 = 10_000;
 
 pub(super) struct Client {
     pub(super) adapter: Adapter,
     sent: String,
     pub(super) received: String,
-    /// Other lines that the adapter wrote since the latest request.
+    /// The adapter's non-protocol output since the latest request.
     output: Vec<String>,
 }
 

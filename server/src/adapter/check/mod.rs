@@ -1,5 +1,5 @@
-//! The protocol check: takes two processes of an adapter through all requests, without faults. It runs as the hidden
-//! command `aegis adapter-check` under the warden, which kills whatever the adapter leaves behind.
+//! The protocol check: starts two processes of an adapter and sends them every kind of request, without faults. The
+//! check runs as the hidden command `aegis adapter-check` under the warden, which kills leftover processes.
 
 mod client;
 
@@ -19,7 +19,7 @@ use crate::protocol::adapter::{Addresses, Program};
 use crate::text::shortened;
 use crate::warden::processes;
 
-/// A lease that outlasts the check.
+/// A lease that is long enough not to expire during the check.
 const LONG_MS: u64 = 30_000;
 const SHORT_MS: u64 = 1000;
 const GRANTED: &str = r#"{"granted":true}"#;
@@ -29,13 +29,14 @@ const REFUSED: &str = r#"{"granted":false}"#;
 pub struct Report {
     pub profile: Profile,
     pub passed: Vec<String>,
-    /// Mistakes that do not prevent a measurement.
+    /// Protocol errors that still allow the lock to be measured.
     pub problems: Vec<String>,
-    /// The mistake that ended the check. The lab cannot run such an adapter.
+    /// The protocol error that aborted the check. The lab cannot run an adapter with such an error.
     pub failure: Option<String>,
 }
 
-/// Reads one JSON line with the program, the adapter's addresses and the check's own addresses. Prints the [`Report`].
+/// Runs the check and prints the [`Report`]. Standard input is one JSON line: the adapter's program, the store
+/// addresses for the adapter, and the store addresses for the check itself.
 pub fn main() -> ExitCode {
     let run = || -> std::io::Result<String> {
         let mut line = String::new();
@@ -91,7 +92,7 @@ impl Report {
                 b.mistake("The fence did not grow with the second grant.", &format!("a \"fence\" above {fence}"));
             self.expect(second.fence > first.fence, "the fence grows", mistake);
         }
-        // If the key has the same value for every holder, it does not tell who holds the lock.
+        // If the Redis key has the same value for every holder, the key cannot identify the holder. Ignore it.
         if self.stored_token(for_reading).await == first_token {
             self.profile.key = None;
         }
@@ -105,7 +106,8 @@ impl Report {
         if holds { self.passed.push(passed.to_owned()) } else { self.problems.push(mistake) }
     }
 
-    /// Reads the key that the adapter named. If it has no text, reports that and stops using the key.
+    /// Reads the lock's Redis key, as named by the adapter. If the key has no string value, reports a problem and
+    /// ignores the key from then on.
     async fn stored_token(&mut self, addresses: &Addresses) -> Option<String> {
         let key = self.profile.key_of(LOCK)?;
         let mut token = None;
@@ -153,7 +155,7 @@ impl Report {
             return Err(a.mistake("A did not get the free lock a second time.", GRANTED));
         }
         if short.lease_ms > Some(2 * SHORT_MS) {
-            // The library has no leases that are short enough to wait for.
+            // Skip the expiry test: the library's shortest lease is too long to wait for.
             return a.release().await.map(drop);
         }
         self.check_renewal(a, b, Duration::from_millis(short.lease_ms.unwrap_or(SHORT_MS))).await?;
@@ -175,7 +177,7 @@ impl Report {
         Ok(())
     }
 
-    /// Renews A's lock beyond its first lease. B must stay out for a whole lease after each confirmed renewal.
+    /// Renews A's lock several times, and checks that B cannot acquire it while the renewed lease is valid.
     async fn check_renewal(&mut self, a: &mut Client, b: &mut Client, lease: Duration) -> Result<(), String> {
         for _ in 0..4 {
             let asked = Instant::now();
@@ -184,7 +186,7 @@ impl Report {
             }
             tokio::time::sleep(lease / 3).await;
             if b.acquire(LONG_MS, 0).await?.success == Some(true) {
-                // On a busy machine, the renewed lease may really be over.
+                // Report a problem only if the renewed lease is still valid. On a busy machine, it may have expired.
                 if asked.elapsed() < lease {
                     let text = "B got the lock right after A had renewed it. Renew must extend the lease in the store.";
                     self.problems.push(b.mistake(text, REFUSED));
@@ -208,7 +210,7 @@ impl Report {
     }
 }
 
-/// Reports a misspelt field in a grant, which would otherwise be ignored.
+/// Reports an unknown field in the answer to `acquire`. A misspelt field would otherwise be silently ignored.
 fn unknown_field(client: &Client) -> Option<String> {
     const FIELDS: [&str; 7] = ["granted", "valid_until_ms", "fence", "lease_ms", "renews", "reason", "error"];
     let grant: serde_json::Map<_, _> = serde_json::from_str(&client.received).ok()?;

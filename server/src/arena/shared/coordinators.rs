@@ -1,4 +1,4 @@
-//! A shared etcd and a shared ZooKeeper. Each is optional, and an arena uses its key prefix in them.
+//! Optional shared etcd and ZooKeeper servers. Each arena keeps its data there under its own key prefix.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +13,7 @@ use crate::stores::coordinators::admin::Admin;
 const VARIABLES: [(Endpoint, &str, &str, u16); 2] =
     [(Endpoint::Etcd, "AEGIS_ETCD_URL", "http://", 2379), (Endpoint::ZooKeeper, "AEGIS_ZOOKEEPER", "", 2181)];
 
-/// The addresses that the environment names.
+/// Reads the addresses of the shared etcd and ZooKeeper from environment variables.
 pub(super) fn addresses() -> Result<Vec<(Endpoint, Upstream)>, LabError> {
     let mut all = Vec::new();
     for (store, variable, scheme, port) in VARIABLES {

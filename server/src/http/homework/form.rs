@@ -32,7 +32,7 @@ pub fn read(body: &[u8], exercise: &Exercise) -> Result<HomeworkForm, String> {
     Ok(HomeworkForm { text, grade })
 }
 
-/// Checks a text that is to be graded.
+/// Validates the text of a submission before grading.
 pub fn submission(body: &[u8], exercise: &Exercise) -> Result<String, String> {
     let text = draft(body, exercise)?;
     if text.trim().is_empty() { Err("The answer is empty.".to_owned()) } else { Ok(text) }

@@ -248,7 +248,7 @@ fn to_standing(rows: Vec<Row>) -> Standing {
 
 /// Loads an exercise page with the learner's draft and latest submission.
 async fn load(app: &App, learner: &Learner, exercise: &'static Exercise) -> Result<ExercisePage, LabError> {
-    // Read the progress first. If grading ends during the queries below, the page then still asks for the result.
+    // Read the progress before the results. If grading ends in between, the page keeps polling and gets the result.
     let grading = app.homework.progress(&learner.0, exercise);
     let control = app.homework.control().await?;
     let draft = control.draft(&learner.0, exercise.slug).await?;

@@ -14,13 +14,13 @@ use locks::ids::Endpoint;
 
 use crate::text::shortened;
 
-/// The decoder gives up on a connection if one message is longer than this.
+/// The decoder stops decoding a connection after a message of more than this many bytes.
 const MAX_MESSAGE: usize = 256 << 10;
 
 /// A request or a reply as text.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Decoded {
-    /// Counts the connection's requests. A reply has the number of its request.
+    /// The sequence number of the request on its connection. A reply has the same number as its request.
     pub nth: u64,
     pub text: String,
     /// Whether this is the request at which a `hold` fault stops the connection.
@@ -66,13 +66,13 @@ trait Protocol {
 }
 
 pub(super) struct Decoder {
-    /// `None` after the decoder has given up.
+    /// `None` after decoding has stopped because of an invalid or oversized message.
     protocol: Option<Box<dyn Protocol>>,
     /// The unread bytes of requests, and of replies.
     unread: [Vec<u8>; 2],
     requests: u64,
     replies: u64,
-    /// The number of the latest request that may write.
+    /// The sequence number of the latest request that may write to the store.
     last_write: u64,
 }
 
@@ -86,12 +86,12 @@ impl Decoder {
         Decoder { protocol: Some(protocol), unread: Default::default(), requests: 0, replies: 0, last_write: 0 }
     }
 
-    /// Whether a `hold` applies now, because a request that may write has no reply yet.
+    /// Whether a request that may write is still unanswered. A `hold` fault applies only during that time.
     pub(super) fn is_writing(&self) -> bool {
         self.last_write > self.replies
     }
 
-    /// Returns the messages that `bytes` complete. `has_hold` tells whether the link has a `hold` fault.
+    /// Buffers `bytes` and returns the messages that are now complete. `has_hold` is true during a `hold` fault.
     pub(super) fn feed(&mut self, direction: Direction, bytes: &[u8], has_hold: bool) -> Vec<Decoded> {
         let side = usize::from(direction == Direction::Reply);
         let unread = [&std::mem::take(&mut self.unread[side]), bytes].concat();
@@ -131,7 +131,7 @@ impl Decoder {
         Decoded { nth: self.requests, text: shortened(&request.text, 1500), is_held }
     }
 
-    /// Ignores messages that answer no request, such as notifications.
+    /// Numbers a reply. Returns `None` if no request is unanswered, for example for a notification.
     fn count_reply(&mut self, text: &str) -> Option<Decoded> {
         (self.replies < self.requests).then(|| {
             self.replies += 1;

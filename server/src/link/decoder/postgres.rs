@@ -68,7 +68,7 @@ impl Protocol for Postgres {
     }
 }
 
-/// Reads a message's length, which counts itself, and returns the rest of the message.
+/// Reads a length-prefixed message and returns its body. The length includes its own four bytes.
 fn body<'a>(input: &mut Cursor<'a>) -> Result<Cursor<'a>, Unreadable> {
     let length = usize::try_from(input.int(4)? - 4).map_err(|_| Unreadable::Invalid)?;
     input.bytes(length).map(Cursor)

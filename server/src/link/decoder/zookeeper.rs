@@ -2,7 +2,7 @@
 
 use super::{Cursor, Protocol, Request, Unreadable, one_line};
 
-/// The transaction ids that ZooKeeper reserves for messages which the log omits.
+/// ZooKeeper's reserved request ids for watch notifications and pings. These messages are not logged.
 const NOTIFICATION: i64 = -1;
 const PING: i64 = -2;
 

@@ -115,7 +115,7 @@ impl<S: Strategy> Driver<S> {
                 self.handle(message);
             }
             if self.is_ending && self.attempt.is_none() {
-                // A leader gives up what it keeps between slots.
+                // Tell the strategy to shut down, so that a leader releases the lock that it keeps between slots.
                 self.inputs.push_back(Input::Shutdown);
                 self.process_inputs();
                 if self.gates.is_empty() && !self.strategy.awaits_reply() {

@@ -1,5 +1,5 @@
-//! The session of an own lock: a child process instead of a connection. If the adapter exits or breaks the protocol,
-//! the replica ends, as if the library had crashed it.
+//! The session of an own lock, which is an adapter process instead of a connection. If the adapter exits or breaks the
+//! protocol, the replica exits too, as if the lock library had crashed inside the replica.
 
 use std::rc::Rc;
 
@@ -23,7 +23,8 @@ struct Request {
 pub(in crate::replica) struct AdapterSession(mpsc::UnboundedSender<Request>);
 
 impl AdapterSession {
-    /// Starts the adapter of the lock `own/{lock}`. The returned receiver completes when it has answered `hello`.
+    /// Starts the adapter of the lock `own/{lock}`. The returned receiver completes when the adapter has answered
+    /// `hello`.
     pub(in crate::replica) fn start(
         context: Rc<Context>,
         lock: String,
@@ -49,7 +50,7 @@ impl AdapterSession {
     }
 
     pub(in crate::replica) fn call(&self, op: &'static str, line: String, answer: impl FnOnce(Reply) + 'static) {
-        // The session's task receives until this handle is dropped.
+        // Ignore the result: the session's task keeps its receiver open until this handle is dropped.
         _ = self.0.send(Request { op, line, answer: Box::new(answer) });
     }
 }

@@ -1,4 +1,4 @@
-//! `schedule`: changes the catalog. Returns when the replicas that can reach their stores have bound the new catalog.
+//! `schedule`: changes the catalog. Returns when every replica that can reach its stores has loaded the new catalog.
 
 use std::time::Duration;
 

@@ -1,5 +1,5 @@
 //! `time`: moves the scripted clock. Returns when the running replicas have fired their due slots. This module also
-//! lets a restarted replica catch up on the time in which it was down.
+//! makes a restarted replica handle the slots that it missed while it was down.
 
 use std::time::Duration;
 
@@ -21,7 +21,7 @@ pub(super) async fn run(env: &Environment, time: &str) -> Result<(), ActError> {
     // Replicas that start later begin at this time.
     env.state().setup.start_time = Some(time.to_owned());
     env.recorder.note(Kind::TimeSet { time_ms });
-    // Paused replicas get the time only when they resume. Otherwise they would fire each queued time as if punctual.
+    // Skip paused replicas until they resume. Otherwise they would treat their missed slots as being on time.
     for name in env.replicas.names() {
         sync(env, &name).await?;
     }

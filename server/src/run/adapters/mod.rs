@@ -20,7 +20,7 @@ use crate::clock::now_us;
 const PATIENCE: Duration = Duration::from_secs(8);
 const FOREVER: Duration = Duration::from_secs(365 * 86_400);
 
-/// Checks that the lab has each own lock of the set-up, and that the guards can work with it.
+/// Checks that each own lock in the set-up is registered, and that it reports a fence if a guard needs one.
 pub(super) fn check(setup: &Setup) -> Result<(), ActError> {
     for name in setup.strategy_names() {
         match (name.own(), setup.profile(name)) {
@@ -36,7 +36,7 @@ pub(super) fn check(setup: &Setup) -> Result<(), ActError> {
     Ok(())
 }
 
-/// Completes when the replica has been blocked by its adapter for too long, and logs that.
+/// Completes when the replica has waited too long for its adapter, and logs that the adapter hangs.
 pub(super) async fn hang_of(env: &Environment, name: &str) -> ActError {
     let blocking = |run: &RunState| run.adapters.blocking(run, name).cloned();
     loop {
@@ -49,7 +49,7 @@ pub(super) async fn hang_of(env: &Environment, name: &str) -> ActError {
     }
 }
 
-/// Logs the requests that are overdue at the end of the run.
+/// Logs the adapter requests that are still unanswered and overdue when the run ends.
 pub(super) fn log_open_requests(env: &Environment) {
     for name in env.replicas.names() {
         let open = env

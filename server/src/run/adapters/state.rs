@@ -1,4 +1,4 @@
-//! What the event log tells about the adapters of a run.
+//! The state of a run's adapters, computed from the event log.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
@@ -11,7 +11,7 @@ use crate::run::state::RunState;
 
 #[derive(Clone, Debug, Default)]
 pub struct AdapterState {
-    /// The run's own lock, if its strategy is one.
+    /// The profile of the run's own lock. `None` for a built-in strategy.
     pub profile: Option<Profile>,
     /// Whether any adapter has exited, hung or broken the protocol.
     pub has_failed: bool,
@@ -19,7 +19,7 @@ pub struct AdapterState {
     hanging: BTreeSet<String>,
     /// The latest attempt for each replica and lock.
     latest: BTreeMap<(String, LockName), AttemptId>,
-    /// The replica that first sent each word to a store. A library's token is one of these words.
+    /// Maps each word in the adapters' commands to the replica that sent it first. Used to find the owner of a token.
     senders: HashMap<String, String>,
 }
 
@@ -71,7 +71,7 @@ impl AdapterState {
         self.latest.get(&(replica.clone(), lock.to_owned()))
     }
 
-    /// The unanswered request that a running replica is waiting for. A renewal during the work blocks nothing.
+    /// The unanswered adapter request that blocks a running replica. A renewal during the work does not block it.
     pub(super) fn blocking(&self, run: &RunState, replica: &str) -> Option<&OpenRequest> {
         let attempts = run.replicas.get(replica).filter(|replica| replica.runs())?.attempts.iter();
         attempts

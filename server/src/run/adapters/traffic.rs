@@ -1,5 +1,5 @@
-//! Logs the messages between adapters and stores. Their rate is limited, because a library that polls for a busy lock
-//! would fill the log.
+//! Logs the messages between adapters and stores. Logging is rate-limited, because a library that polls for a busy lock
+//! would otherwise fill the log.
 
 use std::collections::HashSet;
 
@@ -15,7 +15,7 @@ const INTERVAL_US: u64 = 10_000;
 
 #[derive(Default)]
 pub struct AdapterTraffic {
-    /// When the logged requests would have ended, had they come at the permitted rate.
+    /// The rate limiter's state: each logged request moves this time `INTERVAL_US` further into the future.
     busy_until_us: u64,
     /// The connection and number of each logged request whose reply is missing.
     unanswered: HashSet<(u64, u64)>,

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 const LABS_PER_CORE: usize = 4;
-/// The memory that is planned for one lab and one lesson scene, in bytes.
+/// The memory budget for one lab plus one lesson scene, in bytes.
 const BYTES_PER_LAB: u64 = 384 << 20;
 
 #[derive(Clone, Copy, Debug)]

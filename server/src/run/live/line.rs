@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-/// Others may pass a learner who has not asked for this long, because the page is probably closed. A page that still
-/// loads is silent, too, and a hidden tab may run its timers only once a minute.
+/// A learner whose page has not polled for this long counts as absent, and others may go first. The limit is over a
+/// minute, because a hidden browser tab may run its timers only once a minute.
 const ABSENT_AFTER: Duration = Duration::from_secs(75);
-/// An absent learner keeps the position for this long.
+/// An absent learner is removed from the line after this long without polling.
 const FORGOTTEN_AFTER: Duration = Duration::from_secs(300);
 
 #[derive(Default)]
@@ -33,12 +33,12 @@ impl Line {
         (ahead + 1).saturating_sub(self.free(labs, owners))
     }
 
-    /// Whether more learners wait than labs are free.
+    /// Whether more learners are waiting than there are free labs.
     pub fn needs_a_lab(&self, labs: usize, owners: &[String], now: Instant) -> bool {
         self.present(now).count() > self.free(labs, owners)
     }
 
-    /// Takes the learner out of the line, and keeps a lab free until [`Line::release`].
+    /// Removes the learner from the line, and reserves a lab for the learner until [`Line::release`].
     pub fn reserve(&mut self, learner: &str) {
         self.waiting.retain(|(other, _)| other != learner);
         self.starting.push(learner.to_owned());

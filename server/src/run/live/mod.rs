@@ -111,7 +111,7 @@ impl Sessions {
         self.open_lab(owner, setup, false).await
     }
 
-    /// Closes the learner's lab session, if any, and opens a new one. Nobody from the line can take the place in between.
+    /// Closes the learner's lab session, if any, and opens a new one. The lab stays reserved for the learner meanwhile.
     pub async fn replace(&self, owner: &str, setup: Setup) -> Result<Arc<LiveSession>, OpenError> {
         self.open_lab(owner, setup, true).await
     }
@@ -201,12 +201,12 @@ impl Sessions {
         self.0.open().iter().find(its).cloned()
     }
 
-    /// Returns the id of the closed run whose set-up the learner's lab continues. Later calls return `None`.
+    /// Returns the id of the closed run from which the learner's lab took its set-up. Later calls return `None`.
     pub fn take_suspended(&self, owner: &str) -> Option<RunId> {
         self.0.suspended().remove(owner).map(|(id, _)| id)
     }
 
-    /// The session that continues the full log segment with this id.
+    /// Finds the live session that an earlier, full log segment with this id belongs to.
     pub fn continuing(&self, id: &str) -> Option<Arc<LiveSession>> {
         self.0.open().iter().find(|live| live.continues(id)).cloned()
     }
@@ -228,7 +228,7 @@ impl Sessions {
     }
 }
 
-/// Keeps a lab free for a learner until it is dropped.
+/// Reserves a lab for a learner. Dropping this value ends the reservation.
 struct Reservation {
     sessions: Sessions,
     owner: String,
@@ -248,7 +248,7 @@ async fn run_detached(
 }
 
 impl Shared {
-    /// Lock this mutex before `open`, never after it.
+    /// Lock order: lock this mutex before `open`, never after it.
     fn line(&self) -> MutexGuard<'_, Line> {
         self.line.lock().unwrap_or_else(PoisonError::into_inner)
     }

@@ -1,5 +1,5 @@
 //! One-click faults of the free-running lab. The server picks the replica and the moment, because a critical section is
-//! too short for a person to hit. Each shortcut is logged as ordinary actions.
+//! too short for a user to click in time. Each shortcut is logged as ordinary actions.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,7 +17,7 @@ use crate::run::state::{AttemptState, RunState};
 const MAX_PAUSE_S: u64 = 600;
 /// How long to wait for a replica to enter or leave its critical section.
 const HOLDER_LIMIT: Duration = Duration::from_secs(3);
-/// A holder with less work left could finish before the pause takes effect.
+/// Pause a holder only if it has this much work left. Otherwise it could finish before the pause takes effect.
 const MIN_WORK_LEFT_US: u64 = 50_000;
 const MAX_TRIES: usize = 2;
 
@@ -50,7 +50,7 @@ impl LiveSession {
                 .find(|(_, attempt)| attempt.slot.schedule == schedule && attempt.works_until_us > enough_us);
             found.map(|(id, _)| id.replica.clone())
         };
-        // The first slot may be skipped, because the previous holder is just finishing.
+        // Retry, because the replicas skip a fired slot if the previous holder has not released the lock yet.
         for _ in 0..MAX_TRIES {
             if self.env.state_watch.look(holder).is_none() {
                 self.fire_on_running_replicas(schedule, false).await?;
@@ -64,12 +64,12 @@ impl LiveSession {
         Err(ActError::Inconclusive(why.to_owned()))
     }
 
-    /// Does nothing if the learner resumes or kills the replica first.
+    /// Resumes the replica after `pause`, unless the learner has already resumed or killed it.
     async fn resume_after(self: Arc<Self>, name: String, pause: Duration) {
         let ended_early =
             self.env.state_watch.until(pause, |run| (!run.replicas.get(&name)?.is_paused()).then_some(()));
         if self.ending.run_until_cancelled(ended_early).await == Some(None) {
-            // A failure is reported in the event log.
+            // Ignore the error here: it is already reported in the event log.
             _ = self.act(Action::Resume(vec![name])).await;
         }
     }

@@ -21,8 +21,8 @@ use crate::run::log::Recorder;
 pub(super) const GONE: i64 = -2;
 /// Longer values are shortened in the log.
 const LOGGED_CHARS: usize = 1000;
-/// The last byte that is read of a value. A character has up to four bytes. Reading all of a huge value would fill the
-/// node's memory with the reply, and the node would then refuse locks.
+/// The index of the last byte to read from a value, allowing four bytes per character. Values are truncated because a
+/// huge reply would fill the Redis node's memory, and the node would then refuse locks.
 const LAST_BYTE: isize = 4 * LOGGED_CHARS as isize;
 /// The pause before a lost connection is opened again.
 const RETRY_DELAY: Duration = Duration::from_millis(20);

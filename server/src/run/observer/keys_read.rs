@@ -72,7 +72,7 @@ pub(super) struct ReadResult {
 }
 
 pub(super) struct Reader {
-    /// The current strategy, if it is an own lock. Such a lock names its keys itself.
+    /// Set if the current strategy is an own lock, whose adapter chooses the names of its keys.
     pub(super) own_lock: Option<locks::strategy::own::Profile>,
     arena: Arc<Arena>,
     pool: PgPool,

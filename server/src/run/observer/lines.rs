@@ -1,5 +1,5 @@
-//! Reads the locks in etcd and ZooKeeper and the queue in Redis, and reports who or what waits in their lines. Held
-//! locks are polled.
+//! Reads the locks in etcd and ZooKeeper and the job queue in Redis, and reports the waiting replicas or queued slots.
+//! Held locks are polled.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -25,10 +25,10 @@ use crate::stores::coordinators::admin::Admin;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(40);
 const SECOND_US: i64 = 1_000_000;
-/// Ends of a lease that differ by less than this count as equal.
+/// Two expiry times of a lease count as equal if they differ by less than this.
 const TOLERANCE_US: i64 = 50_000;
 
-/// Returns the queue, and for each busy worker its slot, its token and the rest of its heartbeat.
+/// A Lua script that returns the queue and, for each busy worker, its slot, its token and its heartbeat's TTL.
 const QUEUE: &str = "\
 local busy = {}
 for _, worker in ipairs(redis.call('ZRANGE', KEYS[1] .. 'workers', 0, -1)) do
@@ -53,11 +53,11 @@ pub(super) struct Reader {
 struct Holder {
     state: LockState,
     token: Option<String>,
-    /// The attempt, if the store names it.
+    /// The holder's attempt, if the store records it.
     attempt: Option<String>,
     /// When the lease ends, on the monotonic clock.
     ends_us: Option<i64>,
-    /// When the observer first found the holder's place empty.
+    /// When the observer first saw that the holder's key or node was gone.
     gone_us: Option<u64>,
     /// The revision of a Lease object, and when the observer first saw it, on the replicas' lease clock.
     seen: (i64, i64),
@@ -69,14 +69,14 @@ impl Reader {
         Reader { arena, pool, recorder, admin: None, redis: None, holders, waiting, epochs }
     }
 
-    /// Call this when the strategy has changed.
+    /// Clears the known holders and waiters, and drops the etcd or ZooKeeper client. Call this after a strategy change.
     pub(super) fn forget(&mut self) {
         self.admin = None;
         self.holders.clear();
         self.waiting.clear();
     }
 
-    /// Also returns the time of the next poll, if one is needed.
+    /// Reads the state of the `known` locks. Also returns the time of the next poll, if one is needed.
     pub(super) async fn read(
         &mut self,
         lock_at: LockAt,
@@ -91,7 +91,7 @@ impl Reader {
         if !watch.look(|run| run.store_runs(at)) {
             return Err(io::ErrorKind::NotConnected.into());
         }
-        // Without Postgres, the last known epochs stay.
+        // Refresh the epochs from Postgres. If Postgres is down, keep the last known epochs.
         if watch.look(|run| run.has_epochs && run.store_runs(Endpoint::Postgres))
             && let Ok(rows) =
                 sqlx::query_as::<_, (String, i64)>("select name, epoch from lock_epochs").fetch_all(&self.pool).await
@@ -138,7 +138,8 @@ impl Reader {
         Ok((known.iter().map(reading).collect(), may_change.then(|| Instant::now() + POLL_INTERVAL)))
     }
 
-    /// Updates the holders of a schedule's locks, and returns what waits. A connection is kept only if it has worked.
+    /// Updates the holders of a schedule's locks, and returns the waiting replicas or queued slots. After an error, the
+    /// connection is dropped, so that the next call reconnects.
     async fn read_schedule(
         &mut self,
         lock_at: LockAt,
@@ -184,7 +185,8 @@ impl Reader {
     }
 }
 
-/// etcd never ends a Lease object. The observer counts from the last change that it saw, as a candidate does.
+/// Reads a Kubernetes Lease object. etcd never expires it, so the observer computes the expiry from the last change
+/// that it saw, as an election candidate does.
 async fn read_lease(admin: &mut Admin, lock: &str, holder: &mut Holder, watch: &StateWatch) -> io::Result<()> {
     let entry = admin.get(&format!("{LEASES}{lock}")).await?;
     let lease = entry.and_then(|entry| Some((entry.revision, LeaseObject::parse(&entry.value)?)));
@@ -204,13 +206,13 @@ async fn read_lease(admin: &mut Admin, lock: &str, holder: &mut Holder, watch: &
     Ok(())
 }
 
-/// Returns the names of the replicas that wait.
+/// Updates `holder` from the lock's wait queue, and returns the names of the waiting replicas.
 async fn read_line(admin: &mut Admin, lock: &str, holder: &mut Holder, watch: &StateWatch) -> io::Result<Vec<String>> {
     let line = admin.line(lock).await?;
     let attempt_of = |token: &String| watch.look(|run| run.owners.get(&Token(token.clone())).cloned());
     if let Some(first) = line.tokens.first() {
-        // etcd rounds down to seconds. An earlier estimate stays as long as it fits the answer. etcd also says 0 for a
-        // lease that is over but not yet removed.
+        // etcd rounds the remaining TTL down to seconds, and reports 0 for an expired lease that it has not removed
+        // yet. So keep the earlier estimate of the expiry unless the TTL contradicts it.
         let earlier = holder.ends_us.filter(|_| holder.token.as_ref() == Some(first));
         let ends_us = line.seconds_left.map(|seconds| {
             let earliest_us = now_us() as i64 + seconds * SECOND_US;
@@ -218,7 +220,8 @@ async fn read_line(admin: &mut Admin, lock: &str, holder: &mut Holder, watch: &S
         });
         *holder = Holder { state: LockState::Held, token: Some(first.clone()), ends_us, ..Holder::default() };
     } else if let Some(token) = &holder.token {
-        // Neither store says why a place is gone. It has expired if its owner had not asked to end it.
+        // Neither store says why a key or node was removed. Treat the lock as expired unless its holder had released
+        // it.
         let gone_us = *holder.gone_us.get_or_insert_with(now_us);
         let has_resigned = |attempt| watch.look(|run| run.resigned_us.get(&attempt).is_some_and(|us| *us <= gone_us));
         holder.state = if attempt_of(token).is_none_or(has_resigned) { LockState::Free } else { LockState::Expired };

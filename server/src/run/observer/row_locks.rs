@@ -39,7 +39,7 @@ select known.name, session.application_name as session, published.epoch
   left join pg_stat_activity as session on session.pid = held.pid
   left join lock_epochs as published on published.name = known.name";
 
-/// Advisory locks are in no table. `pg_locks` shows the two halves of their keys.
+/// Reads advisory locks from `pg_locks`, which splits each 64-bit key into `classid` and `objid`.
 pub(super) const ADVISORY: &str = "\
 select known.name, session.application_name as session, published.epoch
   from unnest($1::text[]) as known(name)

@@ -1,4 +1,4 @@
-//! Plays a way that the model checker found, and reads from the real run's log whether the harm happened.
+//! Plays a counterexample from the model checker on real stores, and checks in the run's log whether the harm happened.
 
 use locks::event::Kind;
 use locks::scenario::Scenario;
@@ -8,7 +8,7 @@ use tokio_util::sync::CancellationToken;
 use crate::lab::Lab;
 use crate::run::runner::{Finished, Outcome, run_cancellable};
 
-/// Plays the scenario a second time if the first run misses the harm: on a busy machine, a short lease can expire too
+/// Plays the scenario, and retries once if the harm did not occur: on a busy machine, a short lease can expire too
 /// early. Returns the first run unless the second one shows the harm.
 pub async fn play(lab: &Lab, scenario: &Scenario, harm: Harm, cancel: &CancellationToken) -> Finished {
     let run = || run_cancellable(lab, scenario, Some(format!("search/{}", harm.name())), cancel);
@@ -20,7 +20,8 @@ pub async fn play(lab: &Lab, scenario: &Scenario, harm: Harm, cancel: &Cancellat
     if verdict(&second, harm).0 { second } else { first }
 }
 
-/// Whether the run's first slot suffered the harm, and what the log shows. A run that stopped early confirms nothing.
+/// Returns whether the harm occurred in the run's first slot, and a summary of the log. The result is false for a run
+/// that stopped early.
 pub fn verdict(run: &Finished, harm: Harm) -> (bool, String) {
     match &run.outcome {
         Outcome::Held | Outcome::Failed => {}

@@ -1,5 +1,5 @@
-//! Writes an incident as the steps of a gated scenario. Gates force the order that the original run had by chance, and
-//! the only time that is waited for is the end of a lease.
+//! Converts an incident to the steps of a gated scenario. Gates enforce the order of events that the original run had
+//! by chance. The scenario waits for real time to pass only when a lease must expire.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,13 +12,13 @@ use locks::strategy::LockAt;
 
 use super::incident::{Attempt, Incident, Times};
 
-/// A store timeout that a busy machine does not reach by accident.
+/// A store timeout that is long enough not to expire just because the machine is busy.
 const GENEROUS_TIMEOUT_MS: u64 = 2000;
-/// Longer leases are skipped with `elapse` instead of being waited for.
+/// For a lease longer than this, the scenario skips time with `elapse` instead of waiting.
 const MAX_AWAITED_LEASE_MS: u64 = 5000;
 
-/// A Kubernetes candidate takes over only after it has watched the Lease for one duration. In the lab it has watched
-/// since an earlier slot. A test has no earlier slot, so a new leader must wait that long.
+/// Extends the acquire timeout of later Kubernetes leaders. A candidate must watch the Lease for a full lease duration
+/// before it takes over. In the lab it began watching at an earlier slot, but a test has no earlier slot.
 pub(super) fn let_candidates_watch(incident: &mut Incident) {
     for attempt in incident.attempts.iter().filter(|attempt| attempt.times.granted.is_some()).skip(1) {
         let own = incident.setup.of_replica(&attempt.id.replica);
@@ -43,7 +43,7 @@ pub(super) fn setup(incident: &Incident) -> Setup {
         setup.store_timeout_ms = setup.store_timeout_ms.max(GENEROUS_TIMEOUT_MS);
         setup.node_timeout_ms = setup.node_timeout_ms.max(GENEROUS_TIMEOUT_MS);
     }
-    // There is no gate inside the work. Make interrupted work longer, so that the fault always comes before its end.
+    // Lengthen work that a fault interrupted, so that the fault always hits during the work. No gate can enforce this.
     for name in setup.replicas.clone() {
         let mut entered =
             attempts.iter().filter(|attempt| attempt.id.replica == name && attempt.times.entered.is_some()).peekable();
@@ -111,7 +111,8 @@ fn advances(incident: &Incident, attempt: &Attempt) -> Vec<(u64, Action)> {
         steps.extend([(times.entered, advance(None)), (times.entered, wait_for("entered", |times| times.entered))]);
     }
     let done = match got_lock {
-        // The next holder can get the lock before this attempt has read the reply to its release.
+        // Use the time when the attempt left its critical section: the next holder can acquire before the release
+        // reply.
         Some(_) => times.finished.map(|at| times.left.filter(|left| !has_move(*left, Some(at))).unwrap_or(at)),
         None => lost_at.map(|at| at.max(winner_at)),
     };
@@ -119,8 +120,8 @@ fn advances(incident: &Incident, attempt: &Attempt) -> Vec<(u64, Action)> {
     steps.into_iter().filter_map(|(at, action)| Some((at?, action))).collect()
 }
 
-/// The earliest time at which the loser of a race may move. In the log, the loser can finish before the winner has read
-/// its grant, but in the scenario the winner must go first.
+/// The earliest time for the steps of an attempt that lost the race for the lock. In the log, the loser can finish
+/// before the winner has read its grant, but in the scenario the winner must go first.
 fn after_the_winner(incident: &Incident, finished: u64) -> u64 {
     let rivals = incident.attempts.iter().filter(|other| other.times.asked.is_some_and(|at| at < finished));
     rivals.filter_map(|other| other.times.granted).map(|at| at + 1).fold(0, u64::max)
@@ -144,7 +145,7 @@ fn expiry(incident: &Incident, attempt: &Attempt) -> Option<(u64, Action)> {
     Some((at, Action::Wait(wait)))
 }
 
-/// Appends a step, and removes the steps right before it that it includes.
+/// Appends a step, and merges it with the directly preceding steps that it makes redundant.
 fn push_merged(steps: &mut Vec<Action>, action: Action) {
     match (&action, steps.last_mut()) {
         (Action::Fire(Fire { to: Some(more), again: true, .. }), Some(Action::Fire(Fire { to: Some(to), .. }))) => {

@@ -17,10 +17,10 @@ use crate::run::export::judged;
 pub(super) struct Incident {
     /// The set-up when the first attempt began.
     pub setup: Setup,
-    /// In order of their start.
+    /// The attempts, ordered by start time.
     pub attempts: Vec<Attempt>,
     pub moves: Vec<Move>,
-    /// For each kind in [`findings`], whether the incident has such a finding between its attempts.
+    /// For each kind of violation in [`findings`], whether it occurred between the incident's attempts.
     pub violations: [bool; 3],
 }
 
@@ -31,7 +31,7 @@ pub(super) struct Attempt {
     pub times: Times,
     pub effect: Option<EffectAnswer>,
     outcome: Option<Outcome>,
-    /// The numbers of the attempt's events.
+    /// The sequence numbers of the attempt's events.
     events: BTreeSet<u64>,
 }
 
@@ -53,7 +53,7 @@ pub(super) struct Times {
 pub(super) struct Move {
     pub at: u64,
     pub action: Action,
-    /// When the fault that the action caused was over.
+    /// When the fault caused by the action ended.
     until: u64,
 }
 
@@ -90,7 +90,8 @@ pub(super) fn findings(verdict: &Verdict) -> [&[Finding]; 3] {
     [&verdict.overlaps, &verdict.stale_effects, &verdict.foreign_releases]
 }
 
-/// Returns `None` if no slot of the schedule has run since the last reset, or the last change of strategy or guard.
+/// Finds the schedule's main incident. Returns `None` if no slot of the schedule has run since the last reset or the
+/// last change of strategy or guard.
 pub(super) fn find(events: &[Arc<Event>], schedule: &str) -> Option<Incident> {
     let (verdict, mut moves) = (judged(events), moves(events));
     let mut all = current_attempts(events, &moves)?;
@@ -107,7 +108,7 @@ pub(super) fn find(events: &[Arc<Event>], schedule: &str) -> Option<Incident> {
     Some(Incident { setup: setup_at(events, start)?, attempts, moves, violations })
 }
 
-/// The attempts under the current strategy and guard, without the slots that are simply still running.
+/// The attempts under the current strategy and guard. Omits slots that are still running and were hit by no fault.
 fn current_attempts(events: &[Arc<Event>], moves: &[Move]) -> Option<Vec<Attempt>> {
     let start = events.iter().rposition(|event| match &event.kind {
         Kind::Set { change, .. } => change.strategy.is_some() || change.guard.is_some(),
@@ -124,7 +125,8 @@ fn current_attempts(events: &[Arc<Event>], moves: &[Move]) -> Option<Vec<Attempt
     Some(all)
 }
 
-/// Prefers a slot with several effects, then any other violation, then a fault. Picks the latest among equals.
+/// Picks the attempt to reproduce. Prefers one whose slot has several effects, then one with another violation, then
+/// one that a fault hit. Ties go to the latest attempt.
 fn main_attempt<'a>(all: &'a [Attempt], moves: &[Move], verdict: &Verdict) -> Option<&'a Attempt> {
     let certain = findings(verdict).into_iter().flatten().filter(|finding| finding.certain);
     let proofs: BTreeSet<u64> = certain.flat_map(|finding| finding.events.iter().copied()).collect();
@@ -153,14 +155,14 @@ fn involved(main: &Attempt, all: &[Attempt]) -> Vec<Attempt> {
                 main.times.finished.is_none_or(|_| at < main.times.last) && other.times.last > main.times.due
             })
     };
-    // The holder of another slot matters only if this slot has no second holder.
+    // Include a concurrent holder from another slot only if this slot has fewer than two holders.
     let rival = all.iter().find(|other| is_concurrent(other));
     let rival = rival.filter(|_| holders < 2);
-    // Replicas that were kept out matter only if the lock did its job.
+    // If there were several holders, omit the attempts that never got the lock.
     if holders > 1 || rival.is_some() {
         attempts.retain(|attempt| attempt.id == main.id || got_lock(attempt).is_some());
     }
-    // A scenario cannot fire an older slot again after a newer one.
+    // Omit attempts that began after a newer slot was fired, because a scenario cannot fire the older slot again.
 
     if let Some(rival) = rival {
         attempts.retain(|attempt| rival.times.due < main.times.due || attempt.times.due < rival.times.due);
@@ -246,7 +248,7 @@ fn moves(events: &[Arc<Event>]) -> Vec<Move> {
                 }
             }
             (Kind::StepEnded { .. }, Some(index)) => {
-                // A replica keeps running until the signal has taken effect.
+                // Date a pause or kill at the end of its step, because the replica runs until the signal takes effect.
                 if matches!(moves[index].action, Action::Pause(_) | Action::Kill(_)) {
                     moves[index].at = event.at_us;
                 }
@@ -258,7 +260,8 @@ fn moves(events: &[Arc<Event>]) -> Vec<Move> {
     moves
 }
 
-/// Statements are never repeated, because an imported log may contain any SQL or Redis command.
+/// Whether a regression test repeats the action. SQL and Redis commands are never repeated, because an imported log may
+/// contain arbitrary ones.
 fn is_move(action: &Action) -> bool {
     match action {
         Action::Set(change) => change.cron.is_none() && change.every_s.is_none(),

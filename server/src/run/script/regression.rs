@@ -14,7 +14,7 @@ use super::{gated, of_log};
 use crate::lab::Lab;
 use crate::run::runner::{Finished, Outcome, run_cancellable};
 
-/// On a busy machine, a short lease can expire too early in one run.
+/// The test gets a second try, because a short lease can expire too early on a busy machine.
 const MAX_TRIES: usize = 2;
 const MAX_NAME_CHARS: usize = 60;
 
@@ -60,7 +60,7 @@ pub async fn write(
     Ok(RegressionTest { toml: format!("{HEADER}{}", scenario.to_toml()), name: scenario.name })
 }
 
-/// Builds the scenario and validates it like a file, because the log may be imported.
+/// Builds the scenario and validates it like a scenario file, because an imported log may contain invalid values.
 fn scenario(events: &[Arc<Event>], incident: &Incident) -> Result<Scenario, String> {
     let Some(Kind::Began { title, .. }) = events.first().map(|event| &event.kind) else {
         return Err("its log has no beginning".to_owned());

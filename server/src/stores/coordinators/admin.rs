@@ -1,4 +1,4 @@
-//! What the lab itself does in etcd and ZooKeeper, on a connection that bypasses the links.
+//! The lab's admin client for etcd and ZooKeeper. It connects directly, so faults on links do not affect it.
 
 use std::io;
 use std::time::Duration;
@@ -23,12 +23,12 @@ pub enum Admin {
 /// The holder of a lock and its waiters.
 pub struct Line {
     pub tokens: Vec<String>,
-    /// What is left of the holder's lease, rounded down. ZooKeeper does not tell.
+    /// The remaining time of the holder's lease, rounded down. `None` for ZooKeeper, which does not report it.
     pub seconds_left: Option<i64>,
 }
 
 impl Admin {
-    /// Returns when the store has answered. The client sees only the keys under `prefix`.
+    /// Connects and waits for the store's first answer. The client sees only the keys under `prefix`.
     pub async fn connect(store: Endpoint, to: &Upstream, prefix: &str) -> io::Result<Admin> {
         let connected = async {
             let (Endpoint::ZooKeeper, Upstream::Tcp { host, port }) = (store, to) else {
@@ -67,7 +67,7 @@ impl Admin {
         Ok(entries(&etcd.request("kv/range", json!({ "key": key })).await?).pop())
     }
 
-    /// Empties all lines, as if every lease and session had expired.
+    /// Removes the holder and the waiters of every lock, as if every lease and session had expired.
     pub async fn empty_lines(&mut self) -> io::Result<()> {
         match self {
             Admin::Etcd(etcd) => {
@@ -98,13 +98,14 @@ impl Admin {
                     client.execute(&format!("delete /locks/{lock}"), &[]).await?;
                 }
                 client.execute("delete /locks", &[]).await?;
-                // This is the arena's folder in a shared store. A private store refuses to delete its root.
+                // In a shared store, `/` is the arena's folder. In a private store it is the root, which cannot be
+                // deleted.
                 client.execute("delete /", &[]).await.map(drop)
             }
         }
     }
 
-    /// Makes a change without meaning, and returns the store's number for it.
+    /// Makes a dummy write, and returns the store's new revision (etcd) or transaction id (ZooKeeper).
     pub async fn count_up(&mut self) -> io::Result<i64> {
         let reply = match self {
             Admin::Etcd(etcd) => etcd.execute(r#"kv/put {"key": "/counter"}"#, &[]).await?,

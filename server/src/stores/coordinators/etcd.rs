@@ -24,7 +24,7 @@ const MAX_REPLY_BYTES: usize = 1 << 20;
 /// gRPC status codes.
 const NOT_FOUND: i64 = 5;
 const FAILED_PRECONDITION: i64 = 9;
-/// After these (unknown, deadline exceeded, unavailable), etcd may still execute the request.
+/// The gRPC codes after which etcd may still execute the request: unknown, deadline exceeded and unavailable.
 const UNDECIDED: [i64; 3] = [2, 4, 14];
 
 /// Dropping the client closes its socket at once.
@@ -41,7 +41,7 @@ impl Drop for Etcd {
     }
 }
 
-/// A key that was read.
+/// A key-value entry read from etcd.
 pub struct Entry {
     pub value: String,
     pub revision: i64,
@@ -49,7 +49,7 @@ pub struct Entry {
 }
 
 impl Etcd {
-    /// Returns when etcd has answered a first request. `session` is the name that links report.
+    /// Connects and waits for etcd's first answer. `session` identifies the connection in the events of links.
     pub async fn connect(to: &Upstream, session: &str, prefix: &str) -> io::Result<Etcd> {
         let stream = match to {
             Upstream::Unix(path) => Either::Left(UnixStream::connect(path).await?),
@@ -136,7 +136,7 @@ impl Etcd {
     }
 }
 
-/// etcd writes numbers as text, and leaves out zeros.
+/// Parses an integer from etcd's JSON, which encodes numbers as strings and omits fields that are zero.
 pub fn number(value: &Value) -> i64 {
     value.as_str().and_then(|text| text.parse().ok()).unwrap_or(0)
 }

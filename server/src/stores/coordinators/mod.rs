@@ -27,7 +27,7 @@ fn fill_in(text: &str, params: &[Param]) -> String {
     filled
 }
 
-/// A reply without values. `words` is for the log.
+/// Builds a reply that only reports success or failure. `words` describes the result in the event log.
 fn plain_reply(has_worked: bool, words: &str) -> Reply {
     Reply::Rows { affected: has_worked.into(), row: vec![Param::Text(words.to_owned())] }
 }

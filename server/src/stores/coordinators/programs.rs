@@ -6,7 +6,7 @@ use locks::ids::Endpoint;
 
 use crate::stores::programs::{search_path, version_of};
 
-/// The first version with the JSON API under `/v3`.
+/// The first etcd version that serves the JSON API under `/v3`.
 const OLDEST_ETCD: (u32, u32) = (3, 4);
 const DEBIAN_JAR: &str = "/usr/share/java/zookeeper.jar";
 
@@ -22,7 +22,7 @@ pub enum Installed {
 }
 
 impl Installed {
-    /// The error says what to install.
+    /// Finds the installed etcd or ZooKeeper. The error message says what to install.
     pub fn find(store: Endpoint) -> Result<Installed, &'static str> {
         let in_path = |name: &'static str| search_path().into_iter().map(move |folder| folder.join(name));
         if store == Endpoint::Etcd {
@@ -40,13 +40,13 @@ impl Installed {
     }
 }
 
-/// Keep the places equal to those in scripts/lib/packages.sh.
+/// Finds ZooKeeper's Java class path. Keep the searched folders in sync with scripts/lib/packages.sh.
 fn class_path() -> Option<String> {
     let home = std::env::var("ZOOKEEPER_HOME").unwrap_or_else(|_| "/opt/zookeeper".to_owned());
     let folders = [&format!("{home}/lib"), "/opt/homebrew/opt/zookeeper/libexec", "/usr/local/opt/zookeeper/libexec"];
     match folders.into_iter().find(|folder| Path::new(folder).is_dir()) {
         Some(folder) => Some(format!("{folder}/*")),
-        // Debian's archive names its dependencies itself, except for a logger.
+        // Debian's ZooKeeper jar lists its dependencies in its manifest. Only a logger must be added.
         None => Path::new(DEBIAN_JAR).is_file().then(|| format!("{DEBIAN_JAR}:/usr/share/java/slf4j-simple.jar")),
     }
 }

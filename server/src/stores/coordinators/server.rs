@@ -16,19 +16,19 @@ use crate::stores::{StoreError, at, environment, last_words, log_file};
 use crate::warden::limits::Limits;
 use crate::warden::{Io, Process, Spawn, User, Warden};
 
-/// Java needs many seconds on a busy machine.
+/// The start timeout is long, because ZooKeeper's JVM starts slowly on a busy machine.
 const START_LIMIT: Duration = Duration::from_secs(60);
 const CHECK_INTERVAL: Duration = Duration::from_millis(20);
 
-/// etcd wants its sockets to be named like `host:port`, and creates them in its working folder.
+/// etcd requires socket names of the form `host:port`, and creates the sockets in its working directory.
 const CLIENT_SOCKET: &str = "etcd:1";
 const PEER_SOCKET: &str = "etcd:2";
 
-/// These make Java start quickly and stay small.
+/// JVM options for a fast start and low memory use.
 const JAVA_OPTIONS: &str = "-Xmx64m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -XX:-UsePerfData \
     -Djava.net.preferIPv4Stack=true -Dzookeeper.jmx.log4j.disable=true -Dorg.slf4j.simpleLogger.defaultLogLevel=error";
 
-/// A session ends at most one tick late.
+/// ZooKeeper's configuration. `tickTime` is short, because a session can expire up to one tick late.
 const ZOOKEEPER_SETTINGS: &str = "\
 tickTime=50
 minSessionTimeout=100
@@ -46,18 +46,18 @@ pub struct Server {
     data: PathBuf,
     sockets: PathBuf,
     upstream: Upstream,
-    /// Keeps ZooKeeper's port from being given to another program while ZooKeeper is down.
+    /// Reserves ZooKeeper's port, so that no other program takes it while ZooKeeper is down.
     _port: Option<TcpSocket>,
 }
 
 impl Server {
-    /// Data and log go into `folder`.
+    /// Creates a server that keeps its data and log in `folder`. Does not start it.
     pub fn new(installed: Installed, folder: &Path, sockets: &Path) -> Result<Server, StoreError> {
         let (store, upstream, _port) = match installed {
             Installed::Etcd(_) => (Endpoint::Etcd, Upstream::Unix(sockets.join(CLIENT_SOCKET)), None),
             Installed::ZooKeeper { .. } => {
                 let (address, socket) = at(folder, reserve_port())?;
-                // Only Linux lets a second socket bind the same address.
+                // Keep the port reserved only on Linux. On other systems, ZooKeeper could not bind a reserved port.
                 (Endpoint::ZooKeeper, address.into(), cfg!(target_os = "linux").then_some(socket))
             }
         };
@@ -75,16 +75,16 @@ impl Server {
         self.upstream.clone()
     }
 
-    /// Call this only while the server is down.
+    /// Deletes the server's data folder. Call this only while the server is down.
     pub fn delete_data(&self) -> Result<(), StoreError> {
         at(&self.data, fs::remove_dir_all(&self.data))
     }
 
-    /// Returns when the server answers requests.
+    /// Starts the server and waits until it answers requests.
     pub async fn start(&self, warden: &Warden, user: Option<&User>) -> Result<Process, StoreError> {
         let (log, what) = (self.data.with_extension("log"), self.store.to_string());
         let mut env = environment();
-        // Older versions refuse this as an option, but ignore it as a variable.
+        // Disable fsync with a variable, not an option: older etcd versions reject the option but ignore the variable.
         env.push(("ETCD_UNSAFE_NO_FSYNC".to_owned(), "true".to_owned()));
         let spawn = Spawn {
             program: self.installed.program().to_owned(),
@@ -114,7 +114,7 @@ impl Server {
         Ok(process)
     }
 
-    /// Removes the sockets of a killed etcd, and returns the arguments.
+    /// Removes the socket files that a killed etcd left behind, and returns etcd's command-line arguments.
     fn prepare_etcd(&self) -> Result<Vec<String>, StoreError> {
         for socket in [CLIENT_SOCKET, PEER_SOCKET].map(|name| self.sockets.join(name)) {
             if socket.exists() {
@@ -128,14 +128,14 @@ impl Server {
             format!("--listen-peer-urls=unix://{PEER_SOCKET}"),
             format!("--initial-advertise-peer-urls=unix://{PEER_SOCKET}"),
             format!("--initial-cluster=default=unix://{PEER_SOCKET}"),
-            // With the default election timeout, the shortest lease is two seconds, and a start takes one.
+            // Shorten the election timeout. With the default, a lease lasts at least 2 s and starting etcd takes 1 s.
             "--heartbeat-interval=20".to_owned(),
             "--election-timeout=100".to_owned(),
             "--auto-compaction-retention=5m".to_owned(),
         ])
     }
 
-    /// Writes the configuration file, and returns the arguments.
+    /// Writes ZooKeeper's configuration file, and returns the `java` arguments that start ZooKeeper.
     fn prepare_zookeeper(&self, class_path: &str, user: Option<&User>) -> Result<Vec<String>, StoreError> {
         let file = self.data.with_extension("cfg");
         let mut settings = format!("{ZOOKEEPER_SETTINGS}dataDir={}\n", self.data.display());

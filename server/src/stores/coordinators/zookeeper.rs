@@ -9,7 +9,7 @@
 //! | `stat PATH`, `delete PATH`, `close` | none |
 //! | `stat -w PATH MS`, `ls -w PATH MS` | none; waits up to `MS` for a change, after which `affected` is 0 |
 //!
-//! If the connection was lost, the next command takes up the same session on a new one.
+//! If the connection was lost, the next command reconnects and resumes the same session.
 
 use std::io;
 use std::time::Duration;
@@ -46,12 +46,12 @@ type Stream = FramedRead<TcpStream, LengthDelimitedCodec>;
 
 pub struct ZooKeeper {
     address: (String, u16),
-    /// The name that links report.
+    /// The session name that identifies this client in the events of links.
     name: String,
-    /// The arena's folder, which is put before every path.
+    /// The arena's root node, which is prepended to every path.
     root: String,
     session: Option<Session>,
-    /// A command takes the stream out, so that cancelling the command closes the connection.
+    /// The connection. A running command takes ownership of it, so that cancelling the command closes the connection.
     stream: Option<Stream>,
 }
 
@@ -92,7 +92,7 @@ impl ZooKeeper {
         Ok(reply)
     }
 
-    /// Opens a session, or takes one up again. `None`: it has expired.
+    /// Opens a new session or resumes an existing one. Returns `None` if the session has expired.
     async fn connect(&mut self, session: Session) -> io::Result<Option<Stream>> {
         let socket = TcpStream::connect((self.address.0.as_str(), self.address.1)).await?;
         socket.set_nodelay(true)?;
@@ -102,7 +102,7 @@ impl ZooKeeper {
         request.put_i32(session.timeout_ms);
         request.put_i64(session.id);
         request.extend(with_length(&session.password));
-        // Not read-only. ZooKeeper ignores what follows, and links read the name there.
+        // The read-only flag (false), then the session name. ZooKeeper ignores the name, but the link proxy reads it.
         request.put_u8(0);
         request.extend(self.name.as_bytes());
         stream.get_mut().write_all(&with_length(&request)).await?;
@@ -114,7 +114,7 @@ impl ZooKeeper {
     }
 }
 
-/// Drops old notifications. `None` if the other side has closed the connection.
+/// Discards pending watch notifications and returns the stream. `None` if the peer has closed the connection.
 fn if_open(mut stream: Stream) -> Option<Stream> {
     while let Some(frame) = stream.next().now_or_never() {
         frame?.ok()?;
@@ -161,7 +161,7 @@ fn requests(root: &str, words: &[&str]) -> Option<Vec<Vec<u8>>> {
     let request = |kind: i32, body: &[u8]| with_length(&[&1_i32.to_be_bytes(), &kind.to_be_bytes(), body].concat());
     let on_node = |kind, path: &str, rest: &[u8]| request(kind, &[&with_length(path.as_bytes()), rest].concat());
     let create = |path: &str, flags: i32| {
-        // No data, and one entry in the access list.
+        // The new node has no data, and one ACL entry that gives everyone all rights.
         let mut rest = [0, 1, ALL_RIGHTS].map(i32::to_be_bytes).concat();
         rest.extend([with_length(b"world"), with_length(b"anyone")].concat());
         rest.put_i32(flags);
