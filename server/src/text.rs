@@ -9,7 +9,7 @@ pub(crate) fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, String> {
         let (pairs, rest) = bytes.as_chunks::<2>();
         let text: Result<String, _> = char::decode_utf16(pairs.iter().copied().map(order)).collect();
         let text = text.ok().filter(|_| rest.is_empty());
-        text.map(Cow::Owned).ok_or_else(|| "this is invalid UTF-16; save the file as UTF-8".to_owned())
+        text.map(Cow::Owned).ok_or_else(|| "the text is not valid UTF-16; save the file as UTF-8".to_owned())
     };
     match bytes {
         [0xff, 0xfe, rest @ ..] => utf16(rest, u16::from_le_bytes),

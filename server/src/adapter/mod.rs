@@ -46,7 +46,7 @@ pub enum Failure {
     Flood,
     #[error("wrote half a line, without a newline: {0}")]
     HalfLine(String),
-    #[error("answered out of turn, when no request was open: {0}")]
+    #[error("answered out of turn, when no request was pending: {0}")]
     OutOfTurn(String),
     #[error("gave a wrong answer to {op}, or answered out of turn: {line} (expected {expected})")]
     WrongAnswer { op: &'static str, line: String, expected: String },

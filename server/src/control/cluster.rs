@@ -92,7 +92,7 @@ impl Supervisor {
                         self.process.send_replace(process);
                         break;
                     }
-                    Err(error) => tracing::error!(%error, "the control plane's Postgres does not start"),
+                    Err(error) => tracing::error!(%error, "cannot restart the control plane's Postgres; retrying"),
                 }
                 if self.stopping.run_until_cancelled(sleep(delay)).await.is_none() {
                     return;

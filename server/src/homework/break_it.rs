@@ -50,7 +50,7 @@ pub(super) async fn grade(lab: &Lab, text: &str, progress: &Progress) -> Graded 
             title: "your moves of part 1, under the guard current-epoch".to_owned(),
             reason: "another reason".to_owned(),
             why: format!(
-                "The guard prevented the stale effect, but `{}` is not the reason: {}",
+                "The guard prevented the stale effect, but your answer `{}` is not the reason: {}",
                 reason.name, reason.explanation
             ),
             expected: "The reason why the bank rejects A's effect.".to_owned(),

@@ -111,7 +111,7 @@ async fn grade_program(lab: &Lab, program: &Program) -> Graded {
         && !failure.evidence.is_empty()
     {
         match record(lab, failure) {
-            Ok(url) => failure.steps = format!("While `aegis serve` runs, see the failure at {url}"),
+            Ok(url) => failure.steps = format!("To see the failed run, start `aegis serve` and open {url}"),
             Err(error) => output::error(format_args!("cannot save the failed run: {error}")),
         }
     }

@@ -130,7 +130,11 @@ impl Model {
                 None => {
                     let rule = if self.unconfirmed.is_empty() { "accepted" } else { "written" };
                     let observed = entry.words();
-                    return Err(Violation::new(rule, "only accepted writes are in the ledger", observed));
+                    return Err(Violation::new(
+                        rule,
+                        "the ledger contains only the writes that your statement reported as accepted",
+                        observed,
+                    ));
                 }
             }
         }

@@ -90,7 +90,10 @@ impl Known<'_> {
         };
         match self.all().any(|known| discriminant(known) == discriminant(&step)) {
             true => Ok(step),
-            false => Err("the exercise's schedules do not use this step".to_owned()),
+            false => {
+                Err("this kind of step is not allowed, because the exercise's built-in schedules do not use it"
+                    .to_owned())
+            }
         }
     }
 
@@ -136,7 +139,9 @@ impl Known<'_> {
             Step::Set(_, known, _) if known == name => Some(*known),
             _ => None,
         });
-        let known = known.ok_or_else(|| format!("the exercise does not change the setting {name}"))?;
+        let known = known.ok_or_else(|| {
+            format!("the setting {name} is not allowed, because the exercise's built-in schedules do not change it")
+        })?;
         Ok(Step::Set(by, known, value.as_str().unwrap_or_default().to_owned()))
     }
 

@@ -82,7 +82,7 @@ fn timed_out(ran_us: u64) -> Graded {
         return Graded::LabFailed { why };
     }
     Graded::YourError(Mistake {
-        message: format!("all schedules together took more than {limit} s"),
+        message: format!("your code is too slow: all test schedules together took more than {limit} s"),
         still_running: Some("your code, which was slow in many schedules".to_owned()),
         ..Mistake::default()
     })

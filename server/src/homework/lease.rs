@@ -107,7 +107,7 @@ impl Model {
             Some(_) if is_live => "is live".to_owned(),
             Some(_) => "has expired".to_owned(),
         };
-        let granted = format!("one row, first the token and then the epoch; the lease of {lock} {state}");
+        let granted = format!("one row with the columns token and epoch, in this order (the lease of {lock} {state})");
         match answer.rows.as_slice() {
             [] if is_expired => {
                 let rule = if expiry.is_none() { "no row" } else { "expired" };
@@ -195,7 +195,8 @@ impl Model {
         }
         match self.unconfirmed.first() {
             Some(grant) => {
-                let expected = format!("the row of {} says holder {}, token {}", grant.lock, grant.holder, grant.token);
+                let expected =
+                    format!("the row of {} has holder {} and token {}", grant.lock, grant.holder, grant.token);
                 Err(Violation::new("written", expected, "no such change"))
             }
             None => Ok(()),

@@ -27,8 +27,10 @@ pub(super) async fn grade(lab: &Lab, text: &str, progress: &Progress) -> Graded 
     let Some(lock) = offered.iter().find(|lock| lock.name == name.trim_start_matches("own/")) else {
         let names: Vec<_> = offered.iter().map(|lock| lock.name.as_str()).collect();
         return Graded::mistake(match names.is_empty() {
-            true => "this lab has no own lock; start it with: aegis serve --lock mine='python3 my_lock.py'".to_owned(),
-            false => format!("write only the name of one of this lab's own locks: {}", names.join(", ")),
+            true => "the lab was started without a lock of your own; restart it with: aegis serve --lock \
+                mine='python3 my_lock.py'"
+                .to_owned(),
+            false => format!("the answer must be just the name of one of your own locks: {}", names.join(", ")),
         });
     };
     grade_program(lab, &lock.name, &lock.program, progress).await

@@ -92,11 +92,12 @@ impl Model {
     fn pay(&mut self, invoice: &str, key: String) -> Result<(), Violation> {
         let expected = format!("the bank pays {invoice} once");
         if let Some(first) = self.bank.get(invoice).filter(|first| **first != key) {
-            let observed = format!("the bank paid it twice: with the key `{first}`, and with the key `{key}`");
+            let observed = format!("the bank paid the invoice twice: with the key `{first}`, and with the key `{key}`");
             return Err(Violation::new("new key", expected, observed));
         }
         if let Some((other, _)) = self.bank.iter().find(|(other, used)| *other != invoice && **used == key) {
-            let observed = format!("the bank ignored it, because it knew the key `{key}` from {other}");
+            let observed =
+                format!("the bank ignored the payment, because the key `{key}` was already used for {other}");
             return Err(Violation::new("shared key", expected, observed));
         }
         self.bank.insert(invoice.to_owned(), key);

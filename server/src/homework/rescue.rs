@@ -63,14 +63,21 @@ impl Model {
         for row in &answer.rows {
             let id = row.first().cloned().flatten().filter(|id| self.slots.contains_key(id) && !is_locked(id));
             if !id.is_some_and(|id| returned.insert(id)) {
-                return Err(Violation::new("answer", "the id of each rescued slot, once", row_in_words(row)));
+                return Err(Violation::new(
+                    "answer",
+                    "exactly one row for each rescued slot, with the slot's id",
+                    row_in_words(row),
+                ));
             }
         }
         for (id, slot) in self.slots.iter().filter(|(id, _)| !is_locked(id)) {
             let heartbeat = DateTime::parse_from_rfc3339(&column(slot, "heartbeat_at"));
             let silent_ms = heartbeat.map_or(0, |at| answer.answered_us / 1000 - at.timestamp_millis());
-            let silence =
-                format!("its heartbeat is {} s old, and the limit is {} s", silent_ms / 1000, limit_ms / 1000);
+            let silence = format!(
+                "the slot's last heartbeat is {} s old, and the limit is {} s",
+                silent_ms / 1000,
+                limit_ms / 1000
+            );
             let state = column(slot, "state");
             let (rule, expected, observed) = match (returned.contains(id), state == "claimed", silent_ms > *limit_ms) {
                 (true, false, _) => ("unclaimed", format!("is left alone: it is {state}"), "was rescued"),

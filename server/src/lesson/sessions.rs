@@ -47,7 +47,7 @@ impl Tutor {
     pub async fn step_replica(&self, learner: &str, step: &'static Step, replica: &str) -> Result<(), TutorError> {
         let (live, turns, _) = self.waiting_run(learner, step).await?;
         let action = turns.iter().find(|turn| turn.replica == replica).and_then(Turn::action);
-        let action = action.ok_or_else(|| bad("This replica has nothing left to do. Step another one."))?;
+        let action = action.ok_or_else(|| bad("This replica has no steps left. Choose another replica."))?;
         detached(async move {
             let result = live.act(action).await;
             close_if_over(&live, true).await;

@@ -8,24 +8,24 @@ use locks::strategy::own::Profile;
 
 const REPAIR: &str =
     "Repair the adapter first: it failed although no fault was active. The run's log shows its output.";
-const TIMEOUT: &str = "Give each store command a timeout that is well below the lease. Without one, a single silent \
-    connection blocks the library.";
-const EXPIRY: &str = "Let the store end the lock of a silent holder, with a lease or a session timeout. The holder must \
-    stop working before that time.";
+const TIMEOUT: &str = "Give each store command a timeout that is well below the lease. Without one, a single \
+    unresponsive connection blocks the library.";
+const EXPIRY: &str = "Use a lease or a session timeout, so that the store frees the lock of an unresponsive holder. \
+    The holder must stop working before the lock expires.";
 const KEEP_TRYING: &str = "Make sure that the lock always expires, and keep trying until wait_ms has passed. With several \
     nodes, count a failed node as one missing vote, not as a failed acquire.";
 const ATOMIC: &str = "Check and take the lock in one atomic command, such as SET NX or an UPDATE with a condition. Use a new \
     token for each acquisition.";
 const DEADLINE: &str = "Read the clock before you send the acquire or renew command. Stop working at that time plus the \
     lease, minus a margin. The adapter reports this time as valid_until_ms.";
-const WATCH_SESSION: &str = "Stop working as soon as the session is in doubt, before the store ends it. The adapter reports \
-    that as {\"lost\":true}.";
+const WATCH_SESSION: &str = "Stop working as soon as the connection to the store is lost or times out, before the \
+    store expires the session. The adapter reports this as {\"lost\":true}.";
 const OWN_TOKEN: &str =
     "Release only if the store still has your token, in one atomic command, and never reuse a token.";
 const IDEMPOTENT: &str = "A lock cannot know that the effect has already happened. Let the receiver accept one effect per \
     slot, for example with a unique key (--guards unique-slot).";
 const RENEW: &str = "Renew the lease during the work (measure that with --renew), or use a lease that is longer than \
-    the longest run (--lease-ms, --work-ms).";
+    the job's longest run time (--lease-ms, --work-ms).";
 
 pub fn explain(fault: &str, figures: &Figures, profile: &Profile, events: &[Arc<Event>]) -> Advice {
     let hangs = events.iter().any(|event| matches!(event.kind, Kind::AdapterFailed { hangs: true, .. }));
@@ -42,8 +42,9 @@ pub fn explain(fault: &str, figures: &Figures, profile: &Profile, events: &[Arc<
         "cut-off" | "cut-from-store-only" | "pause-while-acquiring" | "lost-reply-to-acquire" => DEADLINE.to_owned(),
         "lost-reply-to-release" => OWN_TOKEN.to_owned(),
         "pause-past-lease" | "late-effect" => format!(
-            "No check in the holder can prevent this. To close the gap, {add_fence}let the receiver reject old fences \
-             (--guards current-epoch). A unique key per slot at least prevents the duplicate."
+            "No check in the lock holder can prevent a late write. To prevent it, {add_fence}let the receiver reject \
+             writes with an outdated fence (--guards current-epoch). A unique key per slot at least prevents the \
+             duplicate."
         ),
         _ => "The store lost the lock while its holder was working. Keep the lock in durable, synchronously replicated data, \
               or let the receiver prevent duplicates with a unique key per slot.".to_owned(),

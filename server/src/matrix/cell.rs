@@ -138,7 +138,9 @@ impl Trial {
             }
             Coverage::Covered | Coverage::NotApplicable => {}
             Coverage::Inconclusive => {
-                let why = longer.why.unwrap_or_else(|| "the order of two events is unknown".to_owned());
+                let why = longer
+                    .why
+                    .unwrap_or_else(|| "the event log does not show which of two events came first".to_owned());
                 result.coverage = Coverage::Inconclusive;
                 result.why = Some(format!("could not measure how long the lock survives this fault: {why}"));
             }
@@ -173,7 +175,8 @@ impl Trial {
             Figures { adapter_failures: adapters::failures(&finished.events), ..Figures::of(&finished.verdict) };
         let (coverage, why) = match finished.outcome {
             Outcome::Held if own::was_only_slow(&finished.events) => {
-                let why = "the adapter answered very late without a fault; if the machine is busy, use --jobs 1";
+                let why =
+                    "the adapter answered too late, although no fault was active; if the machine is busy, use --jobs 1";
                 (Coverage::Inconclusive, Some(why.to_owned()))
             }
             Outcome::Held if own::failed_without_fault(&finished.events) => (Coverage::NotCovered, None),

@@ -28,7 +28,7 @@ pub(super) fn script(fault: &str, info: &Info) -> Option<&'static str> {
 /// Why the lab cannot measure an own lock with this scenario, or `None` if it can.
 pub(super) fn obstacle(scenario: &Scenario, profile: &Profile) -> Option<&'static str> {
     if scenario.setup.guard.iter().copied().any(Guard::needs_epoch) && !profile.has_fence {
-        return Some("this guard compares epochs, but the adapter reports no fence");
+        return Some("this guard needs fencing tokens, but the adapter reports no fence");
     }
     let shifts_a_clock = scenario.setup.replica.values().any(|replica| replica.clock_shift_ms.is_some());
     shifts_a_clock.then_some("the lab cannot shift the clock of an adapter")

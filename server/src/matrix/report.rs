@@ -57,7 +57,11 @@ impl Matrix {
             lines.extend([format!("Cost: {}", advice.cost), format!("What helps: {}", advice.remedy)]);
         }
         if !lines.is_empty() && measured.coverage == Coverage::Covered {
-            lines.push("The job was not harmed, but that replica was out of service. Timeouts on store commands prevent hangs.".to_owned());
+            lines.push(
+                "The job was not harmed, but the replica with the failed adapter could not work. Timeouts on \
+                store commands prevent hangs."
+                    .to_owned(),
+            );
         }
         if !lines.is_empty() {
             lines.extend(self.link_to(measured).map(|link| format!("Run: {link}")));
@@ -135,7 +139,8 @@ impl Matrix {
             } else if measured.outdated {
                 writeln!(out, "- {at}: outdated, because the script has changed. Measure this cell again")?;
             } else if measured.coverage == Coverage::Inconclusive {
-                let why = measured.why.as_deref().unwrap_or("the order of two events is unknown");
+                let why =
+                    measured.why.as_deref().unwrap_or("the event log does not show which of two events came first");
                 writeln!(out, "- {at}: inconclusive: {why}")?;
             }
         }

@@ -37,7 +37,8 @@ impl Timing {
         let mut parts: Vec<_> =
             lengths.into_iter().filter_map(|(what, ms)| Some(format!("{what} of {} ms", ms?))).collect();
         parts.extend(self.renew.then(|| "renewal".to_owned()));
-        let caveat = "\"Covered\" holds only for these settings: a pause or work that ends within the lease does not test its expiry.";
+        let caveat = "\"Covered\" applies only to these settings. If pauses and work are shorter than the lease, they \
+            do not test what happens when the lease expires.";
         (!parts.is_empty()).then(|| format!("Measured with {}. {caveat}", parts.join(", ")))
     }
 

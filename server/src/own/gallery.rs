@@ -81,7 +81,8 @@ impl Entry {
     }
 
     fn folder(&self) -> Result<PathBuf, String> {
-        let folders = directories::BaseDirs::new().ok_or("there is no cache folder; set HOME")?;
+        let folders =
+            directories::BaseDirs::new().ok_or("cannot find your cache folder; set the environment variable HOME")?;
         Ok(folders.cache_dir().join("aegis/gallery").join(self.name))
     }
 
@@ -116,7 +117,7 @@ impl Entry {
             Ok(output) => String::from_utf8_lossy(&output.stderr).into_owned(),
             Err(error) => error.to_string(),
         };
-        Err(format!("cannot install {}, which needs {needs} and a network: {program}: {error}", self.name))
+        Err(format!("cannot install {} (this needs {needs} and network access). {program} failed: {error}", self.name))
     }
 
     pub fn program(&self) -> Result<Program, String> {

@@ -69,7 +69,7 @@ impl LockOptions {
             });
         }
         if all.len() > MAX_LOCKS {
-            return Err(format!("{} own locks are too many; name at most {MAX_LOCKS}", all.len()));
+            return Err(format!("too many own locks: {} were given, but the limit is {MAX_LOCKS}", all.len()));
         }
         let mut programs = Programs::new();
         for (name, program) in all {

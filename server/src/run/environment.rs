@@ -303,7 +303,7 @@ impl LogWriters {
         self.ending.cancel();
         self.tasks.close();
         if timeout(LOG_LIMIT, self.tasks.wait()).await.is_err() {
-            tracing::warn!("the log may lack the last events of the run");
+            tracing::warn!("timed out writing the event log; the run's last events may be missing");
         }
     }
 }
@@ -333,9 +333,9 @@ impl EnvironmentParts {
     /// The lock of the most recently fired slot. Fails if the observer cannot read it.
     pub fn observed_lock(&self) -> Result<LockName, ActError> {
         match self.state_watch.look(|run| (run.lock_at, run.latest_lock.clone())) {
-            (strategy::LockAt::Hidden, _) => {
-                Err(ActError::NotApplicable("this step reads the lock, but the lock's adapter names no key"))
-            }
+            (strategy::LockAt::Hidden, _) => Err(ActError::NotApplicable(
+                "this step needs the lock's Redis key, but the adapter gave no usable key in its answer to hello",
+            )),
             (_, lock) => lock.ok_or(ActError::NothingFired),
         }
     }
@@ -430,9 +430,11 @@ impl EnvironmentParts {
             let (shown_ms, moved_ms) = replica.clocks;
             (shift.is_none_or(|shift_ms| shift_ms == shown_ms) && moved_ms == elapsed_ms).then_some(())
         });
-        applied
-            .await
-            .ok_or_else(|| ActError::Inconclusive(format!("{name} did not set its clocks within {CLOCK_LIMIT:?}")))
+        applied.await.ok_or_else(|| {
+            ActError::Inconclusive(format!(
+                "replica {name} did not confirm the change of its clocks within {CLOCK_LIMIT:?}"
+            ))
+        })
     }
 
     /// Ends the current log segment and starts a new one, which begins with the current set-up, processes and faults.

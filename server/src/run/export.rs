@@ -45,7 +45,7 @@ pub struct Export {
 /// Why a file cannot be imported.
 #[derive(Debug, thiserror::Error)]
 pub enum ImportError {
-    #[error("this is not an exported run: {0}")]
+    #[error("the file is not an exported run: {0}")]
     Shape(#[from] serde_json::Error),
     #[error("this run has the file format {0:?}, but only {FORMAT:?} can be read")]
     Format(String),
@@ -111,9 +111,7 @@ impl Export {
                         ));
                     }
                     if [name, title].into_iter().chain(&setup.replicas).any(|text| text.chars().count() > MAX_TEXT) {
-                        return Err(ImportError::Log(
-                            "its name, its title or a replica's name is too long to be shown",
-                        ));
+                        return Err(ImportError::Log("the run's name, its title or a replica's name is too long"));
                     }
                 }
                 Kind::CatalogChanged { catalog } if catalog.len() > MAX_SCHEDULES => {
@@ -140,7 +138,9 @@ impl Export {
         // Postgres cannot store the character NUL in text.
         let text = serde_json::to_string(&first.kind)?;
         if text.contains("\\u0000") {
-            return Err(ImportError::Log("its name, title or set-up has characters that cannot be stored"));
+            return Err(ImportError::Log(
+                "the run's name, title or set-up contains a NUL character, which cannot be stored",
+            ));
         }
         Ok(events)
     }

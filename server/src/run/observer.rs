@@ -101,7 +101,9 @@ impl Observer {
         drop(subscribing);
         // The channel closes when all nodes are subscribed. The run goes on even if a subscription is missing.
         if timeout(SUBSCRIBE_LIMIT, all_subscribed.recv()).await.is_err() {
-            tracing::warn!("the run goes on without keyspace notifications from some Redis nodes");
+            tracing::warn!(
+                "timed out subscribing to some Redis nodes; their key changes may be missing from the event log"
+            );
         }
     }
 
@@ -144,7 +146,9 @@ impl Observer {
         };
         match timeout(READ_LIMIT, returned).await {
             Ok(returned) => returned.map_err(ActError::lab),
-            Err(_) => Err(ActError::Lab(format!("Postgres did not report its changed rows within {READ_LIMIT:?}"))),
+            Err(_) => Err(ActError::Lab(format!(
+                "timed out after {READ_LIMIT:?} waiting for row change notifications from Postgres"
+            ))),
         }
     }
 
@@ -152,7 +156,8 @@ impl Observer {
     /// all row changes of the next step.
     pub async fn wait_for_notices(&self) {
         if let Err(error) = self.flush_notices().await {
-            tracing::warn!(%error, "the event log may miss row changes after the start of Postgres");
+            tracing::warn!(%error, "Postgres is up again, but its notifications have not resumed; row changes may be \
+                missing from the event log");
         }
     }
 

@@ -53,7 +53,7 @@ pub async fn ready(env: &Environment) -> Result<(), ActError> {
     };
     timeout(LIMIT, follows)
         .await
-        .map_err(|_| ActError::Lab(format!("the standby did not follow Postgres within {LIMIT:?}")))?
+        .map_err(|_| ActError::Lab(format!("the Postgres standby did not start replicating within {LIMIT:?}")))?
 }
 
 /// Kills the primary and promotes the standby. Commits that have not reached the standby are lost. The new primary

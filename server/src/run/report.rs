@@ -83,7 +83,8 @@ const NO_EXPECTATIONS: &str =
     "the scenario has no expectations, so this run proves nothing; add them under [expect] (see aegis format)";
 
 /// The note printed for a run that has no expectations and does not use gates to force the order of events.
-const NO_GATES: &str = "without gates the timing is random, so this run proves nothing";
+const NO_GATES: &str =
+    "the scenario has no expectations and no gates to fix the order of events, so this run proves nothing";
 
 /// If a replica has more outcomes than this, they are counted instead of listed.
 const MAX_LISTED_OUTCOMES: usize = 8;

@@ -81,7 +81,7 @@ pub async fn run_cancellable(
     }
     if scenario.homework.is_some() {
         // Homework scenarios have their own kinds of steps, which only `homework::run_scenario` can execute.
-        let text = "this is a homework schedule, which only `aegis run` can play";
+        let text = "a homework scenario cannot be played here; run it with `aegis run FILE`";
         return not_started(scenario, Outcome::BadScenario(text.to_owned()));
     }
     if let Some(error) = unknown_zone(scenario) {

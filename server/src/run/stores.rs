@@ -131,7 +131,9 @@ impl Stores {
 
     /// The store, if the lab owns its process. Fails for shared stores.
     pub fn private(&self, endpoint: Endpoint) -> Result<&Store, ActError> {
-        self.arena.store(endpoint).ok_or(ActError::NotApplicable("faults on processes of shared stores"))
+        self.arena
+            .store(endpoint)
+            .ok_or(ActError::NotApplicable("this step needs a private store, but the lab uses shared stores"))
     }
 
     /// Fails if the store's process is paused or gone.

@@ -150,8 +150,9 @@ fn change(verb: &str, target: &Target, mut settings: Value) -> Result<u8, String
 fn import(path: &Path, source: &Path, time_zone: &str) -> Result<u8, String> {
     timetable::zone(time_zone).map_err(|error| error.to_string())?;
     let text = read_text(source, crontab::MAX_BYTES)?;
-    let mut file = CatalogFile::open_or_empty(path)
-        .map_err(|error| format!("{error}\nName the catalog first, and the crontab second."))?;
+    let mut file = CatalogFile::open_or_empty(path).map_err(|error| {
+        format!("{error}\nCheck the order of the arguments: first the catalog file, then the crontab.")
+    })?;
     let imported = crontab::read(&text, time_zone, &file.schedules);
     for (line, reason) in &imported.skipped {
         output::error(format_args!("{}:{line}: not imported: {reason}", source.display()));

@@ -56,9 +56,12 @@ impl Client {
             Ok(Err(Failure::WrongAnswer { line, expected, .. })) => {
                 self.received = line;
                 let text = match self.received.contains(protocol::expected(op).0) {
-                    true => "A field of the adapter's answer has a wrong value.",
+                    true => {
+                        "A field in the adapter's answer has an invalid value. Compare it with the expected answer."
+                    }
                     false => {
-                        "The adapter gave a wrong answer, or answered out of turn. Write one JSON line per request."
+                        "The adapter's answer is invalid, or it came out of turn. Write exactly one JSON line per \
+                         request."
                     }
                 };
                 return Err(self.mistake(text, &expected));

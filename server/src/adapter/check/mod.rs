@@ -88,8 +88,10 @@ impl Report {
         }
         self.passed.push("B acquires the released lock".to_owned());
         if let Some(fence) = first.fence {
-            let mistake =
-                b.mistake("The fence did not grow with the second grant.", &format!("a \"fence\" above {fence}"));
+            let mistake = b.mistake(
+                "The fence (fencing token) of the second grant is not higher than that of the first.",
+                &format!("a \"fence\" above {fence}"),
+            );
             self.expect(second.fence > first.fence, "the fence grows", mistake);
         }
         // If the Redis key has the same value for every holder, the key cannot identify the holder. Ignore it.
@@ -119,14 +121,17 @@ impl Report {
         }
         if token.is_none() {
             self.profile.key = None;
-            self.problems.push(format!("The lock is held, but the Redis key {key:?} has no text value. Correct or remove \"keys\" in the answer to hello."));
+            self.problems.push(format!(
+                "The lock is held, but the Redis key {key:?} has no string value. Correct or \
+                remove \"keys\" in the answer to hello."
+            ));
         }
         token
     }
 
     async fn check_busy(&mut self, b: &mut Client) -> Result<(), String> {
         let granted = b.acquire(LONG_MS, 0).await?.success;
-        let mistake = b.mistake("B was not refused while A held the lock.", REFUSED);
+        let mistake = b.mistake("B's acquire was not refused, although A held the lock.", REFUSED);
         self.expect(granted == Some(false), "B is refused while A holds the lock", mistake);
         if granted == Some(true) {
             return b.release().await.map(drop);
@@ -138,7 +143,7 @@ impl Report {
         }
         if began.elapsed() < Duration::from_millis(SHORT_MS / 3) {
             return Err(b.mistake(
-                "B gave up at once. Keep trying until wait_ms has passed.",
+                "B gave up at once on a busy lock. The adapter must retry until wait_ms has passed.",
                 &format!("{REFUSED} after about {SHORT_MS} ms"),
             ));
         }
@@ -160,8 +165,8 @@ impl Report {
         }
         self.check_renewal(a, b, Duration::from_millis(short.lease_ms.unwrap_or(SHORT_MS))).await?;
         let has_expired = b.acquire(LONG_MS, 4 * SHORT_MS).await?.success == Some(true);
-        let text =
-            "A's lease of one second did not expire. If the lock has no lease, add \"lease_ms\":null to a grant.";
+        let text = "A's lease of one second did not expire. If the lock has no lease, add \"lease_ms\":null to the \
+            answer to acquire.";
         self.expect(has_expired, "B takes over an expired lease", b.mistake(text, GRANTED));
         if has_expired && a.renew(SHORT_MS).await?.success == Some(true) {
             let text = "A renewed the lock while B held it. Renew only if the store still has your own token.";
@@ -201,11 +206,18 @@ impl Report {
     async fn check_exit(&mut self, a: Client, b: Client) {
         let (signal, _) = tokio::join!(a.adapter.close(), b.adapter.close());
         let ignores = if signal == Some(Signal::SIGKILL) { ", and it ignores SIGTERM" } else { "" };
-        let mistake = format!("The adapter does not exit at the end of its input{ignores}. The lab kills it.");
-        self.expect(signal.is_none(), "the adapter exits at the end of its input", mistake);
+        let mistake = format!(
+            "The adapter does not exit when its standard input is closed{ignores}, so the lab had to kill it. Make \
+             the adapter exit on end of file."
+        );
+        self.expect(signal.is_none(), "the adapter exits when its standard input is closed", mistake);
         let is_alive = |pid: &u32| processes::stat(*pid).is_some_and(|stat| stat.state != 'Z');
         if processes::descendants_of(std::process::id()).iter().any(is_alive) {
-            self.problems.push("The adapter leaves child processes behind. The lab kills them.".to_owned());
+            self.problems.push(
+                "The adapter leaves child processes behind, so the lab has to kill them. Stop them \
+                before the adapter exits."
+                    .to_owned(),
+            );
         }
     }
 }
@@ -215,10 +227,10 @@ fn unknown_field(client: &Client) -> Option<String> {
     const FIELDS: [&str; 7] = ["granted", "valid_until_ms", "fence", "lease_ms", "renews", "reason", "error"];
     let grant: serde_json::Map<_, _> = serde_json::from_str(&client.received).ok()?;
     let name = shortened(grant.keys().find(|name| !FIELDS.contains(&name.as_str()))?, 80);
-    Some(
-        client
-            .mistake(&format!("The grant has the unknown field {name:?}. Choose from {}.", FIELDS.join(", ")), GRANTED),
-    )
+    Some(client.mistake(
+        &format!("The answer to acquire has the unknown field {name:?}. Valid fields: {}.", FIELDS.join(", ")),
+        GRANTED,
+    ))
 }
 
 /// Reads the client's answer to `hello`.

@@ -93,8 +93,8 @@ fn advice(text: String) -> SettingAdvice {
 
 fn wanted(name: &str) -> &'static str {
     match name {
-        "maxmemory-policy" => "it should be noeviction",
-        _ => "it should contain the flags K and A",
+        "maxmemory-policy" => "make sure that maxmemory-policy is noeviction, so that Redis never evicts a lock",
+        _ => "make sure that notify-keyspace-events includes the flags K and A, so that the lab sees key changes",
     }
 }
 

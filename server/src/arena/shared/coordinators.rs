@@ -18,7 +18,9 @@ pub(super) fn addresses() -> Result<Vec<(Endpoint, Upstream)>, LabError> {
     let mut all = Vec::new();
     for (store, variable, scheme, port) in VARIABLES {
         let Some(text) = std::env::var(variable).ok().filter(|text| !text.is_empty()) else { continue };
-        let advice = format!("write one address as {scheme}host:{port}; the lab uses neither TLS nor a login here");
+        let advice = format!(
+            "give one address in the form {scheme}host:{port}; TLS and logins are not supported for this store"
+        );
         let upstream = text.strip_prefix(scheme).and_then(host_and_port);
         all.push((store, upstream.ok_or_else(|| LabError::Config(address::unfit(variable, &[&text], advice)))?));
     }
@@ -33,8 +35,8 @@ fn host_and_port(text: &str) -> Option<Upstream> {
 
 pub(in crate::arena) fn missing(store: Endpoint) -> LabError {
     LabError::NotApplicable(match store {
-        Endpoint::Etcd => "no shared etcd answers. Start one, and name it in AEGIS_ETCD_URL",
-        _ => "no shared ZooKeeper answers. Start one, and name it in AEGIS_ZOOKEEPER",
+        Endpoint::Etcd => "cannot reach a shared etcd. Start one, and set AEGIS_ETCD_URL to its address",
+        _ => "cannot reach a shared ZooKeeper. Start one, and set AEGIS_ZOOKEEPER to its address",
     })
 }
 
@@ -44,7 +46,7 @@ pub(super) async fn delete_keys(upstreams: &BTreeMap<Endpoint, Upstream>, prefix
         if let Ok(mut admin) = Admin::connect(*store, upstream, prefix).await
             && let Err(error) = admin.delete_all().await
         {
-            tracing::warn!(%store, %error, "a run's keys could not be deleted");
+            tracing::warn!(%store, %error, "cannot delete a run's keys from the shared etcd or ZooKeeper");
         }
     }
 }

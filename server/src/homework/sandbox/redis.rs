@@ -179,7 +179,7 @@ impl Sandbox {
         let mut resp = Resp::open(&socket).await.map_err(|error| error.to_string())?;
         match resp.request(&[b"AUTH", LEARNER.as_bytes(), b"any"]).await {
             Response::Text(_) => Ok(resp),
-            response => Err(format!("the learner's user cannot log in: {response:?}")),
+            response => Err(format!("cannot log in to the sandbox's Redis as the learner: {response:?}")),
         }
     }
 

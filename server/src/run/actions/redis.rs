@@ -25,7 +25,9 @@ pub(super) async fn run(env: &Environment, node: Endpoint, command: &str) -> Res
     let known: redis::Value = info.query_async(&mut connection).await.map_err(ActError::lab)?;
     let known = outsider::json(known).to_string();
     if let Some(why) = REFUSED_FLAGS.iter().find(|flag| known.contains(&format!("\"{flag}\""))) {
-        return Err(ActError::BadValue(format!("{command:?} is not allowed here, because Redis marks it as {why}")));
+        return Err(ActError::BadValue(format!(
+            "{command:?} is not allowed here, because this Redis command has the flag `{why}`"
+        )));
     }
     outsider::redis(env, node, &words).await.map(drop)
 }

@@ -60,7 +60,7 @@ fn no_replica_has_role(step: &RoleStep) -> String {
     let what = match step.is {
         Role::Holder => format!("no replica got the lock{lock}"),
         Role::Waiter => format!("no replica waited for the lock{lock}"),
-        Role::Idle => format!("no replica was without the lock{lock}"),
+        Role::Idle => format!("no replica was idle (neither holding nor waiting for the lock{lock})"),
     };
     format!("{what} within {} ms, so the `role` step cannot assign the name {}", step.limit_ms, step.replica)
 }

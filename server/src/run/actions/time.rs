@@ -38,7 +38,9 @@ pub(super) async fn sync(env: &Environment, name: &str) -> Result<(), ActError> 
             .is_none_or(|replica| !replica.is_ready() || replica.time_ms == Some(time_ms))
             .then_some(())
     });
-    fired.await.ok_or_else(|| ActError::Inconclusive(format!("{name} did not set its time within {TIME_LIMIT:?}")))
+    fired.await.ok_or_else(|| {
+        ActError::Inconclusive(format!("replica {name} did not confirm the new scripted time within {TIME_LIMIT:?}"))
+    })
 }
 
 pub(super) fn remember_kill(env: &Environment, name: &str) {

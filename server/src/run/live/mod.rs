@@ -180,7 +180,7 @@ impl Sessions {
     ) -> Result<Arc<LiveSession>, OpenError> {
         let scenes = self.0.open().iter().filter(|live| live.tag().is_some()).count();
         if called.is_some() && scenes >= self.labs() {
-            let why = format!("all {scenes} places for lesson scenes are in use. Try again in a minute");
+            let why = format!("the server is at its limit of {scenes} running lesson scenes. Try again in a minute");
             return Err(OpenError::Full(why));
         }
         let opened = LiveSession::open(&self.0, owner, called, setup).await;

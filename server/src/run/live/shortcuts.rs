@@ -113,7 +113,9 @@ impl LiveSession {
         let mut to = self.env.replicas.names();
         to.retain(|name| self.env.check_runs(name).is_ok());
         if to.is_empty() {
-            return Err(ActError::BadValue("no replica is running; continue or start one first".to_owned()));
+            return Err(ActError::BadValue(
+                "no replica is running; first continue a paused replica or start a killed one".to_owned(),
+            ));
         }
         self.act(Action::Fire(Fire { schedule: schedule.to_owned(), to: Some(to), again })).await
     }

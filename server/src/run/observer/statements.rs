@@ -58,9 +58,9 @@ impl Observer {
         let ask = sqlx::query_scalar(sql).bind(pattern).fetch_one(&self.pool);
         match timeout(READ_LIMIT, ask).await {
             Ok(waits) => waits.map_err(ActError::lab),
-            Err(_) => {
-                Err(ActError::Inconclusive(format!("Postgres did not report waiting sessions within {READ_LIMIT:?}")))
-            }
+            Err(_) => Err(ActError::Inconclusive(format!(
+                "the query for sessions that wait for a lock in Postgres timed out after {READ_LIMIT:?}"
+            ))),
         }
     }
 

@@ -31,7 +31,10 @@ pub struct RegressionTest {
 pub enum RegressionError {
     #[error("This schedule has not run with the current strategy and guard. Fire a slot, and wait until it ends.")]
     NoIncident,
-    #[error("The lab could not repeat this incident: {0}. The tab Scenario has all moves, without expectations.")]
+    #[error(
+        "The lab could not repeat this incident: {0}. You can still copy all steps, without expectations, from the \
+         Scenario tab."
+    )]
     NotRepeated(String),
 }
 
@@ -97,7 +100,7 @@ fn check(incident: &Incident, finished: Finished) -> Result<Verdict, String> {
         .zip(findings(&finished.verdict))
         .all(|(is_wanted, found)| !is_wanted || found.iter().any(|finding| finding.certain))
         && holders(&incident.attempts) == holders(&incident::attempts(&finished.events));
-    if is_repeated { Ok(finished.verdict) } else { Err("the same order of steps had a different result".to_owned()) }
+    if is_repeated { Ok(finished.verdict) } else { Err("replaying the same steps gave a different result".to_owned()) }
 }
 
 /// For each attempt that entered: its replica, and whether its effect was accepted.
