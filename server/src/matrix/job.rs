@@ -106,7 +106,15 @@ pub fn refusal(scenario: &Scenario) -> Option<String> {
         _ => 0,
     });
     let waits: u64 = waits.sum();
-    if waits > MAX_MS || scenario.steps.len() > MAX_STEPS {
+    if scenario.steps.len() > MAX_STEPS {
+        let why = format!(
+            "This run has {} steps, but only runs of up to {MAX_STEPS} steps can be raced. Start a new run and do only \
+             what you want to compare.",
+            scenario.steps.len()
+        );
+        return Some(why);
+    }
+    if waits > MAX_MS {
         let why = format!(
             "This run takes {} s, but only runs of up to {} s can be raced. Start a new run and do only what you \
              want to compare.",
@@ -159,6 +167,8 @@ mod tests {
         let mut long = own.clone();
         long.steps.push(step(Action::Wait(Wait::Ms(MAX_MS + 1))));
         assert!(refusal(&long).unwrap().contains("90 s"));
+        let busy = Scenario { steps: vec![own.steps[0].clone(); MAX_STEPS + 1], ..own.clone() };
+        assert!(refusal(&busy).unwrap().contains(&format!("has {} steps", MAX_STEPS + 1)));
         let mut sql = own.clone();
         sql.steps.push(step(Action::Sql("select 1".to_owned())));
         assert!(refusal(&sql).unwrap().contains("statements"));

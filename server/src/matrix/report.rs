@@ -58,8 +58,8 @@ impl Matrix {
         }
         if !lines.is_empty() && measured.coverage == Coverage::Covered {
             lines.push(
-                "The job was not harmed, but the replica with the failed adapter could not work. Timeouts on \
-                store commands prevent hangs."
+                "The job was not harmed, but the replica with the failed adapter could not work. If the adapter \
+                 hangs, give its store commands a timeout."
                     .to_owned(),
             );
         }
