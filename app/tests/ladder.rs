@@ -109,3 +109,16 @@ fn without_a_late_effect_the_panel_is_empty() {
     assert!(stage.track.effects.iter().any(|effect| effect.attempt == go.id));
     assert!(page(&rejected_effect()).contains("rejects: 8 ≠ 9, current"));
 }
+
+/// A failover of Postgres lost the grants 7 and 8, so B's grant has epoch 7 again.
+#[test]
+fn current_epoch_is_the_latest_one_even_if_it_is_lower() {
+    let mut log = Log::new(Setup { strategy: "pg-lease".into(), ..Setup::live() });
+    let (a, b) = (log.due(1000.0, "A", SETTLE), log.due(1000.5, "B", SETTLE));
+    log.acquire(1002.0, &a, Some(8));
+    log.acquire(1500.0, &b, Some(7));
+    log.execute(1600.0, &b, Some(7), 1);
+    log.execute(1700.0, &a, Some(8), 2);
+    let current_epoch = &ladder_of(&log).unwrap().rungs[2];
+    assert_eq!((current_epoch.decision, current_epoch.why.as_str()), (Decision::Rejects, "8 ≠ 7, current"));
+}

@@ -5,6 +5,7 @@ mod sample;
 
 mod captions;
 mod ladder;
+mod lock_card;
 mod machine;
 mod matrix;
 mod stage;

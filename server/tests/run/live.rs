@@ -174,7 +174,10 @@ async fn a_long_session_continues_in_a_new_log_segment() {
     assert_eq!(sessions.continuing(&first_id).unwrap().id(), live.id());
     fire(&live).await;
     wait_for_event(&live.log(), "effect in the new segment", settled(1)).await;
-    assert!(matches!(live.log().after(0)[0].kind, Kind::Began { .. }));
+    let second = live.log().after(0);
+    assert!(matches!(second[0].kind, Kind::Began { .. }));
+    let bound = second.iter().filter(|event| matches!(event.kind, Kind::CatalogBound { .. }));
+    assert_eq!(bound.count(), 3, "the new segment should name each replica's catalog");
     sessions.close_all().await;
     assert_eq!(run_store.list(OWNER).await.unwrap().len(), 2);
     lab.close().await;
