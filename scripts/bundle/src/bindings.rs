@@ -25,8 +25,9 @@ const FEATURES: [&str; 6] = [
 ];
 
 /// Options of wasm-opt. `--low-memory-unused` is safe, because the first kilobyte of memory is the end of the stack and
-/// holds no static data.
-const SHRINK: [&str; 2] = ["-Os", "--low-memory-unused"];
+/// holds no static data. Inlining is limited, because the browser compiles each function as a whole at its first call:
+/// without the limit, the entry point contains the start-up code of all pages.
+const SHRINK: [&str; 3] = ["-Os", "--low-memory-unused", "--inline-max-combined-binary-size=2048"];
 
 /// Writes `NAME.js` and `NAME.wasm`, and returns the path of the wasm file.
 pub fn write(wasm: &Path, name: &str, pkg: &Path) -> Result<PathBuf> {
