@@ -10,21 +10,29 @@ use server::run::store::RunStore;
 
 use crate::common::{config, data_dir, processes_of, until};
 
-const MOST_PROCESSES: usize = 28;
 const LIMIT: Duration = Duration::from_secs(60);
 
 #[tokio::test]
-async fn a_server_with_one_lab_has_at_most_28_processes() {
+async fn a_server_with_a_new_lab_has_at_most_22_processes() {
+    check_processes(Setup::live(), 22).await;
+}
+
+#[tokio::test]
+async fn a_server_with_a_lab_under_pg_lease_has_at_most_29_processes() {
+    check_processes(Setup { strategy: "pg-lease".into(), ..Setup::live() }, 29).await;
+}
+
+async fn check_processes(setup: Setup, most: usize) {
     let data = data_dir();
     let lab = Lab::open(LabConfig { no_spare_arena: false, ..config(data.path()) }).await.unwrap();
     lab.control().await.unwrap();
     let sessions = Sessions::new(lab.clone(), RunStore::new(lab.clone()), Limits::default());
-    let live = sessions.open_with("learner-1", Setup::live()).await.unwrap();
+    let live = sessions.open_with("learner-1", setup).await.unwrap();
     let _watching = live.watch();
     // The bank connects to Postgres only when payments arrive.
     let payments =
         || live.log().after(0).iter().filter(|event| matches!(event.kind, Kind::EffectSettled { .. })).count();
-    until("the replicas have paid two slots", LIMIT, || payments() >= 6).await;
+    until("six payments", LIMIT, || payments() >= 6).await;
 
     let processes = || {
         let mut all = processes_of(data.path());
@@ -36,8 +44,8 @@ async fn a_server_with_one_lab_has_at_most_28_processes() {
     let count = |text| all.iter().filter(|(_, command)| command.contains(text)).count();
     assert_eq!((count("redis-"), count("logical replication")), (0, 0), "{all:#?}");
     assert_eq!(count("checkpointer"), 2, "only the run and the control plane have a Postgres: {all:#?}");
-    // Autovacuum workers come and go, so one count may be too high.
-    until(&format!("fewer processes than {all:#?}"), LIMIT, || processes().len() <= MOST_PROCESSES).await;
+    // Unused connections close after some seconds.
+    until(&format!("fewer processes than {all:#?}"), LIMIT, || processes().len() <= most).await;
     sessions.close_all().await;
     lab.close().await;
 }

@@ -35,6 +35,8 @@ use cluster::Embedded;
 static MIGRATIONS: Migrator = sqlx::migrate!("../migrations/control");
 
 const ACQUIRE_LIMIT: Duration = Duration::from_secs(5);
+/// Connections are closed after this time without use, because each one is a Postgres process.
+const IDLE_LIMIT: Duration = Duration::from_secs(10);
 /// How long [`Control::ping`] waits.
 const PING_LIMIT: Duration = Duration::from_secs(1);
 const STATEMENT_LIMIT_MS: &str = "10000";
@@ -96,7 +98,8 @@ async fn open(options: PgConnectOptions) -> Result<PgPool, LabError> {
         Ok(connection) => connection?.close().await?,
         Err(_) => return Err(LabError::Silent { what: "the control plane".to_owned(), limit: ACQUIRE_LIMIT }),
     }
-    let pool = PgPoolOptions::new().max_connections(10).acquire_timeout(ACQUIRE_LIMIT).connect_with(options).await?;
+    let pool = PgPoolOptions::new().max_connections(10).acquire_timeout(ACQUIRE_LIMIT).idle_timeout(IDLE_LIMIT);
+    let pool = pool.connect_with(options).await?;
     MIGRATIONS.run(&pool).await?;
     Ok(pool)
 }

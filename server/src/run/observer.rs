@@ -40,12 +40,17 @@ const SUBSCRIBE_LIMIT: Duration = Duration::from_secs(2);
 const CLOSE_LIMIT: Duration = Duration::from_millis(500);
 /// The delay before reconnecting or retrying a failed read.
 const RETRY_DELAY: Duration = Duration::from_millis(20);
+/// The connection for actions is closed after this time without use, because each one is a Postgres process.
+const IDLE_LIMIT: Duration = Duration::from_secs(5);
 const MARKER_INTERVAL: Duration = Duration::from_millis(100);
 /// The `NOTIFY` channel on which the arena's triggers report changed rows.
 const CHANNEL: &str = "aegis_rows";
 
 /// Reads locks, keys and rows from the stores in the background, until it is dropped.
 pub struct Observer {
+    /// One connection receives notifications, and one reads locks.
+    watching: PgPool,
+    /// One connection for the statements of actions.
     pool: PgPool,
     /// Connection options for the read-only role that runs a scenario's SQL assertions.
     reader: PgConnectOptions,
@@ -71,18 +76,29 @@ impl Observer {
         recorder: Recorder,
         state_watch: Arc<StateWatch>,
     ) -> Result<Observer, sqlx::Error> {
-        let pool = PgPoolOptions::new().max_connections(3).connect_with(arena.postgres_options()).await?;
-        let mut listener = PgListener::connect_with(&pool).await?;
+        let options = arena.postgres_options();
+        // Without this timeout, a statement that waits for a row lock would block the only connection for actions.
+        let for_actions = options.clone().options([("statement_timeout", READ_LIMIT.as_millis())]);
+        let pool = PgPoolOptions::new().max_connections(1).idle_timeout(IDLE_LIMIT).connect_lazy_with(for_actions);
+        let watching = PgPoolOptions::new().max_connections(2).connect_with(options).await?;
+        let mut listener = PgListener::connect_with(&watching).await?;
         listener.listen(CHANNEL).await?;
         let (requests, received) = mpsc::unbounded_channel();
         let (mark_sender, marks) = watch::channel(0);
         let mut tasks = vec![tokio::spawn(listen(listener, recorder.clone(), requests.clone(), mark_sender))];
         let expired = Arc::new(Expired::default());
-        let nodes = Reader::new(arena.clone(), pool.clone(), expired.clone());
-        let lines = lines::Reader::new(arena.clone(), pool.clone(), recorder.clone());
-        tasks.push(tokio::spawn(read_locks(pool.clone(), nodes, lines, received, recorder.clone(), state_watch)));
-        let observer =
-            Observer { pool, reader: arena.reader_options(), requests, marks, expired, tasks: Mutex::new(tasks) };
+        let nodes = Reader::new(arena.clone(), watching.clone(), expired.clone());
+        let lines = lines::Reader::new(arena.clone(), watching.clone(), recorder.clone());
+        tasks.push(tokio::spawn(read_locks(watching.clone(), nodes, lines, received, recorder.clone(), state_watch)));
+        let observer = Observer {
+            watching,
+            pool,
+            reader: arena.reader_options(),
+            requests,
+            marks,
+            expired,
+            tasks: Mutex::new(tasks),
+        };
         observer.watch_keys(arena, &recorder, &arena.started_nodes()).await;
         Ok(observer)
     }
@@ -164,7 +180,7 @@ impl Observer {
     /// Stops the background tasks and closes the connections to Postgres.
     pub async fn close(&self) {
         self.stop();
-        if timeout(CLOSE_LIMIT, self.pool.close()).await.is_err() {
+        if timeout(CLOSE_LIMIT, async { tokio::join!(self.watching.close(), self.pool.close()) }).await.is_err() {
             tracing::debug!("the observer's connections were not closed in time");
         }
     }

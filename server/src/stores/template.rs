@@ -25,7 +25,8 @@ use crate::warden::User;
 pub static ARENA: Migrator = sqlx::migrate!("../migrations/arena");
 
 /// Settings of an arena's Postgres. Its data need not survive a crash of the machine, so `fsync` is off. But
-/// `synchronous_commit` is on, because a restart of Postgres must not undo a grant that was already answered.
+/// `synchronous_commit` is on, because a restart of Postgres must not undo a grant that was already answered. An
+/// arena's tables are small and short-lived, so it needs no process for `autovacuum`.
 ///
 /// Postgres sizes its lock tables as locks per transaction times `max_connections`, so 16 still gives larger tables
 /// than a default Postgres has. `max_pred_locks_per_relation` is what a default Postgres computes.
@@ -37,6 +38,7 @@ max_locks_per_transaction = 16
 max_pred_locks_per_transaction = 16
 max_pred_locks_per_relation = 31
 shared_buffers = 16MB
+autovacuum = off
 fsync = off
 full_page_writes = off
 synchronous_commit = on
