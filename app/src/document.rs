@@ -103,6 +103,7 @@ const HEAD: &str = r#"<!DOCTYPE html><html lang="en"><head><meta charset="utf-8"
 /// The tags that load the WebAssembly bundle. The bundle is preloaded, because the page is not interactive without it.
 const PROGRAM: &str = r#"<link rel="modulepreload" href="/pkg/aegis.js">
 <link rel="preload" href="/pkg/aegis.wasm" as="fetch" type="application/wasm" crossorigin>
+<script type="module" src="/load.js" async></script>
 <script type="module" src="/hydrate.js"></script>
 "#;
 

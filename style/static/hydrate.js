@@ -1,5 +1,5 @@
-// Loads the WebAssembly program and hydrates the stage.
-import load, { hydrate } from "/pkg/aegis.js";
+// Hydrates the page, once the HTML is parsed and the WebAssembly program is ready.
+import "/load.js";
+import { hydrate } from "/pkg/aegis.js";
 
-await load({ module_or_path: "/pkg/aegis.wasm" });
 hydrate();
