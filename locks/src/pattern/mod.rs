@@ -1,11 +1,13 @@
 //! Event patterns, used by `wait` steps and `[[expect.event]]` in scenario files.
 
+mod aliases;
+
 use std::collections::BTreeMap;
 use std::fmt;
 
 use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
+use serde_json::{Map, Value};
 
 use crate::event::Event;
 
@@ -31,10 +33,7 @@ impl EventPattern {
         // Patterns use the field names of the event's JSON form.
         let Ok(Value::Object(written)) = serde_json::to_value(&event.kind) else { return false };
         written.get("kind").and_then(Value::as_str) == Some(&self.kind)
-            && self
-                .fields
-                .iter()
-                .all(|(field, value)| written.get(field).is_some_and(|written| value_matches(value, written)))
+            && self.fields.iter().all(|(field, value)| field_matches(field, value, &written))
     }
 
     /// How many parts of the pattern an event matches; `None` if its kind differs.
@@ -43,9 +42,7 @@ impl EventPattern {
         if written.get("kind").and_then(Value::as_str) != Some(&self.kind) {
             return None;
         }
-        let fields = self.fields.iter();
-        let fitting =
-            fields.filter(|(field, value)| written.get(*field).is_some_and(|written| value_matches(value, written)));
+        let fitting = self.fields.iter().filter(|(field, value)| field_matches(field, value, &written));
         let of_replica = self.replica.is_some() && event.replica() == self.replica.as_deref();
         Some(fitting.count() + usize::from(of_replica))
     }
@@ -61,6 +58,15 @@ impl fmt::Display for EventPattern {
             write!(f, "{}{field} = {value}", if n == 0 { " with " } else { ", " })?;
         }
         Ok(())
+    }
+}
+
+fn field_matches(field: &str, wanted: &Value, event: &Map<String, Value>) -> bool {
+    match (wanted, event.get(field)) {
+        (Value::String(wanted), Some(Value::String(written))) => {
+            wanted == written || aliases::is_alias(field, wanted, written)
+        }
+        (_, written) => written.is_some_and(|written| value_matches(wanted, written)),
     }
 }
 
@@ -107,6 +113,21 @@ mod tests {
         assert!(!pattern("entered", Some("A"), &[]).matches(&left("A")));
         assert!(!pattern("left", None, &[("why", "grant over")]).matches(&left("A")));
         assert!(!pattern("left", None, &[("epoch", "1")]).matches(&left("A")), "the event has no such field");
+    }
+
+    #[test]
+    fn former_wordings_still_match() {
+        let [schedule, from, on, to] = ["s", "publishing", "epoch published", "entering"].map(str::to_owned);
+        let event =
+            Event { kind: Kind::Strategy { attempt: None, schedule, from, on, to, timer_ms: None }, ..left("A") };
+        let matches = |label| pattern("strategy", None, &[("on", label)]).matches(&event);
+        assert!(matches("epoch published") && matches("the epoch is the lock's"));
+        assert!(!matches("the row is there"));
+        let mut expired = left("A");
+        if let Kind::Left { why, .. } = &mut expired.kind {
+            *why = "grant expired".to_owned();
+        }
+        assert!(pattern("left", None, &[("why", "grant over")]).matches(&expired));
     }
 
     #[test]

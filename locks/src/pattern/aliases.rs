@@ -1,0 +1,96 @@
+//! Former wordings of texts that strategies write to the event log. Scenario files may still name them in event
+//! patterns. When you reword such a text, add the pair of former and current wording here.
+
+/// Reasons in the field `why` of the events `left` and `finished`.
+const REASONS: &[(&str, &str)] = &[
+    ("another attempt is under way", "another attempt is running"),
+    ("no answer, and not ours", "no answer, and the claim failed"),
+    ("in doubt: never run again", "in doubt: the slot never runs again"),
+    ("an error that nobody handles: the loop is dead", "unhandled error: the loop has ended"),
+    ("the loop is dead", "the loop has ended"),
+    ("no replica has it", "the lock was not replicated"),
+    ("grant over", "grant expired"),
+    ("grant over before entering", "grant expired before entering"),
+    ("the store says: not yours", "lock lost"),
+    ("session lost, and the lock with it", "connection lost, which ended the lock"),
+];
+
+/// Labels of state transitions, in the field `on` of the event `strategy`.
+const LABELS: &[(&str, &str)] = &[
+    ("no answer, granted too late, or cancelled", "lock reply missing or late, or cancelled"),
+    ("grant over, or cancelled", "grant expired, or cancelled"),
+    ("answered, grant over, or cancelled", "answered, grant expired, or cancelled"),
+    ("released, already lost, or lease over", "lock released, already lost, or expired"),
+    ("released or lost, but the effect is unanswered", "lock released or lost before the sink answered"),
+    ("slot due, and a guard asks for epochs", "slot due; the guard needs an epoch"),
+    ("the epoch is the lock's", "epoch published"),
+    ("overtaken, no answer, too late, or cancelled", "epoch not published in time, or cancelled"),
+    ("given back: try again later", "released: try again later"),
+    ("left, but the effect is unanswered", "left before the sink answered"),
+    ("due, or dead for the second time", "slot due, or claim expired twice"),
+    ("claimed, dead for the first time, or no answer", "claim alive or newly expired, or read failed"),
+    ("claimed, done, in doubt, or cancelled", "slot not claimable, or cancelled"),
+    ("another was faster: look again later", "another replica was faster: look again later"),
+    (
+        "another was faster, refused, in doubt, or not sent",
+        "claim lost, refused or not sent, or slot's outcome unknown",
+    ),
+    ("the claim is ours, in time", "own claim found in time"),
+    ("ours, but too late or cancelled", "own claim expired, or cancelled"),
+    ("not ours, or no answer either", "own claim not confirmed"),
+    ("work done, and no key is written (mutant)", "work done; broken variant writes no key"),
+    ("not ours, grant over, or cancelled", "claim lost or expired, or cancelled"),
+    ("left, and the effect is answered", "left after the sink answered"),
+    ("completed, ended by another, or no answer in time", "slot completed, ended by another replica, or timed out"),
+    ("released, rescued by another, or lease over", "released, taken over by another replica, or lease expired"),
+    ("slot due, the row is there", "slot due, the row exists"),
+    ("an epoch was drawn, the row is there", "got an epoch; lock row exists"),
+    ("the row is there", "the row exists"),
+    ("not sure that it is, or cancelled", "row not confirmed, or cancelled"),
+    ("locked, and a guard asks for epochs", "locked; the guard needs an epoch"),
+    ("locked after a wait: is it still?", "locked after a wait: confirm it"),
+    ("busy, refused, no row, or too late", "row lock not acquired in time"),
+    ("it is", "still locked"),
+    ("it is, and a guard asks for epochs", "lock confirmed; guard needs an epoch"),
+    ("no answer, too late, or cancelled", "lock unconfirmed, or cancelled"),
+    ("time to try again, the row is there", "retry due; the lock row exists"),
+    ("bound over, or cancelled", "idle limit reached, or cancelled"),
+    ("bound over or cancelled, and session lost", "idle limit reached or cancelled, and session lost"),
+    ("bound over, session lost, or cancelled", "idle limit reached, session lost, or cancelled"),
+    ("answered, bound over, session lost, or cancelled", "sink answered, idle limit, connection lost, or cancelled"),
+    ("left, and the session is lost", "left; connection already lost"),
+    ("left, but what its transaction holds is unanswered", "left before Postgres answered the effect's statement"),
+    ("released, but the effect is unanswered", "lock released before the sink answered"),
+];
+
+/// Whether `former` is an earlier wording of the text `current` in this field.
+pub(super) fn is_alias(field: &str, former: &str, current: &str) -> bool {
+    match field {
+        "why" => REASONS.contains(&(former, current)),
+        "on" => LABELS.contains(&(former, current)),
+        _ => false,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+    use std::path::Path;
+
+    use super::{LABELS, REASONS};
+
+    fn sources(path: &Path) -> String {
+        match fs::read_dir(path) {
+            Ok(entries) => entries.map(|entry| sources(&entry.unwrap().path())).collect(),
+            Err(_) => fs::read_to_string(path).unwrap(),
+        }
+    }
+
+    #[test]
+    fn every_alias_leads_to_a_current_wording() {
+        let strategies = sources(&Path::new(env!("CARGO_MANIFEST_DIR")).join("src/strategy"));
+        for (_, current) in REASONS.iter().chain(LABELS) {
+            assert!(strategies.contains(&format!("\"{current}\"")), "no strategy logs {current:?}");
+        }
+    }
+}
