@@ -75,11 +75,11 @@ pub const INFO: Info = Info {
         "another replica leads",
         ("acquiring", "not the leader, no answer, or cancelled", "idle"),
         ("waiting", "cancelled", "idle"),
-        ("publishing", "overtaken, no answer, too late, or cancelled", "idle"),
+        ("publishing", "epoch not published in time, or cancelled", "idle"),
         ("entering", "grant expired, or cancelled", "idle"),
         ("leaving", "left, and keeps the Lease", "idle"),
-        ("leaving", "left, but a renewal is unanswered", "releasing"),
-        ("leaving", "left, but the effect is unanswered", "settling")
+        ("leaving", "left while a renewal is pending", "releasing"),
+        ("leaving", "left before the sink answered", "settling")
     ),
     commands: &[("look", LOOK), ("acquire", WRITE), ("renew", WRITE), ("release", WRITE), ("publish", epochs::PUBLISH)],
     expected: include_str!("expected.toml"),

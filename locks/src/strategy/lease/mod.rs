@@ -30,7 +30,7 @@ macro_rules! transitions {
             ("acquiring", "granted in time", "entering"),
             ("acquiring", "busy: try again later", "waiting"),
             ("acquiring", "busy, refused or not sent", "idle"),
-            ("acquiring", "no answer, granted too late, or cancelled", "releasing"),
+            ("acquiring", "lock reply missing or late, or cancelled", "releasing"),
             ("waiting", "time to try again", "acquiring"),
             ("waiting", "cancelled", "idle"),
             ("entering", "entered", "working"),
@@ -44,8 +44,8 @@ macro_rules! transitions {
             ("effecting", "grant expired, or cancelled", "leaving"),
             ("effect sent", "answered, grant expired, or cancelled", "leaving"),
             ("leaving", "left", "releasing"),
-            ("releasing", "released, already lost, or lease expired", "idle"),
-            ("releasing", "released or lost, but the effect is unanswered", "settling"),
+            ("releasing", "lock released, already lost, or expired", "idle"),
+            ("releasing", "lock released or lost before the sink answered", "settling"),
             ("settling", "effect answered", "idle"),
             $($further),*
         ]
@@ -57,12 +57,12 @@ pub(super) const TRANSITIONS: &[(&str, &str, &str)] = transitions!();
 
 /// The transition table of a lease strategy that takes its epochs from a Postgres sequence.
 pub(super) const MINTING_TRANSITIONS: &[(&str, &str, &str)] = transitions!(
-    ("idle", "slot due, and a guard checks epochs", "minting"),
+    ("idle", "slot due; the guard needs an epoch", "minting"),
     ("minting", "an epoch was drawn", "acquiring"),
     ("minting", "no epoch, or cancelled", "idle"),
     ("waiting", "time to try again, with a new epoch", "minting"),
     ("acquiring", "granted in time: publish the epoch", "publishing"),
     ("publishing", "epoch published", "entering"),
-    ("publishing", "overtaken, no answer, too late, or cancelled", "releasing"),
+    ("publishing", "epoch not published in time, or cancelled", "releasing"),
     ("releasing", "released: try again later", "waiting"),
 );

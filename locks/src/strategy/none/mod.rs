@@ -30,7 +30,7 @@ pub const INFO: Info = Info {
         ("effecting", "cancelled", "leaving"),
         ("effect sent", "answered, or cancelled", "leaving"),
         ("leaving", "left", "idle"),
-        ("leaving", "left, but the effect is unanswered", "settling"),
+        ("leaving", "left before the sink answered", "settling"),
         ("settling", "effect answered", "idle"),
     ],
     commands: &[],

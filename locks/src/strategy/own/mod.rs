@@ -80,7 +80,7 @@ pub const INFO: Info = Info {
     uses: &[],
     transitions: &[
         ("idle", "slot due", "acquiring"),
-        ("acquiring", "granted, and a guard needs the fence", "publishing"),
+        ("acquiring", "granted; the guard needs an epoch", "publishing"),
         ("acquiring", "granted", "entering"),
         ("acquiring", "granted too late, or cancelled", "releasing"),
         ("acquiring", "refused, or an error", "idle"),

@@ -32,13 +32,13 @@ macro_rules! transitions {
             ("acquiring", "busy, refused or no answer", "idle"),
             ("acquiring", "granted too late, or cancelled", "releasing"),
             ("waiting", "cancelled", "idle"),
-            ("publishing", "overtaken, too late, or cancelled", "releasing"),
+            ("publishing", "epoch stale or late, or cancelled", "releasing"),
             ("publishing", "session lost", "idle"),
             ("entering", "idle limit reached, or cancelled", "releasing"),
             ("entering", "refused, and session lost", "idle"),
             ("leaving", "left", "releasing"),
-            ("leaving", "left, and the session is lost", "idle"),
-            ("leaving", "left, but the effect is unanswered", "settling"),
+            ("leaving", "left; connection already lost", "idle"),
+            ("leaving", "left before the sink answered", "settling"),
             ("settling", "effect answered: release the lock", "releasing")
         )
     };
@@ -46,9 +46,9 @@ macro_rules! transitions {
         $crate::strategy::recipe::transitions!(
             $granted,
             $busy,
-            ("acquiring", "busy, no answer, too late, or cancelled", "releasing"),
+            ("acquiring", "lock not acquired in time, or cancelled", "releasing"),
             ("waiting", "gave up, or cancelled", "releasing"),
-            ("publishing", "overtaken, no answer, too late, or cancelled", "releasing"),
+            ("publishing", "epoch not published in time, or cancelled", "releasing"),
             ("entering", "grant expired, or cancelled", "releasing"),
             ("leaving", "left", "releasing")
             $(, $further)*
@@ -59,7 +59,7 @@ macro_rules! transitions {
             ("idle", "slot due", "acquiring"),
             ("acquiring", $granted, "entering"),
             ("acquiring", $busy, "waiting"),
-            ("acquiring", "granted, and a guard checks epochs", "publishing"),
+            ("acquiring", "granted; the guard needs an epoch", "publishing"),
             ("waiting", "time to look again", "acquiring"),
             ("publishing", "epoch published", "entering"),
             ("entering", "entered", "working"),
@@ -72,7 +72,7 @@ macro_rules! transitions {
             ("effecting", "grant over, or cancelled", "leaving"),
             ("effect sent", "answered, grant over, or cancelled", "leaving"),
             ("releasing", "answered, or gave up", "idle"),
-            ("releasing", "done, but the effect is unanswered", "settling"),
+            ("releasing", "finished before the sink answered", "settling"),
             ("settling", "effect answered", "idle"),
             $($further),*
         ]

@@ -69,7 +69,7 @@ pub const INFO: Info = Info {
     epochs: Epochs::Own,
     lock_at: LockAt::ZooKeeperLine,
     uses: &[Endpoint::ZooKeeper],
-    transitions: transitions!(lease, "its node has the lowest number", "watch the node before its own"),
+    transitions: transitions!(lease, "own node has the lowest number", "watch the preceding node"),
     commands: &[
         ("begin", CONNECT),
         ("ensure", ENSURE),
