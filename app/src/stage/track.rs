@@ -116,7 +116,7 @@ pub struct Cause {
 }
 
 impl Cause {
-    /// The mark for an action. `None`: the action does not change the run.
+    /// Returns the timeline entry for an action, or `None` for actions that are not drawn, such as `wait`.
     pub(super) fn of_action(seq: u64, at_us: u64, action: &Action) -> Option<Cause> {
         let (kind, text) = match action {
             Action::Set(change) => (CauseKind::Set, super::view::words::change(change)),

@@ -26,7 +26,8 @@ const LIMIT_MS: u64 = 10_000;
 #[derive(Debug)]
 pub struct NotScriptable(pub String);
 
-/// The parts of a scenario that cannot be derived from a counterexample. `setup` has times that suit real stores.
+/// The parts of a scenario that cannot be derived from a counterexample. The leases and timeouts in `setup` must be
+/// long enough for real stores.
 pub struct ScenarioHeader {
     pub name: &'static str,
     pub title: &'static str,

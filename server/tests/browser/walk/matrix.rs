@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::learner::Learner;
 
-/// Time limit for a race, or for a few cells.
+/// Timeout for measuring a few matrix cells, or for running one incident under several strategies.
 const MEASURED: Duration = Duration::from_secs(120);
 
 /// Races the strategies under three faults. Before each race, predicts the result of four strategies.
