@@ -23,7 +23,7 @@ pub struct RunPage {
     pub heading: Heading,
 }
 
-/// What is shown above the stage.
+/// The content of the panel above the run view.
 #[derive(Clone, Debug, PartialEq, BorshSerialize, BorshDeserialize)]
 pub enum Heading {
     None,
@@ -69,7 +69,7 @@ pub struct ComparedRun {
     pub stage: Stage,
 }
 
-/// The moves of a step-by-step run, taken from a `/lab/moves` link.
+/// The data of the `/lab/moves` page: the user's moves in a step-by-step run, decoded from the URL.
 #[derive(Clone, Debug)]
 pub struct MovesPage {
     /// The set-up, in the format of a scenario file.
@@ -83,7 +83,7 @@ pub struct MovesPage {
 /// The page on which a learner waits for a lab.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct LinePage {
-    /// The learner's position in the waiting line, from 1. 0 means that the learner's lab is starting.
+    /// The learner's position in the waiting queue, starting at 1. It is 0 while the learner's lab is starting.
     pub position: usize,
     pub labs: usize,
     /// The address to request when a lab is free.
@@ -111,7 +111,7 @@ pub struct SearchReport {
     pub real_run: Option<RealRun>,
 }
 
-/// The result of playing the model checker's moves on real stores.
+/// The result of replaying the model checker's counterexample against real stores.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct RealRun {
     /// `None` if the run could not start.
@@ -130,7 +130,7 @@ pub struct RunLine {
     /// The name of the run's scenario, or `live`.
     pub name: String,
     pub title: String,
-    /// The lesson step, exercise, matrix cell or race that the run belongs to.
+    /// The lesson step, exercise, matrix cell or strategy comparison (race) that the run belongs to.
     pub tag: Option<String>,
     /// Every strategy and guard that the run used, in order, as text.
     pub strategy: String,

@@ -14,7 +14,7 @@ use crate::page;
 pub enum Page {
     /// `/`
     Start,
-    /// `/lab` and `/runs/{id}`: a run on the stage. Boxed because it is much larger than the other variants.
+    /// `/lab` and `/runs/{id}`: the view of one run. Boxed because it is much larger than the other variants.
     Run(Box<RunPage>),
     /// `/lesson` and the pages below it.
     Lesson(LessonPage),
@@ -39,7 +39,7 @@ pub enum Page {
 }
 
 impl Page {
-    /// The entry of the top bar to highlight, the page's title, and its `main` element.
+    /// Returns the path of the top bar link to highlight, the page's title, and the HTML of its `<main>` element.
     fn parts(self) -> (&'static str, &'static str, String) {
         match self {
             Page::Start => ("/", "", page::start::page().to_html()),

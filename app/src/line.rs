@@ -13,7 +13,7 @@ const POLL_MS: i32 = 1500;
 pub(crate) const ROOT: Root<LinePage> = Root { id: "line-page", view: page };
 
 fn page(LinePage { position, labs, path, fields }: LinePage) -> AnyView {
-    // `None` while the server does not answer.
+    // The position in the waiting queue. `None` while the server is not responding.
     let position = RwSignal::new(Some(position));
     let (form, is_post) = (NodeRef::<Form>::new(), !fields.is_empty());
     form.on_load(move |form| {

@@ -1,5 +1,5 @@
-//! The animation loop of a stage. Each frame applies newly streamed events and advances the displayed time. Event times
-//! are on the monotonic clock of the lab's machine. The page estimates the offset between that clock and its own from
+//! The animation loop of the run view. Each frame applies newly streamed events and advances the displayed time. Event
+//! times come from the server's monotonic clock. The page estimates the offset between that clock and its own, using
 //! the events that arrived with the least delay.
 
 use std::cell::{Cell, RefCell};
@@ -25,7 +25,7 @@ type Tick = Rc<RefCell<Option<Closure<dyn FnMut()>>>>;
 struct FrameLoop {
     state: ViewState,
     listener: Option<Listener>,
-    /// The run's clock minus the page's clock, in microseconds.
+    /// The offset between the server's clock and the browser's clock (server minus browser), in microseconds.
     offset: Cell<f64>,
     last_frame: Cell<f64>,
     last_slide: Cell<f64>,

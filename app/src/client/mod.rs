@@ -100,7 +100,7 @@ pub(crate) fn post_action(state: ViewState, action: Value) {
     });
 }
 
-/// Fetch the log page by page until it reaches the events that the stream delivered.
+/// Fetch the run's event log in batches, until the fetch catches up with the events received from the live stream.
 pub(crate) fn fetch_log(state: ViewState) {
     leptos::task::spawn_local(async move {
         let id = state.id.get_value();

@@ -1,5 +1,5 @@
-//! Tracks the move history of a step-by-step run. The log does not record which moves can be undone, so the history is
-//! fetched from the server.
+//! Tracks the user's moves in a step-by-step run, so that they can be undone. The event log does not say which moves
+//! can be undone, so this history is fetched from the server.
 
 use leptos::prelude::*;
 use leptos::task::spawn_local;

@@ -1,4 +1,4 @@
-//! A live region for screen readers. It announces the caption's sentence, at most every three seconds.
+//! An ARIA live region that reads the run's one-sentence summary to screen readers, at most every three seconds.
 
 use leptos::prelude::*;
 

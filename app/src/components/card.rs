@@ -1,4 +1,4 @@
-//! The replica cards with the map below them. A card has a header, the task's state machine, and the three witnesses:
+//! The replica cards, and the network map below them. Each card has a header, the task's state machine, and three rows:
 //! what the replica believes, what the store says, and what the sink accepted.
 
 use leptos::prelude::*;

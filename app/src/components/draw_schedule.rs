@@ -1,12 +1,12 @@
-//! Decides when each part of the stage is redrawn. A large stage takes too long to redraw in one frame, so its parts
-//! take turns. Each part has its own redraw signal and its own displayed time.
+//! Decides when each part of the run view is redrawn. With many replicas, a full redraw takes longer than one animation
+//! frame, so the parts take turns. Each part has its own redraw signal and its own displayed time.
 
 use leptos::prelude::*;
 
-/// A part of the stage that is redrawn as a whole.
+/// A part of the run view that is redrawn as a unit.
 #[derive(Clone, Copy)]
 pub(crate) enum Part {
-    /// Cards, lock, caption, and everything that belongs to no other part.
+    /// The replica cards, the lock panel, the caption, and anything not covered by another variant.
     Cards,
     Map,
     Timeline,
@@ -77,9 +77,9 @@ impl DrawSchedule {
         }
     }
 
-    /// Called once per frame. Redraw the next parts that are stale, or whose displayed time is at least `max_age_ms`
-    /// old. On a small stage all parts fit into one frame. On the largest stage each frame redraws one part, so a new
-    /// event is visible everywhere after as many frames as there are parts.
+    /// Called once per animation frame. Redraws, in round-robin order, the parts that have new events or were last
+    /// updated at least `max_age_ms` ago. The more replicas there are, the fewer parts are redrawn per frame (at least
+    /// one).
     pub fn draw_next(self, replicas: usize, at_us: u64, page_ms: f64, max_age_ms: f64) {
         let last = self.last_drawn.get_value();
         let mut room = (PARTS * SMALL_STAGE / replicas.max(1)).max(1);

@@ -6,7 +6,7 @@ use super::icons::Icon;
 use super::view_state::view_state;
 use crate::stage::view::figures::{self, Figure};
 
-/// Renders the judge's metrics as of the playhead, under a line that says which part of the run they cover.
+/// Renders the judge's metrics at the playhead position. A line of text above them names the period that they cover.
 #[component]
 pub(super) fn Figures() -> impl IntoView {
     let state = view_state();

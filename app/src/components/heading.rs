@@ -1,4 +1,5 @@
-//! The panel above the stage: the verdict of a stored run, the steps of a homework run, or a notice about a new lab.
+//! The panel above the run view. It shows a stored run's verdict, a homework run's steps, or a notice that a closed lab
+//! session was replaced by a new one.
 
 use leptos::prelude::*;
 

@@ -70,7 +70,7 @@ fn press(state: ViewState, event: &KeyboardEvent) -> bool {
     true
 }
 
-/// Fire a slot of the current schedule.
+/// Trigger the selected schedule's job now.
 pub(crate) fn fire(state: ViewState) {
     state.act(json!({ "fire": { "schedule": state.schedule.get_untracked() } }));
 }

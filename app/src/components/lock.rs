@@ -85,7 +85,7 @@ fn LockFacts(lock: Memo<LockCard>) -> impl IntoView {
     .into_any()
 }
 
-/// The lock's state machine. The latest transitions are dark, and a held lock has its holder's colour.
+/// Draws the lock's state diagram. The latest transitions are dark, and the "Held" state has the holder's colour.
 #[component]
 fn LockMachine(lock: Memo<LockCard>) -> impl IntoView {
     let holder =

@@ -44,7 +44,8 @@ pub fn html<'a>(events: impl IntoIterator<Item = &'a locks::event::Event>, sched
     })
 }
 
-/// A button for each replica with its current state. A click shows the replica's path.
+/// Renders a button per replica, labelled with its current state. A click highlights that replica's path in the
+/// diagram.
 #[component]
 fn ReplicaBar(positions: Memo<Positions>, selected: RwSignal<Option<String>>) -> impl IntoView {
     let button = move |name: String| {

@@ -292,7 +292,7 @@ fn Number(
 ) -> impl IntoView {
     let state = view_state();
     let on_change = move |event: web_sys::Event| {
-        // Updating `refused` makes the field show the current value again.
+        // On invalid input, increment `refused`. That resets the field to the setting's current value.
         match event_target_value(&event).trim().parse::<u64>() {
             Ok(number) => change_setup(state, json!({ key: number.clamp(min, max) })),
             Err(_) => state.refused.update(|n| *n += 1),

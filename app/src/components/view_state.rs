@@ -65,9 +65,10 @@ pub(crate) struct ViewState {
     /// The run's state at the playhead. `None` while the playhead is at the end of the run.
     scrubbed: StoredValue<Option<Stage>>,
     draws: DrawSchedule,
-    /// Changes whenever this part of the stage is redrawn. See [`ViewState::for_part`].
+    /// A redraw counter for the `Part` that this copy of the state is tied to. See [`ViewState::for_part`].
     frame: RwSignal<u64>,
-    /// The time that this part shows, in microseconds on the run's clock. Changes about ten times a second.
+    /// The displayed time, in microseconds on the run's clock. Updated about ten times a second, separately for each
+    /// `Part`.
     pub now: RwSignal<u64>,
     /// The displayed time, updated on every animation frame for smooth motion.
     pub frame_now: RwSignal<u64>,
@@ -88,7 +89,7 @@ pub(crate) struct ViewState {
     /// The replica that keyboard shortcuts act on.
     pub selected: RwSignal<Option<String>>,
     pub menu: RwSignal<Option<Opened>>,
-    /// The message to show, such as the last refusal.
+    /// The notice to show to the user, such as why the last action was rejected.
     pub notice: RwSignal<Option<Notice>>,
     /// A message that confirms the last action. Set only if the user has rewound and so cannot see the action's result.
     pub confirmation: RwSignal<Option<String>>,

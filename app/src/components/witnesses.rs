@@ -1,5 +1,5 @@
-//! The three lines of a card: what the replica believes, what the store says, and what the sink accepted. A sign
-//! (`Joint`) between two lines shows whether they agree.
+//! The three rows of a replica's card: what the replica believes, what the store says, and what the sink accepted. An
+//! `=` or `≠` sign (`Joint`) between two rows shows whether they agree.
 
 use leptos::prelude::*;
 

@@ -19,7 +19,7 @@ pub struct ExerciseData {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Task {
     pub slug: String,
-    /// The title, question, task and contract.
+    /// The exercise's title, question, task and required interface, as HTML.
     pub description_html: String,
     /// The key and title of each check.
     pub checks: Vec<(String, String)>,
@@ -32,7 +32,7 @@ pub struct Task {
     pub max_bytes: usize,
 }
 
-/// Whether a schedule such as `5-2` belongs to the check with this key.
+/// Whether a test case (`schedule`, such as `5-2`) is part of the grading check `key`.
 pub(super) fn belongs_to(schedule: &str, key: &str) -> bool {
     schedule.strip_prefix(key).is_some_and(|rest| rest.is_empty() || rest.starts_with('-'))
 }
@@ -42,9 +42,9 @@ pub(super) fn belongs_to(schedule: &str, key: &str) -> bool {
 pub struct Grading {
     pub running: Vec<RunningSchedule>,
     pub done: usize,
-    /// The number of schedules, or 0 before the first one starts.
+    /// The number of test cases, or 0 before the first one starts.
     pub total: usize,
-    /// Whether a random schedule has failed, and the grader is removing its unnecessary steps.
+    /// Whether a randomly generated test case has failed, and the grader is shrinking it.
     pub is_reducing: bool,
 }
 
@@ -107,7 +107,7 @@ pub struct Report {
     pub text: String,
     pub kind: ResultKind,
     pub headline: String,
-    /// The sentence after the headline, such as the title of the failed schedule.
+    /// The sentence after the headline, such as the title of the failed test case.
     pub context: String,
     /// The error message of the store, the parser or the lab.
     pub message: Option<String>,
@@ -129,7 +129,7 @@ pub struct Counterexample {
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Evidence {
-    /// The steps of a schedule that ran in a sandbox.
+    /// The steps of a test case that ran in the grader's sandbox.
     Steps(Vec<StepLine>),
     /// The model checker's trace as a picture and a table, in HTML.
     Trace(String),

@@ -26,7 +26,7 @@ pub struct ExercisePage {
     pub shown: Option<SubmissionView>,
     /// All submissions, newest first.
     pub attempts: Vec<SubmissionView>,
-    /// The steps of the schedule that `shown` failed. Empty if they are not available.
+    /// The steps of the test case that the displayed submission (`shown`) failed. Empty if they are not available.
     pub steps: Vec<StepLine>,
     pub grading: Option<Grading>,
 }

@@ -1,5 +1,5 @@
-//! Formats a schedule that ran in a sandbox. The list of steps, the Wire tab and the rows use the same words and show
-//! every value in full, because a failure often depends on one character of a token.
+//! Formats a homework test case that ran in the grader's sandbox. The step list, the Wire tab and the table rows all
+//! use the same terms. They never shorten values, because a failure often depends on one character of a token.
 
 use borsh::{BorshDeserialize, BorshSerialize};
 use locks::event::{Event, Kind, Param, Reply};
@@ -15,7 +15,7 @@ use crate::stage::wire::{Answer, WireRow};
 pub struct StepLine {
     /// The sequence number of the step's last event, at which the inspector shows the step's reply and changes.
     pub seq: u64,
-    /// `None` for the grader's own steps.
+    /// The replica that performed this step. `None` if the grader performed it.
     pub replica: Option<String>,
     pub action: String,
     pub replies: Vec<String>,
@@ -24,7 +24,7 @@ pub struct StepLine {
     pub violation: Option<String>,
 }
 
-/// Returns `None` unless the events are from a schedule that ran in a sandbox.
+/// Extracts the steps of a homework test case from its events. Returns `None` for any other kind of run.
 pub fn steps<'a>(events: impl Iterator<Item = &'a Event> + Clone) -> Option<Vec<StepLine>> {
     let steps = sessions::steps(events.clone())?;
     let mut events = events.filter(|event| !matches!(event.kind, Kind::Ended { .. })).peekable();
@@ -104,7 +104,7 @@ fn reply_text(command: &str, reply: &Reply) -> String {
     }
 }
 
-/// A sandbox logs only texts, integers and nulls.
+/// Formats a parameter value. The grader's sandbox logs only strings, integers and nulls.
 fn value(param: &Param) -> String {
     match param {
         Param::Text(text) => text.clone(),

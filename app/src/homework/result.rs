@@ -104,7 +104,7 @@ pub(super) fn in_a_line(graded: &Graded) -> String {
     }
 }
 
-/// Summarizes a passing submission in one line, with the number of schedules tested and the score.
+/// Summarizes a passing submission in one line, with the number of test cases and the score.
 pub(crate) fn passed_in_a_line(schedules: u32, score: Option<u32>) -> String {
     match score {
         None => format!("passed: {}", no_violation(schedules).to_lowercase()),

@@ -64,7 +64,8 @@ impl Session {
 
     /// The text that the learner typed on an earlier visit, if it never reached the server.
     pub fn unsaved_draft(self) -> Option<String> {
-        // Ignore the unsaved draft if the URL has a query string, which selects the starter or an earlier attempt.
+        // Ignore the unsaved draft if the URL has a query string, which selects the starter code or an earlier
+        // submission.
         window().location().search().ok().filter(String::is_empty)?;
         storage()?.get_item(&self.storage_key()).ok()?
     }
@@ -81,7 +82,8 @@ impl Session {
         }
     }
 
-    /// Removes the URL's query string, so that a reload shows the draft and not the starter or an earlier attempt.
+    /// Removes the URL's query string, so that a reload shows the draft instead of the starter code or an earlier
+    /// submission.
     fn clear_query(self) {
         if window().location().search().is_ok_and(|query| !query.is_empty()) {
             _ = window()

@@ -15,7 +15,7 @@ pub struct Stand {
 /// The best submission that passed.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Passed {
-    /// When the first submission passed, in milliseconds since the Unix epoch.
+    /// When the learner first passed the exercise, in milliseconds since the Unix epoch.
     pub at_ms: i64,
     /// The number of test schedules that the submission passed.
     pub schedules: u32,

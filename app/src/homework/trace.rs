@@ -1,5 +1,5 @@
-//! Draws the counterexample for a failed `keep` submission, as a diagram and a table. The trace is recomputed rather
-//! than stored, because the search is deterministic.
+//! Draws the counterexample for a failed submission to the exercise `keep`, as a diagram and a table. The
+//! counterexample is recomputed rather than stored, because the model checker's search is deterministic.
 
 use std::fmt::Write;
 
@@ -120,7 +120,8 @@ fn picture(trace: &Trace, lines: &[TraceLine]) -> String {
 }
 
 fn draw_a<'a>(svg: &mut String, states: impl Iterator<Item = &'a State>) {
-    // The flag is true if A believes that it holds the lock, but the store does not confirm it.
+    // Map each state to replica A's phase and a flag: whether A believes that it holds the lock although the store
+    // disagrees.
     let state = |state: &State| (state.a, state.is_a_inside() && state.row != Row::HeldByA);
     for (from, to, (phase, denied)) in runs(states.map(state)) {
         let (x, wide) = (from * WIDE, (to - from) * WIDE);

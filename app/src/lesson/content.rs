@@ -43,7 +43,7 @@ pub struct TaskText {
     /// The id in `locks::lesson::Task`.
     pub id: String,
     pub title: String,
-    /// Three hints, from vague to specific, by the key that the task's check returns. `*` stands for all other keys.
+    /// Three hints, from vague to specific, for each key that the task's check can return. The key `*` is the fallback.
     pub hints: BTreeMap<String, [String; 3]>,
     /// A description of each subgoal ("mark") of the task, by name.
     pub marks: BTreeMap<String, String>,
@@ -96,7 +96,7 @@ impl Text {
         self.page.scenes.iter().find(|scene| scene.id == id)
     }
 
-    /// Finds the scene that runs the scenario named `stage`.
+    /// Finds the lesson scene that runs a scenario. `stage` is the scenario's name.
     pub fn scene_of(&self, stage: &str) -> Option<&SceneData> {
         self.page.scenes.iter().find(|scene| scene.runs.iter().any(|run| run.stage == stage))
     }

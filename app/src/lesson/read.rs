@@ -165,7 +165,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Parses a scene or activity. The header is `id | title`. The body has a description, one
-    /// `+ stage | label | explanation` line per run, and `= text` for the conclusion.
+    /// `+ scenario | label | explanation` line per run, and `= text` for the conclusion.
     fn row(&mut self, words: &str, body: &[&str]) -> SceneData {
         let [id, title] = columns(words).map(str::to_owned);
         let (mut prose, mut after, mut runs) = (Vec::new(), Vec::new(), Vec::new());
@@ -245,8 +245,8 @@ impl<'a> Reader<'a> {
         (1..).zip(questions).map(|(n, body)| self.question(format!("quiz-{n}"), &body)).collect()
     }
 
-    /// Parses a task. The head is `letter | title`. The body has hints (`? key :: nudge :: pointer :: moves`) and the
-    /// descriptions of marks (`% mark | text`).
+    /// Parses a task. The header is `letter | title`. Each body line is either three hints, from vague to specific
+    /// (`? key :: hint :: hint :: hint`), or the description of a subgoal (`% name | text`).
     fn task(&mut self, words: &str, body: &[&str]) {
         let [id, title] = columns(words).map(str::to_owned);
         let mut task = TaskText { id, title, ..TaskText::default() };

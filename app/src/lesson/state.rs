@@ -19,7 +19,7 @@ pub struct ProofAt {
 pub struct Known {
     /// Answers by step and question, such as `1/p1`. Several values are separated by commas.
     pub answers: BTreeMap<String, String>,
-    /// Proofs by step, task and mark, such as `1/a/done`.
+    /// The event that proves each completed subgoal. Keys have the form `step/task/subgoal`, such as `1/a/done`.
     pub proofs: BTreeMap<String, ProofAt>,
 }
 

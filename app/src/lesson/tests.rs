@@ -8,7 +8,7 @@ use super::content::Lesson;
 
 /// The allowed number of words in a step.
 const WORDS: std::ops::RangeInclusive<usize> = 600..=1800;
-/// The maximum number of words before the first button.
+/// The maximum number of words that a learner must read in a lesson step before reaching its first button.
 const BEFORE_FIRST_PRESS: usize = 120;
 
 fn lesson() -> &'static Lesson {

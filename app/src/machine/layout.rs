@@ -16,7 +16,7 @@ const LANE: f64 = 9.0;
 const NEAR: f64 = 12.0;
 /// Distance between two columns.
 const GAP: f64 = 20.0;
-/// Smallest distance between two lines on the same level.
+/// The minimum gap between two lanes that are at the same distance from the boxes.
 const APART: f64 = 10.0;
 /// Space at the edges of the picture.
 const MARGIN: f64 = 3.0;
@@ -195,7 +195,7 @@ fn lanes(graph: &Graph, boxes: &[Box_], bands: &[Band]) -> Vec<Lane> {
     for at in 0..lanes.len() {
         let (before, rest) = lanes.split_at_mut(at);
         let lane = &mut rest[0];
-        // A line may end anywhere along its box, so a lane may reach half a box farther.
+        // A transition may attach anywhere along its target box, so add half the box's length when testing for overlap.
         let meets = |other: &&Lane| {
             let reach = APART + boxes[other.to].length / 2.0;
             other.band == lane.band && other.from - reach < lane.until && lane.from < other.until + reach

@@ -1,6 +1,6 @@
-//! The matrix page: which failure each lock covers, the learner's predictions, and the race. The page consists of links
-//! and one form, so it works without scripts. After hydration, the same links and buttons fetch a new [`MatrixPage`]
-//! instead of a new document.
+//! The matrix page. It shows which failures each lock covers, the learner's predictions, and a side-by-side comparison
+//! of strategies (the "race"). The page consists of links and one form, so it works without scripts. After hydration,
+//! the same links and buttons fetch a new [`MatrixPage`] instead of a new document.
 //!
 //! | module | what it holds |
 //! |---|---|
@@ -52,9 +52,10 @@ impl MatrixPage {
         self.rows.iter().flat_map(|row| &row.cells)
     }
 
-    /// Returns the status of every queued or active run, in both the matrix and the race panel.
+    /// Returns the status of every queued or active run, in both the matrix and the strategy comparison (race).
     fn unfinished_runs(&self) -> impl Iterator<Item = UnderWay> {
-        // When the race panel shows a fault from the matrix, it shares that row's runs. Do not count them twice.
+        // If the strategy comparison (race) uses a fault from the matrix, it reuses the runs of that fault's row. Do
+        // not count those runs twice.
         let is_row = self.rows.iter().any(|row| row.fault == self.race.script);
         let race = self.race.lines.iter().filter(move |_| !is_row).map(|line| &line.cell);
         self.cells().chain(race).filter_map(|cell| cell.under_way)
@@ -103,8 +104,8 @@ pub struct Prediction {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Measured {
     pub coverage: Coverage,
-    /// Why the result is inconclusive or not applicable. For a conclusive result in the race panel, this instead names
-    /// the replicas that the faults hit.
+    /// Why the result is inconclusive or not applicable. For a conclusive result in the strategy comparison (race),
+    /// this instead names the replicas that the faults hit.
     pub why: Option<String>,
     pub figures: Option<Figures>,
     /// The run's id.

@@ -1,4 +1,4 @@
-//! The matrix page's URL state: the selected guard, cell, race script and strategy.
+//! The matrix page's URL state: the selected guard, cell and strategy, and the script on which strategies are compared.
 
 use std::fmt;
 use std::str::FromStr;
@@ -46,7 +46,7 @@ pub struct Place {
     pub guard: Option<Guard>,
     /// The cell whose details panel is open.
     pub cell: Option<CellName>,
-    /// The script that the race panel runs under every strategy: a fault name or a run id.
+    /// The script on which all strategies are compared side by side: a fault name or a run id.
     pub race: Option<String>,
     /// The strategy to display on narrow screens, which fit only one column.
     pub strategy: Option<String>,

@@ -1,4 +1,4 @@
-//! Computes the data for the race panel: a timeline and a verdict for each strategy.
+//! Computes the data for the strategy comparison (race): a timeline and a verdict for each strategy.
 
 use std::fmt::Write;
 use std::sync::Arc;
@@ -17,7 +17,8 @@ use crate::stage::view::words;
 const WIDTHS: [f64; 2] = [1032.0, 326.0];
 
 impl Race {
-    /// Builds the race panel's data. `cells` has one entry per strategy: its cell and, if still stored, the cell's run.
+    /// Builds the strategy comparison. `cells` has one entry per strategy: its matrix cell and, if still stored, the
+    /// run behind that cell.
     pub fn new(script: String, title: String, setup: String, cells: &[(Cell, Option<Arc<FinishedRun>>)]) -> Race {
         let runs = || cells.iter().filter_map(|(_, run)| run.as_deref());
         let scales = WIDTHS.map(|width| RaceScale::new(runs(), width));

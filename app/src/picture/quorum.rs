@@ -71,7 +71,7 @@ impl Quorum {
         Quorum { nodes, periods }
     }
 
-    /// Draws a thin line per node, in the colour of the token's replica.
+    /// Draws a thin line per Redis node, coloured by the replica whose token the node held.
     pub(super) fn shapes(&self, scale: &Scale, end_us: u64, top: f64, node_height: f64) -> Vec<Shape> {
         let line = |TokenPeriod { node, replica, span }: &TokenPeriod| {
             let (from, to) = (scale.x(span.0), scale.x(span.1.unwrap_or(end_us)));

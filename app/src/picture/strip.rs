@@ -1,6 +1,6 @@
-//! Draws the compact timeline of one strategy in the race panel. All strategies share a time scale. It uses the shapes
-//! of the lab's timeline: bars for replicas in their critical section, blocks for the lock in the store, diamonds for
-//! effects.
+//! Draws the compact timeline of one strategy in the strategy comparison (race). All strategies share a time scale. It
+//! uses the shapes of the lab's timeline: bars for replicas in their critical section, blocks for the lock in the
+//! store, diamonds for effects.
 
 use locks::event::EffectAnswer;
 
@@ -24,7 +24,7 @@ const SPACE_BEFORE: f64 = 16.0;
 /// The minimum lane height for drawing the replica's name and the rings that mark "busy" replies.
 const MIN_DETAILED_LANE: f64 = 12.0;
 
-/// The time scale shared by all timelines in the race panel.
+/// The time scale shared by all timelines in the strategy comparison (race).
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct RaceScale {
     width: f64,
@@ -149,7 +149,7 @@ impl Painter<'_> {
             let mut free_x = f64::NEG_INFINITY;
             for busy_us in wait.busy.iter().filter(|_| self.lane_height >= MIN_DETAILED_LANE) {
                 let x = self.scale.x(*busy_us);
-                // Leave out a ring that would overlap the ring before it.
+                // Each "busy" reply is drawn as a ring. Skip a ring that would overlap the previous one.
                 if x >= free_x {
                     self.shapes.push(Shape::circle(x, y, 3.0, &format!("busy s-{hue}")));
                     free_x = x + 9.0;

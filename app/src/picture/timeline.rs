@@ -37,7 +37,7 @@ impl FinishedRun {
         let (begin, end) = self.shown_period();
         let scale = Scale::linear(begin, end, width);
         let mut lanes = Lanes::new(stage, &shown_schedules(stage));
-        // The lane of the nodes is inserted above the sink's lane.
+        // Insert a lane for the Redis nodes above the sink's lane.
         let (has_nodes, nodes_y) = (self.quorum.nodes > 0, lanes.sink);
         if has_nodes {
             for y in [&mut lanes.sink, &mut lanes.judge, &mut lanes.height] {

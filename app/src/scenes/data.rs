@@ -31,7 +31,7 @@ pub struct SceneData {
     /// The description of the scene or activity, as HTML.
     pub html: String,
     pub prediction: Option<Question>,
-    /// The key question. Playback of the scene's first run pauses until the learner answers it.
+    /// The question that interrupts playback of the scene's first run. Playback resumes once the learner answers it.
     pub key: Option<Question>,
     /// The id of the lane to highlight while playback is paused at the key question.
     pub look: String,
@@ -141,7 +141,7 @@ pub struct StoredResult {
 pub struct OpenRun {
     pub id: String,
     pub stage: String,
-    /// The frames that the learner may see so far.
+    /// The snapshots of the run (frames) that the learner is allowed to see so far.
     pub frames: Vec<Frame>,
     pub status: RunStatus,
 }

@@ -1,5 +1,5 @@
-//! The picture of a run as lanes. Each frame is one column, so that the order of the events stays readable whether they
-//! are a millisecond or three seconds apart.
+//! Draws a run as horizontal lanes, with one column per snapshot of the run (`Frame`). This keeps the order of events
+//! readable, whether they are a millisecond or three seconds apart.
 
 use locks::lesson::film::{Frame, LINKS_WORK, Node, Replica, Store};
 use locks::lesson::scene::Detail;
@@ -11,11 +11,11 @@ const COLUMN_STEP: usize = 10;
 const MIN_COLUMNS: usize = 20;
 /// The CSS class of a column in which the replica was stopped.
 const HALT: &str = " halt";
-/// A pause between two frames gets a label above the lanes if it is at least this long, in microseconds.
+/// A time gap between two frames gets a label above the lanes if it is at least this long, in microseconds.
 const LONG_PAUSE_US: u64 = 800_000;
-/// A frame that precedes a long pause is stretched to this many columns.
+/// A frame that is followed by a long time gap is stretched to this many columns.
 const LONG_PAUSE_COLUMNS: usize = 5;
-/// How many labels of pauses fit side by side.
+/// The maximum number of time gap labels that fit side by side.
 const MAX_PAUSE_LABELS: usize = 6;
 /// The remaining lease time is hidden above this threshold, because such a long lease never expires during a scene.
 const LONG_LEASE_US: u64 = 10_000_000;
@@ -24,7 +24,7 @@ const LONG_LEASE_US: u64 = 10_000_000;
 pub struct Lane {
     /// A replica's name, `store`, `links` or `bank`.
     pub id: String,
-    /// One mark for each shown frame.
+    /// What to draw in each column of the lane, one entry per displayed frame.
     pub marks: Vec<Mark>,
     /// A short description of the lane's state in the current frame.
     pub says: String,
@@ -40,7 +40,8 @@ pub struct Lane {
 pub struct Mark {
     /// The CSS classes that draw the mark.
     pub class: String,
-    /// The name of the replica that a block or payment belongs to, so that the picture does not rely on colour.
+    /// The name of the replica that holds the lock or made the payment, so that the picture does not rely on colour
+    /// alone.
     pub label: String,
 }
 
@@ -49,7 +50,7 @@ pub fn columns(frames: usize) -> usize {
     frames.max(MIN_COLUMNS).next_multiple_of(COLUMN_STEP)
 }
 
-/// Repeats each frame that is followed by a long pause, so that seconds look longer than milliseconds.
+/// Repeats each frame that is followed by a long time gap, so that seconds look longer than milliseconds.
 pub fn stretched(shown: &[Frame]) -> Vec<Frame> {
     let repeated = shown.iter().enumerate().flat_map(|(at, frame)| {
         let is_long = shown.get(at + 1).is_some_and(|next| next.at_us >= frame.at_us + LONG_PAUSE_US);
@@ -172,7 +173,8 @@ fn bars(shown: &[Frame], mark: impl Fn(&Frame) -> Mark) -> Vec<Mark> {
     joined.collect()
 }
 
-/// A label for each column that follows a long pause. Where labels would overlap, only the longest pause gets one.
+/// Returns a label for each column that comes after a long time gap. Where labels would overlap, only the longest gap
+/// gets one.
 pub fn pauses(shown: &[Frame]) -> Vec<String> {
     let width = columns(shown.len()) / MAX_PAUSE_LABELS;
     let begins = std::iter::once(0).chain(shown.iter().map(|frame| frame.at_us));

@@ -30,7 +30,7 @@ pub(super) fn start(state: SceneState) {
             polled_ms.set(now);
             state.refresh();
         }
-        // A hidden tab does not play, because a result counts only when the learner has seen it.
+        // Suspend playback while the tab is hidden, because a result counts only once the learner has seen it.
         let is_playing = matches!(state.moment(), Moment::Watch | Moment::Step) && !document().hidden();
         if !is_playing && state.is_skipping.get() {
             state.is_skipping.set(false);

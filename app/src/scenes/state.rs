@@ -90,7 +90,7 @@ impl SceneState {
         self.learned.read().run.as_ref().map(|run| run.status.clone())
     }
 
-    /// Returns the scene's entry for the displayed run.
+    /// Returns the selected scene's `RunData` for the displayed run.
     pub(crate) fn cell(self) -> Option<RunData> {
         let stage = self.learned.read().run.as_ref()?.stage.clone();
         self.scene(|scene| scene.runs.iter().find(|cell| cell.stage == stage).cloned())
@@ -148,7 +148,7 @@ impl SceneState {
             let answer = http::json("POST", &self.address(), Body::Form(&fields)).await;
             let error = answer.map(|learned| self.show(learned)).err();
             if error.is_some() {
-                // Another tab may have changed the step.
+                // The learner may have changed this lesson step's state in another tab, so fetch it again.
                 self.is_stale.set_value(true);
             } else if fields.iter().any(|(name, _)| name == "watch") {
                 self.rewind();

@@ -237,8 +237,8 @@ impl Stage {
             Kind::Entered { attempt: id, lock, epoch } => {
                 let Some(attempt) = self.attempt_mut(id) else { return };
                 attempt.entered_us = Some(at);
-                // Switch to `Running` now, although the replica reports that state one event later. Links to an overlap
-                // point at this `Entered` event.
+                // Switch to `Running` now, although the replica reports that state one event later. Overlap links seek
+                // to this `Entered` event, so the task must already appear as running here.
                 attempt.move_to(TaskState::Running, at);
                 let (schedule, began_us) = (attempt.slot.schedule.clone(), attempt.began_us);
                 let elsewhere = began_us < self.store_us;

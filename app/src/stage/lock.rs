@@ -1,5 +1,5 @@
-//! The state of each lock as the store reports it: the latest reading, and the previous holder. A hold is the time
-//! during which one attempt holds the lock.
+//! The state of each lock as the store reports it: the result of the latest read, and the previous holder. A "hold" is
+//! the period during which one attempt holds the lock.
 
 use borsh::{BorshDeserialize, BorshSerialize};
 use locks::ids::{AttemptId, Endpoint, Token};
@@ -46,7 +46,8 @@ pub struct Lock {
 }
 
 impl Lock {
-    /// Apply a lock state read from the store. A reading older than the latest one is ignored, and returns false.
+    /// Apply a lock state that was read from the store. Returns false and changes nothing if a newer read was already
+    /// applied.
     pub(super) fn update(&mut self, reading: &LockReading) -> bool {
         let read_us = reading.at.at_us;
         if read_us < self.read_us {

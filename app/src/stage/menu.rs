@@ -269,7 +269,7 @@ fn store_entries(stage: &Stage, endpoint: Endpoint) -> Vec<Entry> {
     }
 }
 
-/// Cuts or heals the links of all replicas to a store.
+/// Builds the menu entry that cuts every replica's link to a store, or heals the links if all are already cut.
 fn cut_from_all(stage: &Stage, endpoint: Endpoint) -> Option<Entry> {
     let cut = |name: &&String| stage.topology.link(name, endpoint).is_some_and(|link| link.cut_us.is_some());
     let all: Vec<&String> = stage.replicas.keys().collect();

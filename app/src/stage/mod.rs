@@ -46,7 +46,7 @@ use topology::Topology;
 use track::Track;
 use wire::Wire;
 
-/// The state of a run at one event. Times are in microseconds of the machine's monotonic clock.
+/// The state of a run as of one event in its log. Times are in microseconds on the server's monotonic clock.
 #[derive(Clone, Debug, Default, PartialEq, BorshSerialize, BorshDeserialize)]
 pub struct Stage {
     /// The run's id.
@@ -85,7 +85,8 @@ pub struct Stage {
     /// What the judge found since the last change of strategy or guard. Only updated by [`Stage::judge`].
     #[borsh(skip)]
     pub verdict: Verdict,
-    /// Stale effects of the whole run, not only since the last change. Only updated by [`Stage::judge`].
+    /// The stale effects of the whole run, including those before the last change of strategy or guard. Only updated by
+    /// [`Stage::judge`].
     #[borsh(skip)]
     stale: Vec<Finding>,
     /// The number of the scenario step that began most recently.
@@ -163,8 +164,8 @@ impl Stage {
         era.map(|era| &era.strategy)
     }
 
-    /// Whether the current lock readings apply to `attempt`. They do not if a strategy change has since altered where
-    /// locks are stored.
+    /// Whether the lock state read from the store applies to `attempt`. False if the attempt began before a strategy
+    /// change that moved the locks to another location.
     pub fn concerns(&self, attempt: &AttemptView) -> bool {
         attempt.began_us >= self.store_us
     }
@@ -174,8 +175,8 @@ impl Stage {
         self.setup.info(&self.setup.strategy)
     }
 
-    /// Whether the log can tell who holds the lock in the store. That is not the case without a lock, and for own locks
-    /// that name no key.
+    /// Whether the log shows who holds the lock in the store. False if the strategy uses no lock, or if it is a
+    /// user-supplied lock that does not tell the lab its key.
     pub fn shows_the_lock(&self) -> bool {
         self.asks_a_store() && self.strategy().is_none_or(|info| info.lock_at != LockAt::Hidden)
     }

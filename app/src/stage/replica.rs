@@ -35,7 +35,7 @@ pub struct Replica {
     pub since_us: u64,
     /// Whether the replica's sessions are open and its timers are set.
     pub ready: bool,
-    /// The catalog that the replica's timers use. `None` if the log has not reported it.
+    /// The schedules for which the replica has set timers. `None` if the log has not reported them.
     pub catalog: Option<Vec<Schedule>>,
     /// Whether the replica is being removed from the run.
     pub leaving: bool,
@@ -90,7 +90,7 @@ pub struct AttemptView {
     pub path: Vec<TaskState>,
     /// When the attempt entered its current state.
     pub since_us: u64,
-    /// The state of the strategy's machine. Empty before its first transition.
+    /// The current state in the strategy's state machine. Empty before the first transition.
     pub machine: String,
     /// How many times the attempt tried to get the lock. Asking several nodes at once is one try.
     pub asked: u32,
@@ -101,7 +101,7 @@ pub struct AttemptView {
     /// Whether any store replied "busy" during the current try to acquire the lock.
     is_busy: bool,
     pub gate: Option<Gate>,
-    /// The command or effect that the attempt sends when it passes its gate.
+    /// The command or effect that the attempt will send once it is released from its gate (a breakpoint).
     pub next_command: String,
     pub grant: Option<Grant>,
     pub entered_us: Option<u64>,

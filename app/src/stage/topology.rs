@@ -273,7 +273,8 @@ impl Topology {
     pub(super) fn push_of_replica(&mut self, event: &Event, name: &str, incarnation: u32) {
         let at = event.at_us;
         match &event.kind {
-            // A request to an adapter stays inside the replica and crosses no link.
+            // Skip requests to the adapter of a user-supplied lock. The adapter is local to the replica, so they cross
+            // no network link.
             Kind::Sent { attempt, lock, command } if !locks::strategy::own::is_session(&command.session) => {
                 let StoreCommand { command, name: called, to, text, .. } = command;
                 let packet = self.packet(event, name, incarnation, *to);

@@ -32,10 +32,10 @@ pub struct Section {
     pub span: Span,
     /// The times during which the store reported another holder, or no holder.
     pub denied: Vec<Span>,
-    /// Whether a strategy change has altered where locks are stored since this attempt began. If so, current lock
-    /// readings do not apply to this section.
+    /// Whether a strategy change moved the locks to another location after this attempt began. If so, the lock state
+    /// read from the store does not apply to this critical section.
     pub elsewhere: bool,
-    /// Whether the lock of this critical section is an own lock that the lab cannot read in the store.
+    /// Whether this critical section uses a user-supplied lock that the lab cannot read from the store.
     pub is_hidden: bool,
 }
 
@@ -102,7 +102,7 @@ pub struct Stop {
     pub dead: bool,
 }
 
-/// A user's action, or a slot that became due. Drawn in the top row, above the marks that it caused.
+/// A user's action, or a slot that became due. The timeline draws it in the top row, above its consequences.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Cause {
     pub seq: u64,

@@ -52,7 +52,7 @@ impl Tab {
 
 #[component]
 pub(crate) fn Inspector(
-    /// Whether the run is a homework schedule that ran in a sandbox.
+    /// Whether this run is a homework test case, executed in the grader's sandbox.
     #[prop(optional)]
     is_sandbox: bool,
 ) -> impl IntoView {

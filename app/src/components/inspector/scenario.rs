@@ -28,7 +28,7 @@ pub(super) fn Scenario() -> impl IntoView {
         });
     });
     let export = format!("/api/runs/{}/export", state.id.get_value());
-    // A live run can become the script of a race only for the run's owner.
+    // While a run is live, only its owner may use it as the script for a strategy comparison (race).
     let can_race = state.owner || state.stream.get_untracked() == Stream::None;
     let race = move || {
         steps.track();

@@ -1,4 +1,4 @@
-//! The tab with commands and effects as they were sent, newest first.
+//! The inspector's Wire tab. It lists the store commands and effects that replicas sent, newest first.
 
 use leptos::prelude::*;
 

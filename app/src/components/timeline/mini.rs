@@ -1,4 +1,4 @@
-//! The overview strip: the whole run in one line. A click moves the playhead.
+//! The overview strip: a miniature timeline of the whole run. A click on it moves the playhead.
 
 use leptos::prelude::*;
 

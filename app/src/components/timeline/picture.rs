@@ -1,4 +1,4 @@
-//! The picture of the timeline: names of the lanes, their marks, and the playhead above them.
+//! The timeline's SVG: the lane labels, the bars and symbols in each lane, and the playhead drawn over them.
 
 use leptos::html;
 use leptos::prelude::*;

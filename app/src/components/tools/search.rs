@@ -112,7 +112,8 @@ fn results(setup: &Setup) -> AnyView {
 }
 
 fn part(harm: Harm, index: usize, answers: Answers) -> AnyView {
-    // The memo keeps later answers from rerendering this part, which would lose the keyboard focus.
+    // Memoize, so that the results of later searches do not rerender this one. A rerender would lose the keyboard
+    // focus.
     let turn = Memo::new(move |_| answers.read().len().cmp(&index));
     let content = move || {
         let is_next = turn.get().is_eq();

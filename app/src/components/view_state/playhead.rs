@@ -25,8 +25,8 @@ impl ViewState {
         }
         let seq = seq.clamp(1, self.last_seq().max(1));
         let stage = self.history.with_value(|history| history.at(seq));
-        // Events can arrive late, so use the latest time that the stage has seen. Otherwise the playhead would jump
-        // back.
+        // Events can arrive out of order, so use the highest timestamp so far, not this event's timestamp. Otherwise
+        // the playhead would jump back.
         let at_us = stage.at_us;
         self.scrubbed.set_value(Some(stage));
         self.head.set(Head::At(seq));

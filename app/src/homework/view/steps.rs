@@ -1,4 +1,5 @@
-//! The steps of a failed schedule as a table. The table starts scrolled to its last row, which broke the rule.
+//! Shows the steps of a failed test case as a table. It is initially scrolled to the last step, which caused the
+//! failure.
 
 use leptos::prelude::*;
 
@@ -14,7 +15,7 @@ const MAX_CHANGES: usize = 4;
 #[component]
 pub(crate) fn StepTable(
     steps: Vec<StepLine>,
-    /// Whether the table is on the run's page, where event numbers move the playhead.
+    /// Whether event numbers are links that move the playhead. True only on the run's page.
     links_events: bool,
 ) -> impl IntoView {
     let heads = ["event", "who", "step", "reply", "changes"].map(|head| view! { <th>{head}</th> });

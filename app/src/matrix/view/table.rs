@@ -94,7 +94,7 @@ fn FaultRow(state: MatrixState, index: usize, row: Row) -> impl IntoView {
     .into_any()
 }
 
-/// Runs the remaining cells of a row or column. `scope` names that row or column in the button's label.
+/// A button that runs the unmeasured cells of a matrix row or column. `scope` names that row or column in the label.
 #[component]
 fn RevealButton(name: &'static str, value: String, remaining: Memo<usize>, scope: String) -> impl IntoView {
     let button = move || {

@@ -12,7 +12,7 @@ use crate::stage::{Stage, era};
 
 /// The intended width of the longer timeline, in pixels.
 const TARGET_WIDTH: f64 = 1314.0;
-/// Space before the first mark, and space for the labels of the last one, in pixels.
+/// Padding at the start of a timeline, and room at its end for the last labels, in pixels.
 const SPACE_BEFORE: f64 = 26.0;
 const SPACE_AFTER: f64 = 110.0;
 const MIN_PX_PER_S: f64 = 60.0;
@@ -37,7 +37,7 @@ pub(super) fn timelines(runs: [ComparedRun; 2]) -> Vec<AnyView> {
 }
 
 fn scale(stage: &Stage, end_us: u64, px_per_s: f64) -> Scale {
-    // `Scale` adds space before each busy period. Starting at 0 leaves room for the space before the first period.
+    // Start the scale at time 0, so that there is room for the padding that `Scale` adds before the first activity.
     Scale::new(&busy(stage, &shown_schedules(stage), end_us), 0, end_us, px_per_s, MAX_GAP)
 }
 

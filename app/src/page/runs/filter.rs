@@ -11,7 +11,7 @@ pub(super) const GROUPS: [(&str, &[&str]); 4] = [
     ("How can this break?", &["search/"]),
 ];
 
-/// Returns `None` for runs of the lab and of scenario files.
+/// Returns the name of the run's group. `None` for runs started from the lab page or from a scenario file.
 pub(super) fn group_of(run: &RunLine) -> Option<&'static str> {
     let tag = run.tag.as_ref()?;
     GROUPS.iter().find(|(_, starts)| starts.iter().any(|start| tag.starts_with(start))).map(|(name, _)| *name)

@@ -35,7 +35,7 @@ pub(super) static REPLAY: LazyLock<Option<Replay>> = LazyLock::new(|| {
     let recorded: Recorded = serde_json::from_str(include_str!("collision.json")).ok()?;
     let run = FinishedRun::of(&recorded.events);
     let (begin_us, end_us) = run.shown_period();
-    // The axis of the timeline counts from the first activity.
+    // Time zero on the timeline's axis is the run's first activity.
     let (zero_us, _) = active_period(&run.stage);
     let timed = |(at_us, caption): (u64, Caption)| TimedCaption {
         at_ms: at_us.saturating_sub(begin_us) as f64 / 1000.0,

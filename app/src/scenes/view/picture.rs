@@ -8,7 +8,8 @@ use crate::scenes::lanes::{self, Lane, Mark};
 use crate::scenes::state::{Moment, SceneState};
 use crate::stage::view::{hue, words};
 
-/// The legend: the first step that uses a mark, the mark's lane, its CSS classes, and its meaning.
+/// The legend's entries. Each has the first lesson step that uses the symbol, its lane, its CSS classes and its
+/// meaning.
 const LEGEND: [(u8, &str, &str, &str); 8] = [
     (2, "A", "asks a from", "A ring and dots: A asks for the lock."),
     (1, "A", "works a from to", "A bar: A believes it may run the job, and is working."),
@@ -66,7 +67,7 @@ fn lanes_view(state: SceneState) -> AnyView {
     let frames = learned.run.as_ref().map_or(&[][..], |run| &run.frames);
     let shown = frames.get(..=state.at.get()).unwrap_or(frames);
     let (detail, look, is_by_hand) = state.scene(|scene| (scene.detail, scene.look.clone(), scene.is_by_hand));
-    // Do not mark pauses in a manually stepped run: they are only the learner's thinking time.
+    // Do not highlight time gaps in a manually stepped run: they are only the learner's thinking time.
     let shown = &if is_by_hand { shown.to_vec() } else { lanes::stretched(shown) };
     let columns = lanes::columns(shown.len());
     let pauses = if is_by_hand { Vec::new() } else { lanes::pauses(shown) };

@@ -1,4 +1,4 @@
-//! The caption of the stage: one sentence on the current situation of a schedule.
+//! The caption of the run view: one sentence that describes what is happening to a schedule.
 
 use locks::event::EffectAnswer;
 use locks::machine::{LockState, Outcome};
@@ -183,9 +183,9 @@ pub fn caption(stage: &Stage, schedule: &str, now_us: u64) -> Caption {
         }
         (Some(slot), None) => {
             let lost = attempts.iter().any(|(_, attempt, _)| attempt.outcome == Some(Outcome::Lost));
-            // The judge decides whether the slot is over: another replica may still begin it, for example one whose
-            // clock is behind. The judge does not count slots from before the last change of strategy. Those are over
-            // as soon as they have no open attempt.
+            // Let the judge decide whether the slot was missed, because another replica (such as one with a slow clock)
+            // may still start it. The judge ignores slots from before the last strategy change. Treat those as finished
+            // once they have no open attempt.
             let latest = attempts.iter().filter(|(_, own, _)| own.slot == *slot).map(|(_, own, _)| own.began_us).max();
             let began_before = latest.is_some_and(|began_us| began_us < stage.strategy_us);
             let is_over =

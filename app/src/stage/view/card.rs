@@ -14,7 +14,8 @@ use crate::stage::lock::{HoldEnd, Lock};
 use crate::stage::replica::{AttemptView, Process, Replica};
 use crate::stage::track::Effect;
 
-/// A replica and its store may disagree for this long before the card shows it. A message is probably still in flight.
+/// How long a replica and the store may disagree before the card shows it. A shorter mismatch is usually just a message
+/// in flight.
 const IN_TRANSIT_US: u64 = 100_000;
 
 /// The result of comparing two adjacent rows of a card: replica with store, or store with sink.
@@ -144,7 +145,7 @@ fn believes_to_hold(replica: &Replica, attempt: &AttemptView) -> bool {
     replica.process != Process::Dead && (attempt.is_inside() || granted)
 }
 
-/// Whether the replica was the leader at its latest slot, and so has kept its Lease.
+/// Whether the replica won leader election for its latest slot, and so still has the Kubernetes-style Lease.
 fn has_led(stage: &Stage, attempt: &AttemptView) -> bool {
     attempt.grant.is_some()
         && stage.concerns(attempt)
@@ -185,7 +186,7 @@ fn belief(stage: &Stage, replica: &Replica, attempt: Option<&AttemptView>, name:
     witness(None, if has_led(stage, attempt) { "led the last slot" } else { "holds nothing" }, note)
 }
 
-/// The idle limit of a lock in a Postgres session. `None` for other locks, or if the timeout is disabled.
+/// The Postgres idle timeout that ends a session-bound lock. `None` for other locks, or if the timeout is disabled.
 fn idle_bound_ms(stage: &Stage) -> Option<u64> {
     let bounded = stage.setup.strategy.mutant.as_deref() != Some("no-bound");
     let is_in_session = matches!(stage.strategy()?.lock_at, LockAt::RowLock | LockAt::Advisory | LockAt::JobRow);

@@ -1,11 +1,11 @@
-//! Compares the catalog with the timers that each replica has set.
+//! Compares the run's configured schedules (the catalog) with the timers that each replica has set.
 
 use locks::event::Schedule;
 
 use crate::stage::Stage;
 use crate::stage::replica::Process;
 
-/// A replica's version of one schedule.
+/// One schedule as a replica currently knows it, which may be outdated.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Binding {
     pub replica: String,

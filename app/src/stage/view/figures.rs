@@ -42,8 +42,8 @@ pub fn whole_figures(stage: &Stage) -> Vec<Figure> {
     figures_of(stage, &stage.whole_verdict(), 0)
 }
 
-/// Build the counters, each with a link to its evidence. Counting starts at event `first_seq`. Links never point before
-/// that event, even if an overlap began earlier.
+/// Build the counters, each with a link to the event that proves it. Counting starts at event `first_seq`. No link
+/// points to an earlier event, even if an overlap began earlier.
 fn figures_of(stage: &Stage, verdict: &Verdict, first_seq: u64) -> Vec<Figure> {
     let count = |found: &[Finding]| found.iter().filter(|found| found.certain).count() as u64;
     let figure = |n: u64, one: &'static str, many: &'static str, allowed: u64, event: Option<u64>| Figure {
@@ -93,8 +93,8 @@ fn worst_duplicate(stage: &Stage, verdict: &Verdict) -> Option<u64> {
     effects.rfind(|effect| verdict.effects_per_slot.get(&effect.slot) == Some(&most)).map(|effect| effect.at.seq)
 }
 
-/// The status line about pending slots. A live run always has this line, so the layout does not jump when a slot
-/// settles.
+/// Returns the status text about pending slots. A live run always shows this text, so that the layout does not jump
+/// when no slot is pending.
 pub fn pending(stage: &Stage) -> Option<String> {
     stage.ended.is_none().then(|| match stage.verdict.open_slots.as_slice() {
         [] => "no slot pending".to_owned(),

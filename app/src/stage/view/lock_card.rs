@@ -27,7 +27,7 @@ pub struct LockCard {
     pub waiting: Option<String>,
     /// The previous holder, and how it lost or released the lock.
     pub before: String,
-    /// `None`: the strategy asks no store.
+    /// The lock's state in the store. `None` if the strategy uses no store.
     pub state: Option<LockState>,
     /// The arrows to highlight in the state diagram: the lock's transitions since the previous holder.
     pub path: Vec<Transition>,

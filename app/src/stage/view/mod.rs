@@ -32,7 +32,7 @@ pub mod timeline;
 pub mod topology;
 pub mod words;
 
-/// The letter of a replica's colour and hatch, used in CSS classes and SVG pattern ids.
+/// Returns the letter (`a` to `i`) that selects a replica's colour and hatch pattern in CSS classes and SVG ids.
 pub fn hue(name: &str) -> char {
     match name.as_bytes() {
         [letter @ b'A'..=b'I'] => letter.to_ascii_lowercase() as char,

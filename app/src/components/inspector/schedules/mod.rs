@@ -109,7 +109,8 @@ fn Buttons(
     .into_any()
 }
 
-/// Sends a `schedule` action. Errors are shown next to the control, because the page's notice is out of view here.
+/// Sends a `schedule` action. An error is shown next to the control, because the page's usual error notice is off
+/// screen while the user works in this tab.
 fn change_catalog(
     state: ViewState,
     change: Value,

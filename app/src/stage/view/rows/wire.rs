@@ -27,7 +27,7 @@ pub struct WireLine {
     pub open: bool,
     /// The round-trip time, or the time waited so far if the reply is pending.
     pub latency: String,
-    /// The state of the strategy when the command was sent.
+    /// The current state in the strategy's state machine when the command was sent.
     pub machine: String,
     /// The state change of the task after the command.
     pub task: String,
