@@ -1,4 +1,5 @@
-//! The content of the panel for stepping through a run by hand: each replica's next step, and the moves so far.
+//! Data for the step-by-step panel, in which the learner advances replicas manually. It shows each replica's next step
+//! and the history of the learner's moves.
 
 use serde::{Deserialize, Serialize};
 

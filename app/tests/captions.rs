@@ -1,4 +1,4 @@
-//! The caption and the judge's figures must not contradict each other.
+//! Tests that the caption of a run agrees with the counts that the judge reports.
 
 use crate::sample;
 

@@ -21,7 +21,7 @@ fn moves(log: &mut Log, at_ms: f64, go: &Go, states: &[&str]) {
     }
 }
 
-/// A works, B waits and has asked twice, C has no slot.
+/// Builds a log in which A is working, B is waiting after two requests for the lock, and C is idle.
 fn log() -> Log {
     let mut log = Log::new(Setup { strategy: "pg-lease".into(), ..Setup::live() });
     let a = log.due(1000.0, "A", SETTLE);

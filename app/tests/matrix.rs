@@ -1,4 +1,4 @@
-//! The matrix page as the server renders it: its cells, the opened cell, and the pictures of a race.
+//! Tests the server-rendered failure matrix page: its cells, the opened cell, and the strategy comparison (race).
 #![cfg(feature = "ssr")]
 
 use std::sync::Arc;
@@ -37,8 +37,8 @@ fn prediction(covered: bool) -> Option<Prediction> {
     Some(Prediction { covered, at_ms: 1_795_986_000_000 })
 }
 
-/// One row with a cell in each state: not applicable, to predict, to run, wrongly predicted, rightly predicted,
-/// inconclusive, running.
+/// Builds a matrix row with one cell in each state: not applicable, awaiting a prediction, awaiting a run, predicted
+/// wrongly, predicted correctly, inconclusive, running.
 fn cells() -> Vec<Cell> {
     vec![
         Cell { applies: false, ..cell("none") },
@@ -189,7 +189,7 @@ fn all_lines_of_a_race_share_one_scale() {
     }
 }
 
-/// Render the matrix's race view for a single run. Returns the HTML for wide and for narrow screens.
+/// Render the strategy comparison (race) for a single run. Returns the HTML for wide and for narrow screens.
 fn race_pictures(run: Arc<FinishedRun>) -> (String, String) {
     let line = (Cell { measured: measured(Coverage::NotCovered), ..cell("none") }, Some(run));
     let race = Race::new(FAULT.to_owned(), String::new(), String::new(), &[line]);

@@ -1,4 +1,4 @@
-//! The panel for stepping through a run by hand.
+//! Tests of the step-by-step panel, in which the learner advances replicas manually.
 
 use crate::sample;
 

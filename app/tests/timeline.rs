@@ -1,4 +1,4 @@
-//! The picture of the timeline: which marks are drawn, and where.
+//! Tests which shapes the timeline draws, and where.
 
 use crate::sample;
 
@@ -94,7 +94,7 @@ fn reading_from_after_a_section_does_not_contradict_it() {
     let mut log = Log::new(Setup { strategy: "pg-lease".into(), ..Setup::live() });
     let a = log.due(1000.0, "A", SETTLE);
     log.acquire(1003.0, &a, Some(1));
-    // The replica reports the end of its section later than the observer reports the released lock.
+    // The store's "lock is free" event arrives before A's `left` event, but has a later timestamp.
     log.store_says(1205.0, &a, LockState::Free, None);
     log.leave(1202.0, &a, "done");
     let section = Stage::of(&log.events).track.sections.remove(0);

@@ -1,4 +1,4 @@
-//! The map: the state of links, stores and messages, the layout, and the menus.
+//! Tests of the topology map: the state of links, stores and messages, the layout, and the menus.
 
 use crate::sample;
 

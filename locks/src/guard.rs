@@ -17,7 +17,8 @@ use crate::ids::{BadName, as_text};
 pub enum Guard {
     /// Rejects an epoch lower than the highest that this sink has accepted for the lock.
     MaxSeen,
-    /// Rejects an epoch that differs from the one in the lock's row, and every effect if the row cannot be read.
+    /// Rejects an effect whose epoch differs from the lock's current epoch. Rejects all effects while the current epoch
+    /// cannot be read.
     CurrentEpoch,
     /// Rejects the second effect of a slot, even from the current holder.
     UniqueSlot,

@@ -274,21 +274,21 @@ impl At {
     }
 }
 
-/// A point at which a replica waits until a step lets it pass.
+/// A breakpoint in an attempt. A replica waits there until a scenario step or the user lets it continue.
 #[derive(
     Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize, BorshSerialize, BorshDeserialize,
 )]
 #[serde(try_from = "String", into = "String")]
 pub enum Gate {
-    /// Before a command with this name is sent; `None`: any command.
+    /// The replica waits before it sends the command with this name. `None` matches any command.
     Send(Option<String>),
-    /// Before the critical section is entered.
+    /// The replica waits before it enters the critical section.
     Enter,
-    /// Before the effect is sent, after the last check of the grant.
+    /// The replica waits before it sends the effect, after its last check that it still holds the lock.
     Effect,
-    /// Before the critical section is left.
+    /// The replica waits before it leaves the critical section.
     Leave,
-    /// After the attempt has its final outcome.
+    /// The replica waits after the attempt has reached its final outcome.
     Done,
 }
 
@@ -298,8 +298,8 @@ impl Gate {
         "acquire", "renew", "release", "mint", "publish", "complete", "rescue", "look", "key", "ensure", "begin",
         "rollback", "expire", "confirm", "reap", "wait",
     ];
-    /// Auxiliary commands whose gates are open unless the set-up lists them. Under every strategy, an attempt therefore
-    /// first stops right before it requests the lock.
+    /// Auxiliary commands at which a replica waits only if the set-up lists their gates. As a result, an attempt's
+    /// first stop is right before it requests the lock, whatever the strategy.
     pub const USUALLY_OPEN: [&'static str; 8] =
         ["renew", "mint", "look", "ensure", "begin", "rollback", "reap", "wait"];
 

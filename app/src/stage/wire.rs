@@ -55,7 +55,7 @@ pub struct WireRow {
     pub kept_us: u64,
     /// When the link passed the message on, in microseconds.
     pub passed_us: Option<u64>,
-    /// The state of the strategy's machine when the message was sent.
+    /// The state of the strategy's state machine when the message was sent.
     pub machine: String,
     /// The task's state transition after this request, if any, as `(from, to)`.
     pub task: Option<(TaskState, TaskState)>,

@@ -272,7 +272,7 @@ impl Log {
         self.leave(at_ms + 4.5, go, "work done");
     }
 
-    /// One slot under `none`: every replica enters and has its effect accepted.
+    /// Log one slot without a lock (strategy `none`). Every replica runs the job, and every effect is accepted.
     pub fn none_slot(&mut self, at_ms: f64, schedule: &str, names: &[&str]) {
         let goes: Vec<(Go, f64)> = names
             .iter()
@@ -322,8 +322,8 @@ pub fn collision() -> Log {
     log
 }
 
-/// `pg-lease`: A holds epoch 8 and is paused until its lease is over. B takes over with epoch 9 and its effect is
-/// accepted. At the end of the log both are inside.
+/// Builds a `pg-lease` log in which A holds epoch 8 and is paused until its lease expires. B takes over with epoch 9,
+/// and its effect is accepted. The log ends with both in their critical sections.
 pub fn paused_holder() -> Log {
     let mut log = Log::new(Setup::live());
     log.none_slot(1000.0, SETTLE, &["A", "B", "C"]);

@@ -10,9 +10,9 @@ pub struct Description<'a> {
     /// The entry in a replica's menu, for actions that take only a replica. The page builds the menus of links and
     /// stores itself, because they depend on the current state.
     pub menu: Option<MenuEntry>,
-    /// Icon and text on the timeline; `None`: the timeline does not show the action.
+    /// The icon and text that represent the action on the timeline. `None` if the timeline does not show the action.
     pub mark: Option<(MarkKind, String)>,
-    /// For reports: a verb such as `paused`, and the replicas that the action disturbs.
+    /// How reports describe the fault: a verb such as `paused`, and the affected replicas.
     pub strikes: Option<(&'static str, &'a [String])>,
     pub timeouts: Timeouts<'a>,
 }
@@ -22,13 +22,13 @@ pub struct MenuEntry {
     /// The icon's name, without `i-`.
     pub icon: &'static str,
     pub label: &'static str,
-    /// The mechanism, shown next to the label: `SIGSTOP`.
+    /// How the action is implemented, such as `SIGSTOP`. Shown next to the menu label.
     pub how: &'static str,
     /// The keyboard shortcut while the replica is selected; empty: none.
     pub key: &'static str,
 }
 
-/// The kind of a mark on the timeline. It decides the icon.
+/// Selects the icon that represents an action on the timeline.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub enum MarkKind {
     /// A slot became due.

@@ -12,7 +12,7 @@ use crate::scenario::toml_text::{TomlTable, one_or_more, quoted};
 /// not depend on the named replicas.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 pub struct Links {
-    /// Empty if only replication links are named.
+    /// The replicas' names. Empty if `endpoint` lists only replication links.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub replica: Vec<String>,
     pub endpoint: Vec<Endpoint>,

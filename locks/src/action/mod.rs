@@ -89,7 +89,7 @@ pub enum Action {
         #[serde(flatten)]
         links: Links,
         ms: u64,
-        /// Upper limit of a random delay, drawn from the run's seed, that is added to `ms`.
+        /// The maximum random delay that is added to `ms`. The run's seed determines the random values.
         #[serde(default)]
         jitter_ms: u64,
     },
@@ -273,7 +273,7 @@ impl Action {
             Action::Session(session) => session::write(session),
             Action::Role(role) => role::write(role),
             Action::Schedule(update) => schedule::write(update),
-            // Derive the remaining actions from their JSON form. A single replica is written without list brackets.
+            // Convert all other actions from their JSON form. A single replica is written without list brackets.
             _ => toml_text::serialised(self),
         };
         format!("{} = {value}", self.name())

@@ -1,6 +1,7 @@
-//! `session = { replica, do = "begin" | "commit" | "rollback" }` or `{ replica, set = { TimeZone = "..." } }`: a step
-//! of homework. `do` may also be `submit`, `send`, `pass` or `answer`, for the learner's statement: `with` contains its
-//! parameters, and `until` names a gate.
+//! `session`: a step in a database session, used only in homework. `{ replica, do = "begin" }` starts a transaction,
+//! and `commit` or `rollback` ends it. `{ replica, set = { TimeZone = "..." } }` changes a setting. To run the
+//! learner's statement, `do` is `submit`, `send`, `pass` or `answer`. Then `with` lists the parameters, and `until`
+//! names a gate.
 
 use std::collections::BTreeMap;
 

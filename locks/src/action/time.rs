@@ -1,4 +1,4 @@
-//! `time = "2027-03-28T03:00:00+02:00"`: move the scripted clock, so that timers fire.
+//! `time = "2027-03-28T03:00:00+02:00"`: set the simulated wall clock, and fire the slots that become due.
 
 #[cfg(feature = "scenario")]
 use super::reading::*;

@@ -38,7 +38,7 @@ const DEFAULTS: [(&str, &str); 3] = [
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 pub struct Schedule {
     pub name: String,
-    /// A cron expression or an interval. Empty in a set-up's default schedules, which fire every `every_s` seconds.
+    /// A cron expression or an interval. Empty for the built-in schedules, which fire every `every_s` seconds.
     pub cron: String,
     /// The time zone's IANA name, such as `Asia/Tokyo`.
     pub time_zone: String,

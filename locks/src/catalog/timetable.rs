@@ -72,7 +72,8 @@ impl Timetable {
         Ok(Timetable { rule, zone: zone(time_zone)? })
     }
 
-    /// The broken variant `binder/local-time`: fires whenever the local clock matches, even twice in one night.
+    /// Enables the deliberate bug `binder/local-time`. The schedule then fires whenever the local time matches, even
+    /// twice in the night when daylight saving time ends.
     #[must_use]
     pub fn ignoring_clock_changes(mut self) -> Timetable {
         if let Rule::Cron(expression) = &mut self.rule {

@@ -33,9 +33,10 @@ pub enum Param {
     Bool(bool),
     /// An instant, in microseconds since the Unix epoch (`timestamptz`).
     Time(i64),
-    /// The replica's wall clock when the command is sent. The driver sends and logs it as `Time`.
+    /// A placeholder for the replica's wall-clock time. The driver replaces it with a `Time` when it sends the command.
     WallClock,
-    /// The Redis key of this lock. The driver adds the arena's prefix and [`Param::KEY`], and logs the key as `Text`.
+    /// A placeholder for this lock's Redis key. The driver builds the key from the arena's key prefix, [`Param::KEY`]
+    /// and the lock's name, and logs it as `Text`.
     Key(LockName),
 }
 
@@ -57,7 +58,8 @@ pub enum Reply {
     },
     /// Redis replied.
     Redis(Param),
-    /// The command lost a race: serialisation failure (40001), deadlock, lock timeout, lock not available.
+    /// The command conflicted with another session: serialisation failure (40001), deadlock, lock timeout, or lock not
+    /// available.
     Busy,
     /// The store refused the command.
     Refused {
@@ -70,7 +72,7 @@ pub enum Reply {
     NotSent,
     /// Timeout or lost connection. The store may or may not have executed the command.
     Unknown,
-    /// The adapter of an own lock replied.
+    /// A reply from the adapter program of a user-supplied lock.
     Adapter {
         line: String,
         /// The `valid_until_ms` of the adapter's answer, converted to the replica's lease clock.

@@ -80,7 +80,7 @@ pub enum Kind {
         fault: u32,
         what: Fault,
     },
-    /// A client that is not a replica sent a statement to a store, for a step of the script or to inject a fault.
+    /// The lab itself sent a statement to a store, either for a scenario step or to inject a fault.
     Outsider {
         to: Endpoint,
         /// SQL, or a Redis command.
@@ -104,8 +104,8 @@ pub enum Kind {
     CatalogBound {
         catalog: Vec<Schedule>,
     },
-    /// A `time` step has moved the scripted clock. The runner logs this event first. Each replica then logs it after
-    /// firing its due slots.
+    /// A `time` step has set the simulated wall clock. The runner logs this event first. Each replica then logs it
+    /// after firing its due slots.
     TimeSet {
         /// Milliseconds since the Unix epoch.
         time_ms: i64,
@@ -287,7 +287,8 @@ pub enum Kind {
         kept_us: u64,
     },
 
-    // Events about the adapters of own locks. Their requests and answers are `sent` and `answered`.
+    // Events about the adapter programs of user-supplied locks. Requests to an adapter and its replies are logged as
+    // `sent` and `answered`.
     /// A link read a message between an adapter and a store.
     AdapterTraffic {
         connection: u64,

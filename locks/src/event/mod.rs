@@ -2,7 +2,8 @@
 //!
 //! `seq` is the order of arrival and only identifies an event. Events are drawn and judged in the order of (`at_us`,
 //! source, `seq`), where `at_us` is the machine's monotonic time at the source. Each source reports only what it can
-//! know: a replica what it believes, a store what it holds, a sink what it accepted, a link what passed.
+//! know. Replicas report what they believe, and stores report their contents. Sinks report the effects that they
+//! accepted, and links report the messages that they forwarded.
 
 mod command;
 mod effect;
@@ -59,8 +60,8 @@ impl Event {
     }
 }
 
-/// The name of a pseudo-table in `row` events, and of its only column. It lists the replicas that wait for a schedule's
-/// lock, or the slots that wait in the schedule's queue.
+/// The name of a virtual table in `row` events, and of its only column. The table lists the replicas that wait for a
+/// schedule's lock, or the slots in the schedule's queue.
 pub const WAITING: &str = "waiting";
 
 /// One line of a replica's output, as JSON. The server adds `seq` and `source` when the line arrives.

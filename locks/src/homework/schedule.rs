@@ -34,7 +34,7 @@ impl Schedule {
 
 /// What all schedules of an exercise have in common.
 pub struct Environment {
-    /// The locking strategy from which the exercise is taken.
+    /// The locking strategy on which the exercise is based.
     pub strategy: &'static str,
     pub replicas: &'static [Replica],
     pub endpoint: Endpoint,

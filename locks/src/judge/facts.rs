@@ -154,7 +154,8 @@ pub(super) struct Facts {
     pub processes: Processes,
     pub accepted: Vec<SettledEffect>,
     pub faults: Faults,
-    /// The slots that the `fire` action triggered, and those that an attempt left in a queue.
+    /// The slots that the `fire` action triggered. Also includes slots that were due when a queue gave the replica a
+    /// different slot.
     pub fired: BTreeMap<Slot, FiredSlot>,
     /// When the user reset the run.
     pub resets_us: Vec<u64>,
@@ -240,7 +241,7 @@ impl Facts {
                 }
             }
             Kind::Answered { attempt: Some(attempt), command, name, reply, .. } => {
-                // After a timeout the replica sends `look`, and the store's answer confirms the grant.
+                // After a timeout, the replica queries the lock with a `look` command. The reply confirms the grant.
                 if name == "look" && matches!(reply, Reply::Rows { .. }) {
                     self.attempt_mut(attempt, at).is_grant_unconfirmed = false;
                 }

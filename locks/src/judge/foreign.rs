@@ -11,7 +11,7 @@ use super::{Finding, View, names};
 use crate::ids::{AttemptId, Endpoint};
 use crate::log_model::Moment;
 
-/// An attempt took a lock at a store, or may have taken it.
+/// A successful or possibly successful lock acquisition at one store.
 struct Acquisition<'a> {
     id: &'a AttemptId,
     attempt: &'a AttemptFacts,
@@ -87,7 +87,7 @@ fn judge(id: &AttemptId, lock: &str, command: &Command, acquisitions: &[Acquisit
     if held.id == id || has_ended(executed.at_us) {
         return None;
     }
-    // Ignore keys that never became part of a grant. Deleting them takes no lock away.
+    // Ignore a key that did not contribute to a grant, because deleting it does not affect any lock holder.
     let grant = held.attempt.granted.as_ref().filter(|grant| grant.nodes.contains(&store))?;
     let certain = last.certain && held.at.is_before(&executed) && !has_ended(executed.until_us);
     let (foreign, holder) = names(id, held.id);

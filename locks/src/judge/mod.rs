@@ -63,8 +63,8 @@ impl Judge {
         self.verdict_of(View::new(&self.facts, 0, 0), OpenSections::UntilLastReport)
     }
 
-    /// The verdict since the last set-up change, as pages show it. It covers attempts begun since `began_us` (the last
-    /// strategy change) and findings completed since `done_us` (the last guard change).
+    /// Returns the verdict for the time since the last set-up change. It covers attempts that began since `began_us`
+    /// (the last strategy change), and violations that ended since `done_us` (the last guard change).
     ///
     /// A replica is assumed to be in its critical section until the log says that it left. An overlap therefore counts
     /// as soon as the second replica enters.
@@ -108,7 +108,7 @@ struct View<'a> {
     facts: &'a Facts,
     /// Attempts that began before this time are not judged.
     began_us: u64,
-    /// Findings that were completed before this time are dropped.
+    /// Violations that ended before this time are ignored.
     done_us: u64,
     /// All confirmed grants by schedule, in time order. Includes grants from before the judged period.
     grants: BTreeMap<&'a str, Vec<GrantOf<'a>>>,
@@ -160,7 +160,7 @@ impl<'a> View<'a> {
         self.facts.attempts.get(id).is_none_or(|attempt| attempt.began_us >= self.began_us)
     }
 
-    /// Drop findings that were completed before the judged period, and sort the rest by completion time.
+    /// Drop violations that ended before the judged period, and sort the rest by their end time.
     fn counted(&self, mut found: Vec<Finding>) -> Vec<Finding> {
         found.retain(|finding| finding.until_us >= self.done_us);
         found.sort_by_key(|finding| (finding.until_us, finding.completed_by()));
@@ -215,7 +215,7 @@ impl Verdict {
 /// A safety violation, with the events that prove it.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 pub struct Finding {
-    /// Numbers of the events that prove the finding, in order of time. The last one completes the proof.
+    /// The sequence numbers of the events that show the violation, in time order. The last event establishes it.
     pub events: Vec<u64>,
     /// False if the exact order of the events is unknown: then the finding may be wrong.
     pub certain: bool,
@@ -228,7 +228,7 @@ pub struct Finding {
 }
 
 impl Finding {
-    /// The number of the event that completes the proof.
+    /// The sequence number of the finding's last event.
     fn completed_by(&self) -> u64 {
         self.events.last().copied().unwrap_or_default()
     }

@@ -25,9 +25,10 @@ struct Section<'a> {
 /// How long a critical section is assumed to last if its end is not logged yet.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum OpenSections {
-    /// Until the replica's latest event. If the replica is paused or waits at a gate, until the end of the log.
+    /// The section lasts until the replica's latest event. If the replica is paused or waits at a gate, it lasts until
+    /// the end of the log.
     UntilLastReport,
-    /// Up to and including the latest time in the log.
+    /// The section lasts up to and including the latest time in the log.
     UntilNow,
 }
 

@@ -5,7 +5,7 @@
 //! locks of different strategies can also protect one job. If both are held at once, that is an overlap, and neither
 //! replaces the other. So a grant of another lock is newer only if the sender's grant had already ended.
 //!
-//! A failover of Postgres can lose epochs, which are then given out again. After one, grants are ordered by time.
+//! A failover of Postgres can lose epochs, so they may be issued twice. Grants are then ordered by time instead.
 
 use super::facts::AttemptFacts;
 use super::{Finding, GrantOf, View, names};

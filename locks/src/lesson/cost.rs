@@ -50,7 +50,7 @@ fn grant_us(attempt: &AttemptRecord) -> Option<u64> {
     before.sort_by_key(|(at_us, _)| *at_us);
     let (_, last) = before.last()?;
     let same_name = before.iter().rev().take_while(|(_, one)| one.name == last.name);
-    // A second command to the same node belongs to an earlier try.
+    // Stop when a node appears for the second time, because that command belongs to an earlier round of requests.
     let mut nodes = Vec::new();
     let first = same_name.take_while(|(_, one)| {
         let is_first = !nodes.contains(&one.to);

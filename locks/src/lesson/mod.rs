@@ -1,8 +1,8 @@
-//! The guided lesson: the text, tasks and stages of each step. One step is one folder.
+//! The guided lesson: the text, tasks and scenarios of each lesson step. Each step has its own folder.
 //!
 //! A task is checked against what really happened: the event log of the learner's own run, cells of the failure matrix,
 //! scenarios that the learner wrote, or quiz answers. The checks are pure functions. They never trust a replica's
-//! belief where the store or the sink can be asked, and only certain findings count.
+//! belief where the store or the sink can be asked, and they ignore findings that the judge marks as uncertain.
 //!
 //! A task consists of one or more subgoals, called *marks*. The task is done when every mark has been proved, possibly
 //! by different runs.
@@ -55,7 +55,7 @@ pub struct Step {
     pub number: u8,
     /// A one-line summary, shown in the list of steps.
     pub summary: &'static str,
-    /// The step's Markdown, with embedded predictions, tasks and stages. `app::lesson` parses it.
+    /// The step's Markdown, with embedded predictions, tasks and scenarios. `app::lesson` parses it.
     pub text: &'static str,
     /// The step's scenario files, as (name, TOML). The text of any step can refer to a scenario by its name.
     pub stages: &'static [(&'static str, &'static str)],
@@ -80,13 +80,13 @@ pub struct Task {
 /// How a task is checked, and against what.
 #[derive(Clone, Copy, Debug)]
 pub enum Check {
-    /// The event log of a run that was opened from the step.
+    /// Checks the event log of a run that the learner started from this lesson step.
     Log(fn(&Record) -> Evaluation),
-    /// Cells of the failure matrix that the learner predicted or measured.
+    /// Checks the cells of the failure matrix that the learner predicted or measured.
     Matrix(fn(&[Cell]) -> Evaluation),
-    /// Runs of scenarios that the learner wrote.
+    /// Checks the runs of scenarios that the learner wrote.
     OwnRuns(fn(&[ScenarioRun]) -> Evaluation),
-    /// The number of right answers in the step's quiz.
+    /// Checks the number of correct answers in the step's quiz.
     Quiz(fn(usize) -> Evaluation),
 }
 
@@ -117,11 +117,11 @@ pub struct ScenarioRun {
     pub event: u64,
 }
 
-/// The prediction and result for one script under one strategy. It comes from the failure matrix or from a race, which
-/// runs one script under several strategies.
+/// The prediction and result for one script under one strategy. It comes from the failure matrix or from a strategy
+/// comparison (race).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Cell {
-    /// Identifies the script: a fault of the failure matrix, or the recorded run that a race replays.
+    /// Identifies the script: a fault of the failure matrix, or the recorded run that a strategy comparison replays.
     pub script: String,
     pub strategy: String,
     /// The guard, or `none`.
@@ -144,7 +144,8 @@ pub struct Evaluation {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Proof {
     pub mark: &'static str,
-    /// The sequence number of the event that completes the proof, or 0 if the task is not checked against a log.
+    /// The sequence number of the event at which the subgoal was reached, or 0 if the task is not checked against a
+    /// log.
     pub event: u64,
     /// The id of the run that contains the event. Set only by checks that examine several runs.
     pub run: Option<String>,
@@ -162,7 +163,7 @@ impl Evaluation {
         Evaluation { proved: Vec::new(), hint: Some(hint) }
     }
 
-    /// Returns an evaluation in which `event` proves `mark`.
+    /// Returns an evaluation that records the subgoal `mark` as reached at `event`.
     fn proves(mark: &'static str, event: u64) -> Evaluation {
         Evaluation { proved: vec![Proof::new(mark, event)], hint: None }
     }

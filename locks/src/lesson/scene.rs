@@ -9,7 +9,7 @@ use crate::ids::Slot;
 
 #[derive(Clone, Copy, Debug)]
 pub struct Scene {
-    /// Unique within the step. Stored with the learner's progress.
+    /// The scene's id, unique within its lesson step. Stored with the learner's progress.
     pub id: &'static str,
     /// Where the animation of the scene's first run pauses until the learner has answered a question.
     pub stop: Option<Stop>,

@@ -18,7 +18,7 @@ pub struct Step {
     pub action: String,
     pub answers: Vec<String>,
     pub changes: Vec<String>,
-    /// The rule that this step broke.
+    /// The exercise rule that the submission violated in this step, if any.
     pub violation: Option<String>,
 }
 

@@ -13,7 +13,7 @@ pub enum Piece {
 }
 
 impl Piece {
-    /// The CSS class for this kind of word.
+    /// The CSS class for this kind of token.
     pub fn class(self) -> &'static str {
         match self {
             Piece::Keyword => "kw",

@@ -1,5 +1,5 @@
-//! Exercise 7: the learner is the scheduler, and produces a duplicate and stale effect in as few moves as possible. The
-//! moves are read from TOML and translated into scenarios, which the server plays.
+//! Exercise 7: the learner decides in which order the replicas act, and must cause a duplicate, stale effect in as few
+//! moves as possible. The moves are read from TOML and translated into scenarios, which the server runs.
 
 pub mod moves;
 #[cfg(test)]

@@ -12,13 +12,13 @@ pub const PARTS: [Part; 2] = [
     Part { name: "part2", strategy: "redlock", can_elapse: false, fewest_moves: 5 },
 ];
 
-/// The maximum number of moves in a part.
+/// The maximum number of moves in each part of the exercise.
 const MAX_MOVES: usize = 20;
 
 /// The lease is so long that it never expires by itself during a run, even on a slow machine.
 const LEASE_MS: u64 = 600_000;
 
-/// The answers that can be chosen in part 3: why is there no stale effect behind the guard `current-epoch`?
+/// The multiple-choice answers for part 3, which asks why the guard `current-epoch` prevents stale effects.
 const REASONS: [Reason; 5] = [
     Reason {
         name: "lock-row",

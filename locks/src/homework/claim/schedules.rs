@@ -3,7 +3,7 @@ use std::collections::BTreeMap;
 use crate::homework::schedule::{Arg, Random, Replica, Schedule, Step, grader, learner};
 use crate::homework::sql::{LOOK, align_to_tenth, install_look_gate};
 
-/// The number of randomly generated schedules.
+/// The number of randomly generated test schedules.
 const SEEDS: u64 = 30;
 /// The number of steps in a randomly generated schedule.
 const SERIES_STEPS: usize = 25;

@@ -2,9 +2,9 @@ use std::collections::BTreeMap;
 
 use crate::homework::schedule::{Arg, Random, Replica, Schedule, Step, grader, learner};
 
-/// The number of randomly generated schedules.
+/// The number of randomly generated test schedules.
 const SEEDS: u64 = 40;
-/// The number of grants and writes in a random series.
+/// The number of grants and writes in a randomly generated test schedule.
 const SERIES_STEPS: usize = 40;
 
 /// Grants the lock to `holder` by writing the lock's row directly.

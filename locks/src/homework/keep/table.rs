@@ -12,7 +12,7 @@ pub enum Target {
     Ignore,
     /// The replica stays in the critical section, and waits until the next renewal is due.
     Holding,
-    /// Like [`Target::Holding`], with a new deadline, counted from [`Base`].
+    /// Like [`Target::Holding`], but also computes a new deadline. [`Base`] selects when the lease starts.
     HoldingAnew,
     /// The replica stays in the critical section, and sends a renewal.
     Renewing,

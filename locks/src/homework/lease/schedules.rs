@@ -1,11 +1,11 @@
 use crate::homework::schedule::{Arg, Random, Replica, Schedule, Step, learner};
 use crate::homework::sql::{LOOK, align_to_tenth, install_look_gate};
 
-/// The number of randomly generated schedules.
+/// The number of randomly generated test schedules.
 const SEEDS: u64 = 40;
-/// The number of requests in a random series.
+/// The number of requests in a randomly generated test schedule.
 const SERIES_STEPS: usize = 25;
-/// The lease of most schedules, in milliseconds.
+/// The lease duration that most test schedules use, in milliseconds.
 const LEASE_MS: i64 = 30_000;
 
 fn args(lock: &str, holder: &str, number: usize, lease_ms: i64, clock_ms: i64) -> Vec<Arg> {
@@ -91,7 +91,7 @@ pub fn schedules() -> Vec<Schedule> {
             "8",
             "the row expires after A's transaction began",
             vec![
-                // Begin first, so that the transaction is older than the row even on a busy machine.
+                // Start the transaction before inserting the lease, so that it is the older one even on a busy machine.
                 Step::Begin(learner("A")),
                 insert_lease("settle", 7, 80),
                 Step::Wait(130),

@@ -18,7 +18,8 @@ pub const EXERCISE: Exercise = Exercise {
     ],
 };
 
-/// The faults that a lease must cover without a guard. Faults of a store that does not keep the lock are skipped.
+/// The faults that the learner's lock must tolerate without a guard. Faults in a store that the lock does not use are
+/// skipped.
 pub const FAULTS: [&str; 9] = [
     "two-at-once",
     "crash-while-holding",

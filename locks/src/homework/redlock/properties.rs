@@ -219,8 +219,8 @@ fn majority_suffices(answer: &Answer, checked: &mut u32) -> Checked {
     Ok(None)
 }
 
-/// The longest safe validity. A node whose clock runs 1 % fast ends a lease after lease / 1.01, and rounding may take
-/// another millisecond.
+/// The longest validity that is still safe. If a node's clock runs 1 % fast, the lease expires after `lease / 1.01`.
+/// One more millisecond is subtracted for rounding.
 fn max_validity(of: &Try) -> i64 {
     (100 * of.lease).div_euclid(101) - 1 - of.elapsed
 }
@@ -365,8 +365,8 @@ fn retry_jitter(answer: &Answer, checked: &mut u32) -> Checked {
     }))
 }
 
-/// Five nodes, one of them dead, with random delays. A replica holds the lock if and only if a majority answered in
-/// time.
+/// Checks the formulas with one dead node and four nodes with random latency. The lock must count as acquired if and
+/// only if a majority replied in time.
 fn random_delays(answer: &Answer, checked: &mut u32) -> Checked {
     for seed in 1..=SEEDS {
         let mut state = seed.wrapping_mul(0x9e37_79b9_7f4a_7c15);

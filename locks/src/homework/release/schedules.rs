@@ -3,11 +3,11 @@ use crate::homework::schedule::{Arg, Random, Replica, Schedule, Step, learner};
 
 /// The lock key that most schedules use.
 const KEY: &str = "lock:settle";
-/// An unusual lease, to detect a script that changes the expiry of another replica's lock.
+/// A distinctive lease duration. It reveals whether a script has changed the expiry of another replica's lock.
 const UNUSUAL_LEASE_MS: u64 = 47_123;
-/// A lease that does not expire while a schedule is played.
+/// A lease duration that is long enough never to expire during a test.
 const LEASE_MS: u64 = 60_000;
-/// The number of randomly generated schedules.
+/// The number of randomly generated test schedules.
 const SEEDS: u64 = 200;
 
 fn args(key: &str, token: &[u8]) -> Vec<Arg> {

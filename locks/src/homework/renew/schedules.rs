@@ -64,7 +64,8 @@ pub(super) fn schedules(_scripts: usize) -> Vec<Schedule> {
     all
 }
 
-/// No two leases end in the same minute, so that a script's comparisons never depend on a millisecond.
+/// Generates random renewals. Each lease ends in a different minute, so that millisecond timing cannot change the
+/// result.
 fn random_series(seed: u64) -> Schedule {
     let (mut random, mut now_min) = (Random::from_seed(seed), 0);
     let steps = (1..=12).map(|step| {

@@ -1,4 +1,4 @@
-//! The exercise about a statement that puts the claims of dead workers back into the queue.
+//! The exercise in which the learner writes a SQL statement that requeues slots claimed by dead workers.
 
 mod schedules;
 

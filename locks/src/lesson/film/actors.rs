@@ -1,5 +1,5 @@
-//! The state from which frames are drawn: what each replica does, what the store and the bank report, and which links
-//! are disturbed.
+//! Tracks the state that a lesson animation shows: what each replica does, what the store and the bank report, and
+//! which links have a fault.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -93,7 +93,7 @@ impl Actors {
             _ => {}
         }
         let (is_quorum, has_lock) = (self.store.is_quorum(), self.store.has_lock());
-        // A row lock is released by a commit, which always reports zero rows.
+        // Only a lease in a single store reveals a lost lock on release. A row lock's commit always reports zero rows.
         let has_single_lease = self.store.has_lease && !is_quorum;
         let replica = self.replica(name);
         let says = match kind {

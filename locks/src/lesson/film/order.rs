@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use crate::event::{Event, Kind, Source};
 use crate::machine::LockState;
 
-/// The maximum lag between a store's reply and the observer's reading for both to count as the same change.
+/// The maximum delay between a store's reply and the observer's report of the same change.
 const MAX_LAG_US: u64 = 500_000;
 
 /// Pairs each event with its display time, and sorts the events by that time.
@@ -16,7 +16,7 @@ pub(super) fn in_order<'a>(events: impl IntoIterator<Item = &'a Event>) -> Vec<(
     let time = |event: &Event| event.until_us.filter(|_| is_reading(event)).unwrap_or(event.at_us);
     let mut timed: Vec<(u64, &Event)> = events.into_iter().map(|event| (time(event), event)).collect();
     timed.sort_by_key(|(at_us, event)| (*at_us, event.seq));
-    // Readings of one kind from one store keep their order.
+    // Preserve the order of observations that have the same kind and come from the same store.
     let mut next_reading_us = BTreeMap::new();
     for index in (0..timed.len()).rev() {
         let (at_us, event) = timed[index];

@@ -107,7 +107,7 @@ impl Record {
         self.verdict().overlaps.into_iter().filter(|finding| finding.certain).collect()
     }
 
-    /// Pauses of a replica that began while the store reported it as the holder.
+    /// Returns the pauses of `replica` that began while it held the lock, according to the store.
     pub fn hits(&self, replica: &str) -> impl Iterator<Item = &Span> {
         let is_pause =
             move |what: &Fault| matches!(what, Fault::Pause { process: ProcessName::Replica(name) } if name == replica);

@@ -1,5 +1,5 @@
-//! Step 2 compares three things to protect: the scheduler's tick, the handler and the effect. The learner runs three
-//! fixed interleavings (`m1` to `m3`) for each of them.
+//! Step 2 compares three places to protect a job: the scheduler's tick, the handler and the effect. For each place, the
+//! learner runs three fixed interleavings (`m1` to `m3`).
 
 #[cfg(test)]
 mod tests;
@@ -82,7 +82,8 @@ fn finished_moves(record: &Record) -> Result<(&str, &Setup), &'static str> {
     Ok((record.stage().split('@').next().unwrap_or_default(), setup))
 }
 
-/// Credits a finished run to its cell of the results table, such as `tick-m1`.
+/// Marks the results table's cell for this run as done. A cell id such as `tick-m1` names the protected part of the job
+/// and the interleaving.
 fn boundary_cell(record: &Record) -> Evaluation {
     let (moves, setup) = match finished_moves(record) {
         Ok(finished) => finished,

@@ -60,7 +60,7 @@ fn lease_with_unique_slot_guard_passes() {
     assert_eq!(log.proved("2c"), ["m2"]);
 }
 
-/// A's `left` may arrive later than B's `entered`, so the overlap is uncertain.
+/// A's `left` event may still be in flight when B enters, so the overlap is uncertain.
 #[test]
 fn an_uncertain_overlap_does_not_count() {
     let mut log = stage("m2@pg-lease", "pg-lease", &[]);

@@ -1,5 +1,5 @@
-//! Step 3: a lock that checks first and acquires with a second command fails under one interleaving. A single atomic
-//! command does not.
+//! Step 3 shows that checking a lock and acquiring it in two separate commands is a race condition. A single atomic
+//! command is safe.
 
 mod scenes;
 #[cfg(test)]

@@ -42,7 +42,8 @@ const TASKS: &[Task] = &[
     },
 ];
 
-/// Credits each lock state (free, held, expired) and each outcome (executed, skipped, lost) that occurs in the run.
+/// Completes one subgoal for each lock state (free, held, expired) and each outcome (executed, skipped, lost) that
+/// occurs in the run.
 fn every_state(record: &Record) -> Evaluation {
     let mut proved = Vec::new();
     for (mark, state) in [("free", LockState::Free), ("held", LockState::Held), ("expired", LockState::Expired)] {

@@ -9,9 +9,10 @@ use super::{Cell, Check, Evaluation, Proof, Record, Step, Task};
 use crate::event::{Fault, ProcessName};
 use crate::ids::Endpoint;
 
-/// The number of strategies under which a fault must be measured before the comparison counts.
+/// The learner must measure each fault under at least this many strategies.
 const MIN_RESULTS: usize = 5;
-/// The time within which B must take over a row lock with an idle timeout after the holder is cut off.
+/// The time limit for B to take over the row lock after the holder is disconnected. Applies to the run with an idle
+/// timeout.
 const MAX_TAKEOVER_US: u64 = 4_000_000;
 
 pub(super) const STEP: Step = Step {

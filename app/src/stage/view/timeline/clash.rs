@@ -1,5 +1,5 @@
-//! Finds overlapping critical sections of the same job, for drawing only. The rule is the same as the judge's, but
-//! simultaneous overlaps are merged into one mark.
+//! Finds overlapping critical sections of the same job, for display only. Overlaps are detected as in the judge, but
+//! simultaneous ones are drawn as a single overlap.
 
 use locks::judge::Job;
 

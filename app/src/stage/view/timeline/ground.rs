@@ -1,5 +1,5 @@
-//! Draws the background of the timeline: axis, ticks, lanes and shortened gaps. Also draws everything right of the
-//! playhead: the expected end of the lease, delayed effects, and the whole path of the selected message.
+//! Draws the background of the timeline: axis, ticks, lanes and collapsed idle gaps. Also draws future events, to the
+//! right of the playhead: the lease's expiry, delayed effects, and the full path of the selected message.
 
 use std::fmt::Write;
 

@@ -24,7 +24,7 @@ pub use table::{TableRow, table};
 
 /// Height of the axis, in pixels.
 pub const AXIS: f64 = 18.0;
-/// Height of the row for slots, faults and changes.
+/// Height of the top row, which shows due slots, faults and set-up changes.
 pub const CAUSES: f64 = 22.0;
 /// Height of a replica's lane if one schedule is shown.
 pub const REPLICA: f64 = 32.0;
@@ -80,7 +80,7 @@ pub struct Lanes {
     pub store_height: f64,
     /// Top of the sink's lane.
     pub sink: f64,
-    /// Top of the judge's row.
+    /// Top of the row that contains the overlap labels.
     pub judge: f64,
     /// Height of the whole picture.
     pub height: f64,

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 /// Width of a shortened gap, in pixels.
 pub const GAP: f64 = 44.0;
-/// Space before the first mark of a busy period, and after the last one for its label, in pixels.
+/// Padding before and after a busy period, in pixels. `AFTER` is larger, to leave room for the last label.
 const BEFORE: f64 = 26.0;
 const AFTER: f64 = 92.0;
 
@@ -114,7 +114,8 @@ impl Scale {
         at.max(0.0) as u64
     }
 
-    /// Time between two ticks, in microseconds: 1, 2 or 5 times a power of ten, and at least 60 pixels.
+    /// The interval between axis ticks, in microseconds. It is 1, 2 or 5 times a power of ten, chosen so that ticks are
+    /// at least 60 pixels apart.
     pub fn tick_us(&self) -> u64 {
         let min_us = 60.0 / self.per_us;
         let mut step = 1000;

@@ -1,4 +1,4 @@
-//! The timeline's text alternative: a table with one row per mark.
+//! The timeline as a text table, for accessibility. Each shape on the timeline becomes one table row.
 
 use std::cmp::Reverse;
 
@@ -12,7 +12,7 @@ use crate::stage::view::words;
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct TableRow {
     pub lane: String,
-    /// The replica of the lane, shown as its badge.
+    /// The replica whose badge is shown in this table row, if any.
     pub replica: Option<String>,
     /// Start, in seconds since the start of the run.
     pub from: String,

@@ -1,4 +1,5 @@
-//! Draws the stores' boxes on the map. Replicas get boxes too, unless their cards are directly above the map.
+//! Draws a box for each store on the topology map. Replicas get a box only if their cards are not directly above the
+//! map.
 
 use std::fmt::Write;
 
@@ -15,7 +16,7 @@ use crate::stage::replica::Process;
 use crate::stage::topology::Back;
 use crate::stage::view::words;
 
-/// How long a store's box says that the store has restarted or taken over, in microseconds.
+/// How long a store's box shows a notice after a restart or failover, in microseconds.
 const RESTART_SHOWN_US: u64 = 6_000_000;
 
 /// The content of a store's box.

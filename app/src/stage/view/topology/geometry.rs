@@ -145,8 +145,8 @@ impl Geometry {
         self.stores.iter().find(|(of, _)| *of == endpoint).map(|(_, area)| *area)
     }
 
-    /// The line of a link. The lines of one replica start side by side, in the order of the stores. The lines of one
-    /// store end side by side, in the order of the replicas.
+    /// Computes the curve that represents a link. Curves from the same replica start side by side, sorted by store.
+    /// Curves to the same store end side by side, sorted by replica.
     pub fn curve(&self, replica: &str, endpoint: Endpoint) -> Option<Curve> {
         let to = self.store(endpoint)?;
         if let Some(primary) = endpoint.primary() {

@@ -1,4 +1,4 @@
-//! The lines of the map, and labels for links with a fault.
+//! Draws the network links on the topology map, and labels the links that have a fault.
 
 use std::fmt::Write;
 

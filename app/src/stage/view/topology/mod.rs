@@ -27,7 +27,7 @@ use geometry::Geometry;
 pub struct MapView<'a> {
     pub stage: &'a Stage,
     pub geometry: &'a Geometry,
-    /// The current schedule.
+    /// The name of the schedule that the map shows.
     pub schedule: &'a str,
     pub now_us: u64,
     /// Whether animation is off. Messages then jump between their logged positions.
@@ -39,7 +39,7 @@ pub fn is_used(stage: &Stage, endpoint: Endpoint) -> bool {
     let setup = &stage.setup;
     let names = setup.replica.values().filter_map(|own| own.strategy.as_ref()).chain([&setup.strategy]);
     match endpoint {
-        // The audit is always in Postgres.
+        // Postgres is always in use, because it stores the audit table.
         Endpoint::Postgres | Endpoint::PostgresReplica => true,
         Endpoint::Bank => setup.sink == SinkName::Bank,
         Endpoint::Redis(_) | Endpoint::Etcd | Endpoint::ZooKeeper => {

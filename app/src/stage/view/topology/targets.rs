@@ -1,5 +1,5 @@
-//! Everything on the map that can be clicked or focused: links, stores, and the boxes of replicas. It is a separate
-//! layer that changes only when a label changes. Tab reaches one target of each group, arrow keys reach the others.
+//! The clickable and focusable areas of the topology map: links, stores and replica boxes. They form a separate SVG
+//! layer that changes only when a label changes. Tab moves between groups, and arrow keys move within a group.
 
 use std::fmt::Write;
 

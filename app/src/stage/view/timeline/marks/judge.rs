@@ -1,5 +1,5 @@
-//! Marks of overlaps: stripes between the lanes of the replicas that overlap, a faint band below, and a label in the
-//! judge's row.
+//! Draws overlapping critical sections on the timeline. Each overlap gets stripes between the lanes of its replicas, a
+//! faint band below them, and a label in the bottom row.
 
 use std::fmt::Write;
 

@@ -1,5 +1,5 @@
-//! The marks of the timeline. The shape shows the source: a bar is what a replica believes, a block what the store
-//! says, a diamond what the sink accepted. A solid bar means that the store agrees, a hatched bar that it disagrees.
+//! Draws the shapes ("marks") on the timeline. A bar shows that a replica believes it holds the lock. The bar is solid
+//! if the store agrees, and hatched if not. A block shows the holder according to the store. A diamond shows an effect.
 
 use super::{Lanes, Scale, ShownSchedules};
 use crate::stage::Stage;

@@ -1,5 +1,5 @@
-//! Marks in the replicas' lanes: bars for critical sections, lines with rings for waits, hatched bars for stopped
-//! processes.
+//! Draws the replicas' lanes of the timeline. A bar is a critical section, a line with rings is a wait for the lock,
+//! and a hatched bar is a stopped process.
 
 use std::fmt::Write;
 

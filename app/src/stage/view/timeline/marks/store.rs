@@ -1,5 +1,5 @@
-//! Marks in the store's lane: blocks while a replica holds the lock, with a line in the replica's colour. A tick marks
-//! an expiry, and dots lead to the next grant.
+//! Draws the store's lane of the timeline. A block, with a line in the holder's colour, shows how long the lock was
+//! held. An expired lease ends in a tick mark, followed by dots up to the next grant.
 
 use std::fmt::Write;
 
@@ -54,7 +54,7 @@ impl MarkWriter<'_> {
             );
             self.add(4, format!("h{}{}", hold.lock, hold.span.0), svg);
 
-            // Expired: a tick at the end of the lease, and dots until the next grant.
+            // If the lease expired, draw a tick mark at its end and dots up to the next grant.
             if hold.end == Some(HoldEnd::Expired)
                 && let Some(end) = hold.span.1
             {

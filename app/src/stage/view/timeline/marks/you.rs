@@ -1,4 +1,4 @@
-//! Marks in the top row: slots, faults, and changes of the set-up.
+//! Draws the top row of the timeline: due slots, faults, and set-up changes.
 
 use std::fmt::Write;
 
