@@ -63,7 +63,7 @@ impl fmt::Display for Limit {
 /// The figures measured in the run of one matrix cell.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Figures {
-    /// Pairs of attempts that were in their critical sections at the same time.
+    /// The number of pairs of attempts that were in their critical sections at the same time.
     pub overlaps: usize,
     /// The highest number of accepted effects for a single slot.
     pub effects_per_slot: u32,
@@ -77,13 +77,13 @@ pub struct Figures {
     pub undecided: usize,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub limit: Option<Limit>,
-    /// The id of the stored run in which the fault lasted longer than the lock's limit.
+    /// The id of the stored run in which the fault lasted longer than the lock can tolerate (see [`Limit`]).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub limit_run: Option<String>,
-    /// How the adapter of an own lock failed during the run.
+    /// Failures of the adapter program during the run, if the lock is user-supplied.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub adapter_failures: Vec<String>,
-    /// If an own lock does not cover the fault: the consequences, and a change that would cover it.
+    /// Set if a user-supplied lock does not cover the fault. Describes the consequences and suggests a fix.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub advice: Option<Advice>,
 }

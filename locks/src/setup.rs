@@ -100,7 +100,7 @@ pub struct BrokenPart {
 /// A deliberate defect: each replica times its slots from its own start, so replicas disagree about when a slot is due.
 pub const PROCESS_START: &str = "binder/process-start";
 
-/// A deliberate defect: timers compare the expression with the local clock, and ignore that the clock can change.
+/// A deliberate defect: timers match the cron expression against local time, and ignore clock changes.
 pub const LOCAL_TIME: &str = "binder/local-time";
 
 pub const BROKEN_PARTS: &[BrokenPart] = &[
@@ -122,8 +122,8 @@ pub const BROKEN_PARTS: &[BrokenPart] = &[
 pub enum Gated {
     /// Attempts wait at no gate.
     No,
-    /// Attempts stop at the default gates, and at those in this list. An entry is either one of [`Gate::USUALLY_OPEN`],
-    /// or a command such as `release`, whose retries then stop at the gate too.
+    /// Attempts stop at the default gates, and at the extra gates in this list. An entry may name a gate from
+    /// [`Gate::USUALLY_OPEN`]. It may also name a command such as `release`, whose retries then wait at its gate.
     Yes(Vec<String>),
 }
 
@@ -158,8 +158,7 @@ pub struct ReplicaSetup {
     pub isolation: Option<String>,
     /// How far the replica's wall clock is ahead when the run begins, in milliseconds.
     pub clock_shift_ms: Option<i64>,
-    /// Simulates outdated time zone data. For a schedule in the key's zone, the replica uses the rules of the value's
-    /// zone.
+    /// Simulates outdated time zone data. Maps a schedule's time zone to the zone whose rules the replica uses instead.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub zone_rules: BTreeMap<String, String>,
 }
@@ -215,7 +214,7 @@ pub struct Setup {
     pub replica: BTreeMap<String, ReplicaSetup>,
     /// Settings for individual Redis nodes, keyed by node name (`redis-1` to `redis-5`).
     pub node: BTreeMap<String, NodeSetup>,
-    /// The run's own schedules. Empty if the run uses the default catalog.
+    /// The schedules configured for this run. If empty, the run uses the default schedules.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub schedules: Vec<Schedule>,
     /// If set, timers follow a scripted clock. It starts at this time (RFC 3339), and only `time` steps move it.
@@ -305,7 +304,7 @@ impl Setup {
         self.profile(name).map(Profile::info).or_else(|| strategy::info(&name.strategy).copied())
     }
 
-    /// The run's own schedules, or else the default ones.
+    /// Returns the configured schedules, or the default ones if none are configured.
     pub fn catalog(&self) -> Vec<Schedule> {
         if self.schedules.is_empty() { catalog::defaults() } else { self.schedules.clone() }
     }
@@ -359,7 +358,7 @@ impl Setup {
         self.margin_ms = change.margin_ms.unwrap_or(self.margin_ms);
     }
 
-    /// The change that turns this set-up into `to`, except for settings that [`SetupChange`] does not have.
+    /// Returns the change that turns this set-up into `to`. Ignores settings that cannot change during a run.
     pub fn change_to(&self, to: &Setup) -> SetupChange {
         fn of<T: PartialEq + Clone>(from: &T, to: &T) -> Option<T> {
             (from != to).then(|| to.clone())

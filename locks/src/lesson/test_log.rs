@@ -1,4 +1,4 @@
-//! Builds small event logs for the tests of the steps, and checks tasks against them.
+//! Builds small event logs for the tests of the lesson steps, and checks lesson tasks against them.
 
 use super::record::SCHEDULE;
 pub(super) use super::{Check, Evaluation, Record, step};
@@ -33,7 +33,8 @@ fn slot(n: i64) -> Slot {
 }
 
 impl Log {
-    /// A run that begins at 0 with its replicas ready. `tag` names its stage, as in `lesson/3/look-then-take`.
+    /// Starts a log at time 0, with all replicas ready. `tag` says which lesson run this is, such as
+    /// `lesson/3/look-then-take`.
     pub(super) fn new(tag: &str, setup: Setup) -> Log {
         let mut log = Log { events: Vec::new(), setup: setup.clone() };
         let began = Kind::Began {
@@ -118,7 +119,8 @@ impl Log {
         self.add(ms, Source::Sink(SinkName::Bank), kind)
     }
 
-    /// A command that is sent, passed on by the link both ways, and answered.
+    /// Logs a command's full round trip: the replica sends it, the link forwards request and reply, and the reply
+    /// arrives.
     pub(super) fn command(&mut self, ms: u64, attempt: &str, name: &str, reply: Reply) -> &mut Self {
         let (lock, command) = (SCHEDULE.to_owned(), CommandId(self.events.len() as u32));
         let sent = StoreCommand {
@@ -180,14 +182,14 @@ impl Log {
         check(&Record::of(&self.events))
     }
 
-    /// Asserts that the log proves no part of `task`, and returns the hint.
+    /// Asserts that the log meets no subgoal of `task`, and returns the hint that the learner would see.
     pub(super) fn hint(&self, task: &str) -> &'static str {
         let Evaluation { proved, hint } = self.check(task);
         assert_eq!(proved, []);
         hint.expect("a task that is not proved has a hint")
     }
 
-    /// Returns the subgoals of `task` that the log proves. Asserts that each proof refers to an event in the log.
+    /// Returns the subgoals of `task` that the log meets. Asserts that each one cites an event that is in the log.
     pub(super) fn proved(&self, task: &str) -> Vec<&'static str> {
         let proved = self.check(task).proved;
         assert!(proved.iter().all(|proof| (1..=self.events.len() as u64).contains(&proof.event)), "{proved:?}");

@@ -20,7 +20,7 @@ fn task_ids_are_unique_within_a_step() {
     }
 }
 
-/// The page has texts only for the hints that a task lists, so a check must return one of these.
+/// A task's check must return one of the hints that the task declares, because the page has no text for any other.
 #[test]
 fn an_empty_log_proves_nothing_and_gives_a_listed_hint() {
     for step in STEPS {

@@ -66,8 +66,8 @@ pub fn turns<'a>(events: impl IntoIterator<Item = &'a Event>) -> Vec<Turn> {
     turns.into_values().collect()
 }
 
-/// Returns the run's first event and all events since the latest reset. Undoing a move resets the run and replays the
-/// earlier moves, so older events no longer count.
+/// Returns the run's first event and all events since the latest reset. To undo a manual step, the lesson resets the
+/// run and replays the earlier steps, so older events no longer count.
 pub fn since_reset<'a>(events: impl IntoIterator<Item = &'a Event>) -> Vec<&'a Event> {
     let mut current = Vec::new();
     for event in events {

@@ -1,4 +1,4 @@
-//! One replica's handling of one slot, as the replica reports it.
+//! Tracks attempts from the events that replicas report. An attempt is one replica's try to run one slot.
 
 use borsh::{BorshDeserialize, BorshSerialize};
 

@@ -25,7 +25,7 @@ pub trait ModelCommand: Op {
     /// Whether an effect in the lock's session counts only after a commit (see [`ModelCommand::commits`]).
     const HAS_TRANSACTION: bool = false;
 
-    /// The published epoch, which the sink reads.
+    /// The lock's current epoch in the store. The sink's guards compare effects against it.
     fn epoch(store: &Self::Store, lock: &str) -> Option<u64>;
 
     /// Runs the command on the modelled store. `standby` holds the data of the Redis standby, if there is one.
@@ -73,7 +73,7 @@ pub trait ModelCommand: Op {
         true
     }
 
-    /// The store notices that a host has closed the connection of [`ModelCommand::LOCK_SESSION`].
+    /// Tells the modelled store that `host` has closed its [`ModelCommand::LOCK_SESSION`] connection.
     fn close_connection(_store: &mut Self::Store, _host: &str) {}
 
     /// Whether the host's lock session holds a lock or an open transaction, and has not reached its idle limit.
@@ -146,7 +146,7 @@ impl ModelCommand for ClaimStatement {
         store.epochs.get(lock).copied()
     }
 
-    /// Rescuing a dead replica's slot counts as a grant, unless the rescue marks the slot as `doubtful`.
+    /// Taking over a dead replica's claim counts as a grant, unless the takeover marks the slot as `doubtful`.
     fn lock_change(&self, reply: &Reply) -> LockChange {
         let doubtful = Param::Text(SlotState::Ended(FinalState::Doubtful).name().to_owned());
         match (&self.action, reply) {

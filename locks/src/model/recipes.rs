@@ -1,4 +1,4 @@
-//! Adapts the recipe strategies (see `strategy::recipe`) to the model. They acquire a lock with several commands, so
+//! Adapts the strategies that acquire a lock with several commands (see `strategy::recipe`) to the model. For these,
 //! the model reads the holder from the store instead of from a reply.
 
 use super::command::{LockChange, ModelCommand};
@@ -56,7 +56,7 @@ impl<A: ModelAction> ModelCommand for RecipeCommand<A> {
         matches!(self, RecipeCommand::Lock(_, action) if Some(action) == A::COMMIT)
     }
 
-    /// The only modelled fault is that the recipe's store loses its data. Clock jumps have no effect.
+    /// Simulates the store losing its data. Clock jumps are not modelled for these strategies.
     fn disturb(store: &mut Self::Store, _: Endpoint, by_ms: Option<u64>) -> bool {
         by_ms.is_none() && std::mem::take(&mut store.lock) != A::Store::default()
     }

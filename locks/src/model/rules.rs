@@ -91,7 +91,7 @@ pub enum Fault {
 pub struct Rules<'a, S> {
     /// The initial state machine of each replica.
     pub strategies: &'a [S; 2],
-    /// The rules use only the lease and the handler of the set-up.
+    /// The rules read only the lease and handler settings from this set-up.
     pub setup: &'a Setup,
     pub bounds: &'a Bounds,
 }

@@ -1,7 +1,7 @@
 //! The steps of the model: which ones are possible in a state, and what each one does.
 //!
-//! The order of steps decides which of the shortest counterexamples is found. Replicas act before time passes. Slots,
-//! effects and timeouts come as late as possible, in this order.
+//! If several counterexamples are equally short, the order of the step list decides which one is found. Replicas act
+//! before time passes. Slots, effects and timeouts are listed last, in that order.
 
 use super::command::ModelCommand;
 use super::rules::{Fault, Rules};
@@ -134,7 +134,7 @@ where
             steps.push(Step::Time);
         }
         for (r, replica) in alive() {
-            // The slot always fires on A first, at time 0. The other orders are symmetric.
+            // The slot always fires on A first, at time 0. Starting with B would only mirror the same states.
             if !replica.fired && (r == 0 || world.replicas[0].fired) {
                 steps.push(Step::Fire(r));
             }

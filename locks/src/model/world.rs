@@ -122,7 +122,7 @@ pub struct Observations {
     pub newest_epoch: Option<u64>,
     /// Whether the lock was granted while another grant was valid.
     pub grants_overlapped: bool,
-    /// Whether a new grant overlapped a valid grant that had more votes than the quorum.
+    /// Whether the lock was granted while the other replica still held more votes than a quorum needs.
     pub wide_grants_overlapped: bool,
     /// Whether two replicas were ever in their critical sections at the same time.
     pub sections_overlapped: bool,

@@ -52,7 +52,7 @@ impl Expect {
     }
 }
 
-/// The first item beyond the upper limit of `bound`.
+/// Returns the first item that makes the count exceed `bound.max`, if any.
 fn first_excess<T>(bound: Bound, items: &[T]) -> Option<&T> {
     items.get(usize::try_from(bound.max?).ok()?)
 }
@@ -241,7 +241,7 @@ fn nearest(expected: &ExpectEvent, events: &[Event]) -> String {
     }
 }
 
-/// The events in the order in which they are judged.
+/// Sorts the events by time, in the same order as the judge does.
 fn in_time(events: &[Event]) -> Vec<&Event> {
     let mut sorted: Vec<&Event> = events.iter().collect();
     sorted.sort_by(|a, b| a.order().cmp(&b.order()));

@@ -101,7 +101,7 @@ pub struct Expect {
     pub foreign_releases: Option<Bound>,
     /// The number of slots without an accepted effect.
     pub missed_slots: Option<Bound>,
-    /// The time that each takeover may take.
+    /// The allowed range for the duration of each takeover.
     pub takeover_ms: Option<Bound>,
     /// The outcomes of each replica, ordered by slot.
     pub outcomes: BTreeMap<String, Vec<Outcome>>,

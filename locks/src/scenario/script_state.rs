@@ -18,7 +18,7 @@ pub(super) struct Impossible {
     pub(super) what: String,
     /// What is allowed instead; may be empty.
     pub(super) allowed: String,
-    /// Whether the action is impossible whatever the earlier steps did.
+    /// Whether the action is impossible regardless of the earlier steps.
     is_always: bool,
 }
 
@@ -435,7 +435,8 @@ impl ScriptState {
         }
     }
 
-    /// The promoted node replaces the old node, and runs even if the old node was killed.
+    /// Simulates a failover. Afterwards `node` counts as running even if it was killed, because its standby replaces
+    /// it.
     fn failover(&mut self, node: Endpoint) {
         if self.stores.get(&node) == Some(&Status::Paused) {
             self.add_problem(&node.to_string(), format!("{node} is paused"), "resume or kill it in an earlier step");

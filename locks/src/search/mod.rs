@@ -1,6 +1,7 @@
-//! "How can this break?": searches the model for the shortest way to a double or lost payment.
+//! Implements "How can this break?": searches the model for the shortest path to a double or lost payment.
 //!
-//! The search takes only moves that a scenario can force, so every way that it finds can be played on real stores.
+//! A move is one step of that path: it advances a replica or injects a fault. The search uses only moves that a
+//! scenario can force, so every path that it finds can be replayed on real stores.
 //!
 //! | file | content |
 //! |---|---|

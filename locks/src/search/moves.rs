@@ -20,8 +20,8 @@ pub(super) struct Moves<'a, S> {
 }
 
 impl<S: Strategy<Op: ModelCommand>> Moves<'_, S> {
-    /// Each possible move, with the state that it leads to. The search prefers earlier entries among equally short
-    /// paths.
+    /// Lists every move that is possible in `state`, with the resulting state. If two paths are equally short, the
+    /// search prefers the move that is listed first.
     pub fn after(&self, state: &State<S>) -> Vec<(Move, State<S>)> {
         // Always let replica A move first. The replicas are identical, so starting with B would find nothing new.
         if !state.world.replicas[0].fired {
@@ -39,7 +39,7 @@ impl<S: Strategy<Op: ModelCommand>> Moves<'_, S> {
         moves
     }
 
-    /// One move for each gate that replica `r` can reach on its own, the farthest first.
+    /// Lists the moves that advance replica `r` alone: one per gate that it can reach, farthest gate first.
     fn runs(&self, before: &State<S>, r: usize) -> Vec<(Move, State<S>)> {
         let replica = &before.world.replicas[r];
         let is_again = replica.outcome == Some(Outcome::Skipped) && !before.has_fired_again;
@@ -101,7 +101,8 @@ impl<S: Strategy<Op: ModelCommand>> Moves<'_, S> {
         Some((Move::RestartRedis, state))
     }
 
-    /// If `state` shows this harm, returns the extra moves (often none) that are needed to demonstrate it.
+    /// Checks `state` for `harm`, such as a double payment. If it is found, returns the extra moves (often none) that a
+    /// scenario needs to demonstrate it.
     pub fn proof(&self, state: &State<S>, harm: Harm) -> Option<Vec<Move>> {
         match harm {
             Harm::Double => (state.payments > 1).then(Vec::new),

@@ -1,4 +1,5 @@
-//! The set-up and the bounds of a search. The model and the confirming real run use the same set-up and durations.
+//! The set-up and the bounds of a search. A counterexample is later confirmed on real stores, with the same set-up and
+//! durations as in the model.
 
 use crate::guard::Guard;
 use crate::ids::Endpoint;

@@ -30,7 +30,7 @@ pub(super) enum Move {
     NextSlot(usize),
 }
 
-/// Something that a replica does on its way to a gate.
+/// An action of a replica between two gates. Used to describe a counterexample in words.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) enum Deed {
     Resumes,
@@ -51,7 +51,7 @@ pub(super) enum Deed {
 
 #[derive(Clone, Debug)]
 pub struct Way {
-    /// One sentence for each move.
+    /// The counterexample in words, with one sentence per move.
     pub moves: Vec<String>,
     pub scenario: Scenario,
 }

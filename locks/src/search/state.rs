@@ -1,5 +1,6 @@
-//! The state of a search, which moves the model's replicas from gate to gate, like a gated scenario. Messages arrive at
-//! once, except for commands that wait at a closed gate. Time passes only while a replica works, waits or is paused.
+//! The state of a search. The search advances the modelled replicas from one gate (breakpoint) to the next, as a
+//! scenario does. Messages arrive at once, except for commands that wait at a closed gate. Time passes only while a
+//! replica works, waits or is paused.
 
 use super::scope::{MAX_WAIT_MS, grant_ms};
 use super::script::Deed;
@@ -29,7 +30,7 @@ pub(super) struct State<S: Strategy> {
     pub slot: i64,
     pub payments: u32,
     highest_epoch: Option<u64>,
-    /// For each replica, the epoch of a payment in its open transaction.
+    /// The uncommitted payment of each replica, if any. The inner `Option` is the payment's epoch.
     uncommitted: [Option<Option<u64>>; 2],
     /// Whether both replicas were in their critical sections before any payment.
     pub had_two_holders: bool,
@@ -107,7 +108,8 @@ impl<S: Strategy<Op: ModelCommand>> State<S> {
         None
     }
 
-    /// Lets replica `r` pass its gate. `None` if it would then block in Postgres until the other replica moves.
+    /// Lets replica `r` pass its gate. Returns `None` if Postgres would block it behind the other replica's
+    /// transaction.
     pub fn pass_gate(&mut self, rules: &Rules<S>, r: usize) -> Option<()> {
         // The ledger's guards take database locks. The other replica holds those locks until its transaction ends.
         let is_ledger_locked = self.uncommitted[1 - r].is_some() && !rules.setup.guard.is_empty();

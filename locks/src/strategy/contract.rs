@@ -1,5 +1,5 @@
-//! The contract between a strategy and the driver, which performs a strategy's outputs. The parent module shows the
-//! life of an attempt; read that first.
+//! The interface between a strategy and the driver, which is the replica code that does the strategy's I/O. Read the
+//! parent module first: it shows the life cycle of an attempt.
 
 use std::fmt::Debug;
 use std::hash::Hash;
@@ -47,8 +47,8 @@ pub trait Strategy: Clone + Eq + Hash + Debug + Send + 'static {
     /// The driver calls this before each input, with the replica's wall clock in microseconds since the Unix epoch.
     fn set_wall_clock(&mut self, _wall_us: i64) {}
 
-    /// Whether a command is in flight although no attempt runs. During shutdown, the driver repeats [`Input::Shutdown`]
-    /// until this is false.
+    /// Whether a command is in flight although no attempt is running. During shutdown, the driver repeats
+    /// [`Input::Shutdown`] until this is false.
     fn awaits_reply(&self) -> bool {
         false
     }
@@ -95,7 +95,7 @@ pub enum Language {
 /// A command as it is sent.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Wire {
-    /// `acquire`, `renew`, `release` and so on. The command waits at the gate `send:<name>`.
+    /// The command's name, such as `acquire` or `release`. Its gate is called `send:<name>`.
     pub name: &'static str,
     pub language: Language,
     pub text: &'static str,

@@ -180,7 +180,8 @@ impl CriticalSection {
         }
     }
 
-    /// An adapter reported that its lock is lost. Unlike `grant_lost`, this also applies to a grant without a deadline.
+    /// Handles a user-supplied lock reporting that it was lost. Unlike `grant_lost`, this also applies to a grant
+    /// without a deadline.
     pub fn lock_lost<O>(&mut self, out: &mut Vec<Output<O>>) {
         if !self.stubborn {
             self.stop_for(GRANT_LOST, out);

@@ -81,7 +81,7 @@ mod statements {
             vec![MINT, PUBLISH, MINT_SEEING, PUBLISH_OVER]
         }
 
-        /// The statement as it is sent. See [`Op::wire`](crate::strategy::Op::wire).
+        /// Returns the SQL text and parameters to send. See [`Op::wire`](crate::strategy::Op::wire).
         pub fn wire(&self) -> Wire {
             let name_of = |lock: &LockName| Param::Text(lock.clone());
             let (name, text, params) = match self {

@@ -119,8 +119,8 @@ pub enum Epochs {
     /// A sequence in Postgres supplies a number before each try, and the replica publishes it after the grant. This
     /// only happens if a guard of the set-up checks epochs.
     Minted,
-    /// The epoch is the store's own revision number of the grant. The replica publishes it only if a guard of the
-    /// set-up checks epochs.
+    /// The epoch is the revision number that the store assigned to the grant. The replica publishes it only if a guard
+    /// of the set-up checks epochs.
     Own,
 }
 

@@ -1,5 +1,5 @@
-//! A model of the line of waiters that `etcd-lease` and `zookeeper` keep in their stores. Each entry ("place") belongs
-//! to a lease (in ZooKeeper: a session), and is deleted when that lease ends. The first waiter holds the lock.
+//! A model of the waiting queue that `etcd-lease` and `zookeeper` keep in their stores. Each entry ("place") belongs to
+//! a lease (in ZooKeeper: a session), and is deleted when that lease ends. The first waiter holds the lock.
 
 use std::collections::BTreeMap;
 
@@ -43,13 +43,14 @@ impl Line {
         self.leases.get_mut(token).map(|(ms, ends)| *ends = now.plus(*ms)).is_some()
     }
 
-    /// Ends the token's lease and removes the token from the line. Returns false if the lease had already ended.
+    /// Ends the token's lease and removes the token from the waiting queue. Returns false if the lease had already
+    /// ended.
     pub(super) fn revoke(&mut self, token: &Token) -> bool {
         self.places.retain(|_, of| of != token);
         self.leases.remove(token).is_some()
     }
 
-    /// Adds a waiter at the end of the line, and returns its sequence number.
+    /// Adds a waiter at the end of the waiting queue, and returns its sequence number.
     pub(super) fn join(&mut self, token: &Token) -> u64 {
         self.last_number += 1;
         self.places.insert(self.last_number, token.clone());

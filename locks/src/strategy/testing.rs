@@ -1,5 +1,5 @@
-//! A fake driver for unit tests of strategies. It has no gates: a test tells it what happens, and checks the strategy's
-//! outputs.
+//! A fake driver for unit tests of strategies. It has no gates (breakpoints): a test supplies the inputs, and checks
+//! the strategy's outputs.
 
 use std::collections::BTreeSet;
 

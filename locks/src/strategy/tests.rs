@@ -115,7 +115,8 @@ fn slot_rows<O: Op>(sent: &[(CommandId, At, O)]) -> Vec<[Reply; 4]> {
     ]
 }
 
-/// Strategies that read the values in replies. The tests must take their replies from the store's model.
+/// Strategies that depend on the values in replies. Random values would be invalid, so their replies come from the
+/// store's model.
 const FOLLOW_A_RECIPE: [&str; 6] =
     ["pg-advisory", "pg-skip-locked", "redis-queue", "k8s-lease", "etcd-lease", "zookeeper"];
 
@@ -155,7 +156,8 @@ fn answer<S: Strategy>(
                 Language::Sql => [granted(1), granted(2), rows(0), Reply::Busy],
                 _ => [ok(), count(1), count(0), nil()],
             };
-            // Inject fewer errors into recipes. They send many commands, so few attempts would get the lock otherwise.
+            // Inject fewer errors into multi-command strategies. They send so many commands that few attempts would
+            // otherwise get the lock.
             let is_spared = FOLLOW_A_RECIPE.contains(&S::info().name) && dice.roll(3) > 0;
             let reply = match if is_spared { 0 } else { dice.roll(7) } {
                 4 => Reply::NotSent,

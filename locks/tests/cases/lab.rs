@@ -154,7 +154,7 @@ impl Lab {
                 && self.of(name).stop == Stop::Effect
                 && !over(*not_after, self.now)
             {
-                // The grant was checked before the gate, and is not checked again after it.
+                // Clear the deadline: the grant is checked before gate `effect`, and not again before sending.
                 let (attempt, epoch, within) = (attempt.clone(), *epoch, *within);
                 self.of(name).outputs.push_front(Output::Effect { attempt, epoch, not_after: None, within });
                 return;

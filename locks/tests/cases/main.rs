@@ -1,6 +1,6 @@
-//! Cases in which distributed locks failed in practice, played on a model of the store. Each case checks the verdict
-//! for the correct strategy, and for the mutant that the case must catch. The scenario files have the same cases on
-//! real processes.
+//! Replays real-world failures of distributed locks on a model of the store. Each case checks the verdict for the
+//! correct strategy, and for a broken variant (mutant) that the case must expose. The scenario files run the same cases
+//! on real processes.
 
 mod lab;
 
@@ -9,7 +9,7 @@ use locks::judge::Verdict;
 use locks::machine::Outcome;
 use locks::setup::{Handler, ReplicaSetup, Setup};
 
-/// The numbers of overlaps, stale effects and foreign releases, and the largest number of effects of a slot.
+/// Returns the counts of overlaps, stale effects and releases by a non-owner, and the maximum effects per slot.
 fn figures(verdict: &Verdict) -> [usize; 4] {
     let certain = |findings: &[locks::judge::Finding]| {
         assert!(findings.iter().all(|finding| finding.certain), "{findings:?}");

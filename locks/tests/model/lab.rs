@@ -17,7 +17,7 @@ pub type Invariant<S> = (&'static str, fn(&Lab<S>, &World<S>) -> bool);
 pub struct Lab<S: Strategy> {
     /// The initial state machine of each replica.
     pub strategies: [S; 2],
-    /// The model uses only the lease and the handler of the set-up.
+    /// The model reads only the lease and handler settings from this set-up.
     pub setup: Setup,
     pub bounds: Bounds,
     pub invariants: Vec<Invariant<S>>,

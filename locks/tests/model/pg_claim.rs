@@ -1,7 +1,8 @@
-//! Model checks for `pg-claim`. A slot ends once, and never runs again after its idempotency key was written.
+//! Model checks for `pg-claim`. A slot reaches a final state only once, and never runs again after its idempotency key
+//! was written.
 //!
 //! Times in milliseconds: lease 2, margin 1, command timeout 1, clock step 1. The check lasts 3 ms: a claim made at the
-//! start is found dead at 2 ms and rescued at 3 ms.
+//! start is seen as overdue at 2 ms and taken over at 3 ms.
 
 use locks::setup::Setup;
 use locks::strategy::Strategy;

@@ -28,7 +28,7 @@ fn second_replica_waits(frame: &Frame) -> bool {
     frame.links.is_some() && frame.is_holder("A") && frame.replica("B").is_some_and(|b| b.is_asking)
 }
 
-/// Whether B got the lock.
+/// Summarizes the run by whether replica B took over the lock.
 fn takeover(film: &Film, record: &Record) -> RunResult {
     let got_in = film.frames.iter().any(|frame| frame.replica("B").is_some_and(|b| b.is_inside));
     let words = if got_in { "B took over" } else { "B waited in vain" };

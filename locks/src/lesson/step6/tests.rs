@@ -1,6 +1,7 @@
 use crate::lesson::test_log::*;
 
-/// A enters at 20, is cut off at 100 and leaves at `left`. B gets the lock at `granted`.
+/// Builds a log in which A enters its critical section at 20 ms, is cut off from Postgres at 100 ms, and leaves at
+/// `left`. B gets the lock at `granted`.
 fn cut_off(left: u64, granted: u64) -> Log {
     let mut log = Log::new("lesson/6/cut", Setup { strategy: "pg-row-lock".into(), ..Setup::default() });
     let cut = Fault::Cut { replica: "A".to_owned(), endpoint: Endpoint::Postgres };

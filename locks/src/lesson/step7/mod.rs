@@ -114,7 +114,7 @@ fn takeovers(record: &Record) -> Evaluation {
     }
     let kills = record.faults.iter().filter(|span| matches!(&span.what, Fault::Kill { .. })).count();
     let verdict = record.verdict();
-    // The judge measures no takeover for a link delay, so all of these times belong to kills.
+    // Link delays produce no takeover times, so every time here was measured after a kill.
     let taken: Vec<u64> = verdict.takeover_ms.iter().flatten().copied().collect();
     if kills < MIN_TAKEOVERS {
         return Evaluation::hint("too-few");

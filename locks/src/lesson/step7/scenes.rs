@@ -14,7 +14,7 @@ fn verdict_is_next(frame: &Frame) -> bool {
     frame.replica("A").is_some_and(|a| a.is_stopped) && frame.replica("B").is_some_and(|b| b.has_finished)
 }
 
-/// The result of a test that expects no overlap, and whether its fault hit a holder.
+/// Summarizes the run as a test that fails on any overlap. Also notes whether the fault hit a lock holder.
 fn test_result(_: &Film, record: &Record) -> RunResult {
     let has_failed = !record.overlaps().is_empty();
     let words = if has_failed { "test failed" } else { "test held" };

@@ -85,7 +85,7 @@ fn stale_effect_first(record: &Record) -> Evaluation {
     Evaluation { proved: vec![Proof::new(mark, end.seq)], hint: Some("next") }
 }
 
-/// One strategy with one guard was measured under all required faults and covers each of them.
+/// Checks that some pair of strategy and guard was measured under every required fault, and covers them all.
 fn covers_required_faults(cells: &[Cell]) -> Evaluation {
     let is_guarded = |cell: &&Cell| {
         cell.guard != "none" && cell.strategy != "none" && REQUIRED_FAULTS.contains(&cell.script.as_str())

@@ -66,7 +66,7 @@ mod tests {
     use crate::scenario::Scenario;
     use crate::scenario::read::hints::list;
 
-    /// The message for an unknown key lists all keys of its table.
+    /// Compares each key list with the allowed keys that the parser names in its "unknown key" error.
     #[test]
     fn every_key_has_its_place() {
         for (text, keys) in [("\"?\" = 1", &TOP[..]), ("[setup]\n\"?\" = 1", &SETUP), ("[expect]\n\"?\" = 1", &EXPECT)]

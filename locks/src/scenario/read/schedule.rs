@@ -9,7 +9,7 @@ use crate::catalog::timetable::{self, InvalidSchedule, Timetable};
 use crate::catalog::{self, Change, Edit, MAX_NAME, MAX_SCHEDULES, Misfire, Schedule};
 use crate::scenario::{Problem, Scenario};
 
-/// Reads the catalog of a scenario file, or of a file that has only `[[schedule]]` tables.
+/// Parses the schedules from a scenario file, or from a file that has only `[[schedule]]` tables.
 pub fn parse(text: &str) -> Result<Vec<Schedule>, Vec<Problem>> {
     let mut problems = Problems::default();
     let root = Node::of_toml(text, &mut problems);

@@ -16,7 +16,7 @@ const ISOLATIONS: &[(&str, &str)] =
     &[("read committed", "read committed"), ("repeatable read", "repeatable read"), ("serializable", "serializable")];
 /// Gates at which replicas stop only if the `gated` setting lists them.
 const FURTHER_GATES: [&str; 9] = ["renew", "release", "mint", "look", "ensure", "begin", "rollback", "reap", "wait"];
-/// Names for the setting `mutant` that are reserved, but not implemented.
+/// Reserved values of the `mutant` setting. These defects are not implemented.
 const PLANNED_PARTS: [&str; 1] = ["session/pooled"];
 /// The values of Redis' `maxmemory-policy`.
 const POLICIES: [&str; 8] = [

@@ -31,7 +31,7 @@ impl LeaseObject {
         serde_json::from_str(json).ok()
     }
 
-    /// The leader's latest attempt. Only the observer reads this annotation.
+    /// The id of the leader's latest attempt, from an annotation of the Lease. Only the lab's observer reads it.
     pub fn attempt(&self) -> Option<&str> {
         self.metadata["annotations"]["attempt"].as_str()
     }

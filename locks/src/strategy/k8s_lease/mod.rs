@@ -1,8 +1,8 @@
 //! `k8s-lease`: the leader election of client-go, with one Lease object per schedule. The replicas send etcd the
 //! transaction that the Kubernetes API server would send for them.
 //!
-//! etcd never ends the Lease. A candidate takes it over when it has itself seen no change for the Lease's duration.
-//! The leader keeps the Lease between slots, and stops working two thirds of a lease after its last write.
+//! etcd never expires the Lease. A candidate takes it over after seeing it unchanged for a full lease duration. The
+//! leader keeps the Lease between slots, and stops working if its last write is older than two thirds of that duration.
 
 use super::recipe::transitions;
 use super::{Epochs, Info, LockAt, LockScope, Mutant, epochs};

@@ -85,7 +85,7 @@ pub trait LeaseStrategy: Clone + Eq + Hash + Debug + Send + 'static {
     fn epoch_command(&self, _statement: EpochStatement) -> Option<Self::Op> {
         None
     }
-    /// The defects of the current variant.
+    /// The deliberate bugs that this variant of the strategy turns on.
     fn defects(&self) -> Defects {
         Defects::default()
     }

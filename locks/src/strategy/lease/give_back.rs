@@ -10,7 +10,8 @@ use crate::ids::At;
 use crate::strategy::Input;
 use crate::strategy::critical_section::{AttemptEnd, end_after_answer};
 
-/// The retry limit for a release once the stores that have not confirmed it are too few to form a quorum.
+/// The maximum number of release retries once the lock is effectively free, which means that too few stores still hold
+/// it to form a quorum.
 const MOST_TRIES: u16 = 3;
 
 impl<L: LeaseStrategy> LeaseMachine<L> {

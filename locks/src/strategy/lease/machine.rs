@@ -1,5 +1,5 @@
-//! The state machine of a lease, up to the critical section: mint an epoch if one is needed, acquire, confirm, publish
-//! the epoch, enter. `inside` and `give_back` handle the rest.
+//! The state machine of a lease, up to the critical section: get a new epoch if one is needed, acquire the lock,
+//! confirm it, publish the epoch, enter. The modules `inside` and `give_back` handle renewal and release.
 //!
 //! A session never has two commands in flight: a release waits for the answer to a renewal.
 
@@ -397,7 +397,7 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
         self.send(attempt, op, (Endpoint::Postgres, EPOCHS), self.settings.epoch_timeout_ms, is_retry, out)
     }
 
-    /// Send a command to several stores at once. Returns each command's number with its store.
+    /// Send a command to several stores at once. Returns pairs of command id and store index.
     pub(super) fn send_to(
         &mut self,
         attempt: &LeaseAttempt,

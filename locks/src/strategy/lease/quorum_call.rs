@@ -31,7 +31,7 @@ impl<T: Copy + PartialEq> QuorumCall<T> {
         }
     }
 
-    /// The time at which the first command was sent, if all stores have answered.
+    /// Once all stores have answered, returns the earliest send time. Returns `None` until then.
     pub fn completed(&self) -> Option<At> {
         self.sent.filter(|_| self.unanswered.is_empty())
     }

@@ -167,7 +167,7 @@ impl OwnLock {
                 Some("acquire") => self.acquired(attempt, now, reply, out),
                 Some("publish") => self.published(attempt, reply, out),
                 Some("renew") => attempt.renewed(*sent, reply, out),
-                // The release is finished, unless it was withdrawn at its gate (`NotSent`). Then it is sent again.
+                // A release that was withdrawn at its gate (`NotSent`) is sent again. Any other reply completes it.
                 Some(_) if *reply != Reply::NotSent => attempt.phase = Phase::Settling,
                 _ => {}
             },
@@ -223,7 +223,7 @@ impl OwnLock {
         }
         (attempt.grant.epoch, attempt.grant.not_after) = (answer.fence, valid_until);
         if valid_until.is_some_and(|deadline| deadline <= now) {
-            // Do not log this expired grant: the judge would take it for newer than the current holder's grant.
+            // Do not log this expired grant: it would look newer to the judge than the current holder's grant.
             attempt.end.get_or_insert((Outcome::Skipped, "grant expired before entering"));
         }
         attempt.lease_ms = answer.lease_ms.unwrap_or(self.lease_ms);
@@ -258,7 +258,8 @@ impl OwnLock {
     }
 
     fn send(&mut self, attempt: &mut Attempt, op: Request, out: &mut Outputs) {
-        // Requests to the adapter never time out. Their `timeout_ms` tells the log how long the library may wait.
+        // Requests to the adapter never time out. Their `timeout_ms` is only logged, to show how long the lock library
+        // may wait.
         let (to, session, timeout_ms) = match op {
             Request::Publish(_) => (Endpoint::Postgres, EPOCHS, self.store_timeout_ms),
             Request::Acquire { wait_ms, .. } => (self.stores[0], ADAPTER, wait_ms),

@@ -29,7 +29,8 @@ pub fn is_valid_name(name: &str) -> bool {
     (1..=30).contains(&name.len()) && name.chars().all(|c| matches!(c, 'a'..='z' | '0'..='9' | '-' | '_'))
 }
 
-/// What the protocol check found out about an adapter. Runs log this profile, but never the adapter's command line.
+/// An adapter's capabilities, as detected by the protocol check. The event log contains this profile, but never the
+/// adapter's command line.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 pub struct Profile {
     /// The adapter's own description, such as `redis-py 8.2.1`.
@@ -68,7 +69,7 @@ impl Profile {
     }
 }
 
-/// What all own locks have in common. [`Profile::info`] describes a particular one.
+/// The description that all user-supplied locks share. [`Profile::info`] describes a particular one.
 pub const INFO: Info = Info {
     name: "own",
     text: "Your own lock. Each replica asks your adapter program to acquire, renew and release it.",

@@ -8,7 +8,8 @@ pub const ACQUIRE: &str = r#"{"op":"acquire","lock":$1,"lease_ms":$2,"wait_ms":$
 pub const RENEW: &str = r#"{"op":"renew","lock":$1,"lease_ms":$2}"#;
 pub const RELEASE: &str = r#"{"op":"release","lock":$1}"#;
 
-/// The year 2001 in milliseconds. A smaller `valid_until_ms` is probably a duration, or a time in seconds.
+/// A Unix time in the year 2001, in milliseconds. A smaller `valid_until_ms` is probably a duration, or a time in
+/// seconds.
 const EARLIEST_TIME_MS: u64 = 1_000_000_000_000;
 
 /// Replaces the placeholders of a request, in order, with JSON values.

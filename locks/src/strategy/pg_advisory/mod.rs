@@ -1,5 +1,5 @@
-//! `pg-advisory`: a session-level advisory lock. It is a number in the memory of Postgres, and ends with its
-//! connection. While the lock is held, the session has the same idle limit as a transaction of `pg-row-lock`.
+//! `pg-advisory`: a session-level advisory lock. Postgres keeps the lock in memory, and releases it when the connection
+//! closes. While the lock is held, the session has the same idle limit as a transaction of `pg-row-lock`.
 
 use super::recipe::transitions;
 use super::{Epochs, Info, LockAt, LockScope, Mutant, epochs};

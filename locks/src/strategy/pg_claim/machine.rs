@@ -202,7 +202,8 @@ impl PgClaim {
                 self.on_claimed(attempt, now, *sent, reply, out)
             }
             (Phase::Waiting { until, is_second_look }, Input::Tick) if now >= *until => {
-                // The read that confirms an overdue heartbeat does not count as a retry, so it stops at its gate.
+                // The read that confirms an overdue heartbeat must stop at its gate. Retries usually skip gates, so do
+                // not mark this read as a retry.
                 let is_retry = !is_second_look;
                 self.look(attempt, is_retry, out);
                 None

@@ -8,7 +8,7 @@ use crate::strategy::{Language, Op, Param, Reply, Wire};
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct ClaimStatement {
-    /// The lock of the slot.
+    /// The name of the slot's lock, which identifies the row.
     pub slot: LockName,
     pub action: ClaimAction,
 }

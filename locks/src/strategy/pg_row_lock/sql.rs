@@ -4,8 +4,8 @@ pub(super) const ENSURE: &str = "\
 insert into row_locks (name) values ($1::text)
 on conflict (name) do nothing";
 
-/// The isolation level is explicit, because a replica that waited for the lock must see what the last holder wrote. The
-/// session's default could prevent that.
+/// Begins a READ COMMITTED transaction, whatever the session's default is. At a stricter level, a replica that waited
+/// for the lock might not see what the previous holder wrote.
 pub(super) const BEGIN: &str = "begin isolation level read committed";
 pub(super) const BEGIN_REPEATABLE: &str = "begin isolation level repeatable read";
 

@@ -116,7 +116,8 @@ impl Action for JobAction {
         }
     }
 
-    /// On a new connection, `acquire` would commit at once, and mark a slot as done that never ran.
+    /// On a new connection, `acquire` would run outside the transaction and autocommit. That would mark the slot as
+    /// done although it never ran.
     fn needs_same_connection(&self) -> bool {
         !matches!(self, Self::Ensure | Self::Begin { .. })
     }

@@ -10,7 +10,7 @@ use crate::strategy::{Param, Reply, SessionSpec};
 pub type PgSkipLocked = RecipeMachine<JobRecipe>;
 
 /// The planner settings that the variant `LIMIT_IN_SUBQUERY` turns off, so that Postgres runs the subquery once per
-/// row. In production, statistics from a table with one row cause the same plan.
+/// row. In production, Postgres picks the same plan if its statistics say that the table has one row.
 const OTHER_PLANS: [&str; 5] =
     ["enable_hashagg", "enable_hashjoin", "enable_mergejoin", "enable_material", "enable_sort"];
 

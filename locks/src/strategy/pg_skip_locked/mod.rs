@@ -1,6 +1,6 @@
-//! `pg-skip-locked`: a table as a queue. Every replica inserts the slot, and the primary key keeps one row. Then each
-//! takes the oldest due row that nobody has locked, in a transaction that stays open during the work. The commit makes
-//! the row `done`. The transaction has the same idle limit as under `pg-row-lock`.
+//! `pg-skip-locked`: a table as a queue. Every replica inserts a row for the slot, and the primary key prevents
+//! duplicates. Then each replica locks the oldest due row that is still unlocked, in a transaction that stays open
+//! during the work. The commit marks the row as `done`. The transaction has the same idle limit as under `pg-row-lock`.
 
 use super::recipe::transitions;
 use super::{Epochs, Info, LockAt, LockScope, Mutant, epochs};

@@ -122,7 +122,7 @@ impl<A> Next<A> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Ending {
     NotGranted,
-    /// The attempt had the lock, but does not know of an accepted effect.
+    /// The attempt held the lock, but no effect is known to have been accepted.
     Unfinished,
     /// The sink has accepted an effect for the slot.
     Done,
@@ -140,7 +140,8 @@ pub enum Renewal {
 pub trait Recipe: Clone + Eq + Hash + Debug + Send + 'static {
     type Action: Action;
     const INFO: &'static Info;
-    /// Whether an effect on the lock's connection counts only when the release has committed it.
+    /// Whether the release commits a transaction. If so, an effect written on the lock's connection counts only after
+    /// that commit.
     const COMMITS_EFFECT: bool = false;
 
     fn new(setup: &Setup, mutant: Option<&'static str>, host: &str) -> Self;
@@ -175,10 +176,10 @@ pub trait Recipe: Clone + Eq + Hash + Debug + Send + 'static {
         }
     }
 
-    /// The command that releases the attempt's lock or removes it from the waiters. `None` if no command is needed.
+    /// The command that releases the lock, or leaves the waiting queue. `None` if no command is needed.
     fn release(&self, ending: Ending) -> Option<Self::Action>;
 
-    /// The command to send every third of a lease while no attempt runs.
+    /// The command to send between attempts, once every third of the lease duration.
     fn between_slots(&self) -> Option<Self::Action> {
         None
     }

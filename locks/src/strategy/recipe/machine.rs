@@ -19,7 +19,7 @@ pub(super) type Outputs<R> = Vec<Output<Command<R>>>;
 pub struct RecipeMachine<R: Recipe> {
     pub(super) recipe: R,
     pub(super) settings: LeaseSettings,
-    /// The lock's session, if the effect is written on it.
+    /// The session that holds the lock, if the effect is written through that same session. Otherwise `None`.
     pub(super) effect_session: Option<Session>,
     /// The id of the latest command.
     commands: u32,
@@ -27,7 +27,7 @@ pub struct RecipeMachine<R: Recipe> {
     /// When the next try, renewal or release is due.
     pub(super) timer: Option<At>,
     attempt: Option<Attempt>,
-    /// The request of the latest attempt, if the recipe sends commands between slots.
+    /// The latest attempt's request, kept for recipes that also send commands between slots.
     previous: Option<Request>,
 }
 
@@ -37,7 +37,7 @@ pub(super) struct Attempt {
     pub jitter: u16,
     /// The number of retries of the current operation: acquire, renew or release.
     pub tries: u16,
-    /// The deadline for retries: first of the acquisition, later of the release.
+    /// When to stop retrying. This applies to the acquisition at first, and is reset for the release.
     pub give_up_at: At,
     /// When the grant or its latest renewal was requested. `None` before the grant.
     pub held_since: Option<At>,
@@ -60,7 +60,7 @@ pub(super) enum Phase {
     Inside(CriticalSection),
     /// The release waits for the reply to a renewal.
     AwaitingRenewal,
-    /// The release waits for the reply to an effect on the lock's connection.
+    /// The effect was sent on the lock's connection. The release must wait for its reply.
     AwaitingEffect,
     Releasing,
     /// Nothing is left to send. The attempt finishes as soon as its outcome is known.

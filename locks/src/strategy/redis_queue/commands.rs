@@ -7,7 +7,8 @@ use crate::ids::{At, Slot, Token};
 use crate::strategy::recipe::{Action, Request, int, text};
 use crate::strategy::{Language, Param, Reply, Wire};
 
-/// The age at which `REAP_BY_AGE` is certain to treat a worker as dead. That script counts whole seconds.
+/// The worker age at which the script `REAP_BY_AGE` always treats a worker as dead. The script tests `age > 1` in whole
+/// seconds.
 const REAPED_AFTER_MS: u64 = 2000;
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

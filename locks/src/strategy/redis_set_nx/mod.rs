@@ -1,5 +1,5 @@
-//! `redis-set-nx`: a lease in one key on one Redis node. `SET NX PX` with a random token takes the lock. Scripts that
-//! compare the token renew and release it. The node measures the lease.
+//! `redis-set-nx`: a lease in one key on one Redis node. `SET NX PX` with a random token takes the lock. Lua scripts
+//! check the token before they renew or release the lock. The node's clock decides when the lease expires.
 //!
 //! A failover, a restart or a clock jump of the node can lose the key, and the lock with it.
 

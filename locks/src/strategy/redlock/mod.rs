@@ -1,6 +1,6 @@
 //! `redlock`: the same key on five independent Redis nodes. The replica asks all of them at once, each with a short
-//! timeout. It holds the lock if three nodes granted it and the lease has time left, after subtracting the time that
-//! asking took and the possible drift of the nodes' clocks. Otherwise it releases the key on every node.
+//! timeout. It holds the lock if three nodes granted it and the lease has time left, after subtracting the duration of
+//! the requests and the possible drift of the nodes' clocks. Otherwise it releases the key on every node.
 
 use super::{Commands, Epochs, Info, LockAt, LockScope, Mutant, epochs, redis_keys};
 use crate::ids::Endpoint;

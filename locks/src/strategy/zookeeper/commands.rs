@@ -1,4 +1,4 @@
-//! The requests of `zookeeper`, and their effect on a model of the line of waiters.
+//! The requests of `zookeeper`, and how each one changes the model of the waiting queue.
 
 use super::*;
 use crate::ids::{At, Token};

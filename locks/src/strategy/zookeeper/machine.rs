@@ -17,7 +17,7 @@ const EXPIRED: &str = "its session ended before its turn";
 pub struct NodeRecipe {
     mutant: Option<&'static str>,
     lease_ms: u64,
-    /// The session's timeout. The server may grant less than the lease.
+    /// The session's timeout. The server may choose a shorter timeout than the requested lease.
     session_ms: u64,
     /// The name of the attempt's node. Empty until it is created.
     node: String,
