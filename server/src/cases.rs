@@ -59,7 +59,7 @@ pub fn scenarios() -> Result<Vec<Scenario>, String> {
 
 /// A broken variant, and the cases that detect it.
 pub struct Caught<'a> {
-    /// `strategy/mutant`, or the name of a broken part that belongs to no strategy.
+    /// The variant's name: `strategy/mutant`, or an entry of `BROKEN_PARTS` for a defect outside the strategies.
     pub variant: String,
     /// How the variant differs from the correct strategy.
     pub text: &'static str,

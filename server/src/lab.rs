@@ -1,6 +1,6 @@
-//! [`Lab`] owns what all parts of an `aegis` process share: the warden, the data folder, the stores that arenas are
-//! made from, a spare arena, and the control plane once it is needed. Each command opens one lab at its start and
-//! closes it at its end.
+//! [`Lab`] owns the shared resources of an `aegis` process: the process supervisor (warden), the data folder, the store
+//! configuration, one prepared run environment (arena), and the control plane's database. A command opens one `Lab`
+//! when it starts, and closes it when it ends.
 
 use std::any::{Any, TypeId};
 use std::collections::{BTreeMap, HashMap};
@@ -85,8 +85,8 @@ pub fn check_environment() -> Result<(), LabError> {
 }
 
 impl Lab {
-    /// Find the stores, clean up after crashed labs, start the warden, and create the template cluster if it is
-    /// missing. The first start takes seconds because of the template. Later ones are quick.
+    /// Finds the stores, cleans up after crashed labs, and starts the warden. The first call also creates the Postgres
+    /// template cluster, which takes a few seconds.
     pub async fn open(config: LabConfig) -> Result<Arc<Lab>, LabError> {
         let user = store_user()?;
         let shared = match (&config.postgres_url, config.redis_urls.as_slice()) {
@@ -145,7 +145,7 @@ impl Lab {
         Ok(Arc::new(lab))
     }
 
-    /// Returns an arena in which Postgres and all Redis nodes run. `setups` has the settings of the nodes.
+    /// Returns an arena with Postgres and all Redis nodes running. `setups` holds the settings of the Redis nodes.
     pub async fn arena(&self, setups: &BTreeMap<String, NodeSetup>) -> Result<Arena, LabError> {
         self.arena_with_nodes(setups, (1..=Endpoint::REDIS_NODES).collect()).await
     }
@@ -184,7 +184,7 @@ impl Lab {
         if let Some(spare) = spare {
             match join(spare).await {
                 Ok(arena) => return Ok(arena),
-                // If the cause persists, creating a new arena below returns the error.
+                // Only warn: the code below tries again with a new arena, and returns the error if that fails too.
                 Err(error) => tracing::warn!(%error, "could not prepare spare stores for the next run"),
             }
         }

@@ -1,8 +1,8 @@
-//! `pg-lease`: what the lease guarantees, what it cannot guarantee, which guard covers the rest, and what each variant
-//! breaks.
+//! Model checks of `pg-lease`: what the lease guarantees, which failures need a guard, and which invariant each broken
+//! variant violates.
 //!
-//! Times in milliseconds: lease 3, margin 1, command timeout 1, clock step 1. Checks last 4 steps, or 3 if holders may
-//! be paused.
+//! Times in milliseconds: lease 3, margin 1, command timeout 1, clock step 1. Each check covers 4 clock steps, or 3 if
+//! the lock holder may be paused.
 
 use locks::setup::{Handler, Setup};
 use locks::strategy::Strategy;
@@ -18,20 +18,21 @@ fn setup() -> Setup {
     Setup { lease_ms: LEASE, margin_ms: 1, store_timeout_ms: 1, ..Setup::default() }
 }
 
-/// A lab with pauses, crashes and lost messages.
+/// Returns a model with pauses, crashes and lost messages.
 fn lab(setup: Setup, mutant: Option<&'static str>, invariants: Vec<Invariant<PgLease>>) -> Lab<PgLease> {
     let hosts = if mutant == Some("host-token") { ["host", "host"] } else { ["A", "B"] };
     let strategies = hosts.map(|host| PgLease::new(&setup, mutant, host));
     Lab { strategies, setup, bounds: Bounds::paused(3), invariants }
 }
 
-/// A lab without pauses, but messages may be lost and one replica may die.
+/// Returns a model without pauses. Messages may still be lost, and one replica may crash.
 fn no_pauses(setup: Setup, mutant: Option<&'static str>, invariants: Vec<Invariant<PgLease>>) -> Lab<PgLease> {
     Lab { bounds: Bounds::no_pauses(), ..lab(setup, mutant, invariants) }
 }
 
-/// `max-seen` accepts a stale effect that arrives first. `current-epoch` rejects all stale effects. But two holders,
-/// one after the other, can still have two valid effects for the same slot: a lock does not remove duplicates.
+/// The `max-seen` guard accepts a stale effect that arrives before the newer one. The `current-epoch` guard rejects all
+/// stale effects. Even so, two successive lock holders can each send a valid effect for the same slot: a lock does not
+/// remove duplicates.
 #[test]
 fn grants_never_overlap_but_sections_do_after_a_pause() {
     let right = vec![

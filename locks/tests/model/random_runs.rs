@@ -1,5 +1,5 @@
-//! Random runs of models that are too large for an exhaustive search. They last longer, mix all kinds of handlers and
-//! renewals, have pauses and deaths at any gate, and let both `redlock` replicas reach all five nodes.
+//! Random runs of models that are too large for an exhaustive search. These runs are longer, combine all job handlers
+//! and renewal settings, and pause or crash replicas at any gate. Both `redlock` replicas reach all five nodes.
 //!
 //! The invariants are checked after every step. Each state machine also gets inputs that it must ignore: early timer
 //! ticks and duplicate replies.
@@ -26,7 +26,7 @@ use crate::story::Checkable;
 
 const RUNS: u32 = 1000;
 const STEPS: usize = 250;
-/// On average, one step in this many allows a replica to crash.
+/// Makes crashes rare: on average, a replica may crash in only one of this many steps.
 const DEATH_RARITY: u16 = 64;
 
 /// The settings that differ from run to run.

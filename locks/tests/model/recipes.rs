@@ -1,5 +1,5 @@
-//! Model checks of the recipe strategies. They acquire a lock with several commands, so the checks read the holder from
-//! the store's model instead of from a reply.
+//! Model checks of the strategies that acquire a lock with a series of commands (a "recipe"). The checks read the lock
+//! holder from the simulated store instead of from a reply.
 //!
 //! A clock step is one second, because etcd counts in seconds. Every grant expires after two steps.
 
@@ -19,12 +19,12 @@ use crate::story::{Checkable, check};
 const STEP_MS: u64 = 1000;
 
 fn setup<S: Checkable>() -> Setup {
-    // Make every grant last two steps. A session lock ends at its idle limit, which is three times `lease_ms`.
+    // Make every grant last two clock steps. The idle timeout of a session lock is `3 * lease_ms`.
     let lease_ms = if S::info().has_lease { 2 * STEP_MS } else { 2 * STEP_MS / 3 };
     Setup { lease_ms, margin_ms: 1, store_timeout_ms: 2 * STEP_MS, ..Setup::default() }
 }
 
-/// A tries once, and B waits for the lock.
+/// Returns a model in which replica A tries to lock only once, and replica B waits for the lock.
 fn lab<S: Checkable>(
     setup: Setup,
     mutant: Option<&'static str>,
@@ -36,7 +36,8 @@ fn lab<S: Checkable>(
     Lab { strategies, setup, bounds: Bounds { moment_ms: STEP_MS, last_moment: 2, ..bounds }, invariants }
 }
 
-/// Checks that two replicas overlap only after a pause, and that `current-epoch` then rejects the stale effect.
+/// Checks that critical sections overlap only after a pause, and that the `current-epoch` guard then rejects the stale
+/// effect.
 fn excludes_unless_paused<S: Checkable>() {
     let (name, setup) = (S::info().name, setup::<S>());
     let renewing = Setup { renew: true, ..setup.clone() };

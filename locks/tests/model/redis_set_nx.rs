@@ -1,8 +1,8 @@
 //! `redis-set-nx`: what the lock guarantees while its node keeps its data and has a steady clock, and what breaks
 //! otherwise.
 //!
-//! Times in milliseconds: lease 3, margin 1, command timeout 1, clock step 1. Checks last 4 steps, with at most one
-//! fault of the node.
+//! Times in milliseconds: lease 3, margin 1, command timeout 1, clock step 1. Each check covers 4 clock steps, with at
+//! most one fault of the Redis node.
 
 use locks::guard::Guard;
 use locks::setup::{Handler, Setup};
@@ -50,7 +50,7 @@ pub fn memory_loss() -> Lab<RedisSetNx> {
     lab(Bounds::faulty(Fault::Forgets { node: 1, away_ms: 0 }), None, vec![only_own_lock_changes()])
 }
 
-/// Bounds in which the Redis node fails over to its standby. Replicas never pause.
+/// Returns model bounds that let the Redis node fail over to its standby. Replicas never pause.
 fn failover() -> Bounds {
     Bounds::faulty(Fault::FailsOver { node: 1 })
 }

@@ -1,10 +1,10 @@
 //! `redlock`: two quorums share at least one node, and the lock depends on that node's memory and clock.
 //!
-//! A reaches the nodes 1, 2 and 3, and B the nodes 3, 4 and 5, so that they share as little as possible. Node 3 has at
-//! most one fault. Faults of the other nodes cannot give the lock to both replicas.
+//! Replica A reaches nodes 1, 2 and 3, and replica B reaches nodes 3, 4 and 5, so they share only node 3. That node has
+//! at most one fault. Faults of the other nodes cannot give the lock to both replicas.
 //!
-//! A clock step is 2 ms. Times in steps: lease 3, margin 1 (for the clocks' drift), node timeout 1. Checks last 4
-//! steps, 3 if holders may be paused, and 1 if the replicas share two nodes.
+//! A clock step is 2 ms. Times in clock steps: lease 3, clock drift margin 1, node timeout 1. Each check covers 4 clock
+//! steps. It covers only 3 if the lock holder may be paused, and only 1 if the replicas share two nodes.
 
 use locks::guard::Guard;
 use locks::setup::{Handler, Setup};

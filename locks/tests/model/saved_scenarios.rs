@@ -16,7 +16,7 @@ use crate::scenario::{ScenarioHeader, scenario_for};
 use crate::story::{Checkable, find_counterexample};
 use crate::{redis_set_nx, redlock};
 
-/// Returns a set-up whose timeouts suit real stores. The lease is long enough for a busy machine.
+/// Returns a set-up whose lease and timeouts are long enough for real stores on a busy machine.
 fn setup(strategy: &str) -> Setup {
     let strategy = strategy.into();
     Setup { strategy, lease_ms: 6000, store_timeout_ms: 1000, node_timeout_ms: 300, ..Setup::default() }

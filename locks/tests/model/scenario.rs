@@ -89,7 +89,7 @@ fn expected<S: Checkable>(world: &World<S>, setup: &Setup) -> Expect {
 }
 
 impl<S: Checkable> Lab<S> {
-    /// The next step of a replica if there are no more faults.
+    /// Returns the step that replica `r` takes next if no further fault occurs.
     fn next_undisturbed_step(&self, world: &World<S>, r: usize) -> Option<Step> {
         let arrives = world.in_flight.keys().find(|id| id.replica == r).map(|id| Step::Arrive(*id));
         let works = (world.replicas[r].position == Position::Working).then_some(Step::Finish(r));

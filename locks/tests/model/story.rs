@@ -15,7 +15,8 @@ use crate::scenario::{NotScriptable, ScenarioHeader, scenario_for};
 pub trait Checkable: Strategy<Op: Sync + ModelCommand<Store: Send + Sync>> + Sync {}
 impl<S: Strategy<Op: Sync + ModelCommand<Store: Send + Sync>> + Sync> Checkable for S {}
 
-/// Check that the lab's invariants hold in all reachable states, and that each of `violated` has a counterexample.
+/// Checks that `lab.invariants` hold in all reachable states, and that each invariant in `violated` has a
+/// counterexample.
 pub fn check<S: Checkable>(name: &str, lab: Lab<S>, violated: &[fn() -> Invariant<S>]) {
     let right = lab.invariants.clone();
     let wrong = violated.iter().map(|invariant| invariant());

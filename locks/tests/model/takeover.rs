@@ -17,8 +17,8 @@ use crate::story::{Checkable, check};
 /// How long a replica waits for a busy lock. This outlasts every check, so no replica gives up.
 const PATIENCE_MS: u64 = 1000;
 
-/// The waiting replica must get a dead replica's lock within `takeover_ms`. With one lock per slot, the slot may end as
-/// `doubtful` instead. The waiting replica must then learn that outcome within the same time.
+/// Invariant: the waiting replica gets a dead replica's lock within `takeover_ms`. A strategy with one lock per slot
+/// may instead mark the slot as `doubtful`, but the waiting replica must learn this within the same time.
 fn waiter_is_granted_in_time<S: Checkable>() -> Invariant<S> {
     fn holds<S: Checkable>(lab: &Lab<S>, world: &World<S>) -> bool {
         let Some((waiter, since)) = world.observed.awaits_lock_of_dead else { return true };
@@ -47,7 +47,7 @@ fn lab<S: Checkable>(setup: &Setup, bounds: Bounds) -> Lab<S> {
     Lab { strategies, setup: setup.clone(), bounds, invariants: Vec::new() }
 }
 
-/// Check that a takeover takes up to `bounds.takeover_ms`, and that a shorter limit is violated.
+/// Checks that `bounds.takeover_ms` is the worst-case takeover time: this limit holds, and a shorter one does not.
 fn takeover_takes<S: Checkable>(setup: &Setup, bounds: &Bounds) {
     let less = Bounds { takeover_ms: bounds.takeover_ms - bounds.moment_ms, ..bounds.clone() };
     let of = setup.strategy.to_string();
@@ -59,7 +59,7 @@ fn takeover_takes<S: Checkable>(setup: &Setup, bounds: &Bounds) {
     check(&format!("{of}, with a shorter limit"), lab::<S>(setup, less), &[waiter_is_granted_in_time]);
 }
 
-/// Check that the waiting replica does not get the lock before the end of the check.
+/// Checks that the waiting replica can remain without the lock for the whole simulated time.
 fn takeover_never_happens<S: Checkable>(setup: &Setup, bounds: &Bounds) {
     let bounds = Bounds { takeover_ms: bounds.last_moment * bounds.moment_ms - 1, ..bounds.clone() };
     check(&setup.strategy.to_string(), lab::<S>(setup, bounds), &[waiter_is_granted_in_time]);
@@ -80,7 +80,7 @@ fn redis_set_nx_is_taken_over_after_a_lease() {
     }
 }
 
-/// Before a takeover, the waiting replica must see the claim as dead twice, one heartbeat interval apart.
+/// The waiting replica takes over only after seeing the claim expired twice, one heartbeat interval apart.
 #[test]
 fn pg_claim_is_taken_over_after_a_lease_and_a_heartbeat() {
     for renew in [false, true] {

@@ -63,14 +63,14 @@ fn of_page(events: Vec<&Value>) -> Vec<&Value> {
 }
 
 struct Frames {
-    /// The intervals between consecutive frames, skipping missed frames.
+    /// The time from each frame to the next frame that was not missed.
     kept: Many,
     drawn: usize,
     missed: usize,
 }
 
-/// Counts drawn and missed frames. Chromium begins a frame sixty times a second while the page asks for them. A frame
-/// that was not drawn is missed, unless the page had nothing to change.
+/// Counts drawn and missed frames. While the page animates, Chromium starts 60 frames per second. A frame counts as
+/// missed if the page had changes to show but the frame was not drawn.
 fn frames(events: &[&Value]) -> Frames {
     let (mut begun, mut drawn, mut wanted) = (BTreeMap::new(), BTreeSet::new(), BTreeSet::new());
     for event in events {

@@ -30,8 +30,8 @@ const NOTE: &str = "
     };
     requestAnimationFrame(look);";
 
-/// A script that scrubs through the run with clicks on the overview and with arrow keys. Each input waits until the
-/// previous one has rendered. Returns the latency from each input to the end of its frame.
+/// A script that scrubs through the run with arrow keys and with clicks on the timeline overview. Each input waits
+/// until the previous one has rendered. Returns the latency from each input to the end of its frame.
 const SCRUB: &str = "const done = arguments[0], took = [];
     const strip = document.querySelector('.mini svg'), area = strip.getBoundingClientRect();
     const key = name => dispatchEvent(new KeyboardEvent('keydown', { key: name, bubbles: true }));

@@ -1,6 +1,5 @@
-//! How long it takes until the page shows an event of a store: from the time of the event on the machine's monotonic
-//! clock, through observer, log, stream and rendering, to the end of the frame in which the page shows the event's
-//! number.
+//! Measures the latency from an event in a store to its display in the browser. The time covers the store observer, the
+//! event log, the event stream and rendering. It ends with the frame that shows the event's sequence number.
 
 use std::time::Duration;
 
@@ -18,9 +17,9 @@ const WATCHED: Duration = Duration::from_secs(25);
 const COMPARED: usize = 60;
 const LIMIT: Duration = Duration::from_millis(100);
 
-/// A script that records each new event number on the page, with the time at which its frame finished rendering. A
-/// message posted during a frame arrives after that frame. The script requests its animation callbacks after the page
-/// does, so they run last.
+/// A script that records when each new event number has been rendered. To detect the end of a frame, it posts a message
+/// during the frame, which the browser delivers after rendering. Its animation callbacks run after the page's
+/// callbacks, because they are requested later.
 const WATCH: &str = "
     const number = document.querySelector('#tab-log .n'), rendered = new MessageChannel();
     const shown = window.shown = [];

@@ -14,7 +14,7 @@ use crate::serve::Serve;
 /// How long a script in the page may take.
 const SCRIPT_LIMIT: Duration = Duration::from_secs(10);
 
-/// True when the hydrated page shows the number of an event.
+/// A script that returns true once the hydrated page shows an event's sequence number.
 const SHOWS_EVENTS: &str = "return document.querySelector('#tab-log .n')?.textContent > ''";
 
 pub struct Visit {

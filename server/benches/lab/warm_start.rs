@@ -1,4 +1,4 @@
-//! How long it takes from starting the lab to its first page, if it was started on this machine before.
+//! Measures a warm start: the time from launching the server to its first page, with an existing data folder.
 
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
@@ -12,7 +12,7 @@ const STARTS: usize = 5;
 const LIMIT: Duration = Duration::from_secs(1);
 
 pub async fn measure(data: PathBuf) -> Result<Vec<Figure>, Failure> {
-    // The first start creates the template and the database of the control plane.
+    // Start once without measuring, to create the Postgres template cluster and the control plane's database.
     Serve::start(&data).await?.end().await?;
     let mut starts = Many::default();
     for _ in 0..STARTS {

@@ -1,5 +1,5 @@
-//! Runs the adapter of an own lock as a child process, and exchanges JSON lines with it. Adapters are written by users
-//! and may have bugs, so invalid or missing output must never crash the caller.
+//! Runs the adapter for a user-supplied lock as a child process, and exchanges JSON lines with it. Adapters are written
+//! by users and may have bugs, so invalid or missing output must never crash the caller.
 
 pub mod check;
 mod lines;
@@ -26,8 +26,8 @@ const MAX_OUTPUT: usize = 1 << 20;
 const MAX_LOGGED_LINES: usize = 30;
 /// The maximum size of an answer, in bytes. It is limited because answers are written to the event log.
 const MAX_ANSWER: usize = 16 << 10;
-/// A line without a newline is an error after this many ticks. Ticks are counted instead of elapsed time, so that a
-/// pause of the replica does not cause the error.
+/// How many [`TICK`]s to wait for the rest of an unfinished output line before reporting an error. Counting ticks
+/// instead of elapsed time avoids a false error after the replica was paused.
 const HALF_LINE_TICKS: u32 = 20;
 const TICK: Duration = Duration::from_millis(100);
 /// How long an adapter may take to exit.
@@ -57,7 +57,7 @@ pub enum Message {
         line: String,
         answer: Answer,
     },
-    /// The library has noticed that the lock is lost.
+    /// The adapter reports that its lock library has lost the lock.
     Lost,
     /// A line that is not part of the protocol.
     Output(String),

@@ -52,7 +52,7 @@ pub(super) struct Embedded {
     sockets: Sockets,
 }
 
-/// A Redis node and its replica, if it has one.
+/// A Redis node and its optional standby.
 #[derive(Debug)]
 struct NodePair {
     first: Store,
@@ -163,7 +163,7 @@ impl Embedded {
         cell.get_or_try_init(start).await.map(drop)
     }
 
-    /// Swaps the roles of a Redis node and its replica.
+    /// Swaps the roles of a Redis primary and its standby.
     pub(super) fn swap(&self, node: u8) {
         if let Some(pair) = self.pair(node) {
             pair.is_swapped.fetch_xor(true, Ordering::AcqRel);

@@ -110,7 +110,8 @@ impl Arena {
         &self.folder
     }
 
-    /// Returns the store address that a link forwards to. Returns `None` for the bank, which is not a store.
+    /// Returns the store's real address, to which its TCP proxy (link) forwards. `None` for the bank, which is not a
+    /// store.
     pub fn upstream(&self, endpoint: Endpoint) -> Option<Upstream> {
         match &*self.stores {
             Stores::Embedded(own) => own.upstream(endpoint),
@@ -152,7 +153,7 @@ impl Arena {
         }
     }
 
-    /// Connects to the arena's database directly, without a link.
+    /// Connects directly to the arena's database, bypassing the fault-injecting proxies.
     pub async fn connect_postgres(&self) -> Result<PgConnection, LabError> {
         let options = self.postgres_options();
         match timeout(CONNECT_LIMIT, options.connect()).await {
@@ -161,7 +162,7 @@ impl Arena {
         }
     }
 
-    /// Returns a client that connects directly to a Redis node (1 to 5), bypassing the links.
+    /// Returns a client that connects directly to a Redis node (1 to 5), bypassing the fault-injecting proxies.
     pub fn redis_client(&self, node: u8) -> Result<redis::Client, LabError> {
         let unknown = || LabError::NotApplicable("there is no such Redis node");
         match &*self.stores {
@@ -181,8 +182,8 @@ impl Arena {
     pub async fn connect_redis_reader(&self, node: u8) -> Result<MultiplexedConnection, LabError> {
         let to = self.redis_client(node)?.get_connection_info().clone();
         let (user, password) = match &*self.stores {
-            // The password need not be secret: only the lab can reach these sockets, and clients behind links may log
-            // in as the default user anyway.
+            // The password need not be secret. Only the lab can reach these sockets, and clients that connect through
+            // its proxies can log in as the default user anyway.
             Stores::Embedded(_) => (reader::READER_ROLE, reader::READER_ROLE),
             Stores::Shared(shared) => shared.reader(),
         };
@@ -230,7 +231,7 @@ impl Arena {
         }
     }
 
-    /// Starts the process for a replica of a Redis node, if there is none yet.
+    /// Starts a standby process for a Redis node, unless one exists.
     pub async fn start_replica(&self, node: u8) -> Result<(), LabError> {
         match &*self.stores {
             Stores::Embedded(own) => own.start_replica(node).await,

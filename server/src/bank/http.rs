@@ -1,5 +1,5 @@
-//! The bank's routes and their limits. Each settlement runs in its own task, so it is completed even if the client's
-//! connection breaks.
+//! The bank's HTTP routes and request limits. Each payment request (settlement) runs in its own task, so it completes
+//! even if the client's connection breaks.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -42,8 +42,8 @@ const CLOSE_LIMIT: Duration = Duration::from_secs(10);
 /// A settlement whose outcome, accepted or rejected, the bank has committed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Settled {
-    /// The time of the commit, in microseconds of the machine's monotonic clock. Under guard `current-epoch`, every
-    /// newer grant was answered later than this.
+    /// The time of the commit, in microseconds of the machine's monotonic clock. With the `current-epoch` guard, any
+    /// grant with a newer epoch is confirmed only after this time.
     pub at_us: u64,
     pub attempt: AttemptId,
     pub lock: LockName,

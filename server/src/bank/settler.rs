@@ -1,5 +1,5 @@
-//! Handles a settlement: locks the rows of its slot and of its lock, checks the guards, records the result, commits and
-//! reports it. A settlement that has begun is always completed, even if the client hangs up.
+//! Handles one payment request (settlement): locks the database rows that the guards read, checks the guards, then
+//! commits and reports the result. A settlement that has begun always completes, even if the client hangs up.
 
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
@@ -15,9 +15,9 @@ use super::{BankError, Settled, tables};
 use crate::clock::now_us;
 use crate::protocol::bank::{BankReply, Settlement, SettlementRecord};
 
-/// How long guard `current-epoch` waits for the arena's database before it rejects.
+/// How long the `current-epoch` guard waits for the arena's database before it rejects the settlement.
 const GUARD_LIMIT: Duration = Duration::from_secs(2);
-/// Time limit for each step in the bank's own database except commits. Replicas wait a little longer for a reply.
+/// The timeout for each operation on the bank's database, except commits. The replicas' timeout is a little longer.
 const STORE_LIMIT: Duration = Duration::from_secs(3);
 /// The timeout for a commit, and separately for checking its outcome if the reply is lost. The timeout is long, because
 /// a paused database completes the commit on resume and the bank must still report the settlement.

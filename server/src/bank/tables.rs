@@ -25,8 +25,8 @@ pub fn database_of(arena: &PgConnectOptions) -> PgConnectOptions {
     arena.clone().database(&name).application_name("bank")
 }
 
-/// Creates the bank's database and its tables if they are missing, and returns how to connect to it. Takes milliseconds
-/// when the arena was copied from a template that has them.
+/// Creates the bank's database and tables if they are missing, and returns the connection options. This takes only
+/// milliseconds if the Postgres template cluster already contained them.
 pub async fn prepare(arena: &PgConnectOptions) -> Result<PgConnectOptions, BankError> {
     let own = database_of(arena);
     match timeout(PREPARE_LIMIT, create(arena, &own)).await {

@@ -35,8 +35,8 @@ pub struct Standing {
     pub submissions: i64,
     /// The number of submissions, except those that could not be graded because of an internal error.
     pub attempts: i64,
-    /// The 1-based position of the best passing submission. The lowest score wins, and the earliest submission breaks a
-    /// tie.
+    /// The number of the best passing submission, counting from 1. The best one has the lowest score, and the earliest
+    /// submission wins a tie.
     pub best: Option<i64>,
     /// The number of test schedules that the best submission passed.
     pub schedules: Option<i32>,

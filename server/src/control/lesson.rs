@@ -26,8 +26,7 @@ pub struct AnswerRow {
     pub said_at: DateTime<Utc>,
 }
 
-/// Evidence that a run reached a mark, which is one goal of a lesson task. A task is done when all its marks are
-/// reached.
+/// Evidence that a run reached one goal of a lesson task. A task is done when all its goals are reached.
 #[derive(Clone, Debug, PartialEq, Eq, FromRow, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ProofRow {
@@ -136,9 +135,10 @@ impl Control {
             .await?)
     }
 
-    /// The matrix cells and race results that a learner predicted or measured. A cell does not count as covered if its
-    /// lock survives the fault only up to a limit, or if the script has changed since the measurement.
-    /// `is_current(script, strategy, guard, script_hash)` returns whether the script is unchanged.
+    /// Returns the learner's predictions and results for matrix cells and strategy comparisons (races).
+    ///
+    /// A result does not count as "covered" if the lock survives the fault only for a limited time, or if the scenario
+    /// has changed since it ran. `is_current(script, strategy, guard, script_hash)` returns whether it is unchanged.
     pub async fn lesson_cells(
         &self,
         learner: &str,

@@ -7,7 +7,7 @@ use sqlx::FromRow;
 use super::Control;
 use crate::error::LabError;
 
-/// What a learner predicted for a cell.
+/// A learner's prediction for one cell of the failure matrix.
 #[derive(Clone, Debug, PartialEq, Eq, FromRow)]
 pub struct Prediction {
     pub fault: String,
@@ -19,10 +19,10 @@ pub struct Prediction {
     pub said_at: DateTime<Utc>,
 }
 
-/// The measured result of a matrix cell, or of one strategy in a race (one scenario run under several strategies).
+/// The measured result of a matrix cell, or of one strategy in a strategy comparison (race).
 #[derive(Clone, Debug, PartialEq, FromRow)]
 pub struct MeasuredRow {
-    /// The fault's name for a matrix cell. For a race between strategies, the id of the run that supplied the scenario.
+    /// For a matrix cell, the fault's name. For a strategy comparison, the id of the run that supplied the scenario.
     pub script: String,
     pub strategy: String,
     /// The guard's name, or `none`.
@@ -35,7 +35,7 @@ pub struct MeasuredRow {
     pub figures: Option<Value>,
     /// The id of the stored run.
     pub run: Option<String>,
-    /// Identifies the script that was run, so that results of older scripts can be recognised. `None` in old rows.
+    /// A hash of the scenario that was run, used to detect outdated results. `None` in rows from older versions.
     pub script_hash: Option<String>,
 }
 

@@ -30,7 +30,7 @@ pub struct StoredRun {
     pub strategy: String,
     pub started_at: DateTime<Utc>,
     pub ended_at: DateTime<Utc>,
-    /// The [`EndReason`](locks::event::EndReason) as the log writes it.
+    /// The [`EndReason`](locks::event::EndReason), in snake_case as in the event log.
     pub reason: String,
     /// The [`Verdict`](locks::judge::Verdict) as JSON.
     pub verdict: Value,
@@ -122,7 +122,7 @@ impl Control {
         .await?)
     }
 
-    /// The runs of a learner whose verdicts were computed by an older judge, newest first.
+    /// Returns the ids of a learner's runs whose verdict is from a judge version older than `judge`, newest first.
     pub async fn outdated_runs(&self, owner: &str, judge: i32) -> Result<Vec<String>, LabError> {
         Ok(sqlx::query_scalar("select id from runs where owner = $1 and judge < $2 order by started_at desc, id")
             .bind(owner)

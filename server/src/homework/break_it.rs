@@ -1,5 +1,5 @@
-//! Grades exercise `break`, in which the learner submits moves that defeat a lock. Each part runs as a scenario, and
-//! the verdict shows whether the moves succeeded.
+//! Grades exercise `break`, in which the learner submits a sequence of actions (moves) that makes a lock fail. Each
+//! part of the exercise runs as a scenario, and the run's verdict shows whether the lock failed.
 
 use std::sync::Arc;
 
@@ -14,8 +14,8 @@ use super::Progress;
 use crate::lab::Lab;
 use crate::run::runner::{Finished, Outcome, run};
 
-/// Grades all three parts. Parts 1 and 2 run as scenarios. Part 3 asks why a guard defeats the moves of part 1, so
-/// those moves run again with the guard.
+/// Grades all three parts of the exercise. Parts 1 and 2 run as scenarios. Part 3 asks why a guard prevents the failure
+/// from part 1, so the scenario of part 1 runs again with that guard.
 pub(super) async fn grade(lab: &Lab, text: &str, progress: &Progress) -> Graded {
     let answer = match Answer::read(text) {
         Ok(answer) => answer,
@@ -65,7 +65,7 @@ pub(super) async fn grade(lab: &Lab, text: &str, progress: &Progress) -> Graded 
     Graded::Passed { schedules: 3, score: u32::try_from(score).ok(), details: Some(details.join("; ")) }
 }
 
-/// Plays parts 1 and 2 at the same time.
+/// Runs the scenarios for parts 1 and 2 of the exercise concurrently.
 async fn play_both(lab: &Lab, answer: &Answer, progress: &Progress) -> [Finished; 2] {
     let part = |index: usize| play(lab, &answer.parts[index].0, PARTS[index].name, progress);
     let (first, second) = tokio::join!(part(0), part(1));
@@ -87,7 +87,7 @@ fn behind_guard(answer: &Answer) -> Scenario {
     scenario
 }
 
-/// Returns the grading result if the learner's moves missed this part's goal, or `None` if they reached it.
+/// Returns `None` if the learner's scenario reached the goal of `part`, and otherwise the grading result.
 fn missed_goal(part: &Part, scenario: &Scenario, finished: Finished) -> Option<Graded> {
     let Finished { outcome, verdict, events, .. } = finished;
     let failed = |(reason, why): (&str, &str), observed: String| {
@@ -115,7 +115,7 @@ fn missed_goal(part: &Part, scenario: &Scenario, finished: Finished) -> Option<G
             };
             Some(failed(reason, observed(&verdict)))
         }
-        // A move could not be completed. For example, a replica without a quorum never reaches its gate.
+        // A scenario step could not finish. For example, it waited for a replica that never got a quorum.
         Outcome::Inconclusive(what) | Outcome::NotApplicable(what) => Some(failed(
             ("a move did not end", "One of your moves could not be completed."),
             format!("{what}. {}", observed(&verdict)),

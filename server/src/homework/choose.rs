@@ -203,8 +203,8 @@ fn broken_limit(story: &Story, finished: &Finished) -> Option<Violation> {
     None
 }
 
-/// The number of commands that A sent to Redis. 0 if a fault kept A from releasing the lock: such an attempt does not
-/// show the usual load.
+/// Counts the commands that replica A sent to Redis. Returns 0 if a fault kept A from releasing the lock, because the
+/// count is then not typical.
 fn redis_commands(events: &[Arc<Event>]) -> usize {
     let sent = |event: &Arc<Event>| match &event.kind {
         Kind::Sent { attempt: Some(attempt), command, .. }

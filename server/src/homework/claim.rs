@@ -40,8 +40,8 @@ struct Available {
 #[derive(Default)]
 pub struct Model {
     slots: BTreeMap<i64, Slot>,
-    /// Each session's pending statement, as `(parameters, claimable slots)`. The slots are `None` if the statement
-    /// waits at a gate before picking one. They are then computed when the reply arrives.
+    /// Each session's pending statement, as `(parameters, claimable slots)`. If the grader paused the statement before
+    /// it picked a slot, the claimable slots are `None` and are computed when the reply arrives.
     pending: BTreeMap<Session, (Vec<Arg>, Option<Available>)>,
     /// Claims in open transactions.
     open: BTreeMap<Session, Vec<Claim>>,

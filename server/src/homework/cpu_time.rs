@@ -1,7 +1,7 @@
 //! Tells whether a timeout is the fault of the learner's code or of a busy machine.
 //!
-//! The kernel counts for each process how long it ran, and how long it was ready to run and waited for a processor.
-//! Code that timed out although it hardly ran is not to blame.
+//! The kernel tracks how long each process ran, and how long it waited for a free CPU. If the learner's code timed out
+//! but got almost no CPU time, the machine is to blame.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! Converts the outcome of running a schedule to a grading result, and enforces the total time limit.
+//! Converts the outcome of a test schedule to a grading result, and enforces the time limit for grading.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};

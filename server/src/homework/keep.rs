@@ -18,7 +18,7 @@ use crate::run::log::new_run_id;
 
 const SCHEDULE: &str = "settle-invoices";
 const TICK_US: u64 = 1_000_000;
-/// The gap between the log timestamps of two moves in the same simulated clock tick.
+/// The time between the logged events of two search steps that happen in the same simulated clock tick.
 const MOVE_US: u64 = 40_000;
 
 pub(super) fn grade(text: &str) -> Graded {
@@ -145,7 +145,7 @@ impl Log {
         self.note_a(by, before, state);
     }
 
-    /// Records what replica A did after a move, found by comparing its states before and after.
+    /// Logs what replica A did in one search step, by comparing the states before and after the step.
     fn note_a(&mut self, by: Move, before: &State, state: &State) {
         let trusted_until_us = (u64::from(state.deadline) + 1) * TICK_US;
         if before.a == Phase::Asking && state.is_a_inside() {

@@ -83,7 +83,7 @@ impl Scripts {
     }
 }
 
-/// A call of a multi-script submission that still has scripts to run.
+/// An unfinished call of the learner's code: the submission has several scripts, and some have yet to run.
 struct Pending {
     /// The key, followed by the values of `ARGV`.
     args: Vec<Vec<u8>>,

@@ -27,7 +27,7 @@ use super::stop::{Stop, Violation};
 const DEADLINE: Duration = Duration::from_secs(3);
 /// How often Postgres is asked whether a session waits for a lock. Postgres sends no notification for this.
 const POLL_INTERVAL: Duration = Duration::from_millis(2);
-/// The sessions' statement timeout, for the event log.
+/// The statement timeout of the sandbox's sessions. This constant is only logged, and does not set the timeout.
 const STATEMENT_LIMIT_MS: u64 = 2000;
 
 /// SQLSTATE `insufficient_privilege`.
@@ -92,7 +92,7 @@ struct Open {
     cpu_time: Option<CpuTime>,
     /// The value of [`Play::waited`] when the current statement was sent.
     waited: Duration,
-    /// Whether the grader has closed a gate to pause the pending statement midway.
+    /// Whether the grader has arranged for the pending statement to pause midway, at the sandbox's SQL gate.
     is_gated: bool,
 }
 

@@ -1,7 +1,7 @@
 //! Grades exercise `redlock` with property checks, so that a busy machine cannot change the result.
 //!
-//! If a scenario can demonstrate a failure, it runs on five real nodes and its event log is attached to the result. A
-//! passing submission is also evaluated on the votes and elapsed time of a real run, in which a replica pauses while
+//! If a submission fails and a scenario can demonstrate why, that scenario runs on five real Redis nodes. Its event log
+//! is attached to the result. A passing submission is also checked against a real run in which a replica pauses while
 //! acquiring the lock.
 
 use std::sync::Arc;
@@ -103,8 +103,8 @@ async fn play(
     None
 }
 
-/// Evaluates the submission on the votes and elapsed time of a real run in which acquiring the lock outlasted the
-/// lease. Returns a summary for the learner.
+/// Runs a scenario in which acquiring the lock takes longer than the lease. Then evaluates the submission with that
+/// run's node votes and elapsed time. Returns a summary for the learner.
 async fn check_against_pause(lab: &Lab, answer: &Answer) -> Result<String, Box<Failure>> {
     let not_played = "The run on real nodes, with a replica that is paused while it acquires the lock, did not finish.";
     let Some((scenario, finished)) = play(lab, PAUSED_ASKING, "redlock", MAX_NODE_TIMEOUT_MS, &|_| true).await else {

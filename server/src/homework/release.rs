@@ -79,8 +79,8 @@ impl Model {
             let observed = || self.describe(seen, name);
             let unchanged = format!("{} still holds {}", escape(name), escape(value));
             match seen.keys.get(name) {
-                // The key expired instead of being deleted. Report rule `lease` rather than `freed`, so that the result
-                // does not depend on how soon the keys were read.
+                // The key expired instead of being deleted. Report this as a changed lease (`lease`), not as a deleted
+                // lock (`freed`), so that the result does not depend on how soon the grader read the keys.
                 None if seen.has_expired => return Err(Violation::new("lease", unchanged, "the key expired")),
                 None => return Err(Violation::new("freed", unchanged, observed())),
                 Some((now, _)) if now != value && is_own => {

@@ -20,13 +20,13 @@ const REDUCE_LIMIT: Duration = Duration::from_secs(20);
 
 pub(super) type Played = (Result<(), Stop>, Evidence);
 
-/// Plays schedules in one sandbox, each from an empty store.
+/// Runs test schedules in one sandbox. Each schedule starts with an empty store.
 pub(super) trait Player: Send {
     fn play_submission(&mut self, schedule: &Schedule) -> impl Future<Output = Played> + Send;
     fn play_model_answer(&mut self, schedule: &Schedule) -> impl Future<Output = Played> + Send;
 }
 
-/// Plays the schedules until one fails. If the store crashes, returns the current schedule as `Err`.
+/// Runs the test schedules until one fails. If the store crashes, returns the current schedule as `Err`.
 pub(super) async fn play_all(
     player: &mut impl Player,
     schedules: Vec<Schedule>,
@@ -53,7 +53,8 @@ pub(super) async fn play_all(
     Ok(Graded::passed(count as u32))
 }
 
-/// Removes steps for as long as the submission still breaks `rule`. Returns `None` if no step can be removed.
+/// Shrinks a failing test schedule: removes steps as long as the submission still violates `rule`. Returns `None` if no
+/// step can be removed.
 async fn reduce(player: &mut impl Player, original: &Schedule, rule: &str) -> Option<(Schedule, Played)> {
     let deadline = Instant::now() + REDUCE_LIMIT;
     let (mut steps, mut shortest) = (original.steps.clone(), None);
@@ -76,7 +77,7 @@ async fn reduce(player: &mut impl Player, original: &Schedule, rule: &str) -> Op
             _ => {}
         }
     }
-    // Use the reduced schedule only if the model answer passes it. Removing steps can make it impossible to pass.
+    // Use the reduced schedule only if the reference solution passes it. Removing steps can make it unsolvable.
     let (schedule, played) = shortest?;
     player.play_model_answer(&schedule).await.0.is_ok().then_some((schedule, played))
 }

@@ -39,7 +39,7 @@ use crate::matrix::board::{Board, BoardError};
 use crate::matrix::job::Job;
 use crate::matrix::queue::StartError;
 
-/// The rate limit for changes from one IP address. It is generous, because learners predict a whole row at once.
+/// The rate limit for changes from one IP address. It is high, because learners predict a whole matrix row at once.
 const PER_SECOND: u64 = 20;
 const BURST: u32 = 60;
 
@@ -156,7 +156,7 @@ enum Command {
     Cancel,
 }
 
-/// The cells to run.
+/// Selects what to run: cells of the failure matrix, or a strategy comparison (race).
 enum Target {
     Cell(CellName),
     Row(String),
@@ -217,7 +217,7 @@ fn command(fields: &[(String, String)]) -> Result<Command, ApiError> {
     })
 }
 
-/// Execute a command. Returns how many jobs were added or cancelled.
+/// Executes a matrix command. Returns how many runs were queued or cancelled.
 async fn execute(app: &App, learner: &Learner, guard: Option<Guard>, command: Command) -> Result<usize, ApiError> {
     let (board, learner) = (&app.board, learner.0.as_str());
     let jobs: Vec<Job> = match command {

@@ -30,7 +30,7 @@ const STEPPING_LEASE_MS: u64 = 600_000;
 /// The store timeout of a step-by-step session. It is long, so that a slow store does not change the result.
 const STEPPING_TIMEOUT_MS: u64 = 2_000;
 
-/// If a lab does not start within this time, for example under load, the learner sees the waiting page, not an error.
+/// How long to wait for a live session to start. After that, the learner sees the waiting page instead of an error.
 const START_LIMIT: Duration = Duration::from_secs(25);
 
 pub fn router() -> Router<App> {
@@ -66,8 +66,8 @@ async fn lab(State(app): State<App>, learner: Learner) -> Response {
     })
 }
 
-/// Shows the waiting page if all labs are in use, and the error otherwise. The waiting page repeats the request when a
-/// lab is free.
+/// Responds when a live session could not be opened. If the session limit is reached, shows a waiting page that retries
+/// once a session is available. Otherwise shows the error.
 fn not_opened(app: &App, error: OpenError, path: &str, fields: &[(&str, &str)]) -> Response {
     let OpenError::InLine { position } = error else { return problem(error.into()) };
     let fields = fields.iter().map(|&(name, value)| (name.to_owned(), value.to_owned())).collect();
@@ -112,7 +112,7 @@ async fn set_gated(app: &App, learner: &Learner, gated: bool) -> Result<(), Open
     Ok(())
 }
 
-/// The set-up and moves of a step-by-step session, as encoded in a URL.
+/// The URL parameters that describe a step-by-step session: its set-up and the learner's decisions (moves).
 #[derive(Deserialize)]
 struct Moves {
     /// The set-up in the syntax of scenario files.
@@ -132,7 +132,7 @@ impl Moves {
     }
 }
 
-/// Shows a confirmation page that lists the moves, because replaying them ends the learner's current session.
+/// Asks for confirmation before replaying a step-by-step session from a URL, because that ends the current session.
 async fn moves(Query(query): Query<Moves>) -> Response {
     match query.read() {
         Ok((_, actions)) => {
@@ -143,7 +143,7 @@ async fn moves(Query(query): Query<Moves>) -> Response {
     }
 }
 
-/// Replays the moves in a new live session. The learner's previous session is saved as a run.
+/// Replays a step-by-step session in a new live session. The learner's previous session is saved as a run.
 async fn play_moves(State(app): State<App>, learner: Learner, Form(form): Form<Moves>) -> Response {
     let (setup, actions) = match form.read() {
         Ok(read) => read,
@@ -174,7 +174,7 @@ async fn latest(State(app): State<App>, Path(id): Path<String>) -> Response {
     }
 }
 
-/// Ends the learner's live run, which frees its lab, and shows the stored run.
+/// Ends the learner's live session, which makes room for another learner, and shows the stored run.
 async fn end_run(State(app): State<App>, Path(id): Path<String>, learner: Learner) -> Response {
     let ended = async {
         if !is_owner(&app, &id, &learner).await? {

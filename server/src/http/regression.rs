@@ -1,4 +1,4 @@
-//! The handler of "Save as a regression test". Verifies one generated test at a time on real stores.
+//! Handles the "Save as a regression test" button. Each generated test is verified on real stores, one at a time.
 
 use std::time::Duration;
 
@@ -15,7 +15,7 @@ use super::problem::ApiError;
 use super::runs::named_events;
 use crate::run::script::regression::{self, RegressionError};
 
-/// The timeout for waiting until other tests are done. The same timeout then applies to running this test.
+/// The timeout for each of two phases: waiting for other regression tests to finish, and running this one.
 const LIMIT: Duration = Duration::from_secs(60);
 
 static CHECKING: Semaphore = Semaphore::const_new(1);

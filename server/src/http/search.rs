@@ -1,5 +1,6 @@
-//! The handler of "How can this break?". Searches the model for steps that cause one kind of harm, plays these steps on
-//! real stores, and stores the run. The request body has the settings that differ from the defaults.
+//! Handles the "How can this break?" button. A model check searches for steps that cause the requested failure, such as
+//! a double payment. These steps then run on real stores, and the run is stored. The request body contains the settings
+//! that differ from the defaults.
 
 use std::time::{Duration, Instant};
 
@@ -20,7 +21,7 @@ use crate::run::script::counterexample;
 
 const QUEUE_LIMIT: Duration = Duration::from_secs(60);
 const SEARCH_LIMIT: Duration = Duration::from_secs(10);
-/// The limit for the search and the real runs together.
+/// The total time limit for the model check and for repeating its result on real stores.
 const TOTAL_LIMIT: Duration = Duration::from_secs(70);
 /// Limits the memory of a search. A state takes a few kilobytes.
 const MAX_STATES: usize = 30_000;

@@ -18,8 +18,8 @@ fn statements_in_the_text_match_the_matrix() {
                 cell.unwrap_or_else(|| panic!("step {number}: there is no cell {}/{}", claim.strategy, claim.fault));
             let claimed = if claim.covered { Coverage::Covered } else { Coverage::NotCovered };
             assert_eq!(cell.behind(guard), claimed, "step {number}: {claim:?}");
-            // A claim is only "covered" or "not covered". If the coverage has a time limit, the lesson must explain the
-            // cell in prose instead.
+            // A lesson claim can only say "covered" or "not covered". If a lock covers the fault only for a limited
+            // time, the lesson must explain that in prose instead.
             assert_eq!(cell.limit(guard), None, "step {number}: {claim:?} leaves out a limit");
             claims += 1;
         }

@@ -1,10 +1,11 @@
-//! The server side of the guided lesson: starts the runs of scenes, checks tasks, and stores answers and proofs. The
-//! steps are defined in `locks::lesson`, and their pages in `app::lesson` and `app::scenes`.
+//! The server side of the guided lesson: runs its scenarios, checks its tasks, and stores the learner's answers and
+//! evidence of completed tasks (proofs). The lesson steps are defined in `locks::lesson`, and their pages in
+//! `app::lesson` and `app::scenes`.
 //!
 //! | module | what it holds |
 //! |---|---|
 //! | [`tutor`] | the data of the lesson's pages, and the learner's answers |
-//! | [`stages`] | finds the scenario of a stage by its name |
+//! | [`stages`] | looks up a lesson scenario (stage) by its name |
 //! | `scenes` | which scene and run a step's page shows, and when a result counts |
 //! | `playback` | how much of a run the learner may see |
 //! | `sessions` | starts the run of a scene, and steps its replicas by hand |

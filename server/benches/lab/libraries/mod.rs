@@ -1,5 +1,6 @@
-//! Measures what the gallery's lock libraries add to plain commands of their own client, so that languages are not
-//! compared. A script prints both medians. Then it makes one more attempt for each line of input.
+//! Measures the overhead of third-party lock libraries. Each library is compared with plain commands sent through the
+//! same store client, so the programming language does not affect the result. A Python or JavaScript helper prints both
+//! median times, and then makes one more lock attempt for each line on its standard input.
 
 use std::path::PathBuf;
 use std::process::Stdio;
@@ -20,7 +21,7 @@ use crate::Failure;
 use crate::figures::milliseconds;
 use crate::table::Figure;
 
-/// `postgres-advisory` is missing, because it consists of plain commands only.
+/// The libraries to measure. `postgres-advisory` is left out: it only sends plain commands, so it has no overhead.
 const LIBRARIES: [&str; 6] =
     ["redis-py", "redis-semaphore", "redlock-py", "node-redlock", "node-redlock-timeout", "kazoo"];
 const HANG_LIMIT: Duration = Duration::from_secs(15);

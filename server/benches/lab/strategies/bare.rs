@@ -81,7 +81,7 @@ impl Bare {
         Ok(Sample { acquired: acquired.then_some(took), rest, commands })
     }
 
-    /// Sends the step's commands concurrently. Returns whether a majority took effect.
+    /// Sends a batch of commands concurrently. Returns whether a majority of them took effect.
     async fn step(&mut self, step: &[StoreCommand], fire_ms: i64) -> Result<bool, Failure> {
         let Bare { name, recorded, sessions } = self;
         let commands: Vec<(&StoreCommand, Vec<Param>)> = step
@@ -143,7 +143,7 @@ async fn statement(postgres: &mut PgConnection, text: &str, params: &[Param]) ->
         match result {
             Ok(Either::Left(done)) => affected += done.rows_affected(),
             Ok(Either::Right(row)) => drop::<PgRow>(row),
-            // These SQLSTATEs mean a lost race: lock not available, serialization failure, deadlock.
+            // These SQLSTATEs mean that another client won: lock not available, serialization failure, deadlock.
             Err(sqlx::Error::Database(refused))
                 if matches!(refused.code().as_deref(), Some("55P03" | "40001" | "40P01")) =>
             {

@@ -49,10 +49,10 @@ impl Sample {
     }
 }
 
-/// Measures the locks in rows and keys, with one contender and with many.
+/// Measures the strategies that keep their lock in a Postgres row or in Redis keys, with and without contention.
 pub async fn measure(arena: &Arena) -> Result<(Vec<Figure>, Vec<Contention>), Failure> {
     let (mut figures, mut contentions) = (Vec::new(), Vec::new());
-    // A bare client repeats recorded commands, so it cannot follow a recipe whose commands depend on replies.
+    // A baseline client only replays recorded commands, so skip strategies whose next command depends on a reply.
     let is_replayable = |at| matches!(at, LockAt::LocksRow | LockAt::SlotRow | LockAt::RowLock | LockAt::Keys { .. });
     for info in strategy::ALL.iter().filter(|info| is_replayable(info.lock_at)) {
         let mut race = Race::start(arena, info.name).await?;

@@ -29,7 +29,7 @@ const REFUSED: &str = r#"{"granted":false}"#;
 pub struct Report {
     pub profile: Profile,
     pub passed: Vec<String>,
-    /// Protocol errors that still allow the lock to be measured.
+    /// Non-fatal protocol errors. The lab can still test the lock despite them.
     pub problems: Vec<String>,
     /// The protocol error that aborted the check. The lab cannot run an adapter with such an error.
     pub failure: Option<String>,

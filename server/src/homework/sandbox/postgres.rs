@@ -1,8 +1,8 @@
-//! The Postgres cluster of one submission: a copy of a prepared template.
+//! The Postgres cluster in which one submission runs. It is copied from a template cluster.
 //!
-//! The learner's role owns nothing. It cannot sleep, lock or notify, and writes only where the exercise allows it. A
-//! role can change its own timeouts, but not the kernel's limits. The grader ends sessions that take too long, or the
-//! whole cluster.
+//! The learner's role owns nothing. It cannot sleep, lock or notify, and writes only where the exercise allows it. It
+//! can change its own timeouts, but not the kernel's resource limits. So the grader terminates a session that takes too
+//! long, and kills the whole cluster if that fails.
 
 use std::time::Duration;
 

@@ -197,7 +197,8 @@ async fn results(
     Ok(Json(with_steps(&app, page).await.results()))
 }
 
-/// Adds the steps of the displayed failure. If its run cannot be loaded, the page shows the scenario file instead.
+/// Adds the steps of the failed test schedule to the page. If the stored run cannot be loaded, the page shows the
+/// scenario file instead.
 async fn with_steps(app: &App, mut page: ExercisePage) -> ExercisePage {
     if let Some(SubmissionView { graded: Graded::Failed(failure), .. }) = &page.shown
         && let Some(run) = &failure.run
