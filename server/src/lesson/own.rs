@@ -139,8 +139,8 @@ impl Tutor {
         self.0.note_own(learner, OwnRun { state, ..run });
     }
 
-    /// Records a run that the learner imported as a file. One task asks the learner to import a run of a scenario that
-    /// also ran on the page.
+    /// Records a run that the learner imported from a file. A lesson task checks for this: it asks the learner to run
+    /// the same scenario on the lesson page and with `aegis run`, and to import the second run.
     pub async fn imported(
         &self,
         learner: &str,
@@ -206,7 +206,7 @@ fn script_id(scenario: &Scenario) -> String {
     script_hash(&scenario)
 }
 
-/// Builds the summary of a run that is stored with the learner's progress.
+/// Summarizes a run. The summary is stored with the learner's progress.
 fn scenario_run(scenario: &Scenario, exit: u8, is_imported: bool, run: &str, events: &[Arc<Event>]) -> ScenarioRun {
     let record = Record::of(events.iter().map(|event| &**event));
     let has_chaos = scenario.steps.iter().any(|step| matches!(step.action, Action::Chaos { .. }));

@@ -1,4 +1,5 @@
-//! Decides from a run's event log which frames the learner may see, and whether the run completes the scene.
+//! Decides from a run's event log which animation frames the learner may see, and whether the run completes the lesson
+//! scene.
 
 use app::scenes::data::RunStatus;
 use locks::event::Event;
@@ -35,8 +36,8 @@ impl Playback {
         Playback { scene, film, record, turns, script_steps, evaluations }
     }
 
-    /// Returns the frames that the learner may see, and the run's status. If `must_stop` is set, the frames after the
-    /// scene's key question are withheld.
+    /// Returns the animation frames that the learner may see, and the run's status. If `must_stop` is set, the frames
+    /// end where playback pauses to ask the scene's main question.
     pub(super) fn visible(&self, must_stop: bool) -> (&[Frame], RunStatus) {
         match self.scene.stop.filter(|_| must_stop).and_then(|stop| self.film.first(stop.at)) {
             Some(stop) => (&self.film.frames[..=stop], RunStatus::Stopped),

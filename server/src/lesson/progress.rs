@@ -19,7 +19,7 @@ use crate::error::LabError;
 /// The version of the file format.
 const VERSION: u32 = 1;
 
-/// The storage key of the decision that the learner records in the lesson's guide.
+/// The storage key of the "Your decision" form, which the learner fills in on the lesson's last page.
 pub(super) const DECISION: &str = "lesson/decision";
 /// The maximum length of each text field in an imported result, in bytes.
 const MAX_RESULT_BYTES: usize = 100;
@@ -53,7 +53,7 @@ pub struct File {
 #[error("{0}")]
 pub struct BadFile(String);
 
-/// Loads the learner's answers and proofs.
+/// Loads the learner's answers, and the references to log events that prove progress on lesson tasks.
 pub async fn known(control: &Control, learner: &str) -> Result<Known, LabError> {
     let (answers, proofs) = (control.answers(learner).await?, control.proofs(learner).await?);
     let answer = |row: AnswerRow| (row.question, row.answer);
@@ -162,7 +162,7 @@ fn check_homework(slug: &str, saved: &SavedExercise) -> Result<(), BadFile> {
         locks::homework::exercise(slug).ok_or_else(|| BadFile(format!("The homework has no exercise {slug:?}.")))?;
     let is_valid_text = |text: &str| text.len() <= exercise.language.max_bytes() && !text.contains('\0');
     let are_submissions_valid = saved.submissions.iter().all(|submission| {
-        // The database reads the number of schedules as a signed integer.
+        // The schedule count must fit in an `i32`, because the database reads it as a signed integer.
         let overflows =
             matches!(submission.graded, Graded::Passed { schedules, .. } if i32::try_from(schedules).is_err());
         is_valid_text(&submission.text) && is_plausible(&submission.submitted_at) && !overflows
@@ -195,7 +195,8 @@ fn is_plausible(at: &DateTime<Utc>) -> bool {
     (2000..=2200).contains(&at.year())
 }
 
-/// Looks up the check for a proof name of the form `step/task/mark`. Returns `None` if the name is unknown.
+/// Returns the check of the lesson task that `name` refers to, or `None` if the name is unknown. The name has the form
+/// `step/task/mark`, where `mark` is a subgoal of the task.
 fn check_of(name: &str) -> Option<Check> {
     let (step, rest) = split_step(name)?;
     let (task, mark) = rest.split_once('/')?;

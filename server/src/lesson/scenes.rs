@@ -1,5 +1,5 @@
-//! Tracks which scene and run a lesson page shows, and saves the results of runs. A task is completed once the log
-//! proves it, the learner has answered the key question, and the page has played the run to its end.
+//! Tracks which scene and run a lesson page shows, and saves the results of runs. A task is completed once the event
+//! log shows that its goal was reached, the learner has answered the scene's main question, and playback has ended.
 
 use app::scenes::data::{Learned, OpenRun, RunStatus, StoredResult};
 use locks::ids::Gate;
@@ -27,7 +27,7 @@ struct Selection {
 pub(super) struct SelectedRun {
     pub(super) id: String,
     pub(super) stage: String,
-    /// Whether playback must pause until the learner has answered the scene's key question.
+    /// Whether playback must pause until the learner has answered the scene's main question.
     pub(super) must_stop: bool,
 }
 
@@ -77,8 +77,8 @@ impl Tutor {
         self.select_run(learner, step, SelectedRun { id, stage: stage.to_owned(), must_stop: false }).await
     }
 
-    /// Resumes playback once the key question is answered correctly. In a manually stepped run, this also lets the next
-    /// replica take the lock, which is the move that the question asks about.
+    /// Resumes playback once the scene's main question is answered correctly. In a manually stepped run, this also lets
+    /// the next replica take the lock, because the question asks what happens then.
     pub async fn go_on(&self, learner: &str, step: &'static Step, run: &str) -> Result<(), TutorError> {
         let run = self.selected_run(learner, step, run).await?;
         if self.has_open_question(learner, step, &run.stage).await? {
@@ -93,8 +93,8 @@ impl Tutor {
         Ok(())
     }
 
-    /// Whether a run of `stage` must pause for the scene's key question. Only a scene's first stage pauses, and only
-    /// until the learner has answered correctly.
+    /// Whether playback of the scenario named `stage` must pause for the scene's main question. Only a scene's first
+    /// scenario pauses, and only until the learner has answered correctly.
     pub(super) async fn has_open_question(&self, learner: &str, step: &Step, stage: &str) -> Result<bool, TutorError> {
         let scene =
             text(step)?.scene_of(stage).filter(|scene| scene.runs.first().is_some_and(|run| run.stage == stage));

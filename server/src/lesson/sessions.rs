@@ -19,7 +19,7 @@ use crate::run::live::{LiveSession, SessionLabel};
 pub(super) const REPORT_DELAY: Duration = Duration::from_millis(150);
 
 impl Tutor {
-    /// Starts a new run of a stage, and selects it.
+    /// Starts a new run of the lesson scenario named `stage`, and selects that run for display.
     pub async fn open(&self, learner: &str, step: &'static Step, stage: &str) -> Result<(), TutorError> {
         let found = text(step)?.scene_of(stage).zip(stages::find(stage));
         let (scene, scenario) = found.ok_or_else(|| bad("This step has no such stage. Reload the page."))?;

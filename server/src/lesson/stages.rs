@@ -1,12 +1,12 @@
-//! Looks up the lesson's stages. A stage is a scenario file. Its set-up configures a live session, which immediately
-//! runs the file's steps.
+//! Looks up the lesson's scenario files, which are called stages. The lesson runs a stage by opening a live session
+//! with the file's set-up, and then executing the file's steps.
 //!
 //! A stage name may override the strategy and the guard of the file: `pause-at-effect@redlock+unique-slot`. A name with
 //! `@` but no `+` runs without a guard.
 
 use locks::scenario::{Problem, Scenario};
 
-/// The stage with this name. `None` if there is no such file, strategy or guard.
+/// Returns the lesson scenario with this name, or `None` if the file, strategy or guard does not exist.
 pub fn find(name: &str) -> Option<Scenario> {
     let (file, overrides) = match name.split_once('@') {
         Some((file, overrides)) => (file, Some(overrides)),

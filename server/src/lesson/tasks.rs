@@ -1,5 +1,6 @@
-//! Checks matrix, editor and quiz tasks, and stores the proofs of all tasks. A proof is stored only when the learner
-//! saves a result, never in the background.
+//! Checks the lesson's matrix, editor and quiz tasks. Also stores proofs for all kinds of task. A proof points to the
+//! log event at which the learner reached a subgoal. It is stored only when the learner saves a result, never in the
+//! background.
 
 use app::lesson::Text;
 use app::scenes::data::{Activity, Hints, Learned};
@@ -51,7 +52,7 @@ impl Tutor {
         })
     }
 
-    /// Stores the proofs in `evaluation`. A proof without a run id is attributed to `run`.
+    /// Stores the evidence for each subgoal reached in `evaluation`. Evidence without a run id is attributed to `run`.
     pub(super) async fn store_proofs(
         &self,
         learner: &str,

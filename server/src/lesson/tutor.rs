@@ -103,7 +103,7 @@ impl Tutor {
         self.0.changed.subscribe()
     }
 
-    /// The learner's answers and proofs.
+    /// Loads the learner's answers, and the references to log events that prove progress on lesson tasks.
     pub async fn known(&self, learner: &str) -> Result<Known, LabError> {
         progress::known(self.0.lab.control().await?, learner).await
     }
@@ -145,7 +145,8 @@ impl Tutor {
         Ok(self.store(learner, progress::DECISION, decision).await?)
     }
 
-    /// Loads the learner's proofs, and checks which of the runs they refer to still exist on this server.
+    /// Loads the evidence for the learner's task progress, and checks which of the runs that it refers to still exist
+    /// on this server.
     pub async fn proved(&self, learner: &str) -> Result<Proved, TutorError> {
         let known = self.known(learner).await?;
         let control = self.0.lab.control().await?;
@@ -180,7 +181,7 @@ impl Tutor {
         Ok(self.0.lab.control().await?.keep_answer(learner, &row).await?)
     }
 
-    /// Runs a scenario that the learner wrote. Only steps with an editor allow it.
+    /// Runs a scenario that the learner wrote. Fails unless the lesson step has a scenario editor.
     pub fn run_own(&self, learner: &str, step: &Step, script: &str, strategy: &str) -> Result<(), TutorError> {
         match text(step)?.page.scenes.iter().any(|scene| matches!(scene.activity, Some(Activity::Editor { .. }))) {
             true => self.start_own(learner, script, strategy),

@@ -78,7 +78,7 @@ impl Flow {
         rules.may_read() && !self.has_ended && self.bytes_queued < MAX_QUEUED
     }
 
-    /// Whether to poll the socket for readability during a cut, to record when unread bytes first arrive.
+    /// Whether to poll the socket for readability while the link is cut, to record when unread bytes first arrive.
     pub(super) fn should_watch(&self, rules: &Rules) -> bool {
         !rules.may_read() && !self.has_ended && self.waiting_since_us.is_none()
     }

@@ -11,8 +11,8 @@
 //! | `thread` | the thread that all links run on |
 //! | [`cost`] | measures the latency that a link adds |
 //!
-//! Control calls such as [`Links::cut`] do not wait for the thread of the links. They change the rules while holding
-//! the lock that a pump takes to apply them. So a fault is in force when the call returns, even if the thread is busy.
+//! Control calls such as [`Links::cut`] do not wait for the proxy thread. They update the fault rules under the same
+//! lock that the forwarding loop takes. So a fault is active when the call returns, even if the thread is busy.
 
 pub mod cost;
 mod decoder;
@@ -176,8 +176,8 @@ impl Links {
         Ok(port)
     }
 
-    /// Waits until the links have forwarded everything that a replica sent before it exited. Skips links that are cut
-    /// or held. Delayed links are awaited, so the caller should apply a timeout.
+    /// Waits until the links have forwarded everything that a replica sent before it exited. Skips links with a `cut`
+    /// or `hold` fault. A `delay` fault prolongs the wait, so the caller should apply a timeout.
     pub async fn wait_until_delivered(&self, replica: &str) {
         let links: Vec<_> = {
             let links = self.lock();

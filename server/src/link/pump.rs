@@ -23,8 +23,8 @@ use crate::clock::now_us;
 /// The timeout for connecting to a store or the bank. Both are expected on this machine or the local network.
 const CONNECT_LIMIT: Duration = Duration::from_secs(5);
 
-/// How long a reply may take after the replica has closed its sending side. Replicas never half-close, so nobody will
-/// read the reply. Without this limit, the connections of all retries would stay open while a store is paused.
+/// How long a connection stays open for a reply after the replica has sent FIN. Replicas never half-close, so nobody
+/// will read that reply. Without this limit, every retry against a paused store would leave a connection open.
 const LAST_REPLY_LIMIT: Duration = Duration::from_secs(2);
 
 /// The sequence numbers that identify a connection, counted from 1.
@@ -37,7 +37,7 @@ pub(super) struct ConnectionNumber {
     pub(super) overall: u64,
 }
 
-/// Counts a connection as able to carry requests. Dropping the guard decrements the link's counter.
+/// A guard that counts a connection as one that may still carry requests. Dropping it decrements the link's counter.
 pub(super) struct RequestingConnection(Rc<watch::Sender<usize>>);
 
 impl RequestingConnection {
@@ -236,8 +236,8 @@ impl Connection {
         Ok(Step::Wait(wait))
     }
 
-    /// Completes when the replica has closed its side and `LAST_REPLY_LIMIT` plus the link's delay has elapsed. If
-    /// replies are cut or held at that point, the timeout restarts after the fault.
+    /// Completes `LAST_REPLY_LIMIT` plus the link's delay after the replica has closed its side. If a fault blocks
+    /// replies at that point, the timeout restarts when the fault ends.
     async fn abandoned(&self, mut rules: watch::Receiver<Rules>) {
         self.replica_closed.notified().await;
         let passes = |rules: &Rules| rules.may_pass(Direction::Reply);

@@ -1,4 +1,4 @@
-//! Explains a fault that an own lock does not cover: what the run showed, and the smallest change that helps.
+//! Explains why a user-supplied lock failed under a fault: what the run showed, and the smallest change that helps.
 
 use std::sync::Arc;
 

@@ -64,7 +64,7 @@ pub struct Board {
     queue: Arc<MatrixQueue>,
     /// Recently shown runs by id.
     cache: Mutex<VecDeque<(String, Arc<FinishedRun>)>>,
-    /// Snapshots of recently raced scenarios, keyed by run id. See [`Board::keep_raced`].
+    /// Snapshots of the scenarios in recent strategy comparisons, keyed by run id. See [`Board::keep_raced`].
     raced: Mutex<VecDeque<(String, Arc<Scenario>)>>,
 }
 
@@ -170,8 +170,8 @@ impl Board {
         unmeasured.filter(|name| filter(name)).map(|name| self.job(&name, guard)).collect()
     }
 
-    /// Returns the jobs for a race, one per strategy that has no result yet. If every strategy has a result, all are
-    /// rerun.
+    /// Returns the jobs for a strategy comparison (race), one per strategy that has no result yet. If every strategy
+    /// has a result, all are rerun.
     pub async fn race_jobs(&self, learner: &str, name: &str, guard: Option<Guard>) -> Result<Vec<Job>, BoardError> {
         let mut script = self.script(learner, name).await?;
         let data = self.learner_data(learner).await?;
@@ -188,8 +188,8 @@ impl Board {
         Ok(jobs.into_iter().map(job).collect())
     }
 
-    /// Pins a race's scenario, so that every strategy runs the same steps even if the live session has added more
-    /// since. `restart` replaces the pinned scenario with the current one.
+    /// Pins the scenario of a strategy comparison, so that every strategy runs the same steps even if the live session
+    /// has added more since. `restart` replaces the pinned scenario with the current one.
     fn keep_raced(&self, id: &str, scenario: &mut Arc<Scenario>, restart: bool) {
         // Ignore mutex poisoning: a panic cannot leave an entry half written.
         let mut raced = self.raced.lock().unwrap_or_else(PoisonError::into_inner);
@@ -202,7 +202,7 @@ impl Board {
         raced.push_back((id.to_owned(), scenario.clone()));
     }
 
-    /// Looks up the script that a race runs. `name` comes from the URL, and is a fault name or a run id.
+    /// Looks up the script for a strategy comparison. `name` comes from the URL, and is a fault name or a run id.
     async fn script(&self, learner: &str, name: &str) -> Result<Script, BoardError> {
         if let Some(fault) = faults::find(name) {
             return Ok(Script::Fault(fault));
@@ -221,7 +221,7 @@ impl Board {
         }
     }
 
-    /// Returns one cell per strategy for a race of `script`.
+    /// Returns one result cell per strategy, for comparing the strategies on `script`.
     fn race_lines(&self, data: &LearnerData, script: &Script, guard: Option<Guard>) -> Vec<Cell> {
         let applies = |info| match script {
             Script::Fault(fault) => fault.script(info).is_some(),
@@ -252,7 +252,7 @@ impl Board {
         })
     }
 
-    /// Loads the matrix page for the guard, cell and race that `place` selects.
+    /// Loads the matrix page for the guard, matrix cell and strategy comparison that `place` selects.
     pub async fn page(&self, learner: &str, place: Place) -> Result<MatrixPage, BoardError> {
         let data = self.learner_data(learner).await?;
         let rows = data.rows(place.guard);

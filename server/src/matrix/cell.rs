@@ -1,5 +1,5 @@
-//! Runs and measures one cell of the matrix: a fault with one strategy and one guard. Races are measured in the same
-//! way.
+//! Runs and measures one cell of the failure matrix: a fault with one strategy and one guard. Strategy comparisons
+//! (races) use the same code.
 
 use std::sync::Arc;
 
@@ -73,12 +73,12 @@ pub struct Trial {
     /// The fault's name or, for a repeated run, the id of the original run.
     pub script: String,
     pub scenario: Scenario,
-    /// Stored with the run, to tell which cell or race it belongs to.
+    /// Stored with the run, to identify the matrix cell or strategy comparison that it belongs to.
     pub tag: String,
     /// The replica that the script disconnects from the sink on purpose.
     pub disconnected: Option<&'static str>,
-    /// Whether the lock ends by a timeout other than a lease. If the lock survives the fault, that timeout is measured
-    /// too.
+    /// Whether the lock has no lease and expires through another timeout. If the lock survives the fault, that timeout
+    /// is measured too.
     pub has_own_limit: bool,
     /// A variant of the scenario with a longer fault, used to measure the lock's timeout.
     pub longer: Option<Scenario>,
@@ -88,7 +88,8 @@ pub struct Trial {
 #[derive(Clone, Debug)]
 pub struct TrialResult {
     pub coverage: Coverage,
-    /// The reason for an inconclusive result. For a conclusive race, lists the replicas that the faults hit instead.
+    /// Why the result is inconclusive. In a conclusive strategy comparison, this instead lists the replicas that the
+    /// faults hit.
     pub why: Option<String>,
     pub figures: Figures,
     pub scenario: Scenario,
@@ -108,7 +109,7 @@ impl Trial {
         format!("{}:{}{}{program}", judge::VERSION, script_hash(&self.scenario), longer.unwrap_or_default())
     }
 
-    /// Runs the scenario. If the fault is covered by a lock that has a timeout instead of a lease, also measures that
+    /// Runs the scenario. If the lock survives the fault and relies on a timeout instead of a lease, also measures that
     /// timeout.
     pub async fn run(&self, lab: &Lab, cancel: &CancellationToken) -> Result<TrialResult, CellError> {
         if let Some(why) = self.own.as_ref().and_then(|lock| own::obstacle(&self.scenario, &lock.profile)) {
@@ -283,7 +284,7 @@ impl Cell {
 }
 
 impl Measured {
-    /// The time limit within which the lock covers the fault, if there is one.
+    /// The time limit on this result, if the lock protects against the fault only for a limited time.
     pub fn limit(&self) -> Option<Limit> {
         self.figures.as_ref().and_then(|figures| figures.limit)
     }

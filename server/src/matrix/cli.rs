@@ -100,7 +100,7 @@ impl Selection {
         if strategies.is_empty() {
             strategies = strategy::ALL.iter().map(|info| info.name.into()).collect();
         }
-        // Measure every lock that was named, unless --strategies selects some of them.
+        // Measure all user-supplied locks, unless --strategies selects some of them.
         if strategies.iter().all(|name| name.own().is_none()) {
             strategies.extend(programs.keys().map(|name| format!("own/{name}").into()));
         }

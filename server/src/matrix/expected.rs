@@ -18,13 +18,12 @@ use serde::Deserialize;
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub struct Expected {
     without_guard: Coverage,
-    /// The result with the guard `max-seen`, if it differs from `without_guard`. The next two fields do the same for
-    /// their guards.
+    /// The result with the guard `max-seen`, if it differs from `without_guard`. Likewise for the next two fields.
     max_seen: Option<Coverage>,
     current_epoch: Option<Coverage>,
     unique_slot: Option<Coverage>,
     limit: Option<Limit>,
-    /// The guards with which the fault is covered however long it lasts.
+    /// The guards that protect against the fault no matter how long it lasts.
     #[serde(default)]
     no_limit_behind: Vec<Guard>,
     /// One sentence that explains the expected result.

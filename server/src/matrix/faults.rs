@@ -62,9 +62,9 @@ impl LockLocation {
 pub struct Fault {
     /// The fault's name on the command line.
     pub name: &'static str,
-    /// The title of the row.
+    /// The title of the fault's row in the matrix.
     pub title: &'static str,
-    /// The heading above the row.
+    /// The heading under which the matrix groups this fault with related ones.
     pub group: &'static str,
     /// Whether the fault is also measured for the strategy `none`.
     pub without_lock: bool,
@@ -74,7 +74,8 @@ pub struct Fault {
     pub disconnected: Option<&'static str>,
     /// The fault's scripts, each with the lock locations it supports. The first matching script is used.
     scripts: &'static [(&'static [LockLocation], &'static str)],
-    /// A script in which the fault lasts several leases. It measures when a lock without a lease times out.
+    /// A variant of the script in which the fault lasts several times the configured lease duration. Used to measure
+    /// the timeout of locks that have no lease.
     longer: Option<&'static str>,
 }
 

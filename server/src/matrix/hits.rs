@@ -1,5 +1,6 @@
-//! Finds out from the event log which replicas were hit by faults. A race runs one scenario under several strategies,
-//! and the results are comparable only if each fault hits a replica with the same role, such as the lock's holder.
+//! Finds out from the event log which replicas were hit by faults. A strategy comparison (race) runs one scenario under
+//! several strategies. Its results are comparable only if each fault hits the same role every time, such as the lock
+//! holder.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -14,7 +15,7 @@ use locks::strategy::{self, LockAt};
 pub struct Hits {
     /// One text per fault, for example `paused B, the holder`.
     faults: Vec<String>,
-    /// Replicas that failed to get the lock when the script advanced them into the critical section.
+    /// Replicas that the script tried to advance into the critical section, but that did not get the lock.
     kept_out: BTreeSet<String>,
     /// Set to an error message if no replica had the role that a fault targets, such as lock holder.
     pub no_target: Option<String>,

@@ -11,8 +11,8 @@ use super::cell::{Cell, CellError, Trial};
 use super::faults::Fault;
 use crate::run::log::RunId;
 
-/// The maximum total duration of the `wait` steps in a race's scenario. Kept short, because the learner watches the
-/// race.
+/// The maximum total duration of a scenario's `wait` steps in a strategy comparison. Kept short, because the learner
+/// watches the runs.
 const MAX_MS: u64 = 90_000;
 const MAX_STEPS: usize = 2_000;
 const MAX_REPLICAS: usize = 9;
@@ -64,8 +64,8 @@ impl Job {
     }
 }
 
-/// Replace strategy and guard of a scenario, and remove its steps that change them. Its expectations are removed too,
-/// because they belong to the original strategy.
+/// Replaces a scenario's strategy and guard, and removes any steps that would change them. Also removes the
+/// expectations, because they apply to the original strategy.
 fn with_strategy(scenario: &Scenario, strategy: &StrategyName, guard: Option<Guard>) -> Scenario {
     let mut scenario = Scenario { expect: Expect::default(), ..scenario.clone() };
     scenario.setup.strategy = strategy.clone();

@@ -10,11 +10,11 @@
 //! | [`cell`] | runs and measures one cell |
 //! | [`timing`] | adapts the scripts to the lease, work and pause lengths of a user's job |
 //! | [`own`], [`advice`] | adapts the scripts to own locks, and explains their results |
-//! | [`limit`] | for how many leases a lock without a lease holds |
+//! | [`limit`] | measures the timeout of locks that have no lease |
 //! | [`machine`] | detects runs that prove nothing because the machine was too busy |
 //! | [`today`] | detects results that were measured with an older script |
 //! | [`job`], [`queue`], [`board`] | the matrix page: what to run, the queue of runs, and the data of the page |
-//! | [`hits`] | which replicas the faults of a race hit |
+//! | [`hits`] | finds which replicas the faults hit in a strategy comparison |
 //! | [`cli`], [`report`], `junit` | `aegis matrix` |
 
 pub mod advice;

@@ -1,5 +1,5 @@
-//! Adapts the matrix scripts to own locks. The lab does not know an own lock's commands or rows, so these scripts wait
-//! for traffic on the links instead.
+//! Adapts the matrix scripts to user-supplied locks ("own locks"). The lab does not know which commands or tables such
+//! a lock uses, so the adapted scripts wait for network traffic instead.
 
 use std::sync::Arc;
 
@@ -13,7 +13,7 @@ use locks::strategy::own::{INFO, Profile};
 /// Added to the timeout of each `advance`, so that a hanging adapter is detected before the step times out.
 const EXTRA_LIMIT_MS: u64 = 20_000;
 
-/// The replacement for a fault's usual script, if `info` describes an own lock.
+/// Returns the script that replaces a fault's usual one, if `info` describes a user-supplied lock.
 pub(super) fn script(fault: &str, info: &Info) -> Option<&'static str> {
     match fault {
         _ if info.name != INFO.name => None,

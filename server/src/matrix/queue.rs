@@ -1,5 +1,5 @@
-//! The job queue of the matrix page. It runs cells and races with limited concurrency, and saves results and logs in
-//! the control plane. Results survive a restart of the lab, but queued jobs do not.
+//! The job queue of the matrix page. It runs matrix cells and strategy comparisons with limited concurrency, and saves
+//! results and logs in the control plane. Results survive a server restart, but queued jobs do not.
 
 use std::collections::BTreeMap;
 use std::num::NonZeroUsize;
@@ -25,10 +25,10 @@ use crate::run::store::{RunStore, RunStoreError};
 /// A cell's run mostly sleeps, so one core can handle several. This is lower than in `aegis matrix`, to leave CPU time
 /// for serving pages.
 const JOBS_PER_CORE: usize = 2;
-/// The maximum number of unfinished jobs of one learner: enough for the whole matrix and a race.
+/// The maximum number of unfinished jobs of one learner: enough for the whole matrix and one strategy comparison.
 const MAX_JOBS: usize = 500;
-/// The maximum number of tries per strategy in a race. A run is retried if its fault came too late to hit the lock
-/// holder.
+/// The maximum number of tries per strategy in a strategy comparison. A run is retried if its fault came too late to
+/// hit the lock holder.
 const MAX_ATTEMPTS: usize = 3;
 
 /// Identifies a job of a learner.
@@ -213,7 +213,7 @@ impl Shared {
         Ok(self.lab.control().await?.keep_measured(&key.learner, &row).await?)
     }
 
-    /// Saves the event logs in `result`, and returns `row` with the measurements filled in.
+    /// Saves the event logs from `result`, and returns the database row `row` with the measurements filled in.
     async fn store_runs(
         &self,
         learner: &str,

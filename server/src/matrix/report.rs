@@ -23,7 +23,8 @@ pub struct Matrix {
     pub guards: Vec<Option<Guard>>,
     pub cells: Vec<Measured>,
     pub own_locks: Vec<Arc<OwnLock>>,
-    /// The faults that must be covered: by the own locks if there are any, and otherwise by all strategies.
+    /// The faults given with `--require`. If there are user-supplied locks, only those must survive these faults.
+    /// Otherwise all strategies must.
     pub required: Vec<&'static str>,
     /// The URL prefix and suffix that turn a cell's file name into a link to its run.
     pub link: Option<(String, &'static str)>,
@@ -34,8 +35,8 @@ impl Matrix {
         self.required.contains(&measured.cell.fault.name) && (measured.cell.own.is_some() || self.own_locks.is_empty())
     }
 
-    /// Whether a required fault is not covered or was not tested. A fault that does not apply to this lock's store is
-    /// accepted only if it applies to another required lock.
+    /// Whether this cell fails `--require`: the lock did not survive a required fault, or was not tested with it. A
+    /// fault that cannot occur in this lock's store is excused only if it applies to another lock under `--require`.
     pub fn misses_requirement(&self, measured: &Measured) -> bool {
         let mut row = self.cells.iter().filter(|other| other.cell.fault.name == measured.cell.fault.name);
         let applies_to_any = row.any(|other| self.is_required(other) && other.coverage != Coverage::NotApplicable);
@@ -43,7 +44,7 @@ impl Matrix {
         self.is_required(measured) && (measured.coverage == Coverage::NotCovered || is_untested)
     }
 
-    /// The measured own locks that had errors in the protocol check. These locks always fail `--require`.
+    /// The user-supplied locks in this matrix that had errors in the protocol check. They always fail `--require`.
     pub fn rejected_locks(&self) -> impl Iterator<Item = &Arc<OwnLock>> {
         let measured = self.own_locks.iter().filter(|lock| self.strategies.contains(&lock.strategy()));
         measured.filter(|lock| !self.required.is_empty() && !lock.problems.is_empty())

@@ -4,7 +4,7 @@ use clap::value_parser;
 use locks::action::{Action, NodeAction};
 use locks::scenario::Scenario;
 
-/// The lease in scripts that wait for the lease to expire. Scripts with a longer lease assume that it never expires.
+/// The lease duration of the scripts that test lease expiry. Scripts with a longer lease assume that it never expires.
 const SCRIPT_LEASE_MS: u64 = 3000;
 const MAX_MS: u64 = 600_000;
 /// The work must end at least this long before the lease expires, except in the script that tests long work.
@@ -48,7 +48,8 @@ impl Timing {
         }
         let setup = &mut scenario.setup;
         setup.renew |= self.renew;
-        // In these scripts, A's fault ends when B gets the lock or stops waiting. So B's timeout sets the fault's length.
+        // In these scripts, the fault on replica A lasts until B gets the lock or gives up. So B's acquire timeout
+        // determines how long the fault lasts.
         let fault_ms = match fault {
             "work-longer-than-lease" => self.work_ms,
             "pause-past-lease" | "pause-while-acquiring" => self.pause_ms,
@@ -73,7 +74,7 @@ impl Timing {
     }
 }
 
-/// Changes the lease, and all times that the script chose relative to it.
+/// Sets the scenario's lease duration, and scales the script's other durations that depend on it.
 fn scale_to_lease(scenario: &mut Scenario, lease_ms: u64) {
     let old_ms = scenario.setup.lease_ms;
     let new_ms = if old_ms > SCRIPT_LEASE_MS { lease_ms.max(old_ms) } else { lease_ms };

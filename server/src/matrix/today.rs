@@ -14,7 +14,8 @@ type Key = (&'static str, String, Option<Guard>);
 /// Cached hashes of the current scripts, because parsing a script is slow.
 static HASHES: LazyLock<Mutex<BTreeMap<Key, Option<String>>>> = LazyLock::new(Mutex::default);
 
-/// Is `hash` the hash of the cell's current script? Always true for a race of a stored run, whose script cannot change.
+/// Whether `hash` matches the current script of the matrix cell. Always true if `script` is the id of a stored run,
+/// because such a script cannot change.
 pub fn is_todays(script: &str, strategy: &str, guard: &str, hash: Option<&str>) -> bool {
     let Some(fault) = faults::find(script) else { return true };
     let key = (fault.name, strategy.to_owned(), guard.parse().ok());
@@ -27,7 +28,7 @@ pub fn is_todays(script: &str, strategy: &str, guard: &str, hash: Option<&str>) 
     today.is_some() && today.as_deref() == hash
 }
 
-/// Like [`is_todays`], for an own lock. This is not cached, because the lock's author can edit it at any time.
+/// Like [`is_todays`], for a user-supplied lock. Not cached, because the lock's author can edit it at any time.
 pub fn is_todays_of_own(script: &str, lock: Arc<OwnLock>, guard: &str, hash: Option<&str>) -> bool {
     let Some(fault) = faults::find(script) else { return true };
     let cell = Cell::new(fault, lock.strategy(), guard.parse().ok());

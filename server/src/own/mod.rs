@@ -1,5 +1,5 @@
-//! The own locks of a lab. Only [`load`] adds one, and only the command line calls it, so no page or uploaded file can
-//! choose a program. `docs/own-lock.md` is the manual.
+//! Registers user-supplied locks ("own locks"). Only [`load`] adds one, and only the command line calls it, so no web
+//! page or uploaded file can choose a program to run. See `docs/own-lock.md`.
 
 pub mod cli;
 pub mod gallery;
@@ -86,7 +86,7 @@ pub fn find(lab: &Lab, strategy: &StrategyName) -> Option<Arc<OwnLock>> {
     all(lab).into_iter().find(|lock| strategy.own() == Some(&lock.name))
 }
 
-/// A hash of the command and of the modification times of the files in it. Used to detect an edited adapter.
+/// A hash of the command line and the modification times of the files that it names. Used to detect an edited adapter.
 pub fn version(program: &Program) -> u64 {
     let mut hasher = DefaultHasher::new();
     for word in program.args.iter().chain([&program.command]) {

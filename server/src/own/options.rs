@@ -1,4 +1,4 @@
-//! Reads the programs of own locks from `--lock` and from a settings file.
+//! Reads the commands that start user-supplied locks, from `--lock` and from a settings file.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

@@ -26,7 +26,7 @@ pub(super) async fn check(lab: &Lab, program: &Program) -> Result<Report, OwnErr
         if !report.needs_zookeeper() {
             return Ok(report);
         }
-        // ZooKeeper is optional and slow to start, so it starts only after an adapter has named it.
+        // ZooKeeper is optional and slow to start, so start it only if the first check shows that the adapter needs it.
         arena.start_coordinator(Endpoint::ZooKeeper).await?;
         check_in(&arena, program).await.map_err(failed)
     }

@@ -1,4 +1,4 @@
-//! What a process needs to know to start the adapter of an own lock.
+//! The settings needed to start an adapter, the program that wraps a user-supplied lock.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;

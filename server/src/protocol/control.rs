@@ -33,8 +33,8 @@ pub enum Control {
     /// Lets an attempt pass the gate at which it waits. Ignored if the attempt does not wait at a gate.
     Pass {
         attempt: AttemptId,
-        /// The gate to pass. Ignored if the attempt does not wait at this gate any more. `None`: the gate at which the
-        /// attempt has waited longest.
+        /// The gate to pass, or `None` for the gate at which the attempt has waited longest. The message is ignored if
+        /// the attempt no longer waits at the given gate.
         gate: Option<Gate>,
     },
     /// Replaces the set-up. Attempts in progress keep the old set-up.

@@ -1,5 +1,5 @@
-//! A replica: one scheduler process. It binds the catalog to its own timers on its own clock and performs what its
-//! strategy decides. It knows nothing about other replicas, the event log or the judge.
+//! A replica is one scheduler process. It sets a timer for each schedule, using its own clock, and executes its lock
+//! strategy's decisions. It knows nothing about other replicas, the event log or the judge.
 //!
 //! Everything except handlers and standard input runs on one thread, the lock thread. A handler that blocks this thread
 //! also blocks renewals, as in a real scheduler that works on its own event loop.

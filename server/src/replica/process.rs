@@ -252,7 +252,7 @@ impl Process {
         for problem in self.timers.bind(catalog, now_ms) {
             self.report_problem(problem);
         }
-        // Let the drivers log the slots of the old catalog before the new one is logged.
+        // Let the drivers log the slots that fired under the old catalog before logging the new catalog.
         yield_to_ready_tasks().await;
         self.context.emit(Kind::CatalogBound { catalog: catalog.to_vec() });
         for old in std::mem::replace(&mut self.catalog, catalog.to_vec()) {

@@ -1,6 +1,6 @@
-//! Finds the slots that are due. Each replica binds the catalog to timers on its own wall clock and in the schedule's
+//! Finds the slots that are due. Each replica sets one timer per schedule, using its own wall clock and the schedule's
 //! time zone. A slot is identified by its fire time and does not depend on when a process was started. [`Timers::due`]
-//! decides about slots that were missed because the replica was stopped or its clock was set ahead.
+//! handles slots that were missed because the replica was stopped or its clock was set ahead.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -27,7 +27,8 @@ pub(super) struct Timers {
     /// Only for the broken variant `binder/process-start`: periods are counted from this time, in milliseconds since
     /// the Unix epoch.
     counts_from_ms: Option<i64>,
-    /// Only for the broken variant `binder/local-time`.
+    /// Set only for the broken variant `binder/local-time`: timers fire whenever the local time matches, even twice
+    /// when daylight saving time ends.
     ignores_clock_changes: bool,
     /// Maps a time zone to the zone whose rules are used instead.
     zone_rules: BTreeMap<String, String>,
@@ -118,7 +119,7 @@ impl Timers {
         problems
     }
 
-    /// Recomputes all timers and forgets slots before `now_ms`.
+    /// Sets each timer to its next fire time after `now_ms`. Overdue slots are skipped.
     pub(super) fn reset(&mut self, now_ms: i64) {
         self.last_ms = now_ms;
         for bound in &mut self.bound {

@@ -67,8 +67,8 @@ pub async fn carry_epochs_over(env: &Environment, setup: &Setup) -> Result<(), A
     Ok(())
 }
 
-/// Applies skipped time to etcd and ZooKeeper, which cannot shorten a lease. Ends all leases if `ms` is at least as
-/// long as every replica's lease, and otherwise does nothing.
+/// Simulates the passing of `ms` milliseconds in etcd and ZooKeeper. These stores cannot shorten a lease, so this ends
+/// all leases if `ms` is at least as long as every replica's lease, and otherwise does nothing.
 pub async fn elapse(env: &Environment, ms: u64) -> Result<(), ActError> {
     let setup = env.state().setup.clone();
     if setup.replicas.iter().any(|name| ms < setup.of_replica(name).lease_ms) {

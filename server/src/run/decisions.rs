@@ -1,5 +1,5 @@
-//! The moves that a learner has made in a live session. The list is used for undo, and for building a shareable URL
-//! that replays the moves. This module only stores and encodes the list.
+//! The actions (moves) that a learner has performed in a live session. The list is used for undo, and for building a
+//! shareable URL that replays the moves. This module only stores and encodes the list.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

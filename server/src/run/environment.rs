@@ -45,7 +45,7 @@ const LOG_LIMIT: Duration = Duration::from_secs(2);
 /// How long a replica may take to set its clocks.
 const CLOCK_LIMIT: Duration = Duration::from_secs(5);
 
-/// The mutant of `redis-set-nx` that waits until a replica of the Redis node has acknowledged the lock.
+/// The name of the `redis-set-nx` variant that waits until the Redis node's standby has acknowledged the lock.
 const WAITS_FOR_REPLICA: &str = "wait-1";
 
 /// Describes the run to start.
@@ -108,13 +108,13 @@ pub struct MutableState {
     pub fired: BTreeMap<String, Slot>,
     /// The latest fire time of all slots.
     pub newest_fire_ms: i64,
-    /// For each attempt, the number of the latest gate arrival for which `Pass` was sent.
+    /// For each attempt, the sequence number of the last gate stop that was answered with `Control::Pass`.
     pub passed: BTreeMap<AttemptId, u64>,
     /// Offsets of the replicas' wall clocks in milliseconds. Replicas without an entry use the machine's time.
     pub clocks: BTreeMap<String, i64>,
     /// How far the lease clocks of all replicas were moved forward, in milliseconds.
     pub elapsed_ms: u64,
-    /// Which replica each name of the script refers to.
+    /// Maps the replica names in the script to the actual replicas.
     pub aliases: Aliases,
     /// Which of etcd and ZooKeeper the run has needed so far.
     pub coordinators: BTreeSet<Endpoint>,
@@ -502,8 +502,8 @@ pub fn replicated_node(setup: &Setup) -> Option<u8> {
     own.chain([&setup.strategy]).any(wants).then_some(1)
 }
 
-/// Records a message that a link has passed on. After the reply of a store the observer reads the locks again, because
-/// the command may have changed them. Messages between a store and its replica are not recorded.
+/// Logs a message that a link has forwarded. A store's reply makes the observer read the locks again, because the
+/// command may have changed them. Replication traffic between a store and its standby is not logged.
 fn record_message(traffic: &Traffic, observer: &Observer, passed: Passed) {
     if passed.endpoint.primary().is_some() {
         return;

@@ -1,4 +1,4 @@
-//! Assigns a number to each active fault, which links its `fault_began` and `fault_ended` events.
+//! Assigns a number to each active fault. The number pairs the fault's `fault_began` and `fault_ended` events.
 
 use locks::event::Fault;
 

@@ -40,7 +40,7 @@ const SUBSCRIBE_LIMIT: Duration = Duration::from_secs(2);
 const CLOSE_LIMIT: Duration = Duration::from_millis(500);
 /// The delay before reconnecting or retrying a failed read.
 const RETRY_DELAY: Duration = Duration::from_millis(20);
-/// The connection for actions is closed after this time without use, because each one is a Postgres process.
+/// The idle timeout of the connection that scenario actions use. Each open connection costs a Postgres process.
 const IDLE_LIMIT: Duration = Duration::from_secs(5);
 const MARKER_INTERVAL: Duration = Duration::from_millis(100);
 /// The `NOTIFY` channel on which the arena's triggers report changed rows.
@@ -50,7 +50,7 @@ const CHANNEL: &str = "aegis_rows";
 pub struct Observer {
     /// One connection receives notifications, and one reads locks.
     watching: PgPool,
-    /// One connection for the statements of actions.
+    /// A single connection for the SQL statements that scenario actions run.
     pool: PgPool,
     /// Connection options for the read-only role that runs a scenario's SQL assertions.
     reader: PgConnectOptions,

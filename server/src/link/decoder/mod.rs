@@ -1,7 +1,7 @@
 //! Reads the traffic between an adapter and a store, for the event log and for `hold` faults.
 //!
-//! Many libraries connect inside `acquire`. A `hold` that stopped the handshake would never reach the lock's command.
-//! So on an adapter's connections, a `hold` only stops requests that may write, and their replies.
+//! Many lock libraries connect inside `acquire`. If a `hold` fault blocked their handshake, they would never send the
+//! lock command. So on an adapter's connections, the fault blocks only requests that may write, and their replies.
 
 mod postgres;
 mod redis;

@@ -5,7 +5,7 @@ use proptest::test_runner::RngSeed;
 
 use super::{Decoder, Direction};
 
-/// Feeds `bytes` in chunks, during a `hold`.
+/// Feeds `bytes` to the decoder in chunks, as if a `hold` fault were active.
 fn feed(decoder: &mut Decoder, direction: Direction, bytes: &[u8], chunk: usize) -> Vec<String> {
     let messages = bytes.chunks(chunk).flat_map(|chunk| decoder.feed(direction, chunk, true));
     messages.map(|message| format!("{}{}", message.text, if message.is_held { " (held)" } else { "" })).collect()

@@ -1,5 +1,6 @@
-//! The driver, one per schedule. It passes inputs to the strategy and performs the outputs that the strategy returns,
-//! in order, each behind its gate. The strategy alone decides what a reply, a deadline or a lost session means.
+//! The driver runs the strategy for one schedule. It feeds inputs to the strategy and performs the returned outputs in
+//! order. Each output first passes a gate, a breakpoint at which a script can pause the attempt. The strategy alone
+//! decides what a reply, a deadline or a lost session means.
 
 mod attempt;
 mod outputs;
@@ -59,8 +60,7 @@ pub(super) enum Message {
     Elapsed,
     /// Stops the driver after the current attempt. A new driver handles later slots.
     Retire,
-    /// The driver that replaces this one has received a slot. Releases any finished attempt that still waits at gate
-    /// `done`.
+    /// This driver's successor has received a slot. A finished attempt that still waits at gate `done` is let through.
     Replaced,
     /// Release all locks, then end.
     Shutdown,
@@ -277,7 +277,7 @@ impl<S: Strategy> Driver<S> {
             Some(Output::Send { command, op, .. }) => {
                 let not_sent = |command| Input::Reply { command, sent: now(), reply: Reply::NotSent };
                 self.inputs.push_back(not_sent(command));
-                // Commands that share the gate are not sent either.
+                // Also report the commands that would have passed the gate together with this one as not sent.
                 let name = op.wire().name;
                 let shares_gate = |output: &mut Output<S::Op>| outputs::command_name(output) == Some(name);
                 while let Some(Output::Send { command, .. }) = waiting.outputs.pop_front_if(shares_gate) {

@@ -33,7 +33,7 @@ fn has_passed(not_after: Option<At>) -> bool {
 
 impl<S: Strategy> Driver<S> {
     /// Performs outputs in order, up to the first closed gate. `passed` names the command that has just passed its
-    /// gate. Directly following commands with that name skip the gate, so Redlock's five commands are sent together.
+    /// gate. Consecutive commands with that name do not stop at the gate, so Redlock's five commands are sent together.
     pub(super) fn perform(&mut self, mut outputs: VecDeque<Output<S::Op>>, mut passed: Option<&'static str>) {
         while let Some(output) = outputs.pop_front() {
             match self.decide(&output, passed) {

@@ -1,5 +1,5 @@
-//! The session of an own lock, which is an adapter process instead of a connection. If the adapter exits or breaks the
-//! protocol, the replica exits too, as if the lock library had crashed inside the replica.
+//! The session of a user-supplied lock. It talks to an adapter process instead of a store. If the adapter exits or
+//! violates the protocol, the replica exits too, as if the lock library had crashed inside the replica.
 
 use std::rc::Rc;
 

@@ -126,7 +126,7 @@ fn attempt_to_move(replica: &ReplicaState, until: &Gate) -> Option<AttemptId> {
     found.map(|(id, _)| id.clone())
 }
 
-/// The state of a replica, or an error if it does not run. `None` if there is no such replica.
+/// Returns the replica's state, an error if the replica is not running, or `None` if it does not exist.
 fn running_replica<'a>(state: &'a RunState, name: &str) -> Option<Result<&'a ReplicaState, ActError>> {
     let replica = state.replicas.get(name)?;
     Some(if replica.runs() { Ok(replica) } else { Err(ActError::NotRunning { name: name.to_owned() }) })

@@ -1,4 +1,4 @@
-//! `failover`: replaces a Redis node or Postgres by its replica. Data that was not replicated is lost.
+//! `failover`: replaces a Redis node or Postgres with its standby. Data that was not replicated is lost.
 
 use locks::ids::Endpoint;
 

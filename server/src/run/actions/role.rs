@@ -39,9 +39,9 @@ pub(super) async fn run(env: &Environment, step: &RoleStep) -> Result<(), ActErr
     }
 }
 
-/// Finds a replica with the requested role. Prefers `own`, the replica that currently has the step's name, then the one
-/// that got the lock most recently. A replica with an active fault is never renamed, because a later step ends the
-/// fault by name.
+/// Finds a replica with the requested role. The first choice is `own`, the replica that the step's alias already refers
+/// to. The second is the replica that got the lock most recently. A replica with an active fault keeps its alias,
+/// because a later step uses that alias to end the fault.
 fn find_replica(env: &Environment, roles: &Roles, step: &RoleStep, own: &str) -> Option<String> {
     let schedule = step.schedule.as_deref();
     let has_role = |name: &str| roles.role(name, schedule) == step.is;

@@ -49,8 +49,8 @@ pub(super) fn remember_kill(env: &Environment, name: &str) {
     env.state().killed.insert(name.to_owned(), (now_ms, schedules));
 }
 
-/// Makes a restarted replica apply the misfire rules to its downtime. Skips schedules whose interval comes from
-/// `every_s`, and schedules that were changed during the downtime.
+/// Makes a restarted replica apply the misfire rules to the slots that it missed while it was down. Skips schedules
+/// whose interval is set by `every_s`, and schedules that changed during the downtime.
 pub(super) async fn catch_up(env: &Environment, name: &str) -> Result<(), ActError> {
     let Some((since_ms, before)) = env.state().killed.remove(name) else { return Ok(()) };
     let catalog = env.state().catalog.clone();

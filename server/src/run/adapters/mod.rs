@@ -1,4 +1,4 @@
-//! The parts of a run that only own locks need.
+//! Monitors adapters, the processes that wrap user-supplied locks ("own locks"), during a run.
 
 mod state;
 mod traffic;
@@ -20,7 +20,7 @@ use crate::clock::now_us;
 const PATIENCE: Duration = Duration::from_secs(8);
 const FOREVER: Duration = Duration::from_secs(365 * 86_400);
 
-/// Checks that each own lock in the set-up is registered, and that it reports a fence if a guard needs one.
+/// Checks that each user-supplied lock in the set-up is registered, and provides fencing tokens if a guard needs them.
 pub(super) fn check(setup: &Setup) -> Result<(), ActError> {
     for name in setup.strategy_names() {
         match (name.own(), setup.profile(name)) {

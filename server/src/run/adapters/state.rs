@@ -11,7 +11,7 @@ use crate::run::state::RunState;
 
 #[derive(Clone, Debug, Default)]
 pub struct AdapterState {
-    /// The profile of the run's own lock. `None` for a built-in strategy.
+    /// What the protocol check found out about the run's user-supplied lock. `None` for a built-in strategy.
     pub profile: Option<Profile>,
     /// Whether any adapter has exited, hung or broken the protocol.
     pub has_failed: bool,
@@ -26,7 +26,7 @@ pub struct AdapterState {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct OpenRequest {
     pub(super) op: String,
-    /// When the request's `wait_ms` ends.
+    /// When the request's lock wait timeout (`wait_ms`) expires.
     pub(super) due_us: u64,
 }
 
@@ -71,7 +71,8 @@ impl AdapterState {
         self.latest.get(&(replica.clone(), lock.to_owned()))
     }
 
-    /// The unanswered adapter request that blocks a running replica. A renewal during the work does not block it.
+    /// Returns the unanswered adapter request that a running replica is blocked on. Lease renewals sent while the
+    /// handler runs do not count.
     pub(super) fn blocking(&self, run: &RunState, replica: &str) -> Option<&OpenRequest> {
         let attempts = run.replicas.get(replica).filter(|replica| replica.runs())?.attempts.iter();
         attempts

@@ -3,18 +3,19 @@
 use std::time::Duration;
 
 const LABS_PER_CORE: usize = 4;
-/// The memory budget for one lab plus one lesson scene, in bytes.
+/// The memory budget for one session on the lab page plus one lesson session, in bytes.
 const BYTES_PER_LAB: u64 = 384 << 20;
 
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {
-    /// The maximum number of labs. The same number of lesson scenes may run beside them.
+    /// The maximum number of sessions on the lab page. The same number of lesson sessions may run in addition.
     pub sessions: usize,
-    /// A session is idle if no page has shown it for this long. An idle lab pauses, and a lesson scene closes.
+    /// A session is idle if no page has shown it for this long. An idle lab session is paused, and an idle lesson
+    /// session is closed.
     pub unwatched: Duration,
-    /// A lab is also idle if its owner has done nothing for this long.
+    /// A lab session is also idle if its owner has done nothing for this long.
     pub inactive: Duration,
-    /// A lab closes if no page has shown it for this long, even if nobody waits for its place.
+    /// A lab session is closed if no page has shown it for this long, even if no other learner is waiting for one.
     pub abandoned: Duration,
     /// The maximum number of events in one log segment.
     pub segment: u64,

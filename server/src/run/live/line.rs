@@ -1,4 +1,4 @@
-//! The line of learners who wait for a lab: first come, first served. Waiting pages ask for their position regularly.
+//! The FIFO queue of learners who are waiting for a free lab session. Their pages poll for their queue position.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 /// A learner whose page has not polled for this long counts as absent, and others may go first. The limit is over a
 /// minute, because a hidden browser tab may run its timers only once a minute.
 const ABSENT_AFTER: Duration = Duration::from_secs(75);
-/// An absent learner is removed from the line after this long without polling.
+/// An absent learner is removed from the waiting queue after this long without polling.
 const FORGOTTEN_AFTER: Duration = Duration::from_secs(300);
 
 #[derive(Default)]
@@ -18,8 +18,8 @@ pub(super) struct Line {
 }
 
 impl Line {
-    /// Adds the learner to the line if needed, and returns the position. 0 means that the learner may open a lab.
-    /// `owners` are the learners who have one of the `labs`.
+    /// Adds the learner to the waiting queue if needed, and returns their position. 0 means that they may open a lab
+    /// session now. `labs` is the session limit, and `owners` are the learners who already have a session.
     pub fn position(&mut self, learner: &str, labs: usize, owners: &[String], now: Instant) -> usize {
         if owners.iter().chain(&self.starting).any(|other| other == learner) {
             return 0;
@@ -38,7 +38,7 @@ impl Line {
         self.present(now).count() > self.free(labs, owners)
     }
 
-    /// Removes the learner from the line, and reserves a lab for the learner until [`Line::release`].
+    /// Removes the learner from the waiting queue, and reserves a lab session for them until [`Line::release`].
     pub fn reserve(&mut self, learner: &str) {
         self.waiting.retain(|(other, _)| other != learner);
         self.starting.push(learner.to_owned());

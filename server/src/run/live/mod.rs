@@ -1,6 +1,6 @@
 //! Live sessions are runs that learners control in the browser. [`Sessions`] opens, finds and closes them, limits their
 //! number, and recovers their logs after a server crash. A learner has at most one session per kind of page, such as
-//! the lab or the lesson. Learners who find all labs in use wait in a line.
+//! the lab or the lesson. If all lab sessions are in use, learners wait in a queue.
 
 mod limits;
 mod line;
@@ -52,7 +52,7 @@ struct Shared {
     /// Held while a session is opened, so that two pages of one learner get the same session.
     opening: tokio::sync::Mutex<()>,
     line: Mutex<Line>,
-    /// The run id and set-up of each learner's closed lab. Kept until the learner sees the next lab.
+    /// The run id and set-up of each learner's suspended lab session. Kept until the learner's next one is shown.
     suspended: Mutex<BTreeMap<String, (RunId, Setup)>>,
 }
 
@@ -143,12 +143,13 @@ impl Sessions {
         Ok(Reservation { sessions: self.clone(), owner: owner.to_owned() })
     }
 
-    /// Joins the line or stays in it, and returns the position. 0 means that the learner can open a lab now.
+    /// Adds the learner to the waiting queue if needed, and returns their position. 0 means that they can open a lab
+    /// session now.
     pub fn wait_in_line(&self, owner: &str) -> usize {
         self.0.line().position(owner, self.labs(), &self.0.lab_owners(), Instant::now())
     }
 
-    /// The maximum number of labs.
+    /// The maximum number of concurrent sessions on the lab page.
     pub fn labs(&self) -> usize {
         self.0.limits.sessions
     }
@@ -201,12 +202,12 @@ impl Sessions {
         self.0.open().iter().find(its).cloned()
     }
 
-    /// Returns the id of the closed run from which the learner's lab took its set-up. Later calls return `None`.
+    /// Removes and returns the run id of the learner's suspended lab session, whose set-up the new session reuses.
     pub fn take_suspended(&self, owner: &str) -> Option<RunId> {
         self.0.suspended().remove(owner).map(|(id, _)| id)
     }
 
-    /// Finds the live session that an earlier, full log segment with this id belongs to.
+    /// Finds the live session that had this run id before it moved on to a new log segment.
     pub fn continuing(&self, id: &str) -> Option<Arc<LiveSession>> {
         self.0.open().iter().find(|live| live.continues(id)).cloned()
     }

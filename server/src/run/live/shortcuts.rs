@@ -1,5 +1,6 @@
-//! One-click faults of the free-running lab. The server picks the replica and the moment, because a critical section is
-//! too short for a user to click in time. Each shortcut is logged as ordinary actions.
+//! One-click faults for lab sessions whose replicas run without manual stepping. The server picks the replica and the
+//! moment, because a critical section is too short for a user to click in time. Each shortcut is logged as ordinary
+//! actions.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -80,7 +81,8 @@ impl LiveSession {
             .slot_of_paused_holder(schedule)
             .or_else(|| self.latest_slot(schedule))
             .ok_or(ActError::NothingFired)?;
-        // Let a timer's slot finish first. Otherwise the replicas would find the lock busy and skip the repeated slot.
+        // Wait for the schedule's other slots to finish. Otherwise the replicas would find the lock busy and skip the
+        // repeated slot.
         let is_other = |other: &Slot| other.schedule == schedule && *other != slot;
         let others_are_done = |run: &RunState| {
             running_attempts(run)

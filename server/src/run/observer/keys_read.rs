@@ -72,7 +72,7 @@ pub(super) struct ReadResult {
 }
 
 pub(super) struct Reader {
-    /// Set if the current strategy is an own lock, whose adapter chooses the names of its keys.
+    /// Set if the current strategy is a user-supplied lock, whose adapter chooses its own key names.
     pub(super) own_lock: Option<locks::strategy::own::Profile>,
     arena: Arc<Arena>,
     pool: PgPool,

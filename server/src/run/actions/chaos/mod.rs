@@ -15,7 +15,7 @@ use crate::run::environment::Environment;
 use crate::run::error::ActError;
 use series::{ChaosState, Move};
 
-/// How long a move waits for a replica to reach a gate.
+/// How long to wait for a replica to reach a gate before giving up on advancing it.
 const GATE_LIMIT: Duration = Duration::from_millis(300);
 
 pub(super) async fn run(env: &Environment, seed: u64, faults: u64, limit_ms: u64) -> Result<(), ActError> {
@@ -78,7 +78,7 @@ async fn pass_gate(env: &Environment, name: &str) -> Result<(), ActError> {
     }
 }
 
-/// Performs a fault of the series, or the action that ends it.
+/// Performs an action of the random sequence that injects or ends a fault.
 async fn perform_fault(env: &Environment, action: &Action) -> Result<(), ActError> {
     match action {
         Action::Pause(names) => super::pause::run(env, names).await,

@@ -1,5 +1,5 @@
-//! Generates a pseudo-random sequence of moves and faults. The same seed and parameters give the same sequence on every
-//! machine.
+//! Generates a pseudo-random sequence of gate passes, waits and faults. The same seed and parameters give the same
+//! sequence on every machine.
 
 use std::time::Duration;
 
@@ -34,7 +34,7 @@ pub(super) enum Move {
 const MAX_OPEN: usize = 2;
 /// The maximum number of gates that replicas pass in a row, before the next fault is drawn.
 const MAX_MOVES: u64 = 4;
-/// The longest wait between two moves.
+/// The longest random wait in the sequence.
 const MAX_WAIT_MS: u64 = 40;
 
 /// Generates `faults` random faults, interleaved with waits and gate passes. The sequence also ends every fault.
