@@ -1,7 +1,7 @@
 //! Checks that the models of `pg-claim`'s and `pg-row-lock`'s tables behave like Postgres. Random series of statements
 //! run on the model and on a real Postgres. Every reply and every row must be the same.
 //!
-//! Leases last zero or one hour. So it does not matter how long a statement takes.
+//! Every lease is either zero or one hour long, so results do not depend on how long a statement takes.
 
 use crate::common;
 
@@ -214,7 +214,7 @@ fn row_lock_statements_do_the_same_in_the_model_and_in_postgres() {
         sqlx::raw_sql("truncate row_locks").execute(sessions.get_mut("A").unwrap()).await.unwrap();
         let mut store = RowLockTables::default();
         for (n, statement) in series.iter().enumerate() {
-            // The strategy creates the row in a separate transaction.
+            // Skip `Ensure` inside an open transaction, because the strategy only ever sends it outside of one.
             if statement.action == RowLockAction::Ensure && store.open.contains_key(&statement.host) {
                 continue;
             }

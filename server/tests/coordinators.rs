@@ -1,4 +1,5 @@
-//! Tests of etcd and ZooKeeper: started on demand, missing, shared, and compared with their models.
+//! Tests of etcd and ZooKeeper: starting them on demand, running without them, using shared servers, and comparing them
+//! with their in-memory models.
 
 use std::collections::BTreeMap;
 use std::process::Command;
@@ -20,7 +21,7 @@ use server::stores::programs::{Postgres, find_redis};
 use crate::common::{aegis, data_dir, lab};
 use crate::shared_stores::addresses;
 
-/// Measures one row of the matrix. Returns the exit code, the results by strategy, and all output.
+/// Runs `aegis matrix` for one fault. Returns the exit code, the results by strategy, and all output.
 fn measure(env: &[(&str, &str)]) -> (Option<i32>, BTreeMap<String, Value>, String) {
     let data = data_dir();
     let mut command = Command::new(aegis());
@@ -93,8 +94,8 @@ async fn shared_stores_are_optional_and_left_empty() {
 
 const CLIENTS: usize = 3;
 
-/// Sends random commands of three clients to the store and to the model. Compares whether each took effect, and which
-/// tokens its reply names. `choose` gets the client and a random number.
+/// Sends random commands from three clients to both the real store and its model. Checks that the replies have the same
+/// affected count and the same tokens. `choose` builds a command from a client index and a random number.
 async fn compare<A: Action>(
     mut choose: impl FnMut(usize, usize) -> A,
     mut send: impl AsyncFnMut(usize, Wire) -> Reply,

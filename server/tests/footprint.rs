@@ -1,4 +1,4 @@
-//! Limits the number of processes of a server with one open lab.
+//! Tests that a server with one open lab stays within its limit on the number of processes.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! Drafts and submissions are stored with their results, and the event log of a failure becomes a run.
+//! Tests that homework drafts, submissions and grades are stored, and that a failed submission is saved as a run.
 
 use crate::common;
 

@@ -1,4 +1,4 @@
-//! Grades sample submissions for the exercise `break`. Each lists moves that are played against real replicas.
+//! Grades sample submissions for the exercise `break`. A submission is a list of actions to run against real replicas.
 
 use crate::common;
 

@@ -34,7 +34,7 @@ fn every_cell_has_the_expected_result() {
     }
     let json: Value = serde_json::from_slice(&output.stdout).unwrap();
     let cells = json["cells"].as_array().unwrap();
-    // The exit status for inconclusive cells can hide wrong or missing cells, so check for both.
+    // The exit status "inconclusive" does not rule out wrong or missing matrix cells, so check for both.
     assert_eq!(cells.len(), faults::ALL.len() * strategy::ALL.len(), "{}", output_text(&output));
     let differing: Vec<&Value> = cells.iter().filter(|cell| cell["differs"] == true).collect();
     assert!(differing.is_empty(), "{differing:?}");

@@ -2,7 +2,7 @@
 //! `redlock` and their variants run on the model and on real nodes. Every reply and every key must be the same. The
 //! model checker relies on this. Statements about epochs are compared with Postgres in the same way.
 //!
-//! Leases last zero or one hour. So it does not matter how long a command takes.
+//! Every lease is either zero or one hour long, so results do not depend on how long a command takes.
 
 use crate::common;
 

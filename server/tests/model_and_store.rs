@@ -2,8 +2,8 @@
 //! the variants, run on the model and on a real Postgres. Every reply and every row must be the same. The model checker
 //! relies on this.
 //!
-//! Leases last zero or one hour, and clocks are exact or two hours off. So it does not matter how long a statement
-//! takes.
+//! Every lease is either zero or one hour long, and every clock is either exact or two hours off. So results do not
+//! depend on how long a statement takes.
 
 use crate::common;
 
@@ -139,7 +139,7 @@ fn lease_statements_do_the_same_in_the_model_and_in_postgres() {
     assert!(took_effect > 100, "only {took_effect} statements changed a row: the test checks too little");
 }
 
-/// The time that a statement waits for the lock's row must not shorten its lease.
+/// Time spent waiting for a row lock in Postgres must not shorten the lease that is then granted.
 #[tokio::test]
 async fn lease_is_complete_after_a_wait_for_the_row() {
     const LEASE_MS: i64 = 3000;

@@ -1,4 +1,4 @@
-//! Checks what `docs/scenarios.md` says about its example.
+//! Tests that the example in `docs/scenarios.md` behaves as that document describes.
 
 use crate::common;
 

@@ -1,5 +1,6 @@
-//! Tests of the scenario files in `server/scenarios`. Every file must parse and meet its expectations. Every broken
-//! strategy variant must fail a scenario, and every other variant must be required by one.
+//! Tests of the scenario files in `server/scenarios`. Every file must parse and meet its expectations. Every
+//! deliberately broken strategy variant must fail a scenario. Every other variant must have a scenario that fails
+//! without it.
 
 use crate::common;
 

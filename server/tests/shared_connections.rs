@@ -37,7 +37,7 @@ impl SmallStores {
         [("AEGIS_POSTGRES_URL", postgres), ("AEGIS_REDIS_URLS", redis.join(","))]
     }
 
-    /// Runs `aegis matrix`, and returns its exit code, its cells and its error output.
+    /// Runs `aegis matrix`, and returns its exit code, the measured matrix cells and its error output.
     async fn matrix(&self, arguments: &str) -> (Option<i32>, Vec<Value>, String) {
         let data = data_dir();
         let mut command = Command::new(aegis());

@@ -61,7 +61,7 @@ async fn data_of_the_first_release_is_complete() {
     assert_eq!(homework["lease"]["draft"], "-- a draft\nselect 1");
     assert_eq!(progress, json(&stored("progress.json")));
 
-    // Check that the run has all its events, and a verdict of the current judge.
+    // Check that the run has all its events, and that its verdict was recomputed by the current version of the judge.
     let written = json(&stored("run.json.gz"));
     let opened = json(&learner.page(&format!("/api/runs/{RUN}/export")));
     assert_eq!(events(&opened).len(), EVENTS);

@@ -134,7 +134,7 @@ fn print_line(text: &str) {
     writeln!(std::io::stderr().lock(), "\n{text}").unwrap();
 }
 
-/// Not a test: the server that the tests below start and kill.
+/// Not a real test. The tests below run this function in a child process, as a server that they can kill.
 #[tokio::test]
 #[ignore = "started by other tests"]
 async fn server_to_kill() {

@@ -8,7 +8,7 @@ use locks::setup::Setup;
 use super::environment::Environment;
 use super::error::ActError;
 
-/// The nodes that replicas may connect to. The adapter of an own lock gets the addresses of all nodes.
+/// The Redis nodes that replicas may connect to. A user-supplied lock may use any node, so it needs all of them.
 pub fn used_by(setup: &Setup) -> Vec<u8> {
     let is_used = |node: &u8| {
         setup.strategy_names().any(|name| {
@@ -27,7 +27,8 @@ pub async fn ready(env: &Environment, node: u8) -> Result<(), ActError> {
     if env.arena.is_shared() || env.stores.state(Endpoint::Redis(node)).is_some() {
         return Ok(());
     }
-    // A separate task finishes the start even if the step is cancelled, so that the arena can kill the process.
+    // Start the node in a separate task, which completes even if this future is dropped. Otherwise the arena might not
+    // learn of the new process, and could not kill it later.
     let arena = env.arena.clone();
     let start = tokio::spawn(async move { arena.start_node(node).await });
     start.await.map_err(ActError::lab)?.map_err(ActError::arena)?;

@@ -30,7 +30,8 @@ use crate::warden::{Exit, Process};
 
 /// How long a replica may take to report that it is ready.
 const READY_LIMIT: Duration = Duration::from_secs(30);
-/// Replaces `READY_LIMIT` in a lab with own locks. Fifty adapters can take this long to start on a small machine.
+/// Replaces `READY_LIMIT` if the lab has user-supplied locks. Each replica then starts an adapter process, and fifty of
+/// them can take this long on a small machine.
 const READY_LIMIT_WITH_ADAPTERS: Duration = Duration::from_secs(120);
 /// How long a replica may take to shut down before it is killed.
 const SHUTDOWN_LIMIT: Duration = Duration::from_secs(2);
@@ -46,7 +47,7 @@ pub struct Replicas {
     recorder: Recorder,
     state_watch: Arc<StateWatch>,
     traffic: Arc<Traffic>,
-    /// The adapters of the lab's own locks, by the locks' names.
+    /// The adapter program of each user-supplied lock, keyed by lock name.
     programs: BTreeMap<String, Program>,
     handles: Mutex<BTreeMap<String, Handle>>,
     /// The latest incarnation number of each replica name, including removed replicas. Numbering continues if a name is

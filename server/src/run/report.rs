@@ -86,7 +86,7 @@ const NO_EXPECTATIONS: &str =
 const NO_GATES: &str =
     "the scenario has no expectations and no gates to fix the order of events, so this run proves nothing";
 
-/// If a replica has more outcomes than this, they are counted instead of listed.
+/// The maximum number of outcomes that a report lists for one replica. Above this, it shows only counts.
 const MAX_LISTED_OUTCOMES: usize = 8;
 
 /// The summary line for several runs: how many met their expectations, and which did not.

@@ -1,8 +1,8 @@
 //! Runs a scenario file: opens an environment, executes the steps in order, stops everything, and lets the judge
 //! compute the verdict from the event log.
 //!
-//! After the last step the run continues until every attempt of a running replica has finished or waits at a gate, but
-//! not longer than the scenario's end limit. During this time no attempt may pass a gate.
+//! After the last step, the run waits until each attempt of a running replica has finished or stopped at a gate. No
+//! attempt may pass a gate during this wait. The scenario's end limit is the timeout for the wait.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -58,7 +58,7 @@ pub struct Finished {
 pub type RunScenario =
     for<'a> fn(&'a Lab, &'a Scenario, Option<String>, &'a CancellationToken) -> BoxFuture<'a, Finished>;
 
-/// Identifies a script: the SHA-256 of its canonical form, in hexadecimal.
+/// Returns the SHA-256 of the scenario's canonical TOML, in hexadecimal. The hash identifies the scenario.
 pub fn script_hash(scenario: &Scenario) -> String {
     let digest = Sha256::digest(scenario.to_toml());
     digest.iter().map(|byte| format!("{byte:02x}")).collect()
@@ -158,8 +158,8 @@ async fn play(env: &Environment, scenario: &Scenario) -> (Option<ActError>, Vec<
     for (number, step) in (1..).zip(&scenario.steps) {
         match actions::step(env, number, &step.action).await {
             Ok(()) => {}
-            // A replay under another strategy may deny a replica the lock that it got when the script was recorded.
-            // That is a valid result, so the replay continues.
+            // In a replay under another strategy, a replica may not get the lock that it got in the original run. That
+            // is a valid result, so the replay continues.
             Err(ActError::NoFurther(_)) if scenario.timed => {}
             Err(ActError::Differs(observed)) => failed_asserts.push(Checked {
                 what: format!("step {number}, assert"),
@@ -170,7 +170,7 @@ async fn play(env: &Environment, scenario: &Scenario) -> (Option<ActError>, Vec<
                 // Point to the `step_ended` event, which describes the failed assertion.
                 first_event: Some(env.recorder.log().newest()),
             }),
-            // An adapter that hangs or crashes is a result of the run, so the other replicas continue.
+            // A lock adapter that hangs or crashes is a valid test result, so continue with the other replicas.
             Err(
                 ActError::NoFurther(_)
                 | ActError::NotRunning { .. }

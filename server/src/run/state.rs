@@ -37,7 +37,8 @@ pub struct RunState {
     pub latest_lock: Option<LockName>,
     pub adapters: super::adapters::AdapterState,
     setup: Setup,
-    /// Counts the stops at gates. The count gives each stop a unique id, because an attempt may reach a gate twice.
+    /// How many times any attempt has stopped at a gate. Used to give each stop a unique id, because an attempt may
+    /// reach the same gate twice.
     gates: u64,
 }
 
@@ -54,7 +55,7 @@ pub struct ReplicaState {
     pub clocks: (i64, u64),
     /// The catalog that the replica's timers use. Empty until the replica has read it.
     pub catalog: Vec<Schedule>,
-    /// The scripted time that the replica last confirmed.
+    /// The simulated time that a `time` action set, as last confirmed by the replica.
     pub time_ms: Option<i64>,
     /// Slots that a `fire` action sent to the replica, and that the replica has not yet reported as due.
     pub fired: Vec<Fired>,
@@ -234,7 +235,8 @@ impl RunState {
                     Some(at) => replica.fired.remove(at).work_us,
                     None => work_us(&self.setup, name, &replica.catalog, slot),
                 };
-                // Drop the finished attempts of the same schedule. The new slot has released them from gate `done`.
+                // Forget the finished attempts of this schedule. They stop waiting at gate `done` when a new slot
+                // starts.
                 replica.attempts.retain(|_, old| old.outcome.is_none() || old.slot.schedule != slot.schedule);
                 let new = AttemptState {
                     slot: slot.clone(),

@@ -159,7 +159,8 @@ impl RunStore {
             .collect()
     }
 
-    /// All events of a live or stored log. If the run was given a name, that name replaces the title in `began`.
+    /// Returns all events of a live or stored log. If the run was renamed, the `began` event gets the new name as
+    /// title.
     pub async fn named_events(&self, id: &str, log: &Log) -> Result<Vec<Arc<Event>>, RunStoreError> {
         let name = self.lab.control().await?.run_names(&[id]).await?.remove(id);
         let mut events = log.after(0);

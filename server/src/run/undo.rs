@@ -1,4 +1,5 @@
-//! Undoes the last move of a live session: empties the stores, starts new replicas, and replays all earlier moves.
+//! Undoes the learner's last action (a "move") in a live session: empties the stores, starts new replicas, and replays
+//! all earlier moves.
 //!
 //! The replay is fast, because it ends handlers early and skips idle time with `elapse`. Only waits that `elapse`
 //! cannot shorten, such as a command timeout, take their full time. The replayed moves are appended to the same event

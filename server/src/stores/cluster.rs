@@ -173,8 +173,8 @@ impl Cluster {
         let pid_file = self.data.join("postmaster.pid");
         let mut args =
             vec!["-D".to_owned(), self.data.display().to_string(), "-k".to_owned(), self.sockets.display().to_string()];
-        // Disable background processes that the lab does not need. The settings are passed as arguments, so that they
-        // also apply to an existing control plane cluster.
+        // Disable background processes that the lab does not need. Use command-line arguments, because an existing
+        // control plane cluster keeps its old configuration file.
         args.push("--max_logical_replication_workers=0".to_owned());
         if launcher.postgres.postgres.version >= IO_WORKERS {
             args.push("--io_method=sync".to_owned());

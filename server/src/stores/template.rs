@@ -28,8 +28,8 @@ pub static ARENA: Migrator = sqlx::migrate!("../migrations/arena");
 /// `synchronous_commit` is on, because a restart of Postgres must not undo a grant that was already answered. An
 /// arena's tables are small and short-lived, so it needs no process for `autovacuum`.
 ///
-/// Postgres sizes its lock tables as locks per transaction times `max_connections`, so 16 still gives larger tables
-/// than a default Postgres has. `max_pred_locks_per_relation` is what a default Postgres computes.
+/// The size of Postgres's lock tables is `max_connections` times the locks per transaction. With 600 connections, 16
+/// locks per transaction still exceed the default size. `max_pred_locks_per_relation` keeps its effective default.
 const SETTINGS: &str = "\
 listen_addresses = ''
 unix_socket_permissions = 0700
@@ -79,7 +79,7 @@ pub struct Recipe {
     pub fill: for<'a> fn(&'a Cluster) -> BoxFuture<'a, Result<(), StoreError>>,
 }
 
-/// The template for the Postgres of arenas.
+/// Returns the recipe for the template cluster that each arena's Postgres is copied from.
 pub fn arena() -> Recipe {
     Recipe {
         kind: "arena",

@@ -138,7 +138,8 @@ impl Processes {
             },
             Operation::Continue { process } => {
                 self.stopping.retain(|stopping| stopping.process != process);
-                // Continue the children first. A stopped parent reaps none of them, so their pids are still valid.
+                // Resume the descendants first. While the parent is stopped it cannot reap them, so their pids stay
+                // valid.
                 for pid in self
                     .managed
                     .get(&process)
@@ -150,7 +151,8 @@ impl Processes {
             }
             Operation::Kill { process } => {
                 if self.managed.contains_key(&process) {
-                    // Signalling fails if the process has already exited. The reply must still wait for its orphans.
+                    // Ignore the error if the process has already exited. Its orphans may be alive, so still delay the
+                    // reply until they are gone.
                     let _ = self.signal(process, Signal::SIGKILL);
                     self.killing.push((request, process));
                     return;

@@ -1,4 +1,4 @@
-//! Sends the same stale effect under each guard.
+//! Tests which guards make the bank reject an effect from a stale lock holder.
 
 use std::time::Duration;
 

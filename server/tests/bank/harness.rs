@@ -123,7 +123,7 @@ pub fn request_head(method: &str, path: &str, length: usize) -> String {
     )
 }
 
-/// Waits until this many sessions of the bank wait for a lock.
+/// Waits until exactly `count` of the bank's Postgres sessions are blocked on a lock.
 pub async fn wait_until_blocked(watcher: &mut PgConnection, count: i64) {
     let sql = "select count(*) from pg_stat_activity where application_name = 'bank' and wait_event_type = 'Lock'";
     let blocked = async || sqlx::query_scalar::<_, i64>(sql).fetch_one(&mut *watcher).await.unwrap() == count;

@@ -18,7 +18,7 @@ async fn a_guard_that_cannot_read_the_epoch_rejects_and_records_it() {
     harness.set_epoch("x", 7).await;
     assert_eq!(harness.send(&effect("A", "x", 1, Some(7))).await, ACCEPTED);
     harness.next_settled().await;
-    // Close the arena's database. The bank's own database stays open.
+    // Make the arena's database unreachable. The bank's database stays reachable.
     let mut outside = harness.connect_bank().await;
     let name = harness.arena.postgres_options().get_database().unwrap().to_owned();
     execute(&mut outside, &format!("alter database {name} with allow_connections false")).await;

@@ -205,7 +205,7 @@ impl Chrome {
 
     /// Returns the page's horizontal overflow in pixels. Waits up to two seconds for the layout to settle.
     pub async fn overflow(&self, width: u32) -> i64 {
-        // Do not compare with `innerWidth`: a phone zooms out until a page that is too wide fits.
+        // Compare with `width`, not `innerWidth`. Mobile browsers zoom out on a wide page, which hides the overflow.
         let script = "const [width, done] = arguments, end = performance.now() + 2000;
             const look = () => {
               const over = document.documentElement.scrollWidth - width;

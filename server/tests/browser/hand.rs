@@ -17,7 +17,7 @@ const UP: char = '\u{e013}';
 const ANSWERS: usize = 12;
 /// How often `tab_to` tries a batch of Tab presses before it falls back to single presses.
 const JUMPS: usize = 12;
-/// Upper limit for the Tab stops of a page.
+/// The maximum number of elements on a page that the Tab key can focus.
 const STOPS: usize = 600;
 
 /// JavaScript helpers. `saying` finds an element by its text. `way` counts the Tab presses needed to focus an element,

@@ -64,7 +64,7 @@ async fn table_exercise_fails_then_passes() {
     chrome.client.back().await.unwrap();
     chrome.until("the editor again", LIVE).await;
 
-    // A typing error: the page shows line and column, and marks the line.
+    // Submit code with a typo. The page shows the error's line and column, and highlights that line.
     chrome.write(&keep::EXERCISE.model.replace("zero = \"Stopped\"", "zero = \"Stoped\"")).await;
     chrome.press("Grade").await;
     chrome
@@ -224,8 +224,8 @@ async fn all_other_exercises_fail_then_pass() {
     chrome.close().await;
 }
 
-/// Opens the run of a failed submission. The run has store sessions instead of replicas, so the page must list each
-/// session's steps and mark the violation. The playhead must be at the violation.
+/// Opens the run of a failed submission. Such a run has database sessions instead of replicas. Checks that the page
+/// lists each session's steps, highlights the violation, and positions the timeline at the violation.
 async fn check_run_of_sessions(chrome: &Chrome) {
     chrome.press("Open at event #").await;
     chrome.until("the run", SESSIONS).await;

@@ -28,7 +28,7 @@ async fn learner_continues_after_interruptions_and_is_isolated() {
     other.press("Run without an answer").await;
     other.step("AA").await;
 
-    // The page shows the same run after a reload, after visiting another step, and after viewing another result row.
+    // The page shows the same run after a reload, and after returning from another lesson step or another run.
     one.reload().await;
     has_looked().await;
     one.to_step(&lab, 4).await;

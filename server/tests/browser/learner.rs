@@ -29,7 +29,7 @@ impl Deref for Learner {
 }
 
 impl Learner {
-    /// Open a window of this size. Learners who use the keyboard also prefer reduced motion.
+    /// Opens a browser window of this size. In keyboard mode, also turns on `prefers-reduced-motion`.
     pub async fn open(hand: Hand, width: u32, height: u32) -> Learner {
         let chrome = match hand {
             Hand::Mouse => Chrome::open(width, height).await,
@@ -58,7 +58,7 @@ impl Learner {
         self.sees(&format!(".dock[data-moment={moment}]")).await;
     }
 
-    /// Clicks "Skip ahead" until playback stops. The scene must then be in the phase `moment`, such as `stop`.
+    /// Clicks "Skip ahead" until playback stops. Then asserts that the lesson scene is in the phase named by `moment`.
     pub async fn skip_to(&self, moment: &str) {
         let skip = "[...document.querySelectorAll('.dock button')].find(b => b.textContent === 'Skip ahead')?.click();
             const dock = document.querySelector('.dock');

@@ -1,4 +1,4 @@
-//! The whole lab with a real browser and real stores. Every test ends with [`Chrome::close`], which fails if the
+//! End-to-end tests with a real browser and real stores. Every test ends with [`Chrome::close`], which fails if the
 //! browser's console has an error.
 
 #[path = "../common/mod.rs"]

@@ -1,4 +1,5 @@
-//! The matrix page as a learner uses it: predict, run to reveal the result, open a cell, start a race.
+//! Browser tests of the matrix page: predicting a result, measuring it, opening a matrix cell, and starting a strategy
+//! comparison (race).
 
 use std::time::{Duration, Instant};
 
@@ -9,7 +10,7 @@ use crate::chrome::Chrome;
 use crate::common::served::Served;
 use crate::places::measure;
 
-/// The timeout for measuring a matrix cell or a race between strategies.
+/// The timeout for measuring a matrix cell or running a strategy comparison.
 const RUNS: Duration = Duration::from_secs(90);
 
 #[tokio::test(flavor = "multi_thread")]
@@ -67,7 +68,7 @@ async fn predict_reveal_and_race() {
         .await;
     chrome.until("a table", "return window.table.includes('| Two replicas at once | not covered')").await;
 
-    // A race shows all strategies on one time axis, each with its verdict.
+    // A strategy comparison (race) shows all strategies on one time axis, each with its verdict.
     open(&chrome, &lab, "?race=two-at-once&cell=none/two-at-once").await;
     let two = "return document.querySelectorAll('.race-v b').length === 2";
     chrome.until("the verdicts of the measured cells", two).await;

@@ -12,13 +12,13 @@ const RECORDED: &str = include_str!("../../../app/src/page/start/collision.json"
 /// Time limit for measuring a cell of the matrix.
 const MEASURED: Duration = Duration::from_secs(90);
 
-/// The moves for the page `/lab/moves`: a slot is fired, then A takes a step.
+/// The URL-encoded actions that the page `/lab/moves` replays: fire a slot, then advance replica A by one step.
 const MOVES: &str = "fire+%3D+%7B+schedule+%3D+%22settle-invoices%22+%7D%3B+A";
 
 pub struct Place {
     pub name: &'static str,
     pub path: String,
-    /// The page is complete when this script returns true.
+    /// A script that returns true once the page is fully rendered.
     pub whole: &'static str,
     /// A script that prepares the loaded page for checks and screenshots.
     pub first: &'static str,

@@ -15,7 +15,7 @@ async fn learner_edits_the_catalog_and_sees_an_outdated_replica() {
         "document.querySelector('#tab-schedules').click(); return document.querySelector('#crontab')",
     )
     .await;
-    // Click with JavaScript, because the live stage above the buttons keeps shifting their position.
+    // Click with JavaScript, because the live view above the buttons keeps changing height, so a mouse click can miss.
     let click =
         async |css: &str| one.until(css, &format!("document.querySelector({css:?}).click(); return true")).await;
     let write = async |name: &str, text: &str| {

@@ -13,7 +13,7 @@ use crate::places::{measure, places};
 const SIZES: [(&str, u32, u32); 2] = [("d", 1440, 900), ("m", 390, 844)];
 /// Time limit for events in the live lab.
 const SOON: Duration = Duration::from_secs(40);
-/// Time limit for starting nine replicas, and for races.
+/// The timeout for slow operations: starting nine replicas, or running a strategy comparison.
 const LONG: Duration = Duration::from_secs(120);
 
 #[tokio::test(flavor = "multi_thread")]
@@ -75,7 +75,7 @@ async fn shoot_lab(chrome: &Chrome, lab: &Served) {
     chrome.shoot("lab-nine").await;
 }
 
-/// Takes screenshots of the matrix with some results, an opened cell, and a race.
+/// Takes screenshots of the matrix page with some results, an opened cell, and a strategy comparison (race).
 async fn shoot_matrix(chrome: &Chrome, lab: &Served) {
     for cell in ["pg-lease/pause-past-lease", "redlock/two-at-once", "pg-row-lock/crash-while-holding"] {
         measure(chrome, cell).await;

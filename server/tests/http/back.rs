@@ -37,7 +37,7 @@ impl<'a> Stepped<'a> {
         self.act(json!({ "advance": { "replica": name } }));
     }
 
-    /// The panel with the next step of each replica.
+    /// Fetches the HTML panel that shows each replica's next step.
     fn panel(&self) -> String {
         self.learner.page(&format!("/api/runs/{}/steps?at=1000000&schedule=settle-invoices", self.run))
     }
@@ -114,7 +114,7 @@ async fn undoing_replays_thirty_steps_quickly_without_waiting_for_the_work() {
         run.step("A");
         run.is_at("A", "enter").await;
         run.step("A");
-        // The work takes 1.2 s here.
+        // A reaches gate `effect` only after its job has run for 1.2 s.
         run.is_at("A", "effect").await;
         for gate in ["leave", "send:release", "done"] {
             run.step("A");

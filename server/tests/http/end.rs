@@ -65,7 +65,7 @@ async fn sigterm_ends_the_lab_in_time_although_the_warden_hangs() {
     assert_eq!(kill(warden, None), Err(Errno::ESRCH), "the warden still runs");
 }
 
-/// The child process that runs this subcommand.
+/// Finds the child process of `parent` that runs the subcommand `word`.
 fn child_of(parent: u32, word: &str) -> Pid {
     let pids = std::fs::read_dir("/proc").unwrap().filter_map(|entry| entry.ok()?.file_name().to_str()?.parse().ok());
     let found = pids.into_iter().find(|pid: &i32| {

@@ -1,4 +1,4 @@
-//! Causes incidents in the free-running lab with one-click faults, and saves them as regression tests.
+//! Tests that inject faults into a live session, and save the resulting incident as a regression test.
 
 use std::process::Command;
 use std::time::Duration;
@@ -44,7 +44,7 @@ impl Lab<'_> {
         self.post("pause-holder", json!({ "schedule": SCHEDULE, "seconds": seconds }), 202)["replica"].take()
     }
 
-    /// Waits until exactly `count` of the attempts at all fired slots are unfinished.
+    /// Waits until exactly `count` attempts are unfinished, counted over all slots fired so far.
     async fn until_running(&self, count: usize) {
         until("the attempts have finished", Duration::from_secs(60), || {
             let events: Vec<Value> = serde_json::from_str(&self.learner.page(&format!("{}/log", self.api))).unwrap();
@@ -73,7 +73,7 @@ async fn a_double_payment_becomes_a_test_for_the_command_line() {
     lab.until_running(0).await;
 
     let holder = lab.pause_holder(600);
-    // Firing "the same slot" must repeat the paused holder's slot, even after a newer slot was fired.
+    // `fire-again` must repeat the paused holder's slot, even after a newer slot was fired.
     let other = if holder == "A" { "B" } else { "A" };
     lab.act(json!({ "fire": { "schedule": SCHEDULE, "to": [other] } }));
     lab.until_running(1).await;

@@ -68,7 +68,8 @@ fn prediction_is_stored_for_its_learner_only() {
     assert_eq!(learner.press("/lesson/3", "step=A").status, 409, "nothing runs yet");
 }
 
-/// A task is complete once the log proves it, and the learner has answered the key question and watched the run end.
+/// A lesson task is complete once the event log shows the required result, and the learner has answered the key
+/// question and watched the run to its end.
 #[tokio::test]
 async fn result_counts_when_it_was_explained_and_seen() {
     let mut lab = Served::start();

@@ -1,4 +1,4 @@
-//! Tests of the matrix page and its API: results, predictions, cancelling, races, and refused requests.
+//! Tests of the matrix page and its API: results, predictions, cancelling, strategy comparisons, and refused requests.
 
 use std::io::{BufRead, BufReader, Write};
 use std::process::Command;

@@ -1,4 +1,4 @@
-//! Tests of races, which replay a live session under every strategy.
+//! Tests of strategy comparisons (races), which replay a live session under every strategy.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -16,7 +16,7 @@ const RACE: Duration = Duration::from_secs(150);
 /// How often B may lose the race for the lock before the test gives up.
 const MOST_ROUNDS: usize = 60;
 
-/// The maximum number of tries for a race that has inconclusive runs.
+/// The maximum number of tries for a strategy comparison. It is retried if any of its runs is inconclusive.
 const MOST_RACES: usize = 4;
 
 struct Session<'a> {

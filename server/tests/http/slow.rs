@@ -32,7 +32,7 @@ fn incomplete_body_times_out() {
     let lab = Served::start();
     let host = format!("localhost:{}", lab.port);
     let began = Instant::now();
-    // An ordinary route, one with a longer time limit, and the import of large files.
+    // Cover three kinds of route: an ordinary one, one with a longer timeout, and one that accepts large files.
     let paths = ["/lab", "/homework/release", "/api/runs/import"];
     let open = paths.map(|path| {
         let head = format!("POST {path} HTTP/1.1\r\nHost: {host}\r\nContent-Type: application/json");

@@ -1,4 +1,4 @@
-//! Own locks, tested through the command line with the adapter `lock.py`.
+//! Command-line tests of user-supplied locks ("own locks"), using the adapter `lock.py`.
 
 mod homework;
 mod pages;
@@ -37,7 +37,7 @@ impl Folder {
         text
     }
 
-    /// Measures `lock.py` with `flags`, and returns the cells of the JSON report.
+    /// Runs `aegis matrix` on the adapter `lock.py`, passing it `flags`. Returns the matrix cells of the JSON report.
     fn cells(&self, status: i32, flags: &str, options: &str) -> Vec<Value> {
         let text =
             self.run(status, &format!("matrix --json --lock x='python3 lock.py {flags}' --strategies own/x {options}"));

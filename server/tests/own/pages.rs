@@ -1,4 +1,4 @@
-//! Tests of own locks on the pages of `aegis serve`.
+//! Tests of user-supplied locks ("own locks") on the pages of `aegis serve`.
 
 use std::time::Duration;
 

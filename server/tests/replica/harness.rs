@@ -187,7 +187,7 @@ impl Replica {
         from + found
     }
 
-    /// Waits until the replica does not trust its latest grant any more.
+    /// Waits until the replica's latest lease has expired by the replica's local deadline.
     pub async fn wait_until_grant_expires(&mut self) {
         self.wait_for(|kind| matches!(kind, Kind::Granted { .. })).await;
         let left_us = self.trusted_until_us().saturating_sub(server::clock::now_us());

@@ -1,4 +1,4 @@
-//! Sink `ledger`: how the database itself checks each guard, also for simultaneous effects.
+//! Tests that Postgres enforces each guard when effects are written to the `ledger` table, including concurrent writes.
 
 use locks::guard::Guard;
 use locks::ids::{Gate, SinkName};

@@ -49,7 +49,7 @@ async fn after_a_clock_jump_each_slot_is_run_once_or_reported_as_missed() {
     let finished = loop {
         let before = real_slot();
         let finished = run_text(CLOCK_JUMPS).await;
-        // Retry if a real cron time passed during the run, because the extra slot would change the expected counts.
+        // Retry if a schedule also became due in real time, because that extra slot would change the expected counts.
         if real_slot() == before {
             break finished;
         }

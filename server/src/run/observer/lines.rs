@@ -59,7 +59,8 @@ struct Holder {
     ends_us: Option<i64>,
     /// When the observer first saw that the holder's key or node was gone.
     gone_us: Option<u64>,
-    /// The revision of a Lease object, and when the observer first saw it, on the replicas' lease clock.
+    /// The revision of a Kubernetes Lease, and the time when the observer first saw that revision. The time is in
+    /// microseconds on the clock that the replicas use for leases.
     seen: (i64, i64),
 }
 
@@ -185,8 +186,8 @@ impl Reader {
     }
 }
 
-/// Reads a Kubernetes Lease object. etcd never expires it, so the observer computes the expiry from the last change
-/// that it saw, as an election candidate does.
+/// Reads a Kubernetes Lease object. etcd does not expire these objects. So, like an election candidate, the observer
+/// adds the lease duration to the time when it last saw the object change.
 async fn read_lease(admin: &mut Admin, lock: &str, holder: &mut Holder, watch: &StateWatch) -> io::Result<()> {
     let entry = admin.get(&format!("{LEASES}{lock}")).await?;
     let lease = entry.and_then(|entry| Some((entry.revision, LeaseObject::parse(&entry.value)?)));

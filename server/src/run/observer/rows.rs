@@ -14,7 +14,7 @@ use serde_json::Value;
 
 use crate::clock;
 
-/// An event to record: earliest time, latest time, source, kind.
+/// An event to record, as (timestamp, end of the time range if the exact time is unknown, source, kind).
 pub(super) type NewEvent = (u64, Option<u64>, Source, Kind);
 
 #[derive(Deserialize)]

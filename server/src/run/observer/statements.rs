@@ -64,8 +64,8 @@ impl Observer {
         }
     }
 
-    /// Executes a statement of a scenario with read-only rights. Returns the first value of the first row, or null if
-    /// there is no row.
+    /// Runs a scenario's SQL query with read-only rights. Returns the first value of the first row, or null if there is
+    /// no row.
     pub async fn sql(&self, statement: &str) -> Result<Value, ActError> {
         let whole = format!(
             "with asserted as ({statement}) \

@@ -1,4 +1,5 @@
-//! Plays a counterexample from the model checker on real stores, and checks in the run's log whether the harm happened.
+//! Runs a counterexample from the model checker on real stores. Then checks the event log for the failure that the
+//! model checker predicted (the [`Harm`]).
 
 use locks::event::Kind;
 use locks::scenario::Scenario;

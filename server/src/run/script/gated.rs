@@ -1,5 +1,5 @@
-//! Converts an incident to the steps of a gated scenario. Gates enforce the order of events that the original run had
-//! by chance. The scenario waits for real time to pass only when a lease must expire.
+//! Converts an incident to scenario steps. The steps stop replicas at gates, to force the order of events that occurred
+//! by chance in the original run. The scenario waits in real time only when a lease must expire.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,8 +17,8 @@ const GENEROUS_TIMEOUT_MS: u64 = 2000;
 /// For a lease longer than this, the scenario skips time with `elapse` instead of waiting.
 const MAX_AWAITED_LEASE_MS: u64 = 5000;
 
-/// Extends the acquire timeout of later Kubernetes leaders. A candidate must watch the Lease for a full lease duration
-/// before it takes over. In the lab it began watching at an earlier slot, but a test has no earlier slot.
+/// Extends the acquire timeout of each replica that takes over a Kubernetes Lease. A candidate must first watch the
+/// Lease for a full lease duration. In the original run it did so during earlier slots, which the generated test omits.
 pub(super) fn let_candidates_watch(incident: &mut Incident) {
     for attempt in incident.attempts.iter().filter(|attempt| attempt.times.granted.is_some()).skip(1) {
         let own = incident.setup.of_replica(&attempt.id.replica);
@@ -43,7 +43,8 @@ pub(super) fn setup(incident: &Incident) -> Setup {
         setup.store_timeout_ms = setup.store_timeout_ms.max(GENEROUS_TIMEOUT_MS);
         setup.node_timeout_ms = setup.node_timeout_ms.max(GENEROUS_TIMEOUT_MS);
     }
-    // Lengthen work that a fault interrupted, so that the fault always hits during the work. No gate can enforce this.
+    // If a fault interrupted a replica's job, make the job longer, so that it is still running when the fault is
+    // replayed. A gate cannot ensure this.
     for name in setup.replicas.clone() {
         let mut entered =
             attempts.iter().filter(|attempt| attempt.id.replica == name && attempt.times.entered.is_some()).peekable();
@@ -96,7 +97,7 @@ fn advances(incident: &Incident, attempt: &Attempt) -> Vec<(u64, Action)> {
     let lost_at = times.finished.filter(|_| got_lock.is_none());
     let winner_at = lost_at.map_or(0, |at| after_the_winner(incident, at));
     let asked = times.asked.filter(|at| has_move(*at, got_lock.or(times.finished))).map(|at| at.max(winner_at));
-    // The sink can log an effect just after the replica has read the answer and left.
+    // The effect can be logged as settled just after the replica has read the reply and left its critical section.
     let settled = times
         .effect_settled
         .map(|at| times.left.filter(|left| !has_move(*left, Some(at))).map_or(at, |left| at.min(left)));
@@ -111,8 +112,8 @@ fn advances(incident: &Incident, attempt: &Attempt) -> Vec<(u64, Action)> {
         steps.extend([(times.entered, advance(None)), (times.entered, wait_for("entered", |times| times.entered))]);
     }
     let done = match got_lock {
-        // Use the time when the attempt left its critical section: the next holder can acquire before the release
-        // reply.
+        // Order this step by when the attempt left its critical section, not by when it finished. The next holder can
+        // acquire the lock before the reply to the release arrives.
         Some(_) => times.finished.map(|at| times.left.filter(|left| !has_move(*left, Some(at))).unwrap_or(at)),
         None => lost_at.map(|at| at.max(winner_at)),
     };

@@ -1,5 +1,5 @@
-//! Finds the main incident in a log: the few attempts and moves that a regression test must repeat. All times are in
-//! microseconds on the log's clock.
+//! Finds the main incident in a log: the few lock attempts, faults and set-up changes that a regression test must
+//! repeat. All times are in microseconds on the log's clock.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -99,7 +99,7 @@ pub(super) fn find(events: &[Arc<Event>], schedule: &str) -> Option<Incident> {
     let main = main_attempt(&all, &moves, &verdict)?;
     let attempts = involved(main, &all);
     let start = attempts.first()?.times.due;
-    // An attempt that never finished ends with the move that stopped it.
+    // For an attempt that never finished, the end time is the time of the action that interrupted it.
     let stopped_at = |attempt: &Attempt| moves.iter().find(|one| one.at >= attempt.times.last && one.disturbs(attempt));
     let end = attempts.iter().map(|attempt| stopped_at(attempt).map_or(attempt.times.last, |one| one.at)).max()?;
     moves.retain(|one| one.until >= start && one.at <= end && attempts.iter().any(|attempt| one.affects(attempt)));
@@ -108,7 +108,8 @@ pub(super) fn find(events: &[Arc<Event>], schedule: &str) -> Option<Incident> {
     Some(Incident { setup: setup_at(events, start)?, attempts, moves, violations })
 }
 
-/// The attempts under the current strategy and guard. Omits slots that are still running and were hit by no fault.
+/// Returns the attempts made under the current strategy and guard. Omits slots that are still running, unless a fault
+/// affected them.
 fn current_attempts(events: &[Arc<Event>], moves: &[Move]) -> Option<Vec<Attempt>> {
     let start = events.iter().rposition(|event| match &event.kind {
         Kind::Set { change, .. } => change.strategy.is_some() || change.guard.is_some(),
@@ -144,7 +145,7 @@ fn main_attempt<'a>(all: &'a [Attempt], moves: &[Move], verdict: &Verdict) -> Op
     })
 }
 
-/// The attempts that explain what happened to `main`, including itself.
+/// Returns `main` and the other attempts that are needed to reproduce what happened to it.
 fn involved(main: &Attempt, all: &[Attempt]) -> Vec<Attempt> {
     let mut attempts: Vec<Attempt> = all.iter().filter(|attempt| attempt.slot == main.slot).cloned().collect();
     let got_lock = |attempt: &Attempt| attempt.times.granted.or(attempt.times.entered);
@@ -172,7 +173,7 @@ fn involved(main: &Attempt, all: &[Attempt]) -> Vec<Attempt> {
     attempts
 }
 
-/// All attempts that asked for the lock or entered, in order of their start.
+/// Returns all attempts that requested the lock or entered the critical section, ordered by start time.
 pub(super) fn attempts(events: &[Arc<Event>]) -> Vec<Attempt> {
     let mut attempts = BTreeMap::new();
     for event in events {
@@ -191,7 +192,7 @@ pub(super) fn attempts(events: &[Arc<Event>]) -> Vec<Attempt> {
             );
         }
     }
-    // A second pass, because the sink's events can arrive before the replica's.
+    // Fill in the attempts in a second pass, because an effect can be logged before the replica's own events.
     for event in events {
         let Some(attempt) = attempt_of(&event.kind).and_then(|id| attempts.get_mut(id)) else { continue };
         attempt.events.insert(event.seq);
@@ -248,7 +249,7 @@ fn moves(events: &[Arc<Event>]) -> Vec<Move> {
                 }
             }
             (Kind::StepEnded { .. }, Some(index)) => {
-                // Date a pause or kill at the end of its step, because the replica runs until the signal takes effect.
+                // For a pause or kill, use the step's end time, because the replica runs until the signal takes effect.
                 if matches!(moves[index].action, Action::Pause(_) | Action::Kill(_)) {
                     moves[index].at = event.at_us;
                 }

@@ -1,5 +1,5 @@
-//! Turns the main incident of a run into a regression test. The test is played once on real stores, and is returned
-//! only if it repeats the incident. Its expectations are the results of that run.
+//! Turns the main incident of a run into a regression test. The test is run once on real stores, and is returned only
+//! if it reproduces the incident. The results of this trial run become the test's expectations.
 
 use std::sync::Arc;
 
@@ -84,7 +84,8 @@ fn file_name(title: &str) -> String {
     if words.is_empty() { "incident".to_owned() } else { words.join("-") }
 }
 
-/// Returns the verdict if the same replicas entered with the same effects, and each kind of violation occurred again.
+/// Returns the verdict if the run reproduced the incident: the same replicas entered the critical section, the same
+/// effects were accepted, and each kind of violation occurred again.
 fn check(incident: &Incident, finished: Finished) -> Result<Verdict, String> {
     match finished.outcome {
         Outcome::Held | Outcome::Failed => {}
@@ -103,7 +104,7 @@ fn check(incident: &Incident, finished: Finished) -> Result<Verdict, String> {
     if is_repeated { Ok(finished.verdict) } else { Err("replaying the same steps gave a different result".to_owned()) }
 }
 
-/// For each attempt that entered: its replica, and whether its effect was accepted.
+/// For each attempt that entered the critical section, returns its replica and whether its effect was accepted.
 fn holders(attempts: &[Attempt]) -> Vec<(&str, bool)> {
     let entered = attempts.iter().filter(|attempt| attempt.times.entered.is_some());
     let mut holders: Vec<_> =

@@ -74,7 +74,8 @@ fn timers<'a>(events: &[&'a Event]) -> BTreeMap<&'a Slot, BTreeSet<String>> {
         {
             timers.entry(slot).or_default().insert(attempt.replica.clone());
         }
-        // In a scenario, `again` repeats the latest slot. So omit the newer slots that timers fired in between.
+        // A `fire` step with `again` can only repeat the latest slot. So when an older slot is fired again, omit the
+        // newer slots that timers fired in between.
         if let Kind::SlotFired { slot, .. } = &event.kind
             && (!fired.insert(slot) || timers.contains_key(slot))
         {
@@ -124,7 +125,7 @@ impl Writer<'_> {
             // Skip recorded `role` steps, because the replay generates its own. Also skip waits for a lock to be held,
             // because `advance` already waits for that.
             Action::Role(_) => return,
-            // The replay fires the timers' slots with `fire` steps.
+            // Skip `time` actions. The slots that they made due are replayed as `fire` steps.
             Action::Time(_) => return,
             // A replica with an outdated catalog can fire a deleted schedule, but a `fire` step cannot.
             Action::Fire(fire) if self.setup.catalog().iter().all(|schedule| schedule.name != fire.schedule) => return,
@@ -132,7 +133,7 @@ impl Writer<'_> {
             // Skip an advance to gate `acquire`. Replicas stop there anyway, and strategy `none` has no such gate.
             Action::Advance(Advance { until: Some(Gate::Send(Some(command))), .. }) if command == "acquire" => return,
             Action::Set(change) => {
-                // Leave out changes of the timers, because the script fires slots itself.
+                // Omit changes to the timer settings, because the replay fires all slots with `fire` steps.
                 let change = SetupChange { cron: None, every_s: None, ..change.clone() };
                 if change == SetupChange::default() {
                     return;
@@ -176,7 +177,8 @@ impl Writer<'_> {
         }
         let over = self.lease_over(since_us, at_us);
         if let Some((name, _)) = &over {
-            // Only a current holder needs a `role` step here. A killed holder got one before the kill.
+            // Emit a `role` step only if the replica still holds the lock. For a killed holder, that step was already
+            // emitted before the kill.
             if self.roles.role(name, None) == Role::Holder {
                 let casting = self.role(name);
                 self.steps.extend(casting.map(Action::Role));
@@ -212,7 +214,7 @@ impl Writer<'_> {
         over.max().map(|(_, over_us, name)| (name.clone(), over_us))
     }
 
-    /// Emits an `advance` step that replays one manual move of a replica to its next gate.
+    /// Emits an `advance` step for an action in which the learner stepped replica `name` to its next gate.
     fn step_of(&mut self, nth: usize, name: &str) {
         let at_us = self.events[nth].at_us;
         let mut passed = None;
@@ -235,7 +237,8 @@ impl Writer<'_> {
             // Name no target gate here, because the gates before `acquire` differ between strategies.
             (_, None) | (Some(Gate::Done), _) => None,
             (_, Some(Gate::Send(Some(command)))) if command == "acquire" => None,
-            // Wait for any command, because each strategy releases its lock with a different one.
+            // Stop before the next store command, whatever its name. Strategies name their release commands
+            // differently.
             (_, Some(Gate::Send(_))) => Some(Gate::Send(None)),
             (_, Some(gate)) => Some(gate.clone()),
         };

@@ -153,7 +153,7 @@ fn moves_that_were_taken_back_are_left_out() {
     log.due(1_001, "A", false);
     log.due(1_001, "B", false);
     log.step(9_000, "A", acquire.clone(), enter.clone());
-    // The learner undoes the move. The replay must omit the internal steps (number 0) that an undo adds.
+    // The learner undoes the last action. The replay must omit the internal steps (number 0) that an undo adds.
     log.act(20_000, "reset = true");
     log.act(21_000, FIRE);
     log.act_as(0, 21_100, "elapse = { ms = 8000 }");

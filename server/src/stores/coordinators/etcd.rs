@@ -27,7 +27,7 @@ const FAILED_PRECONDITION: i64 = 9;
 /// The gRPC codes after which etcd may still execute the request: unknown, deadline exceeded and unavailable.
 const UNDECIDED: [i64; 3] = [2, 4, 14];
 
-/// Dropping the client closes its socket at once.
+/// An etcd client with a single connection. Dropping the client closes the socket immediately.
 pub struct Etcd {
     requests: SendRequest<Full<Bytes>>,
     io: JoinHandle<hyper::Result<()>>,
@@ -49,7 +49,7 @@ pub struct Entry {
 }
 
 impl Etcd {
-    /// Connects and waits for etcd's first answer. `session` identifies the connection in the events of links.
+    /// Connects and waits for etcd's first reply. The link proxy logs this connection under the name `session`.
     pub async fn connect(to: &Upstream, session: &str, prefix: &str) -> io::Result<Etcd> {
         let stream = match to {
             Upstream::Unix(path) => Either::Left(UnixStream::connect(path).await?),
@@ -70,7 +70,7 @@ impl Etcd {
         let _ = (&mut self.io).await;
     }
 
-    /// Sends a request of the lab itself. An error from etcd is an `Err`, except for an unknown lease.
+    /// Sends an administrative request. Returns `Err` for any etcd error except "lease not found".
     pub async fn request(&mut self, path: &str, body: Value) -> io::Result<Value> {
         let answer = self.post(path, body, &[]).await?;
         match answer["code"].as_i64() {
@@ -88,7 +88,7 @@ impl Etcd {
             (Some(FAILED_PRECONDITION), "lease/grant") => plain_reply(false, "exists"),
             (Some(code), _) if UNDECIDED.contains(&code) => Reply::Unknown,
             (Some(code), _) => Reply::Refused { code: code.to_string(), message: answer["message"].to_string() },
-            // A streaming request, such as `keepalive`, reports its errors in another form.
+            // A streaming request, such as `keepalive`, reports a failure in the field `error` instead of `code`.
             (None, _) if answer.get("error").is_some() => Reply::Unknown,
             (None, "lease/revoke") => plain_reply(true, "revoked"),
             (None, "lease/grant" | "lease/keepalive") => {

@@ -35,7 +35,7 @@ const CLOSE: i32 = -11;
 const EPHEMERAL_SEQUENTIAL: i32 = 3;
 const ALL_RIGHTS: i32 = 31;
 const ANY_VERSION: i32 = -1;
-/// The request id in the notification of a watch.
+/// The special request id that marks a message as a watch notification.
 const NOTIFICATION: i32 = -1;
 
 const NO_NODE: i32 = -101;
@@ -46,7 +46,7 @@ type Stream = FramedRead<TcpStream, LengthDelimitedCodec>;
 
 pub struct ZooKeeper {
     address: (String, u16),
-    /// The session name that identifies this client in the events of links.
+    /// The name under which the link proxy logs this client's connection.
     name: String,
     /// The arena's root node, which is prepended to every path.
     root: String,

@@ -7,7 +7,7 @@ use std::time::Duration;
 use crate::common::{aegis, data_dir};
 use crate::learner::Learner;
 
-/// Time limit for a run of the learner's test.
+/// The timeout for running the scenario that the learner wrote.
 const MEASURED: Duration = Duration::from_secs(120);
 
 pub async fn holds_and_fails(one: &Learner) {
@@ -61,7 +61,7 @@ chaos = { seed = 3, faults = 2, limit_ms = 20000 }
 stale_effects = 0
 ";
 
-/// Run the test on the page under a strategy, and wait for its outcome.
+/// Runs the scenario in the page's editor under `strategy`, and waits until the page shows `outcome`.
 async fn run_own_test(one: &Learner, strategy: &str, outcome: &str) {
     one.choose("#editor select", strategy).await;
     one.submit("run", "own").await;

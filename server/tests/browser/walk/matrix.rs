@@ -1,4 +1,5 @@
-//! The activities of steps 6 and 8 that use the matrix: races, predicted cells, and cells with a guard.
+//! Drives the activities of lesson steps 6 and 8 on the matrix page: comparing strategies, predicting matrix cells, and
+//! measuring cells with a guard.
 
 use std::time::Duration;
 
@@ -7,7 +8,7 @@ use crate::learner::Learner;
 /// Timeout for measuring a few matrix cells, or for running one incident under several strategies.
 const MEASURED: Duration = Duration::from_secs(120);
 
-/// Races the strategies under three faults. Before each race, predicts the result of four strategies.
+/// Runs a strategy comparison (race) for each of three faults. Before each one, predicts four strategies' results.
 pub async fn races(one: &Learner) {
     for race in ["two-at-once", "crash-while-holding", "pause-past-lease"] {
         one.sees(".dock:not(:has([name=finish]))").await;
@@ -23,7 +24,7 @@ pub async fn races(one: &Learner) {
     }
 }
 
-/// Checks the table of strategy costs. [`races`] has already made the twelve predictions and the runs that it needs.
+/// Checks the table of strategy costs. Call [`races`] first: the table needs its predictions and runs.
 pub async fn costs(one: &Learner) {
     let bars = format!(
         "return document.querySelectorAll('#l-costs tbody tr').length === {}

@@ -1,5 +1,5 @@
-//! The whole lesson: every run and activity of every step, with wrong answers, wrong moves and reloads. Each test runs
-//! once by mouse and once by keyboard.
+//! Walks through every run and activity of the lesson, including learner mistakes and page reloads. Each test runs once
+//! by mouse and once by keyboard.
 
 mod editor;
 mod matrix;
@@ -34,7 +34,7 @@ macro_rules! walks {
 const DESKTOP: (u32, u32) = (1440, 900);
 const PHONE: (u32, u32) = (390, 844);
 
-// Step 8 builds on the matrix cells of step 6.
+// Lesson steps 6 and 8 share a test, because step 8 needs the matrix results from step 6.
 walks! {
     steps_1_and_2: &[1, 2], DESKTOP;
     steps_3_and_4: &[3, 4], DESKTOP;
@@ -84,7 +84,7 @@ async fn activity(learner: &Learner, step: u8, task: &str) {
     learner.at_moment("keep").await;
 }
 
-/// Skips the first question, and answers eight others at the second try.
+/// Skips the first quiz question. Answers each of the next eight first wrongly, then correctly.
 async fn quiz(learner: &Learner, step: u8) {
     learner.press("Skip this question").await;
     for question in Lesson::step(step).unwrap().quiz().skip(1).take(8) {

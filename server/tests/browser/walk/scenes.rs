@@ -11,7 +11,7 @@ const PAUSE: &str = "const button = document.querySelector('.dock .pause');
 
 pub async fn play(learner: &Learner, step: u8, scene: &SceneData) {
     let name = |moment: &str| format!("{step}-{}-{moment}", scene.id);
-    // An axe-core check takes seconds, so run it only for scenes with a key question, which have every phase.
+    // An axe-core check takes seconds, so run it only for scenes with a key question. Those scenes cover all phases.
     let with_axe = scene.key.is_some();
     learner.at_moment("predict").await;
     learner.inspect(&name("predict"), with_axe).await;
