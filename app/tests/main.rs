@@ -8,6 +8,7 @@ mod ladder;
 mod lock_card;
 mod machine;
 mod matrix;
+mod refusals;
 mod stage;
 mod steps;
 mod timeline;

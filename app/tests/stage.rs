@@ -398,6 +398,13 @@ fn stored_run_opens_at_the_first_finding() {
     let calm = changed_to("pg-lease/no-owner-check");
     let entered = calm.events.iter().find(|event| matches!(event.kind, Kind::Entered { .. })).unwrap().seq;
     assert_eq!(opening(&calm), Some(entered), "nothing was found");
+    let mut lost = Log::new(Setup::live());
+    let a = lost.due(1000.0, "A", SETTLE);
+    lost.enter(1001.0, &a, None);
+    lost.leave(1100.0, &a, "handler failed");
+    lost.finish(1101.0, &a, TaskState::Releasing, Outcome::Failed, "handler failed");
+    lost.say(3000.0, Source::Runner, Kind::Ended { why: locks::event::EndReason::Closed });
+    assert_eq!(opening(&lost), None, "a missed slot is visible only at the end");
     assert_eq!(opening(&Log::new(Setup::live())), None, "a run without critical sections is shown at its end");
 }
 

@@ -1,7 +1,7 @@
 //! Updates a `Stage` from events, by dispatching each event to the modules that it affects.
 
 use locks::action::Action;
-use locks::event::{Event, Kind, ProcessName, ProcessState, Source};
+use locks::event::{Event, Kind, ProcessName, ProcessState, Source, Whose};
 use locks::ids::{AttemptId, Endpoint, Slot};
 use locks::log_model::LockReading;
 use locks::machine::TaskState;
@@ -61,7 +61,7 @@ impl Stage {
             }
             Kind::CatalogChanged { catalog } => self.catalog.clone_from(catalog),
             Kind::StepBegan { step, action } => {
-                self.steps = *step;
+                (self.steps, self.step_seq) = (*step, event.seq);
                 if let Action::Remove(names) = action {
                     for name in names {
                         if let Some(replica) = self.replicas.get_mut(name) {
@@ -77,9 +77,18 @@ impl Stage {
             Kind::Process { process: ProcessName::Replica(name), pid, incarnation, state } => {
                 self.push_process(event, name, *pid, *incarnation, *state);
             }
-            Kind::StepEnded { problem: Some(problem), .. } | Kind::Trouble { problem } => {
+            Kind::StepEnded { problem: Some(problem), .. } => {
+                // A refused action has changed nothing, so remove it from the timeline.
+                if problem.whose == Whose::Yours {
+                    self.track.causes.retain(|cause| cause.seq != self.step_seq);
+                }
                 self.trouble = Some((event.seq, problem.clone()));
             }
+            // An action that succeeds hides the notice about an earlier, refused one.
+            Kind::StepEnded { problem: None, .. } => {
+                self.trouble.take_if(|(seq, problem)| problem.whose == Whose::Yours && *seq < self.step_seq);
+            }
+            Kind::Trouble { problem } => self.trouble = Some((event.seq, problem.clone())),
             Kind::Ended { why } => {
                 self.ended = Some(*why);
                 self.track.end_all(at);

@@ -91,6 +91,8 @@ pub struct Stage {
     stale: Vec<Finding>,
     /// The number of the scenario step that began most recently.
     pub steps: u32,
+    /// The number of the event with which that step began.
+    step_seq: u64,
     /// The latest problem, with the number of its event.
     pub trouble: Option<(u64, Problem)>,
     /// Why the run ended. `None` while it is in progress.
@@ -123,7 +125,8 @@ impl Stage {
     }
 
     /// Picks the initial playhead position for a finished run: the first violation, or else the first critical section.
-    /// For an overlap, picks the last event before the overlap ends. `None` means the end of the run.
+    /// For an overlap, picks the last event before the overlap ends. `None` means the end of the run, which is also
+    /// where a run opens whose only harm is a missed slot.
     pub fn opening<'a>(&self, events: impl IntoIterator<Item = &'a Event>) -> Option<u64> {
         let verdict = self.whole_verdict();
         let certain = |found: &&Finding| found.certain;
@@ -147,6 +150,7 @@ impl Stage {
                 _ => {}
             }
         }
+        let entered = entered.filter(|_| verdict.missed_slots.is_empty());
         [overlapping, late, duplicate].into_iter().flatten().min().or(entered)
     }
 
