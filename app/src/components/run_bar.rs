@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use super::icons::Icon;
 use super::keys::fire;
-use super::view_state::{ViewState, view_state};
+use super::view_state::{Notice, ViewState, view_state};
 use crate::stage::Stage;
 use crate::stage::view::words;
 
@@ -292,11 +292,14 @@ fn Number(
 ) -> impl IntoView {
     let state = view_state();
     let on_change = move |event: web_sys::Event| {
-        // On invalid input, increment `refused`. That resets the field to the setting's current value.
-        match event_target_value(&event).trim().parse::<u64>() {
-            Ok(number) => change_setup(state, json!({ key: number.clamp(min, max) })),
-            Err(_) => state.refused.update(|n| *n += 1),
+        if let Some(number) = event_target_value(&event).trim().parse::<u64>().ok().filter(|n| (min..=max).contains(n))
+        {
+            return change_setup(state, json!({ key: number }));
         }
+        let detail = format!("Enter a whole number from {min} to {max} ({unit}).");
+        state.notice.set(Some(Notice { title: format!("“{label}” was not changed"), detail }));
+        // Incrementing `refused` resets the field to the setting's current value.
+        state.refused.update(|n| *n += 1);
     };
     view! {
         <label class="field">

@@ -89,6 +89,9 @@ async fn visitor_sees_a_collision_then_a_lease_then_a_paused_holder() {
 
     // Pause the holder past its lease. The replica still believes that it holds the lock, but the store disagrees.
     chrome.choose("Handler", "stubborn").await;
+    chrome.enter("Lease", 0).await;
+    let explained = "return document.querySelector('.notices').textContent.includes('from 100 to 600000')";
+    chrome.until("a lease of 0 is refused", explained).await;
     chrome.enter("Work", 9000).await;
     let works = "const name = holder(); return name && belief(name).includes('holds') && name";
     let holder = chrome.value("a replica that works", works).await;
