@@ -85,10 +85,15 @@ fn Buttons(
     let send = move |verb: &str| change_catalog(state, json!({ verb: name.get_value() }), error, || ());
     let toggle = move || if schedule.get().is_some_and(|schedule| schedule.paused) { "Resume" } else { "Pause" };
     let label = move |verb: &str| format!("{verb} {}", name.get_value());
-    // Deleting takes two clicks. Moving the focus away cancels it.
+    // Deleting takes two separate clicks. Escape, or moving the focus away, cancels it.
     let is_confirming = RwSignal::new(false);
     let delete_text = move || if is_confirming.get() { "Really delete" } else { "Delete" };
-    let delete = move |_| {
+    let cancel = move || _ = is_confirming.try_set(false);
+    let delete = move |click: web_sys::MouseEvent| {
+        let is_double_click = click.detail() > 1;
+        if is_double_click {
+            return;
+        }
         if is_confirming.get() {
             send("delete");
         }
@@ -101,7 +106,8 @@ fn Buttons(
                 <button class="btn btn-s" aria-label=move || label(toggle()) on:click=move |_| send(toggle())>{toggle}</button>
                 <button
                     class="btn btn-s catalog-delete" class:bad=is_confirming aria-label=move || label(delete_text())
-                    on:click=delete on:blur=move |_| _ = is_confirming.try_set(false)
+                    on:click=delete on:blur=move |_| cancel()
+                    on:keydown=move |event| if event.key() == "Escape" { cancel() }
                 >{delete_text}</button>
             </span>
         </Show>
