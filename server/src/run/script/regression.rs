@@ -95,13 +95,29 @@ fn check(incident: &Incident, finished: Finished) -> Result<Verdict, String> {
         | Outcome::NotApplicable(why)
         | Outcome::LabFailed(why) => return Err(why),
     }
-    let is_repeated = incident
-        .violations
-        .into_iter()
-        .zip(findings(&finished.verdict))
-        .all(|(is_wanted, found)| !is_wanted || found.iter().any(|finding| finding.certain))
-        && holders(&incident.attempts) == holders(&incident::attempts(&finished.events));
-    if is_repeated { Ok(finished.verdict) } else { Err("replaying the same steps gave a different result".to_owned()) }
+    let replayed = incident::attempts(&finished.events);
+    let (before, now) = (holders(&incident.attempts), holders(&replayed));
+    if before != now {
+        return Err(format!("in the lab {}, but in the replay {}", describe(&before), describe(&now)));
+    }
+    let kinds = ["overlap", "stale effect", "foreign release"].into_iter().zip(incident.violations);
+    for ((kind, is_wanted), found) in kinds.zip(findings(&finished.verdict)) {
+        if is_wanted && !found.iter().any(|finding| finding.certain) {
+            return Err(format!("the {kind} did not happen in the replay"));
+        }
+    }
+    Ok(finished.verdict)
+}
+
+/// Describes the result of [`holders`] to the user.
+fn describe(holders: &[(&str, bool)]) -> String {
+    let one = |(replica, has_paid): &(&str, bool)| {
+        format!("{replica} {}", if *has_paid { "paid" } else { "worked without paying" })
+    };
+    if holders.is_empty() {
+        return "no replica worked".to_owned();
+    }
+    holders.iter().map(one).collect::<Vec<_>>().join(" and ")
 }
 
 /// For each attempt that entered the critical section, returns its replica and whether its effect was accepted.
