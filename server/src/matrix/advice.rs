@@ -2,9 +2,10 @@
 
 use std::sync::Arc;
 
-use locks::event::{Event, Kind};
+use locks::event::{Event, Kind, Reply};
 use locks::matrix::{Advice, Figures};
 use locks::strategy::own::Profile;
+use locks::strategy::own::protocol::Answer;
 
 const REPAIR: &str =
     "Repair the adapter first: it failed although no fault was active. The run's log shows its output.";
@@ -26,6 +27,8 @@ const IDEMPOTENT: &str = "A lock cannot know that the effect has already happene
     slot, for example with a unique key (--guards unique-slot).";
 const RENEW: &str = "Renew the lease during the work (measure that with --renew), or use a lease that is longer than \
     the job's longest run time (--lease-ms, --work-ms).";
+const CANNOT_RENEW: &str = "Your adapter answered renew with {\"unsupported\":true}, so the lease was not renewed. \
+    Implement renew, or use a lease that is longer than the job's longest run time (--lease-ms, --work-ms).";
 
 pub fn explain(fault: &str, figures: &Figures, profile: &Profile, events: &[Arc<Event>]) -> Advice {
     let hangs = events.iter().any(|event| matches!(event.kind, Kind::AdapterFailed { hangs: true, .. }));
@@ -37,6 +40,7 @@ pub fn explain(fault: &str, figures: &Figures, profile: &Profile, events: &[Arc<
         _ if is_only_missed => if hangs { TIMEOUT } else { KEEP_TRYING }.to_owned(),
         "two-at-once" | "fifty-waiters" | "crash-while-holding" => ATOMIC.to_owned(),
         "crash-behind-effect" | "crash-behind-effect-ledger" => IDEMPOTENT.to_owned(),
+        "work-longer-than-lease" if events.iter().any(|event| declines_renewal(&event.kind)) => CANNOT_RENEW.to_owned(),
         "work-longer-than-lease" => RENEW.to_owned(),
         "cut-off" | "cut-from-store-only" if !profile.has_lease => WATCH_SESSION.to_owned(),
         "cut-off" | "cut-from-store-only" | "pause-while-acquiring" | "lost-reply-to-acquire" => DEADLINE.to_owned(),
@@ -50,6 +54,11 @@ pub fn explain(fault: &str, figures: &Figures, profile: &Profile, events: &[Arc<
               or let the receiver prevent duplicates with a unique key per slot.".to_owned(),
     };
     Advice { cost: cost(figures), remedy }
+}
+
+fn declines_renewal(event: &Kind) -> bool {
+    let Kind::Answered { name, reply: Reply::Adapter { line, .. }, .. } = event else { return false };
+    Answer::parse(name, line).is_ok_and(|answer| answer.is_unsupported)
 }
 
 fn cost(figures: &Figures) -> String {

@@ -76,6 +76,8 @@ def deadline(ask):
 
 
 def renew(ask):
+    if "no-renew" in flags:
+        return {"unsupported": True}
     if "idle-renew" in flags:
         return {"held": True}
     until = deadline(ask)
