@@ -217,7 +217,7 @@ fn ports(graph: &Graph, boxes: &[Box_], bands: &[Band], lanes: &[Lane]) -> Vec<(
                 return;
             }
             let level = lanes[lane].level as f64 + 1.0;
-            // The farther out a line's lane is, the closer to the box's centre the line attaches.
+            // Lines in outer lanes attach near the centre of the box, so that they do not cross the inner ones.
             let leads_on = boxes[other].middle() > boxes[state].middle();
             let towards = if leads_on { 1.0 / level } else { -1.0 / level };
             let outer = *band == Band::Outer;

@@ -39,7 +39,7 @@ static FIELDS: [Field; 5] = [
     },
     Field {
         name: "lock",
-        question: "Which lock do you use, and where does it sit?",
+        question: "Which lock do you use, and which code does it protect?",
         example: "a lease of 60 s in Postgres, around the handler",
         label: "Lock",
     },

@@ -40,8 +40,8 @@ pub(super) struct Command {
     pub is_unanswered: bool,
     /// Whether the command carries the random token of its acquisition. The store compares this token first.
     has_token: bool,
-    /// Whether the command ends the sender's own transaction. Such a command affects no rows, and no other attempt's
-    /// grant.
+    /// Whether the command ends the sender's own transaction. Such a command reports no affected rows, and cannot
+    /// release another attempt's lock.
     ends_transaction: bool,
 }
 

@@ -25,8 +25,8 @@ use crate::command::{self, BAD, DIFFERS, GOOD, NO_RESULT};
 use crate::lab::{Lab, LabConfig};
 use crate::{output, own, text};
 
-/// Options of `aegis run`. The usage is fixed, because clap would list options that are set by environment variables as
-/// required.
+/// Options of `aegis run`. The usage line is written by hand, because clap would show options that are set by
+/// environment variables as required.
 #[derive(Clone, Debug, ClapArgs)]
 #[command(override_usage = "aegis run [OPTIONS] <FILES>...")]
 pub struct Args {

@@ -86,7 +86,7 @@ pub struct AttemptState {
     pub slot: Slot,
     /// The lock that the attempt competes for.
     pub lock: LockName,
-    /// The gates at which the attempt is waiting, oldest first, each with the id of that stop. There can be two,
+    /// The gates at which the attempt is waiting, oldest first, each with an id for this wait. There can be two,
     /// because a lease renewal waits at its own gate.
     pub at: VecDeque<(Gate, u64)>,
     /// How long the attempt's work takes, in microseconds.

@@ -57,7 +57,7 @@ fn with_schedules(text: &str, schedules: &[Schedule]) -> Result<String, TomlErro
         let mut table = old.iter().find(|old| name(old) == name(&new)).cloned().unwrap_or_default();
         table.retain(|key, _| new.contains_key(key));
         for (key, mut item) in new {
-            // Keep the comment after the old value.
+            // Preserve the old value's trailing comment.
             if let (Some(value), Some(old)) = (item.as_value_mut(), table.get(&key).and_then(Item::as_value)) {
                 value.decor_mut().clone_from(old.decor());
             }

@@ -53,8 +53,8 @@ pub const INFO: Info = Info {
     mutants: &[
         Mutant {
             name: NO_ROW,
-            text: "The row is never created, and the number of locked rows is not checked: FOR UPDATE on no row locks \
-                   nothing, and both replicas enter.",
+            text: "The row is never created, and the number of locked rows is not checked: FOR UPDATE finds nothing \
+                   to lock, and both replicas enter.",
             broken: true,
             commands: &[],
         },

@@ -122,13 +122,13 @@ impl Writer<'_> {
     fn take(&mut self, nth: usize, action: &Action) {
         let at_us = self.events[nth].at_us;
         let action = match action {
-            // Skip recorded `role` steps, because the replay generates its own. Also skip waits for a lock to be held,
-            // because `advance` already waits for that.
+            // Skip recorded `role` steps, because the replay generates its own.
             Action::Role(_) => return,
             // Skip `time` actions. The slots that they made due are replayed as `fire` steps.
             Action::Time(_) => return,
             // A replica with an outdated catalog can fire a deleted schedule, but a `fire` step cannot.
             Action::Fire(fire) if self.setup.catalog().iter().all(|schedule| schedule.name != fire.schedule) => return,
+            // Skip waits for a lock to be held, because `advance` already waits for that.
             Action::Wait(Wait::Lock { states, .. }) if *states == [LockState::Held] => return,
             // Skip an advance to gate `acquire`. Replicas stop there anyway, and strategy `none` has no such gate.
             Action::Advance(Advance { until: Some(Gate::Send(Some(command))), .. }) if command == "acquire" => return,
