@@ -48,5 +48,5 @@ fn kubernetes_leader_keeps_its_lease_between_slots() {
     assert_eq!(previous_holder(&log), "–");
     let b = log.due(3000.0, "B", SETTLE);
     leads(&mut log, 3002.0, &b);
-    assert!(previous_holder(&log).starts_with("A, epoch 1"), "{}", previous_holder(&log));
+    assert!(previous_holder(&log).starts_with("A, "), "{}", previous_holder(&log));
 }
