@@ -12,11 +12,11 @@ use crate::stage::view::{hue, words};
 /// meaning.
 const LEGEND: [(u8, &str, &str, &str); 8] = [
     (2, "A", "asks a from", "A ring and dots: A asks for the lock."),
-    (1, "A", "works a from to", "A bar: A believes it may run the job, and is working."),
+    (1, "A", "works a from to", "A bar: A believes it may run the job, and is working. Lengths are not to scale."),
     (5, "A", "works a from to halt", "Lines below a bar: A is paused, and notices nothing."),
     (2, "store", "held a from to", "A block: the store says that A has the lock."),
     (5, "store", "expired from", "A cross: the lease has run out."),
-    (1, "bank", "paid a", "A diamond: the bank took a payment from A."),
+    (1, "bank", "paid a", "A diamond: the bank took a payment from A. A red ring: the slot is paid twice."),
     (1, "bank", "refused a", "A crossed-out diamond: the bank refused a payment."),
     (4, "links", "cut", "Dots: a link holds messages back."),
 ];
@@ -54,6 +54,7 @@ pub(super) fn picture(state: SceneState) -> AnyView {
 fn chip(state: SceneState) -> AnyView {
     let (class, text) = match (state.moment(), state.frame(|frame| words::short(frame.at_us))) {
         (_, None) => ("chip", "Nothing runs yet".to_owned()),
+        (Moment::Step, _) if state.is_busy.get() => ("chip chip-solid", "Running your step …".to_owned()),
         (Moment::Step, _) => ("chip", "Waits for you".to_owned()),
         (Moment::Stop, Some(time)) => ("chip chip-solid", format!("Stopped at {time}")),
         (Moment::Keep | Moment::Retry, Some(time)) => ("chip", format!("Over after {time}")),

@@ -21,7 +21,7 @@ pub(super) fn keep(state: SceneState) -> AnyView {
         }
         None => {
             buttons.extend(scene.runs.first().map(|run| submit(QUIET, "open", &run.stage, "Run again")));
-            heading("Kept in your table", &scene.title)
+            heading("Saved in your table", &scene.title)
         }
     };
     (top, learned.is_complete(&scene).then(|| conclusion(&scene, &learned)), actions(state, buttons)).into_any()
@@ -37,7 +37,7 @@ pub(super) fn retry(state: SceneState) -> AnyView {
 fn headline(label: &str, result: RunResult) -> AnyView {
     let RunResult { words, note, is_harm } = result;
     view! {
-        <p class="dock-k">{format!("Kept in your table: {label}")}</p>
+        <p class="dock-k">{format!("Result of “{label}”")}</p>
         <h2 class=if is_harm { "result bad" } else { "result" }>
             {is_harm.then(|| view! { <Icon name="oct" /> " " })} {sentence(&words)} " "
             <span class="ink2">{sentence(&note)}</span>
