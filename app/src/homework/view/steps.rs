@@ -43,7 +43,8 @@ fn row(step: StepLine, links_events: bool) -> AnyView {
     }
     let class = if violation.is_some() { "fail" } else { "" };
     // Omit the explanation on the exercise's page, which already shows it above the table.
-    let violation = violation.map(|why| with_code(if links_events { &why } else { "This step broke the rule." }));
+    let violation =
+        violation.map(|why| with_code(if links_events { &why } else { "The grader found the mistake here." }));
     let violation = violation.map(|why| view! { <p class="viol"><Icon name="oct" small=true /><span>{why}</span></p> });
     view! {
         <tr class=class>
