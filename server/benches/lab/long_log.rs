@@ -62,7 +62,8 @@ pub async fn measure(visit: &Visit) -> Result<Vec<Figure>, Failure> {
     let mut opened = Many::default();
     for _ in 0..TIMES {
         visit.chrome.client.goto("about:blank").await?;
-        visit.chrome.client.goto(&format!("{}/runs/{}", visit.serve.url, visit.run)).await?;
+        // Open an early event, because only that makes the page load the whole log.
+        visit.chrome.client.goto(&format!("{}/runs/{}?at=100", visit.serve.url, visit.run)).await?;
         visit.chrome.until("the run opens", "return window.opened > 0").await;
         let ms = visit.chrome.script("return window.opened").await;
         opened.push(Duration::from_secs_f64(ms.as_f64().ok_or("the page gave no time")? / 1000.0));
@@ -83,7 +84,7 @@ pub async fn measure(visit: &Visit) -> Result<Vec<Figure>, Failure> {
             limit: Some("2 s"),
             over: open >= OPEN_LIMIT,
             how: format!(
-                "`/runs/ID` of a session with {events} events, from the beginning of the visit to the end of the frame \
+                "`/runs/ID?at=100` of a session with {events} events, from the beginning of the visit to the end of the frame \
                  that shows the event at which it opens, the whole log loaded; median of {TIMES}, longest {}",
                 seconds(opened.longest())
             ),
