@@ -1,0 +1,34 @@
+//! Tests of how the stage shows an action that the run refused.
+
+use app::stage::Stage;
+use locks::action::Action;
+use locks::event::{Kind, Problem, Source, Whose};
+use locks::setup::Setup;
+
+use crate::sample::Log;
+
+fn failed_pause(whose: Whose) -> Log {
+    let mut log = Log::new(Setup::live());
+    log.say(100.0, Source::Runner, Kind::StepBegan { step: 1, action: Action::Pause(vec!["Z".to_owned()]) });
+    let problem = Some(Problem { whose, text: "Z cannot be paused".to_owned() });
+    log.say(101.0, Source::Runner, Kind::StepEnded { step: 1, problem });
+    log
+}
+
+#[test]
+fn refused_action_is_not_drawn_and_its_notice_ends_with_the_next_action() {
+    let mut log = failed_pause(Whose::Yours);
+    let stage = Stage::of(&log.events);
+    assert_eq!((stage.track.causes.len(), stage.trouble.is_some()), (0, true));
+    log.pause(200.0, "A");
+    let stage = Stage::of(&log.events);
+    assert_eq!((stage.track.causes.len(), stage.trouble), (1, None));
+}
+
+#[test]
+fn failure_of_the_lab_stays_visible() {
+    let mut log = failed_pause(Whose::Lab);
+    log.pause(200.0, "A");
+    let stage = Stage::of(&log.events);
+    assert_eq!((stage.track.causes.len(), stage.trouble.is_some()), (2, true));
+}
