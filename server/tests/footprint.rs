@@ -1,4 +1,5 @@
 //! Tests that a server with one open lab stays within its limit on the number of processes.
+//! The bank's sessions are not counted, because their number depends on how many payments arrive at the same time.
 
 use std::time::Duration;
 
@@ -13,13 +14,13 @@ use crate::common::{config, data_dir, processes_of, until};
 const LIMIT: Duration = Duration::from_secs(60);
 
 #[tokio::test]
-async fn a_server_with_a_new_lab_has_at_most_22_processes() {
-    check_processes(Setup::live(), 22).await;
+async fn a_server_with_a_new_lab_has_at_most_19_processes() {
+    check_processes(Setup::live(), 19).await;
 }
 
 #[tokio::test]
-async fn a_server_with_a_lab_under_pg_lease_has_at_most_29_processes() {
-    check_processes(Setup { strategy: "pg-lease".into(), ..Setup::live() }, 29).await;
+async fn a_server_with_a_lab_under_pg_lease_has_at_most_28_processes() {
+    check_processes(Setup { strategy: "pg-lease".into(), ..Setup::live() }, 28).await;
 }
 
 async fn check_processes(setup: Setup, most: usize) {
@@ -36,7 +37,7 @@ async fn check_processes(setup: Setup, most: usize) {
 
     let processes = || {
         let mut all = processes_of(data.path());
-        all.retain(|(pid, _)| *pid != lab.warden_pid());
+        all.retain(|(pid, command)| *pid != lab.warden_pid() && !command.contains("aegis_bank"));
         all.extend([(lab.warden_pid(), "warden".to_owned()), (std::process::id(), "server".to_owned())]);
         all
     };

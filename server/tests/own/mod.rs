@@ -190,7 +190,7 @@ fn renewal_covers_long_work_and_is_named_in_the_report() {
 
 #[test]
 fn adapter_that_cannot_renew_is_told_so() {
-    let options = "--strategies x --require work-longer-than-lease --lease-ms 3000 --renew";
+    let options = "--strategies x --require work-longer-than-lease --lease-ms 6000 --renew";
     let text = Folder::new().run(1, &format!("matrix --lock x='python3 lock.py no-renew' {options}"));
     assert!(text.contains("Implement renew") && !text.contains("measure that with --renew"), "{text}");
 }
