@@ -47,6 +47,8 @@ pub struct Part {
     pub held_us: Option<u64>,
     /// Until when the replica trusts its grant. `None`: the grant does not expire.
     pub trusted_until_us: Option<u64>,
+    /// Whether the attempt got the lock, but has not yet entered its critical section or stopped at a breakpoint (gate).
+    pub is_entering: bool,
     /// Whether the replica's process was killed. The store may keep its lock until the lease expires.
     pub is_gone: bool,
 }
@@ -82,6 +84,7 @@ impl Roles {
                     lock: lock.clone(),
                     held_us: None,
                     trusted_until_us: None,
+                    is_entering: false,
                     is_gone: false,
                 };
                 self.parts.insert(attempt.clone(), part);
@@ -90,6 +93,7 @@ impl Roles {
                 if let Some(part) = self.parts.get_mut(attempt) {
                     part.held_us = Some(event.at_us);
                     part.trusted_until_us = *trusted_until_us;
+                    part.is_entering = true;
                 }
             }
             Kind::Extended { attempt, trusted_until_us } => {
@@ -101,6 +105,7 @@ impl Roles {
             Kind::Entered { attempt, .. } | Kind::GateReached { attempt, gate: Gate::Enter, .. } => {
                 if let Some(part) = self.parts.get_mut(attempt) {
                     part.held_us.get_or_insert(event.at_us);
+                    part.is_entering = false;
                 }
             }
             Kind::Finished { attempt, .. } => {
@@ -135,6 +140,12 @@ impl Roles {
             Some(_) => Role::Waiter,
             None => Role::Idle,
         }
+    }
+
+    /// Whether a fault would hit the replica in `role`. This excludes a holder between its grant and its critical
+    /// section: if it were paused there, it would never enter, and the run would test another case.
+    pub fn is_target(&self, replica: &str, schedule: Option<&str>, role: Role) -> bool {
+        self.role(replica, schedule) == role && !self.part(replica, schedule).is_some_and(|(_, part)| part.is_entering)
     }
 
     /// The attempt that holds the lock for which `attempt` waits.
@@ -194,6 +205,19 @@ mod tests {
         let (attempt, outcome) = ("B.1.1".parse().unwrap(), Outcome::Executed);
         log.push(event(4, Kind::Finished { attempt, slot: slot(), outcome, why: String::new() }));
         assert_eq!(is(&Roles::of(&log)), [Role::Waiter, Role::Idle, Role::Idle]);
+    }
+
+    #[test]
+    fn holder_is_a_target_only_once_it_has_entered_or_waits_at_a_gate() {
+        let attempt: AttemptId = "A.1.1".parse().unwrap();
+        let entered = Kind::Entered { attempt: attempt.clone(), lock: "send-digests".to_owned(), epoch: None };
+        let waits = Kind::GateReached { attempt, gate: Gate::Enter, text: String::new(), params: Vec::new() };
+        for next in [entered, waits] {
+            let mut roles = Roles::of(&[due(1, "A.1.1"), granted(2, "A.1.1", Some(9))]);
+            assert_eq!(Role::ALL.map(|role| roles.is_target("A", None, role)), [false; 3]);
+            roles.push(&event(3, next));
+            assert_eq!(Role::ALL.map(|role| roles.is_target("A", None, role)), [true, false, false]);
+        }
     }
 
     #[test]

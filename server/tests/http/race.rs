@@ -132,8 +132,9 @@ async fn fault_on_the_holder_hits_the_holder_with_every_strategy() {
         let pause = pause.unwrap_or_else(|| panic!("nobody was paused under {strategy}: {page}"));
         let struck = pause["what"]["process"]["replica"].as_str().unwrap();
         let first = |kind: &str| log.iter().find(|event| is(event, kind, struck)).map(|event| event["at_us"].as_u64());
-        let (entered, left) = (first("entered").flatten().unwrap(), first("left").flatten().unwrap_or(u64::MAX));
-        let stopped = entered..left;
+        let entered =
+            first("entered").flatten().unwrap_or_else(|| panic!("{strategy}: {struck} never entered: {page}"));
+        let stopped = entered..first("left").flatten().unwrap_or(u64::MAX);
         assert!(stopped.contains(&pause["until_us"].as_u64().unwrap()), "{strategy}: {struck} was not inside");
         let says = if strategy == "none" { "working without a lock" } else { "the holder" };
         assert!(page.contains(&format!("paused {struck}, {says}")), "{strategy}: {page}");

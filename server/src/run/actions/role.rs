@@ -45,14 +45,13 @@ pub(super) async fn run(env: &Environment, step: &RoleStep) -> Result<(), ActErr
 fn find_replica(env: &Environment, roles: &Roles, step: &RoleStep, own: &str) -> Option<String> {
     let schedule = step.schedule.as_deref();
     let has_role = |name: &str| roles.role(name, schedule) == step.is;
-    if has_role(own) {
-        return Some(own.to_owned());
-    }
     if env.has_fault_on(own) {
-        return None;
+        return has_role(own).then(|| own.to_owned());
     }
-    let others = env.replicas.names().into_iter().filter(|name| has_role(name) && !env.has_fault_on(name));
-    others.max_by_key(|name| roles.part(name, schedule).and_then(|(_, part)| part.held_us))
+    let candidates = env.replicas.names().into_iter().filter(|name| has_role(name) && !env.has_fault_on(name));
+    let best =
+        candidates.max_by_key(|name| (name == own, roles.part(name, schedule).and_then(|(_, part)| part.held_us)));
+    best.filter(|name| roles.is_target(name, schedule, step.is))
 }
 
 fn no_replica_has_role(step: &RoleStep) -> String {
