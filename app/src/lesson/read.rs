@@ -186,14 +186,18 @@ impl<'a> Reader<'a> {
         SceneData { id, title, html, runs, after, ..SceneData::default() }
     }
 
-    /// Parses a prediction or a key question. The head is `id [several] in scene`.
+    /// Parses a prediction or a key question. The header is `id [several] in scene [about run]`.
     fn scene_question(&mut self, kind: &str, words: &str, body: &[&str]) {
+        let (words, run) = words.split_once(" about ").map_or((words, None), |(words, run)| (words, Some(run)));
         let (head, scene) = words.split_once(" in ").unwrap_or((words, ""));
         let id = head.trim_end_matches(" several");
         let question = Some(Question { several: id != head, ..self.question(id.to_owned(), body) });
         match self.text.page.scenes.iter_mut().find(|other| other.id == scene) {
             Some(scene) if kind == "key" => scene.key = question,
-            Some(scene) => scene.prediction = question,
+            Some(scene) if run.is_some_and(|run| scene.runs.iter().all(|other| other.stage != run)) => {
+                self.problems.push(format!("prediction {id:?}: `about` must name a run of scene {:?}", scene.id));
+            }
+            Some(scene) => (scene.prediction, scene.predicted_run) = (question, run.map(str::to_owned)),
             None => self.problems.push(format!("question {id:?} must name a scene above it: `{id} in scene`")),
         }
     }

@@ -31,6 +31,8 @@ pub struct SceneData {
     /// The description of the scene or activity, as HTML.
     pub html: String,
     pub prediction: Option<Question>,
+    /// The `RunData::stage` of the run that the prediction asks about. `None` if it asks about the whole scene.
+    pub predicted_run: Option<String>,
     /// The question that interrupts playback of the scene's first run. Playback resumes once the learner answers it.
     pub key: Option<Question>,
     /// The id of the lane to highlight while playback is paused at the key question.
@@ -232,6 +234,11 @@ impl Learned {
     /// Whether any run of a scene has a result. It is then too late for a prediction.
     pub fn has_result(&self, scene: &SceneData) -> bool {
         scene.runs.iter().any(|run| self.results.contains_key(&run.stage))
+    }
+
+    /// Whether the learner has seen the runs that the scene's prediction asks about.
+    pub fn is_prediction_decided(&self, scene: &SceneData) -> bool {
+        scene.predicted_run.as_ref().map_or_else(|| self.is_complete(scene), |stage| self.results.contains_key(stage))
     }
 
     pub fn is_complete(&self, scene: &SceneData) -> bool {

@@ -1,6 +1,7 @@
 //! Draws a run as horizontal lanes, with one column per snapshot of the run (`Frame`). This keeps the order of events
 //! readable, whether they are a millisecond or three seconds apart.
 
+use locks::ids::Slot;
 use locks::lesson::film::{Frame, LINKS_WORK, Node, Replica, Store};
 use locks::lesson::scene::Detail;
 
@@ -28,8 +29,9 @@ pub struct Lane {
     pub marks: Vec<Mark>,
     /// A short description of the lane's state in the current frame.
     pub says: String,
-    /// The replica's epoch or the remaining lease time, as text. May be empty.
+    /// Details such as the replica's slot and epoch, or the remaining lease time. May be empty.
     pub note: String,
+    pub highlights: Vec<NumberedHighlight>,
     pub nodes: Vec<Node>,
     pub is_harm: bool,
     /// Whether this lane changed in the current frame.
@@ -45,16 +47,26 @@ pub struct Mark {
     pub label: String,
 }
 
+/// A turning point of the run. Its number is drawn in the lane, and repeated beside its text.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct NumberedHighlight {
+    pub number: usize,
+    pub column: usize,
+    pub text: String,
+}
+
 /// Returns how many columns to allocate for `frames` frames.
 pub fn columns(frames: usize) -> usize {
     frames.max(MIN_COLUMNS).next_multiple_of(COLUMN_STEP)
 }
 
-/// Repeats each frame that is followed by a long time gap, so that seconds look longer than milliseconds.
+/// Repeats each frame that is followed by a long time gap, so that seconds look longer than milliseconds. A frame with
+/// a new highlight is doubled, to make room for the highlight's number.
 pub fn stretched(shown: &[Frame]) -> Vec<Frame> {
     let repeated = shown.iter().enumerate().flat_map(|(at, frame)| {
         let is_long = shown.get(at + 1).is_some_and(|next| next.at_us >= frame.at_us + LONG_PAUSE_US);
-        std::iter::repeat_n(frame, if is_long { LONG_PAUSE_COLUMNS } else { 1 })
+        let is_highlight = shown[..at].last().is_some_and(|before| before.highlights.len() < frame.highlights.len());
+        std::iter::repeat_n(frame, if is_long { LONG_PAUSE_COLUMNS } else { 1 + usize::from(is_highlight) })
     });
     repeated.cloned().collect()
 }
@@ -63,7 +75,8 @@ pub fn lanes(shown: &[Frame], detail: Detail) -> Vec<Lane> {
     let Some(last) = shown.last() else { return Vec::new() };
     let replicas = last.replicas.iter().map(|replica| {
         let epoch = last.epochs.get(&replica.name).filter(|_| detail == Detail::Epochs);
-        Lane { note: epoch.map(|epoch| format!("epoch {epoch}")).unwrap_or_default(), ..replica_lane(shown, replica) }
+        let slot = slot_numbers(last, |slot| replica.slot.as_ref() == Some(slot));
+        Lane { note: joined([slot, epoch.map(|epoch| format!("epoch {epoch}"))]), ..replica_lane(shown, replica) }
     });
     let store = last.store.as_ref().map(|store| {
         let left_us = last.lease_left_us.filter(|us| detail == Detail::LeaseTime && *us < LONG_LEASE_US);
@@ -73,7 +86,32 @@ pub fn lanes(shown: &[Frame], detail: Detail) -> Vec<Lane> {
         }
     });
     let links = last.links.as_ref().map(|says| links_lane(shown, says));
-    replicas.chain(store).chain([bank_lane(shown, last)]).chain(links).collect()
+    let lanes = replicas.chain(store).chain([bank_lane(shown, last)]).chain(links);
+    lanes.map(|lane| Lane { highlights: highlights(shown, last, &lane.id), ..lane }).collect()
+}
+
+fn highlights(shown: &[Frame], last: &Frame, lane: &str) -> Vec<NumberedHighlight> {
+    let in_lane = (1..).zip(&last.highlights).filter(|(_, highlight)| highlight.lane == lane);
+    let numbered = in_lane.map(|(number, highlight)| NumberedHighlight {
+        number,
+        column: shown.partition_point(|frame| frame.highlights.len() < number),
+        text: highlight.text.clone(),
+    });
+    numbered.collect()
+}
+
+/// Names the matching slots, for example "slots 1, 3". Returns `None` if none matches, or if the run has only one slot.
+fn slot_numbers(frame: &Frame, matches: impl Fn(&Slot) -> bool) -> Option<String> {
+    let matching = (1..).zip(&frame.slots).filter(|(_, slot)| frame.slots.len() > 1 && matches(slot));
+    match matching.map(|(number, _): (usize, _)| number.to_string()).collect::<Vec<_>>().as_slice() {
+        [] => None,
+        [one] => Some(format!("slot {one}")),
+        several => Some(format!("slots {}", several.join(", "))),
+    }
+}
+
+fn joined(parts: [Option<String>; 2]) -> String {
+    parts.into_iter().flatten().collect::<Vec<_>>().join(" · ")
 }
 
 fn replica_lane(shown: &[Frame], replica: &Replica) -> Lane {
@@ -143,6 +181,10 @@ fn bank_lane(shown: &[Frame], last: &Frame) -> Lane {
         id: "bank".to_owned(),
         marks: marks.collect(),
         says: last.bank.says.clone(),
+        note: joined([
+            slot_numbers(last, |slot| last.bank.has_paid(slot)).map(|slots| format!("paid: {slots}")),
+            slot_numbers(last, |slot| !last.bank.has_paid(slot)).map(|slots| format!("not paid: {slots}")),
+        ]),
         is_harm: last.bank.is_double,
         has_changed: has_changed(shown, |frame| &frame.bank),
         ..Lane::default()
@@ -159,7 +201,7 @@ fn bars(shown: &[Frame], mark: impl Fn(&Frame) -> Mark) -> Vec<Mark> {
     let marks: Vec<Mark> = shown.iter().map(mark).collect();
     // A paused replica is still in its critical section, so a pause does not split its bar.
     let kind = |at: usize| marks.get(at).map(|mark| (mark.class.trim_end_matches(HALT), &mark.label));
-    let joined = marks.iter().enumerate().map(|(at, mark)| {
+    let bars = marks.iter().enumerate().map(|(at, mark)| {
         if mark.class.is_empty() {
             return Mark::default();
         }
@@ -170,7 +212,7 @@ fn bars(shown: &[Frame], mark: impl Fn(&Frame) -> Mark) -> Vec<Mark> {
             label: if begins { mark.label.clone() } else { String::new() },
         }
     });
-    joined.collect()
+    bars.collect()
 }
 
 /// Returns a label for each column that comes after a long time gap. Where labels would overlap, only the longest gap

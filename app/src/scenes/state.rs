@@ -96,6 +96,11 @@ impl SceneState {
         self.scene(|scene| scene.runs.iter().find(|cell| cell.stage == stage).cloned())
     }
 
+    /// The label that tells the displayed run from the scene's other runs. `None` if the scene has only one run.
+    pub(crate) fn run_label(self) -> Option<String> {
+        self.cell().filter(|_| self.scene(|scene| scene.runs.len() > 1)).map(|cell| cell.label)
+    }
+
     /// Calls `read` with the current playback frame, if any.
     pub(crate) fn frame<R>(self, read: impl FnOnce(&Frame) -> R) -> Option<R> {
         self.learned.read().run.as_ref()?.frames.get(self.at.get()).map(read)

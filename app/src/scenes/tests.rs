@@ -4,7 +4,7 @@ use leptos::prelude::*;
 use locks::event::{EffectAnswer, EndReason, Event, Kind, Source};
 use locks::ids::{AttemptId, SinkName, Slot};
 use locks::lesson::RunResult;
-use locks::lesson::film::Film;
+use locks::lesson::film::{Film, Frame, Highlight};
 use locks::setup::Setup;
 
 use super::data::*;
@@ -113,8 +113,47 @@ fn bars_and_payments_are_in_their_columns() {
 
 #[test]
 fn labels_of_pauses_do_not_overlap() {
-    let frame = |at_ms: u64| locks::lesson::film::Frame { at_us: at_ms * 1000, ..Default::default() };
+    let frame = |at_ms: u64| Frame { at_us: at_ms * 1000, ..Default::default() };
     let labels = lanes::pauses(&[0, 10, 900, 4000, 4010, 4020, 4030, 4040, 5000].map(frame));
     assert_eq!(labels, ["", "", "", "← 3.10 s →", "", "", "", "", "← 960 ms →"]);
     assert_eq!(lanes::stretched(&[0, 10, 3000].map(frame)), [0, 10, 10, 10, 10, 10, 3000].map(frame));
+}
+
+#[test]
+fn highlights_are_numbered_across_lanes_and_stay_in_their_columns() {
+    let mut frames = Film::of(&log()).frames;
+    for (from, lane) in [(2, "B"), (4, "A")] {
+        let highlight = Highlight { lane: lane.to_owned(), text: "got no answer".to_owned() };
+        frames[from..].iter_mut().for_each(|frame| frame.highlights.push(highlight.clone()));
+    }
+    let pins = |frames: &[Frame]| {
+        let highlights = lanes::lanes(frames, Default::default()).into_iter().flat_map(|lane| lane.highlights);
+        highlights.map(|highlight| (highlight.number, highlight.column)).collect::<Vec<_>>()
+    };
+    assert_eq!(pins(&frames[..4]), [(1, 2)]);
+    assert_eq!(pins(&frames), [(2, 4), (1, 2)]);
+    assert_eq!(pins(&lanes::stretched(&frames)), [(2, 5), (1, 2)]);
+}
+
+#[test]
+fn slots_are_numbered_only_in_a_run_with_several() {
+    let notes = |log: &[Event]| -> Vec<String> {
+        lanes::lanes(&Film::of(log).frames, Default::default()).into_iter().map(|lane| lane.note).collect()
+    };
+    let mut log = log();
+    assert_eq!(notes(&log), ["", "", ""]);
+    let slot = Slot { schedule: "settle-invoices".to_owned(), fire_ms: 2 };
+    log.push(event(9, Kind::SlotFired { slot, lock: String::new(), to: vec!["B".to_owned()] }));
+    assert_eq!(notes(&log), ["slot 1", "slot 2", "paid: slot 1 · not paid: slot 2"]);
+}
+
+#[test]
+fn prediction_about_one_run_is_decided_by_that_run() {
+    let runs = ["first", "second"].map(|stage| RunData { stage: stage.to_owned(), ..RunData::default() }).to_vec();
+    let learned = Learned { results: [("first".to_owned(), StoredResult::default())].into(), ..Learned::default() };
+    let is_decided = |run: Option<&str>| {
+        let scene = SceneData { runs: runs.clone(), predicted_run: run.map(str::to_owned), ..SceneData::default() };
+        learned.is_prediction_decided(&scene)
+    };
+    assert_eq!([Some("first"), Some("second"), None].map(is_decided), [true, false, false]);
 }

@@ -5,7 +5,6 @@ use serde::{Deserialize, Serialize};
 
 use super::Record;
 use super::film::{Film, Frame};
-use crate::ids::Slot;
 
 #[derive(Clone, Copy, Debug)]
 pub struct Scene {
@@ -68,18 +67,17 @@ pub struct RunResult {
 /// Summarizes a run by how often its slots were paid.
 pub fn payments(film: &Film, _: &Record) -> RunResult {
     let Some(last) = film.frames.last() else { return RunResult::default() };
-    let paid = |slot: &Slot| last.bank.payments.iter().any(|payment| payment.is_accepted && payment.slot == *slot);
-    let missed = film.slots.iter().filter(|slot| !paid(slot)).count();
+    let missed = last.slots.iter().filter(|slot| !last.bank.has_paid(slot)).count();
     let refused = last.bank.payments.iter().filter(|payment| !payment.is_accepted).count();
     let words = match last.bank.most_per_slot() {
         0 => "not paid".to_owned(),
         _ if missed > 0 => "one slot missed".to_owned(),
-        1 if film.slots.len() > 1 => "each slot paid once".to_owned(),
+        1 if last.slots.len() > 1 => "each slot paid once".to_owned(),
         1 => "paid once".to_owned(),
         2 => "paid twice".to_owned(),
         times => format!("paid {times} times"),
     };
-    let note = if missed > 0 && missed < film.slots.len() {
+    let note = if missed > 0 && missed < last.slots.len() {
         "the other was paid".to_owned()
     } else if film.frames.iter().any(|frame| frame.inside() > 1) {
         "both worked at once".to_owned()

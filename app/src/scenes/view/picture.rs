@@ -4,7 +4,7 @@ use leptos::prelude::*;
 use locks::lesson::film::Node;
 
 use crate::components::icons::Icon;
-use crate::scenes::lanes::{self, Lane, Mark};
+use crate::scenes::lanes::{self, Lane, Mark, NumberedHighlight};
 use crate::scenes::state::{Moment, SceneState};
 use crate::stage::view::{hue, words};
 
@@ -21,6 +21,8 @@ const LEGEND: [(u8, &str, &str, &str); 8] = [
     (4, "links", "cut", "Dots: a link holds messages back."),
 ];
 
+const LEGEND_TITLE: &str = "How to read the picture";
+
 pub(super) fn picture(state: SceneState) -> AnyView {
     let run = Memo::new(move |_| state.run_id());
     // Frames are not in the order of the log, so the last shown frame may not have the highest event number.
@@ -35,14 +37,15 @@ pub(super) fn picture(state: SceneState) -> AnyView {
     };
     let title = move || match run.get() {
         Some(_) => state.scene(|scene| scene.title.clone()),
-        None => "How to read the picture".to_owned(),
+        None => LEGEND_TITLE.to_owned(),
     };
     view! {
         <section class="panel run-film" aria-label="The run">
             <header class="film-h">
-                <h2>{title} <span>{move || state.cell().map(|cell| format!(" · {}", cell.label))}</span></h2>
+                <h2>{title} <span>{move || state.run_label().map(|label| format!(" · {label}"))}</span></h2>
                 <span class="grow"></span>
                 {move || chip(state)}
+                {move || run.read().is_some().then(|| legend_popover(state.page(|page| page.step)))}
                 {link}
             </header>
             {move || if run.read().is_some() { lanes_view(state) } else { legend(state.page(|page| page.step)) }}
@@ -84,7 +87,7 @@ fn lanes_view(state: SceneState) -> AnyView {
     });
     view! {
         <div class="lanes">
-            <div class="lane axis" aria-hidden="true"><span></span> {track(pauses, columns)}</div>
+            <div class="lane axis" aria-hidden="true"><span></span> {track(pauses, &[], columns)}</div>
             {lines.collect_view()}
         </div>
     }
@@ -93,12 +96,17 @@ fn lanes_view(state: SceneState) -> AnyView {
 
 fn lane_view(lane: Lane, columns: usize, class: &'static str) -> AnyView {
     let nodes = (1..).zip(lane.nodes).map(|(number, state)| node(number, state)).collect_view();
+    let track = track(lane.marks, &lane.highlights, columns);
+    let highlights = lane.highlights.into_iter().map(|NumberedHighlight { number, text, .. }| {
+        view! { <span class="highlight"><span class="pin">{number}</span> " " {text}</span> }
+    });
     view! {
         <div class=class>
-            {lane_name(&lane.id)} {track(lane.marks, columns)}
+            {lane_name(&lane.id)} {track}
             <p class=if lane.is_harm { "now bad" } else { "now" }>
                 {lane.is_harm.then(|| view! { <Icon name="oct" small=true /> " " })} {lane.says}
                 <small>{lane.note} {nodes}</small>
+                {highlights.collect_view()}
             </p>
             <span class="look-h">"Look here"</span>
         </div>
@@ -106,10 +114,14 @@ fn lane_view(lane: Lane, columns: usize, class: &'static str) -> AnyView {
     .into_any()
 }
 
-/// Renders a lane's marks, padded with empty cells up to `columns`.
-fn track(mut marks: Vec<Mark>, columns: usize) -> AnyView {
+/// Renders a lane's marks and the numbers of its highlights, padded with empty cells up to `columns`.
+fn track(mut marks: Vec<Mark>, highlights: &[NumberedHighlight], columns: usize) -> AnyView {
     marks.resize(columns, Mark::default());
-    let marks = marks.into_iter().map(|Mark { class, label }| view! { <i class=class><b data-label=label></b></i> });
+    let marks = marks.into_iter().enumerate().map(|(column, Mark { class, label })| {
+        let highlight = highlights.iter().find(|highlight| highlight.column == column);
+        let pin = highlight.map(|highlight| view! { <span class="pin">{highlight.number}</span> });
+        view! { <i class=class><b data-label=label></b> {pin}</i> }
+    });
     view! { <span class="track" aria-hidden="true">{marks.collect_view()}</span> }.into_any()
 }
 
@@ -140,8 +152,23 @@ fn lane_name(id: &str) -> AnyView {
 
 fn legend(step: u8) -> AnyView {
     let lines = LEGEND.into_iter().filter(|(since, ..)| *since <= step).map(|(_, lane, class, text)| {
-        let mark = track(vec![Mark { class: class.to_owned(), label: String::new() }], 1);
+        let mark = track(vec![Mark { class: class.to_owned(), label: String::new() }], &[], 1);
         view! { <li class="lane reading">{lane_name(lane)} <p>{mark} {text}</p></li> }
     });
     view! { <ul class="lanes">{lines.collect_view()}</ul> }.into_any()
+}
+
+/// A button that opens the legend while a run takes its place.
+fn legend_popover(step: u8) -> AnyView {
+    view! {
+        <button type="button" class="btn btn-quiet btn-s" popovertarget="legend">"Legend"</button>
+        <section id="legend" class="panel explanation" popover="auto" aria-label=LEGEND_TITLE>
+            <header>
+                <h2>{LEGEND_TITLE}</h2>
+                <button class="btn btn-s" popovertarget="legend" popovertargetaction="hide" autofocus>"Close"</button>
+            </header>
+            {legend(step)}
+        </section>
+    }
+    .into_any()
 }

@@ -6,7 +6,7 @@ use locks::lesson::RunResult;
 use super::controls::{MAIN, QUIET, actions, button, heading, prose, submit};
 use super::{explanation, stepping};
 use crate::components::icons::Icon;
-use crate::scenes::data::{Learned, RunStatus, SceneData};
+use crate::scenes::data::{Learned, RunData, RunStatus, SceneData};
 use crate::scenes::state::SceneState;
 
 pub(super) fn keep(state: SceneState) -> AnyView {
@@ -17,14 +17,18 @@ pub(super) fn keep(state: SceneState) -> AnyView {
             buttons.push(button(QUIET, "Watch again", move || state.rewind()));
             buttons.push(submit(QUIET, "open", &cell.stage, "Run again"));
             let result = learned.results.get(&cell.stage).cloned().unwrap_or_default().result;
-            (headline(&cell.label, result), prose(&cell.after)).into_any()
+            (headline(state.run_label(), result), prose(&cell.after)).into_any()
         }
         None => {
             buttons.extend(scene.runs.first().map(|run| submit(QUIET, "open", &run.stage, "Run again")));
             heading("Saved in your table", &scene.title)
         }
     };
-    (top, learned.is_complete(&scene).then(|| conclusion(&scene, &learned)), actions(state, buttons)).into_any()
+    let conclusion =
+        learned.is_complete(&scene).then(|| view! { <div class="conclusion">{prose(&scene.after)}</div> }.into_any());
+    let is_predicted_run = |cell: RunData| scene.predicted_run.as_ref().is_none_or(|stage| *stage == cell.stage);
+    let has_verdict = learned.is_prediction_decided(&scene) && state.cell().is_none_or(is_predicted_run);
+    (top, conclusion, has_verdict.then(|| verdict(&scene, &learned)), actions(state, buttons)).into_any()
 }
 
 pub(super) fn retry(state: SceneState) -> AnyView {
@@ -34,10 +38,10 @@ pub(super) fn retry(state: SceneState) -> AnyView {
     (heading("This run does not count", &why), hints, actions(state, vec![again])).into_any()
 }
 
-fn headline(label: &str, result: RunResult) -> AnyView {
+fn headline(label: Option<String>, result: RunResult) -> AnyView {
     let RunResult { words, note, is_harm } = result;
     view! {
-        <p class="dock-k">{format!("Result of “{label}”")}</p>
+        <p class="dock-k">"Result" {label.map(|label| format!(" · {label}"))}</p>
         <h2 class=if is_harm { "result bad" } else { "result" }>
             {is_harm.then(|| view! { <Icon name="oct" /> " " })} {sentence(&words)} " "
             <span class="ink2">{sentence(&note)}</span>
@@ -46,8 +50,8 @@ fn headline(label: &str, result: RunResult) -> AnyView {
     .into_any()
 }
 
-/// Renders the scene's conclusion, and tells the learner whether their prediction was right.
-fn conclusion(scene: &SceneData, learned: &Learned) -> AnyView {
+/// Tells the learner whether their prediction was right.
+fn verdict(scene: &SceneData, learned: &Learned) -> AnyView {
     let predicted = scene.prediction.as_ref().filter(|question| learned.answers.contains_key(&question.id));
     let comparison = predicted.map(|question| {
         let verdict = if learned.is_right(question) {
@@ -60,7 +64,7 @@ fn conclusion(scene: &SceneData, learned: &Learned) -> AnyView {
         let html = format!("<small>{}</small><b>{verdict}</b> {}", question.html, question.after);
         view! { <p class="reply" inner_html=html></p> }
     });
-    view! { <div class="conclusion">{prose(&scene.after)} {comparison}</div> }.into_any()
+    comparison.into_any()
 }
 
 /// Renders the button to continue. It leads to the next run, scene or step, or to the lesson's final page.

@@ -15,8 +15,10 @@ pub(super) fn Table() -> impl IntoView {
     let rows = state.page(|page| page.scenes.clone()).into_iter().map(|scene| row(state, scene)).collect_view();
     let count = move || {
         let learned = state.learned.read();
-        let step = learned.steps.iter().find(|step| step.number == state.page(|page| page.step))?;
-        Some(format!("{} of {} tasks proved", step.done, step.tasks))
+        state.page(|page| {
+            let done = page.scenes.iter().filter(|scene| learned.is_complete(scene)).count();
+            format!("{done} of {} rows done", page.scenes.len())
+        })
     };
     view! {
         <form class="found" method="post" action=state.address() aria-labelledby="found-h">
@@ -57,7 +59,7 @@ fn answers(scene: &SceneData, learned: &Learned) -> String {
         let chosen: Vec<&str> = learned.chosen(question?).iter().map(|choice| choice.html.as_str()).collect();
         (!chosen.is_empty()).then(|| format!("{label}: {}", chosen.join(", ")))
     };
-    let label = match scene.prediction.as_ref().filter(|_| learned.is_complete(scene)) {
+    let label = match scene.prediction.as_ref().filter(|_| learned.is_prediction_decided(scene)) {
         None => "Guess",
         Some(guess) if learned.is_right(guess) => "Right guess",
         Some(guess) if learned.is_partly_right(guess) => "Partly right",

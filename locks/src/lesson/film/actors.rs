@@ -5,13 +5,15 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::links::LinkState;
 use super::store::StoreState;
-use super::{Bank, Frame, NO_ANSWER, NO_ANSWER_FROM_BANK, Payment, Replica};
+use super::{Bank, Frame, Highlight, NO_ANSWER, NO_ANSWER_FROM_BANK, Payment, Replica};
 use crate::event::{EffectAnswer, Event, Fault, Kind, Param, ProcessName, ProcessState, Reply, Source};
 use crate::ids::Slot;
 use crate::machine::Outcome;
 
 /// The status text of a replica after the store has refused it the lock.
 const TAKEN: &str = "was told that the lock is taken";
+const RELEASES_IN_CASE: &str = "releases the lock, in case it has it";
+const NOT_ITS_OWN: &str = "finds that the lock was not its own any more";
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Actors {
@@ -21,12 +23,24 @@ pub(super) struct Actors {
     /// The replicas that were granted the lock and have not finished, with the epoch of their grant.
     granted: BTreeMap<String, Option<u64>>,
     payments: Vec<Payment>,
+    slots: Vec<Slot>,
+    highlights: Vec<Highlight>,
+    /// Maps each replica with a release in flight to the other replica that held the lock when it was sent.
+    late_releases: BTreeMap<String, String>,
 }
 
 impl Actors {
     pub(super) fn apply(&mut self, event: &Event) {
         self.store.apply(event);
         self.links.apply(&event.kind);
+        if let Some(text) = self.store.highlight() {
+            self.highlight("store", text);
+        }
+        if let Kind::SlotFired { slot, .. } | Kind::SlotDue { slot, .. } = &event.kind
+            && !self.slots.contains(slot)
+        {
+            self.slots.push(slot.clone());
+        }
         match &event.kind {
             Kind::Began { setup, .. } | Kind::Set { setup, .. } => {
                 for name in &setup.replicas {
@@ -54,6 +68,13 @@ impl Actors {
 
     fn replica(&mut self, name: &str) -> &mut Replica {
         self.replicas.entry(name.to_owned()).or_insert_with(|| idle(name))
+    }
+
+    fn highlight(&mut self, lane: &str, text: String) {
+        let highlight = Highlight { lane: lane.to_owned(), text };
+        if !self.highlights.contains(&highlight) {
+            self.highlights.push(highlight);
+        }
     }
 
     /// Updates a replica's lane when its process changes state. Exits are ignored here, because all processes exit when
@@ -90,6 +111,16 @@ impl Actors {
         match kind {
             Kind::Granted { epoch, .. } => drop(self.granted.insert(name.to_owned(), *epoch)),
             Kind::Finished { .. } => drop(self.granted.remove(name)),
+            Kind::Sent { command, .. } if command.name == "release" => {
+                self.late_releases.extend(self.store.other_holder(name).map(|holder| (name.to_owned(), holder)));
+            }
+            Kind::Answered { name: command, reply, .. } if command == "release" => {
+                let has_freed = matches!(reply, Reply::Redis(Param::Int(1..)) | Reply::Rows { affected: 1.., .. });
+                if let Some(holder) = self.late_releases.remove(name).filter(|_| has_freed) {
+                    self.replica(name).says = format!("has freed {holder}'s lock");
+                    return self.highlight(name, format!("freed {holder}'s lock"));
+                }
+            }
             _ => {}
         }
         let (is_quorum, has_lock) = (self.store.is_quorum(), self.store.has_lock());
@@ -97,7 +128,8 @@ impl Actors {
         let has_single_lease = self.store.has_lease && !is_quorum;
         let replica = self.replica(name);
         let says = match kind {
-            Kind::SlotFired { .. } | Kind::SlotDue { .. } => {
+            Kind::SlotFired { slot, .. } | Kind::SlotDue { slot, .. } => {
+                replica.slot = Some(slot.clone());
                 replica.has_finished = false;
                 "has a slot to work on"
             }
@@ -116,7 +148,7 @@ impl Actors {
                     "asks for the lock"
                 }
                 "release" if !replica.is_asking => "gives the lock back",
-                "release" if replica.says == NO_ANSWER => "releases the lock, in case it has it",
+                "release" if replica.says == NO_ANSWER => RELEASES_IN_CASE,
                 _ => return,
             },
             Kind::Answered { name, reply, .. } => match (name.as_str(), reply) {
@@ -130,7 +162,7 @@ impl Actors {
                 ("release", Reply::Redis(Param::Int(0)) | Reply::Rows { affected: 0, .. })
                     if has_single_lease && !replica.is_asking =>
                 {
-                    "finds that the lock was not its own any more"
+                    NOT_ITS_OWN
                 }
                 _ => return,
             },
@@ -161,6 +193,13 @@ impl Actors {
             _ => return,
         };
         replica.says = says.to_owned();
+        let highlight = match says {
+            NO_ANSWER | NO_ANSWER_FROM_BANK => "got no answer",
+            RELEASES_IN_CASE => "sent a release, just in case",
+            NOT_ITS_OWN => "its release changed nothing",
+            _ => return,
+        };
+        self.highlight(name, highlight.to_owned());
     }
 
     /// Builds the frame that shows the state after `event`. `at_us` is the time since the run's first slot was fired.
@@ -174,6 +213,8 @@ impl Actors {
             bank: self.bank(),
             epochs: self.granted.iter().filter_map(|(name, epoch)| Some((name.clone(), (*epoch)?))).collect(),
             lease_left_us: self.store.lease_left_us(event.at_us),
+            slots: self.slots.clone(),
+            highlights: self.highlights.clone(),
             caption: String::new(),
         }
     }

@@ -45,14 +45,28 @@ pub struct Frame {
     pub epochs: BTreeMap<String, u64>,
     /// The time until the store ends the holder's lease, in microseconds.
     pub lease_left_us: Option<u64>,
+    /// The slots that were fired so far, in order.
+    pub slots: Vec<Slot>,
+    /// The run's turning points so far, in order.
+    pub highlights: Vec<Highlight>,
     /// What has changed since the previous frame, as a sentence.
     pub caption: String,
+}
+
+/// An event that explains a run's result, such as a timeout. It stays visible for the rest of the animation.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Highlight {
+    /// Who it happened to: a replica's name, or `store`.
+    pub lane: String,
+    pub text: String,
 }
 
 /// What an animation frame shows about one replica.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Replica {
     pub name: String,
+    /// The latest slot that the replica was given.
+    pub slot: Option<Slot>,
     /// The replica is in its critical section: it believes that it may work.
     pub is_inside: bool,
     /// The replica has requested the lock, and has neither entered its critical section nor given up.
@@ -93,6 +107,10 @@ impl Bank {
         self.payments.iter().filter(move |payment| payment.is_accepted && payment.from == replica)
     }
 
+    pub fn has_paid(&self, slot: &Slot) -> bool {
+        self.payments.iter().any(|payment| payment.is_accepted && payment.slot == *slot)
+    }
+
     /// The highest number of accepted payments of any slot.
     pub fn most_per_slot(&self) -> usize {
         let of = |slot: &Slot| self.payments.iter().filter(|one| one.is_accepted && one.slot == *slot).count();
@@ -126,8 +144,6 @@ pub struct Film {
     pub frames: Vec<Frame>,
     /// The number of script steps that have ended.
     pub steps: u32,
-    /// The slots that were fired.
-    pub slots: Vec<Slot>,
     pub is_over: bool,
 }
 
@@ -167,9 +183,6 @@ impl Film {
 
     fn note(&mut self, event: &Event) {
         match &event.kind {
-            Kind::SlotFired { slot, .. } | Kind::SlotDue { slot, .. } if !self.slots.contains(slot) => {
-                self.slots.push(slot.clone());
-            }
             Kind::StepEnded { step, .. } => self.steps = self.steps.max(*step),
             Kind::Ended { .. } => self.is_over = true,
             _ => {}

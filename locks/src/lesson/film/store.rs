@@ -1,6 +1,6 @@
 //! The store lane of a lesson animation. It shows the lock's state as the observer read it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
@@ -38,8 +38,8 @@ pub(super) struct StoreState {
     pub(super) has_lease: bool,
     /// The latest reading of each lock.
     locks: BTreeMap<LockName, LockReading>,
-    /// Whether a claimed slot was marked as done.
-    is_any_done: bool,
+    /// The locks that were released. For a lock on one slot (a claim), this means that the slot is marked as done.
+    released: BTreeSet<LockName>,
     nodes: BTreeMap<u8, Node>,
     /// The replica that sent each token.
     senders: BTreeMap<String, String>,
@@ -93,7 +93,8 @@ impl StoreState {
                 let Some(reading) = LockReading::of(event) else { return };
                 let is_free = reading.state == LockState::Free;
                 let before = self.locks.insert(reading.lock.clone(), reading);
-                self.is_any_done |= is_free && before.is_some_and(|before| before.state == LockState::Held);
+                let released = before.filter(|before| is_free && before.state == LockState::Held);
+                self.released.extend(released.map(|before| before.lock));
             }
         }
     }
@@ -103,6 +104,23 @@ impl StoreState {
             LockAt::Keys { nodes: 2.., quorum } => self.quorum_lane(usize::from(quorum)),
             lock_at => self.single_lane(lock_at == LockAt::SlotRow),
         })
+    }
+
+    /// Describes the store's state if it is a turning point: an expired lease, or several claims at once.
+    pub(super) fn highlight(&self) -> Option<String> {
+        let store = self.lane()?;
+        match store.holders.len() {
+            0 if store.is_expired => Some("the lease ran out".to_owned()),
+            2.. => Some("each slot has its own claim".to_owned()),
+            _ => None,
+        }
+    }
+
+    /// Returns the lock's holder, unless it is `replica`. Only applies to a lease that a single store keeps for a whole
+    /// schedule, because only there a release can free another replica's lock.
+    pub(super) fn other_holder(&self, replica: &str) -> Option<String> {
+        let applies = self.has_lease && !self.is_quorum() && self.lock_at != Some(LockAt::SlotRow);
+        self.lane().filter(|_| applies)?.holders.pop().filter(|holder| holder != replica)
     }
 
     /// The time from `now_us` until the held lock expires. `None`: no lock is held, or it does not expire.
@@ -126,8 +144,11 @@ impl StoreState {
             ([one], _) => format!("{one} holds the lock"),
             ([], Some(owner)) if is_claim => format!("{owner}'s claim has run out"),
             ([], Some(owner)) => format!("{owner}'s lease has run out"),
-            ([], None) if is_claim && self.is_any_done => "the slot is marked as done".to_owned(),
-            ([], None) if is_claim => "nobody has claimed the slot".to_owned(),
+            ([], None) if is_claim => match self.released.len() {
+                0 => "nobody has claimed the slot".to_owned(),
+                1 => "the slot is marked as done".to_owned(),
+                slots => format!("{slots} slots are marked as done"),
+            },
             ([], None) if self.readings(LockState::Expired).next().is_some() => "the lease has run out".to_owned(),
             ([], None) => "nobody holds the lock".to_owned(),
             (several, _) => format!("{} have claimed one slot each", several.join(" and ")),

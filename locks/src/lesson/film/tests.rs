@@ -126,3 +126,27 @@ fn zero_rows_mean_a_lost_lease_but_not_a_lost_row_lock() {
         assert_eq!(captions(&log).concat().contains("not its own"), is_lost, "{strategy}");
     }
 }
+
+fn highlights(log: &Log) -> Vec<String> {
+    let last = Film::of(&log.events).frames.pop().unwrap();
+    last.highlights.into_iter().map(|Highlight { lane, text }| format!("{lane}: {text}")).collect()
+}
+
+#[test]
+fn timeout_and_precautionary_release_stay_visible() {
+    let mut log = Log::new("lesson/4/x", Setup { strategy: "redis-set-nx".into(), ..Setup::default() });
+    log.due(10, "A.1.1", 1).command(20, "A.1.1", "acquire", Reply::Unknown).says(25, LockState::Held, Some("A.1.1"));
+    log.command(30, "A.1.1", "release", Reply::Redis(Param::Int(1))).finished(40, "A.1.1", 1, Outcome::Skipped);
+    assert_eq!(highlights(&log), ["A: got no answer", "A: sent a release, just in case"]);
+}
+
+#[test]
+fn late_release_names_the_holder_whose_lock_it_freed() {
+    for (affected, expected) in [(1, "A: freed B's lock"), (0, "A: its release changed nothing")] {
+        let mut log = Log::new("lesson/5/x", Setup { strategy: "pg-lease".into(), ..Setup::default() });
+        log.due(10, "A.1.1", 1).says(20, LockState::Held, Some("A.1.1")).says(30, LockState::Expired, Some("A.1.1"));
+        log.says(40, LockState::Held, Some("B.1.1"));
+        log.command(50, "A.1.1", "release", Reply::Rows { affected, row: Vec::new() });
+        assert_eq!(highlights(&log), ["store: the lease ran out", expected]);
+    }
+}
