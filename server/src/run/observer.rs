@@ -9,6 +9,7 @@ mod keys;
 mod keys_read;
 mod lines;
 mod locks_read;
+mod owner;
 mod row_locks;
 mod rows;
 mod statements;
@@ -18,7 +19,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use locks::event::{Kind, Problem, Whose};
-use locks::ids::{Endpoint, LockName, Token};
+use locks::ids::{Endpoint, LockName};
 use locks::strategy::LockAt;
 use sqlx::postgres::{PgConnectOptions, PgListener, PgPool, PgPoolOptions};
 use tokio::sync::{mpsc, oneshot, watch};
@@ -42,8 +43,6 @@ const CLOSE_LIMIT: Duration = Duration::from_millis(500);
 const RETRY_DELAY: Duration = Duration::from_millis(20);
 /// The idle timeout of the connection that scenario actions use. Each open connection costs a Postgres process.
 const IDLE_LIMIT: Duration = Duration::from_secs(5);
-/// How long to wait for the owner of a new token. A token that a scenario wrote itself never gets one.
-const OWNER_LIMIT: Duration = Duration::from_millis(250);
 const MARKER_INTERVAL: Duration = Duration::from_millis(100);
 /// The `NOTIFY` channel on which the arena's triggers report changed rows.
 const CHANNEL: &str = "aegis_rows";
@@ -273,22 +272,15 @@ async fn read_locks(
                 for mut reading in readings {
                     // Ignore epochs that an earlier strategy has left behind.
                     reading.epoch = reading.epoch.filter(|_| has_epochs);
+                    let before = last.get(&reading.lock);
                     if nodes.own_lock.is_some() {
-                        let known = last
-                            .get(&reading.lock)
-                            .filter(|before| before.token == reading.token)
-                            .and_then(|before| before.owner.clone());
-                        reading.owner = known.or_else(|| {
-                            state_watch.look(|run| {
-                                Some(run.adapters.owner(&reading.lock, reading.token.as_ref()?)?.to_string())
-                            })
-                        });
+                        reading.owner = owner::of_own_lock(&reading, before, &state_watch);
+                    } else if let (LockAt::Keys { .. }, Some(token)) = (lock_at, &reading.token)
+                        && before.is_none_or(|before| before.token != reading.token)
+                    {
+                        owner::wait_for_sender(token, &state_watch).await;
                     }
-                    let is_new_token = last.get(&reading.lock).is_none_or(|before| before.token != reading.token);
-                    if is_new_token && nodes.own_lock.is_none() && matches!(lock_at, LockAt::Keys { .. }) {
-                        wait_for_owner(&reading, &state_watch).await;
-                    }
-                    if last.get(&reading.lock).is_none_or(|before| before.differs(&reading)) {
+                    if before.is_none_or(|before| before.differs(&reading)) {
                         reading.record(&recorder, &state_watch);
                         last.insert(reading.lock.clone(), reading);
                     }
@@ -309,14 +301,6 @@ async fn read_locks(
                 sleep(RETRY_DELAY).await;
             }
         }
-    }
-}
-
-/// Waits until the log names the attempt that sent the reading's token. Redis can report a new key before the replica's
-/// event about its command has reached the log, and the reading would then have no owner.
-async fn wait_for_owner(reading: &Reading, state_watch: &StateWatch) {
-    if let Some(token) = reading.token.clone().map(Token) {
-        state_watch.until(OWNER_LIMIT, |run| run.owners.contains_key(&token).then_some(())).await;
     }
 }
 
