@@ -141,6 +141,11 @@ impl Evidence {
         self.runner(Kind::StepBegan { step, action });
     }
 
+    /// Whether any command was sent to the store.
+    pub fn has_commands(&self) -> bool {
+        self.commands > 0
+    }
+
     pub fn steps_begun(&self) -> usize {
         self.steps as usize
     }

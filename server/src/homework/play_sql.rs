@@ -224,11 +224,7 @@ impl Play<'_> {
     /// Decides whether a lost connection to Postgres is an internal error, or a crash that the learner's statement may
     /// have caused.
     fn lost(&self, why: String) -> Stop {
-        match self.evidence.newest() {
-            // The learner's statement has not run yet.
-            0..=3 => Stop::Lab(why),
-            _ => Stop::Crashed,
-        }
+        if self.evidence.has_commands() { Stop::Crashed } else { Stop::Lab(why) }
     }
 
     /// Runs a statement without parameters in a session, such as `begin`.
