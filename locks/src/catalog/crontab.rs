@@ -12,9 +12,38 @@ pub const MAX_BYTES: usize = 64 * 1024;
 const MAX_SKIPPED: usize = 100;
 
 /// Words to skip when a job is named after its command: users, shells, interpreters and wrappers.
-const WRAPPERS: [&str; 22] = [
-    "root", "www-data", "postgres", "nobody", "sudo", "env", "nice", "ionice", "timeout", "flock", "chronic", "exec",
-    "sh", "bash", "python", "python3", "php", "perl", "ruby", "node", "java", "bundle",
+const WRAPPERS: [&str; 31] = [
+    "root",
+    "www-data",
+    "postgres",
+    "nobody",
+    "sudo",
+    "env",
+    "nice",
+    "ionice",
+    "timeout",
+    "flock",
+    "chronic",
+    "exec",
+    "sh",
+    "bash",
+    "python",
+    "python3",
+    "php",
+    "perl",
+    "ruby",
+    "node",
+    "java",
+    "bundle",
+    "manage.py",
+    "artisan",
+    "console",
+    "rake",
+    "rails",
+    "runner",
+    "npm",
+    "yarn",
+    "run",
 ];
 
 /// Parses a crontab. Its lines use `time_zone` until `CRON_TZ` sets another zone. `existing` lists the schedules that

@@ -52,6 +52,14 @@ fn crontab_from_windows_is_imported_and_skipped_lines_are_listed() {
 }
 
 #[test]
+fn job_of_a_task_runner_is_named_after_its_task() {
+    let text = "@daily python manage.py send_invoices\n@daily php artisan queue:prune\n\
+        @daily bundle exec rake db:cleanup\n@daily npm run report\n@daily ./run.sh";
+    let names: Vec<String> = crontab::read(text, "UTC", &[]).schedules.into_iter().map(|job| job.name).collect();
+    assert_eq!(names, ["send-invoices", "queue-prune", "db-cleanup", "report", "run"]);
+}
+
+#[test]
 fn scenario_keeps_its_catalog_when_it_is_written_and_read() {
     let text = r#"name = "x"
         title = "x"
