@@ -12,11 +12,11 @@ use crate::stage::Stage;
 #[derive(Clone, Debug, PartialEq, BorshSerialize, BorshDeserialize)]
 pub struct RunPage {
     pub id: String,
-    /// The state after the event [`Stage::seq`]. The browser streams the events after it.
+    /// The run's state up to and including event number [`Stage::seq`]. The browser receives later events by stream.
     pub stage: Stage,
     /// Whether the run is still in progress. Only live runs have an event stream.
     pub live: bool,
-    /// Whether the user may name the run, and send actions to it while it is live.
+    /// Whether the user may rename the run, and send actions to it while it is live.
     pub owner: bool,
     /// The event at which the playhead starts, or `None` for the end of the run. `?at=` in the URL overrides this.
     pub at: Option<u64>,
@@ -27,7 +27,7 @@ pub struct RunPage {
 #[derive(Clone, Debug, PartialEq, BorshSerialize, BorshDeserialize)]
 pub enum Heading {
     None,
-    /// A notice that the learner's lab was closed, and that this new lab has the same set-up.
+    /// A notice that the learner's previous run was closed, and that this new run has the same settings.
     NewLab {
         previous_run: String,
     },
@@ -72,15 +72,15 @@ pub struct ComparedRun {
 /// The data of the `/lab/moves` page: the user's moves in a step-by-step run, decoded from the URL.
 #[derive(Clone, Debug)]
 pub struct MovesPage {
-    /// The set-up, in the format of a scenario file.
+    /// The run's settings, in the format of a scenario file.
     pub setup: String,
-    /// The moves in the encoding that the URL uses.
+    /// The user's moves, still encoded as in the URL.
     pub moves: String,
     /// One short description per move.
     pub lines: Vec<String>,
 }
 
-/// The page on which a learner waits for a lab.
+/// The data of the waiting page, which a learner sees while all lab instances are in use.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct LinePage {
     /// The learner's position in the waiting queue, starting at 1. It is 0 while the learner's lab is starting.
@@ -99,22 +99,22 @@ pub struct TestFile {
     pub text: String,
 }
 
-/// The answer to "How can this break?" for one kind of harm.
+/// The result of the model checker's search for one kind of violation, such as a double payment.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct SearchReport {
     /// A sentence that says what the model checker found, or how far it searched without finding anything.
     pub summary: String,
     pub moves: Vec<String>,
-    /// Sentences that describe the limits of the search. They are the same for every kind of harm.
+    /// Sentences that describe the limits of the search. They are the same for every kind of violation.
     pub scope: Vec<String>,
-    /// `None` if the model checker found no counterexample.
+    /// The replay of the counterexample on real stores. `None` if the model checker found no counterexample.
     pub real_run: Option<RealRun>,
 }
 
 /// The result of replaying the model checker's counterexample against real stores.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct RealRun {
-    /// `None` if the run could not start.
+    /// The run's id. `None` if the run could not start.
     pub id: Option<String>,
     pub confirms: bool,
     /// A sentence that says what happened in the run, according to its log.
@@ -127,22 +127,22 @@ pub const MAX_NAME_CHARS: usize = 100;
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct RunLine {
     pub id: String,
-    /// The name of the run's scenario, or `live`.
+    /// The name of the run's scenario, or `live` for an interactive run.
     pub name: String,
     pub title: String,
-    /// The lesson step, exercise, matrix cell or strategy comparison (race) that the run belongs to.
+    /// The lesson step, exercise, failure matrix cell or strategy comparison that the run belongs to.
     pub tag: Option<String>,
-    /// Every strategy and guard that the run used, in order, as text.
+    /// The names of all locking strategies and guards that the run used, in order of use.
     pub strategy: String,
     /// Start time, in milliseconds since the Unix epoch.
     pub began_ms: i64,
     pub events: u64,
-    /// `None` while the run is live.
+    /// Why the run ended. `None` while the run is live.
     pub ended: Option<EndReason>,
-    /// The judge's metrics. `None` if the run has not been judged yet. Also `None` for a homework run without critical
-    /// sections.
+    /// The metrics computed from the event log. `None` if the log has not been checked yet. Also `None` for a homework
+    /// run without critical sections.
     pub counted: Option<Counted>,
-    /// Whether the current version of the judge has judged this run.
+    /// Whether the run's verdict comes from the current version of the log checker (the judge).
     pub judged: bool,
 }
 
@@ -150,7 +150,7 @@ pub struct RunLine {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Counted {
     pub overlaps: u32,
-    /// The highest number of accepted effects of any slot.
+    /// The most effects (such as payments) that were accepted for one job occurrence. More than 1 means a duplicate.
     pub effects_per_slot: u32,
 }
 

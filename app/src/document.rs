@@ -1,6 +1,6 @@
-//! The document around every page: head, top bar, help, and the SVG symbols that pictures refer to. Server only. The
-//! browser hydrates only the roots inside it. Documents contain no inline scripts, so a strict content security policy
-//! works without exceptions.
+//! The HTML document around every page: head, top bar, help, and the SVG symbols that pictures refer to. Server only.
+//! The browser hydrates only the interactive parts of a page. Documents contain no inline scripts, so a strict content
+//! security policy works without exceptions.
 
 use leptos::prelude::*;
 
@@ -12,17 +12,17 @@ use crate::matrix::MatrixPage;
 use crate::page;
 
 pub enum Page {
-    /// `/`
+    /// `/`: the start page.
     Start,
     /// `/lab` and `/runs/{id}`: the view of one run. Boxed because it is much larger than the other variants.
     Run(Box<RunPage>),
     /// `/lesson` and the pages below it.
     Lesson(LessonPage),
-    /// `/matrix`
+    /// `/matrix`: the failure matrix, which tests each strategy against each fault.
     Matrix(Box<MatrixPage>),
     /// `/homework` and the pages below it.
     Homework(HomeworkPage),
-    /// `/runs`
+    /// `/runs`: the list of runs.
     Runs(Vec<RunLine>),
     /// `/runs/compare`: two runs side by side.
     Compare(Box<[ComparedRun; 2]>),
@@ -30,7 +30,7 @@ pub enum Page {
     CompareWith(Box<ComparedRun>, Vec<RunLine>),
     /// `/lab/moves`: lists the moves of a step-by-step run and offers to replay them.
     Moves(MovesPage),
-    /// `/lab` while all labs are in use.
+    /// `/lab` while all lab instances are in use: the waiting page.
     Line(LinePage),
     /// The 404 page.
     Missing,

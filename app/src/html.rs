@@ -1,5 +1,5 @@
 //! A small writer for markup, which escapes text by default. Pictures that are redrawn at frame rate (timeline and map)
-//! are written as strings, because Leptos views need almost three times as long (14 ms instead of 5 ms for 200 marks).
+//! are written as strings, because Leptos views need almost three times as long (14 ms instead of 5 ms for 200 shapes).
 //! Use components for everything else.
 
 use crate::stage::view::hue;
@@ -94,13 +94,13 @@ impl Html {
         self.class(tag, class).text(text).close()
     }
 
-    /// Add an icon. The name is the symbol's id without `i-`.
+    /// Add an icon. `name` is the id of its SVG `<symbol>`, without the prefix `i-`.
     pub fn icon(&mut self, name: &str, small: bool) -> &mut Html {
         self.class("svg", if small { "ic ic-s" } else { "ic" }).attr("aria-hidden", "true");
         self.open("use").attr("href", &format!("#i-{name}")).close().close()
     }
 
-    /// Add a replica's badge with its colour and letter. `None` gives an empty frame.
+    /// Add a replica's badge with its colour and letter. If `name` is `None`, only the badge's outline is drawn.
     pub fn badge(&mut self, name: Option<&str>, size: Size) -> &mut Html {
         let size = match size {
             Size::Small => " rep-s",

@@ -12,7 +12,7 @@ use super::stream::Listener;
 use super::{less_motion, performance_ms};
 use crate::components::view_state::{Head, Stream, ViewState};
 
-/// Minimum time between two updates of texts and numbers.
+/// Minimum time between two updates of the displayed texts and numbers.
 const WORDS_MS: f64 = 100.0;
 /// Minimum time between two updates if the reader prefers reduced motion.
 const CALM_MS: f64 = 500.0;
@@ -32,7 +32,7 @@ struct FrameLoop {
     gone: Cell<bool>,
 }
 
-/// Start the animation loop of a stage. It ends when the stage is removed from the page.
+/// Start the animation loop of a run view. The loop ends when the view is removed from the page.
 pub(crate) fn drive(state: ViewState) {
     let now = performance_ms();
     let live = state.stream.get_untracked() != Stream::None;
@@ -75,7 +75,7 @@ fn request_frame(tick: &Tick) {
 
 impl FrameLoop {
     fn frame(&self) {
-        // The stage was removed from the page.
+        // If the signal has been disposed of, the run view was removed from the page, so stop the loop.
         if self.state.head.try_get_untracked().is_none() {
             self.gone.set(true);
             if let Some(listener) = &self.listener {

@@ -27,7 +27,7 @@ pub(crate) enum Body<'a> {
 pub(crate) async fn send(method: &str, path: &str, body: Body<'_>) -> Result<String, Notice> {
     let unreachable = |_: JsValue| Notice {
         title: "The lab did not answer".to_owned(),
-        detail: "Is it still running? Start it again, then reload this page.".to_owned(),
+        detail: "The server may have stopped. Start it again, then reload this page.".to_owned(),
     };
     let request = request(method, path, body).map_err(unreachable)?;
     let response = JsFuture::from(window().fetch_with_request(&request)).await.map_err(unreachable)?;

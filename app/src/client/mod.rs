@@ -110,7 +110,7 @@ pub(crate) fn fetch_log(state: ViewState) {
             let page = send("GET", &path, Body::Empty).await.and_then(|text| {
                 unpack_text::<Vec<Event>>(&text).map_err(|_| Notice {
                     title: "The log cannot be read".to_owned(),
-                    detail: "This page may be older than the lab. Reload it.".to_owned(),
+                    detail: "This page may come from an older version of the server. Reload the page.".to_owned(),
                 })
             });
             match page {

@@ -111,7 +111,7 @@ impl Listener {
             let listener = listener.clone();
             set_timeout(move || listener.recover(), std::time::Duration::from_millis(LOST_AFTER_MS));
         });
-        // Adding a listener to a new event source cannot fail.
+        // Ignore the result: adding a listener to a new `EventSource` cannot fail.
         _ = source.add_event_listener_with_callback("events", on_events.as_ref().unchecked_ref());
         source.set_onopen(Some(on_open.as_ref().unchecked_ref()));
         source.set_onerror(Some(on_error.as_ref().unchecked_ref()));

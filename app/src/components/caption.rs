@@ -1,4 +1,4 @@
-//! The caption bar: a one-sentence summary of the run's state, next to the judge's six metrics.
+//! The caption bar: a one-sentence summary of the run's state, next to the six metrics of the run's verdict.
 
 use leptos::prelude::*;
 

@@ -1,5 +1,5 @@
 //! The replica cards, and the network map below them. Each card has a header, the task's state machine, and three rows:
-//! what the replica believes, what the store says, and what the sink accepted.
+//! what the replica believes, what the lock store says, and which of the replica's writes the receiver accepted.
 
 use leptos::prelude::*;
 
@@ -79,7 +79,8 @@ fn CardView(name: String) -> impl IntoView {
 #[component]
 fn CardHeader(name: String, card: Memo<card::Card>) -> impl IntoView {
     let is_halted = move || matches!(card.read().process, Process::Stopped | Process::Dead);
-    // A collapsed card has room for only one `=`/`≠` sign. A mismatch between replica and store takes priority.
+    // An expanded card has two `=`/`≠` signs that compare its rows, but a collapsed card has room for only one. Prefer
+    // the sign that shows a mismatch between replica and store.
     let joint =
         Memo::new(move |_| card.with(|card| if card.first.is_disagreement() { card.first } else { card.second }));
     view! {

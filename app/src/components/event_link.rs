@@ -6,7 +6,7 @@ use super::view_state::ViewState;
 
 #[component]
 pub(crate) fn EventLink(seq: u64) -> impl IntoView {
-    // The `ViewState` context is missing when the server renders a standalone state machine.
+    // The context is optional, because the server also renders links in a state machine outside any run view.
     let state = use_context::<ViewState>();
     let show = move |_| {
         if let Some(state) = state {

@@ -1,4 +1,5 @@
-//! The judge's metrics, such as the overlap count. Each violation links to the event that proves it.
+//! Metrics computed from the event log, such as the number of overlapping critical sections. Each violation links to
+//! the event that proves it.
 
 use leptos::prelude::*;
 
@@ -6,7 +7,7 @@ use super::icons::Icon;
 use super::view_state::view_state;
 use crate::stage::view::figures::{self, Figure};
 
-/// Renders the judge's metrics at the playhead position. A line of text above them names the period that they cover.
+/// Renders the run's metrics as of the playhead. A line of text above them names the period that they cover.
 #[component]
 pub(super) fn Figures() -> impl IntoView {
     let state = view_state();

@@ -1,4 +1,4 @@
-//! The panel that shows how each guard would treat a stale or duplicate effect.
+//! The panel that shows whether each guard (such as a fencing token check) would reject a stale or duplicate write.
 
 use leptos::prelude::*;
 use locks::guard::Guard;

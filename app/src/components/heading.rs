@@ -1,5 +1,5 @@
-//! The panel above the run view. It shows a stored run's verdict, a homework run's steps, or a notice that a closed lab
-//! session was replaced by a new one.
+//! The panel above the run view. It shows a stored run's verdict, the steps of a homework test case, or a notice that
+//! the learner's previous run was closed and a new one was started.
 
 use leptos::prelude::*;
 
@@ -25,9 +25,9 @@ pub(super) fn RunHeading(heading: Heading) -> impl IntoView {
 #[component]
 fn NewLab(previous_run: String) -> impl IntoView {
     view! {
-        <h2>"A new run with the same set-up"</h2>
+        <h2>"A new run has started with the same set-up"</h2>
         <span>
-            "Stores and faults start fresh. Your previous run is stored:  "
+            "The stores were reset and all faults were cleared. Your previous run is stored:  "
             <a href=format!("/runs/{previous_run}")>"watch it"</a>
             "."
         </span>

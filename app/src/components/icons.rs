@@ -4,7 +4,7 @@ use leptos::prelude::*;
 
 #[component]
 pub(crate) fn Icon(
-    /// The symbol's id without the prefix `i-`.
+    /// The id of the icon's SVG `<symbol>`, without the prefix `i-`.
     name: &'static str,
     #[prop(optional)] small: bool,
 ) -> impl IntoView {

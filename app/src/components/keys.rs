@@ -1,4 +1,4 @@
-//! Keyboard shortcuts of a stage. They act on the selected replica, the current schedule and the playhead.
+//! Keyboard shortcuts of the run view. They act on the selected replica, the selected cron schedule and the playhead.
 
 use leptos::ev::KeyboardEvent;
 use leptos::prelude::*;
@@ -21,7 +21,7 @@ pub(crate) fn is_for_page(event: &KeyboardEvent) -> bool {
     !target.is_some_and(is_field) && dialog.is_none()
 }
 
-/// Listen for keyboard shortcuts until the stage is unmounted.
+/// Listen for keyboard shortcuts until the run view is unmounted.
 pub(crate) fn listen(state: ViewState) {
     let handle = window_event_listener(leptos::ev::keydown, move |event| {
         if is_for_page(&event) && press(state, &event) {
@@ -70,7 +70,7 @@ fn press(state: ViewState, event: &KeyboardEvent) -> bool {
     true
 }
 
-/// Trigger the selected schedule's job now.
+/// Trigger the job of the selected cron schedule now.
 pub(crate) fn fire(state: ViewState) {
     state.act(json!({ "fire": { "schedule": state.schedule.get_untracked() } }));
 }

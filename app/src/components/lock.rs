@@ -1,4 +1,4 @@
-//! The side column. It shows the lock's state as read from the store, and the guards panel.
+//! The side column. It shows the lock's state as read from the store, and which guards would reject a stale write.
 
 use leptos::prelude::*;
 use locks::machine::LockState;

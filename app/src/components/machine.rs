@@ -78,7 +78,7 @@ fn Diagram(info: &'static Info, orientation: Orientation, positions: Memo<Positi
     let Drawing { width, height, arrows, states } = Drawing::new(info.transitions, orientation);
     let lines: String = arrows.iter().map(|arrow| arrow.line.as_str()).collect();
     let heads: String = arrows.iter().map(|arrow| arrow.head.as_str()).collect();
-    let label = format!("State machine of {}; its transitions are listed below", info.name);
+    let label = format!("State machine of {strategy}; its transitions are listed below", strategy = info.name);
     view! {
         <svg class="mach-svg" width=width height=height viewBox=format!("0 0 {width} {height}") role="img" aria-label=label>
             <path d=lines class="sm-l"></path>

@@ -1,5 +1,6 @@
-//! The map below the cards: replicas, links, stores, and the messages between them. It consists of layers of markup,
-//! and each layer is redrawn only when it changes. One listener handles all clicks and keys, and opens the menu.
+//! The network map: replicas, stores, their connections, and the messages in flight. It consists of layers of markup,
+//! and each layer is redrawn only when it changes. One listener handles all clicks and keys, and opens the context
+//! menu.
 
 use leptos::ev::{KeyboardEvent, MouseEvent};
 use leptos::prelude::*;
@@ -17,8 +18,8 @@ use crate::stage::view::topology::{MapView, faces, links, packets, targets};
 /// Width of the map in pixels until the browser has measured it. Typical for a desktop screen.
 const DEFAULT_WIDTH: i32 = 1040;
 
-/// Minimum time between two redraws of the messages, in microseconds. Redrawing them each frame would slow down the
-/// timeline.
+/// Minimum time between two redraws of the messages on the network map, in microseconds. Redrawing them in every
+/// animation frame would slow down the timeline.
 const MESSAGES_STEP_US: u64 = 40_000;
 
 #[component]
@@ -120,7 +121,7 @@ fn target_of(event: &web_sys::Event) -> Option<Element> {
     event.target()?.dyn_into::<Element>().ok()?.closest("[data-to]").ok()?
 }
 
-/// Open the menu of the clicked replica, link or store.
+/// Open the context menu of the clicked replica, connection or store.
 pub(crate) fn on_click(state: ViewState, event: &MouseEvent) {
     if let Some(element) = target_of(event) {
         // A click caused by the keyboard has no position.
@@ -142,7 +143,7 @@ fn open(state: ViewState, element: &Element, place: Option<(f64, f64)>) {
     state.menu.set(Some(Opened { target, back, place: place.unwrap_or(middle) }));
 }
 
-/// Keys on the map: Enter opens a menu, arrow keys focus the next or previous target.
+/// Handle a key press on the network map: Enter opens a menu, and arrow keys focus the next or previous element.
 pub(crate) fn on_key(state: ViewState, event: &KeyboardEvent) {
     let Some(element) = target_of(event).filter(|element| element.closest(".map").ok().flatten().is_some()) else {
         return;

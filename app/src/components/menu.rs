@@ -110,7 +110,8 @@ fn Popover(opened: Opened) -> impl IntoView {
 fn MenuHeader(target: Target) -> impl IntoView {
     let state = view_state();
     let replica = match &target {
-        // Show no badge if the link starts at a store. Store names contain a hyphen, as in `redis-1`.
+        // Only replicas have a badge, and a connection can also start at a store. Store names are recognized by their
+        // hyphen, as in `redis-1`.
         Target::Replica(name) | Target::Link(name, _) if !name.contains('-') => Some(name.clone()),
         _ => None,
     };

@@ -42,7 +42,8 @@ pub(crate) fn Notices() -> impl IntoView {
                 (state.stream.get() == Stream::Lost)
                     .then(|| {
                         let title = "The connection to the lab was lost".to_owned();
-                        message("oct", title, "Reconnecting. If the lab still runs, the page then loads the events that it missed.".to_owned(), None)
+                        let detail = "Reconnecting. If the server is still up, this page will load the missed events.";
+                        message("oct", title, detail.to_owned(), None)
                     })
             }}
             {move || ended.get().filter(|_| was_live).and_then(|why| end_notice(state, why))}
@@ -84,7 +85,7 @@ fn PauseNotice() -> impl IntoView {
             <div class="msg-b" role="status">
                 <Icon name="pause" />
                 <p class="b">"This run is paused"</p>
-                <p>"The lab was idle, so it stopped firing slots. Set-up, stores and faults are unchanged."</p>
+                <p>"The lab was idle, so it stopped triggering jobs. Your set-up, stores and faults are unchanged."</p>
                 {state.owner.then(|| view! { <button class="btn btn-main" on:click=go_on>"Go on"</button> })}
             </div>
         </Show>

@@ -161,7 +161,7 @@ fn StepSwitch() -> impl IntoView {
     let (to, name) = if gated { ("false", "Run freely") } else { ("true", "Step by step") };
     view! {
         <form method="post" action="/lab">
-            <button class="btn" name="gated" value=to title="Starts a new run. The current run stays under Runs.">
+            <button class="btn" name="gated" value=to title="Starts a new run. The current run stays on the Runs page.">
                 {name}
                 <span class="sr">", starts a new run"</span>
             </button>
@@ -298,7 +298,7 @@ fn Number(
         }
         let detail = format!("Enter a whole number from {min} to {max} ({unit}).");
         state.notice.set(Some(Notice { title: format!("“{label}” was not changed"), detail }));
-        // Incrementing `refused` resets the field to the setting's current value.
+        // Count this as a rejected action, which makes the field revert to the setting's current value.
         state.refused.update(|n| *n += 1);
     };
     view! {

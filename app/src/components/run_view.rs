@@ -1,4 +1,4 @@
-//! The whole view of one run, live or stored: the stage with its bar, notices and menu.
+//! The top-level view of one run, live or stored: all panels, the settings bar, notices and the context menu.
 
 use leptos::prelude::*;
 
@@ -22,7 +22,7 @@ use crate::data::RunPage;
 /// The id of the element that the browser hydrates.
 const ROOT: &str = "stage";
 
-/// Render a run, with the data for hydration next to it.
+/// Render a run to HTML, followed by the serialized data that the browser needs for hydration.
 #[cfg(feature = "ssr")]
 pub(crate) fn render(page: RunPage) -> String {
     let data = crate::data::embed(&page);
@@ -31,7 +31,7 @@ pub(crate) fn render(page: RunPage) -> String {
     format!("<div id=\"{ROOT}\" class=\"{class}\">{stage}</div>{data}")
 }
 
-/// Hydrate the stage of this page, if it has one.
+/// Hydrate the run view, if this page has one.
 #[cfg(feature = "hydrate")]
 pub fn hydrate() {
     use wasm_bindgen::JsCast;
@@ -39,7 +39,7 @@ pub fn hydrate() {
     match crate::data::embedded() {
         Some(page) => leptos::mount::hydrate_from(root, move || run_view(page)).forget(),
         None => leptos::logging::error!(
-            "cannot read the embedded run, because the page and the program have different versions: reload the page"
+            "cannot read the page's run data, because the HTML and the WebAssembly differ in version: reload the page"
         ),
     }
 }

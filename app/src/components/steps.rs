@@ -17,7 +17,7 @@ enum Command {
     ElapseLease,
 }
 
-/// The step-by-step panel. It is shown only in runs whose replicas wait at gates.
+/// The step-by-step panel. It is shown only in runs whose replicas stop at breakpoints.
 #[component]
 pub(crate) fn Steps() -> impl IntoView {
     let state = view_state();
@@ -102,7 +102,8 @@ fn UndoLine(
     #[prop(into)] is_undoing: Signal<bool>,
     run: Callback<Command>,
 ) -> impl IntoView {
-    // Screen readers announce the status on every render, so skip updates that leave the history unchanged.
+    // Memoize the move history, so that an unchanged history causes no render. Screen readers would announce the status
+    // again after each render.
     let history = Memo::new(move |_| history.get());
     let has_moves = move || history.read().as_ref().is_some_and(|history| history.moves > 0);
     let status = move || match is_undoing.get() {
@@ -157,7 +158,7 @@ fn ElapseLine(#[prop(into)] lease_ms: Signal<u64>, run: Callback<Command>) -> im
     .into_any()
 }
 
-/// Let a replica take one step, if it waits at a gate.
+/// Let a replica take one step, if it is stopped at a breakpoint.
 pub(crate) fn step(state: ViewState, name: &str) {
     let is_waiting = untrack(|| {
         state.with_live(|stage| {

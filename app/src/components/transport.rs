@@ -111,7 +111,7 @@ fn position_text(state: ViewState) -> String {
     }
 }
 
-/// The value of `aria-pressed`.
+/// Formats a boolean for the `aria-pressed` attribute.
 pub(crate) fn pressed(is: bool) -> &'static str {
     if is { "true" } else { "false" }
 }

@@ -44,10 +44,10 @@ pub(crate) enum Stream {
     None,
 }
 
-/// The position of the playhead.
+/// The position of the playhead, the cursor that selects which moment of the run is displayed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Head {
-    /// At the end of the run. In a live run, the playhead moves with the end.
+    /// The playhead is at the run's latest event, and follows new events as they arrive.
     End,
     /// At the event with this number.
     At(u64),
@@ -65,10 +65,10 @@ pub(crate) struct ViewState {
     /// The run's state at the playhead. `None` while the playhead is at the end of the run.
     scrubbed: StoredValue<Option<Stage>>,
     draws: DrawSchedule,
-    /// A redraw counter for the `Part` that this copy of the state is tied to. See [`ViewState::for_part`].
+    /// Counts the redraws of one panel (a `Part`). Views subscribe to it, so they update only with their own panel.
     frame: RwSignal<u64>,
-    /// The displayed time, in microseconds on the run's clock. Updated about ten times a second, separately for each
-    /// `Part`.
+    /// The displayed time, in microseconds on the run's clock. Each panel has its own copy, which is updated about ten
+    /// times a second.
     pub now: RwSignal<u64>,
     /// The displayed time, updated on every animation frame for smooth motion.
     pub frame_now: RwSignal<u64>,
@@ -78,9 +78,10 @@ pub(crate) struct ViewState {
     /// Playback speed, where 1 is real time.
     pub speed: RwSignal<f64>,
     pub stream: RwSignal<Stream>,
-    /// The name of the selected schedule. The replica cards, the lock panel and the map show only this schedule.
+    /// The name of the selected cron schedule. The replica cards, the lock panel and the network map show only this
+    /// one.
     pub schedule: RwSignal<String>,
-    /// Whether the timeline shows all schedules, and not only the current one.
+    /// Whether the timeline shows all cron schedules, and not only the selected one.
     pub all_schedules: RwSignal<bool>,
     /// Scale of the timeline, in pixels per second.
     pub zoom: RwSignal<f64>,
@@ -145,14 +146,14 @@ impl ViewState {
         }
     }
 
-    /// Returns a copy that is tied to the redraw signal of `part`. Views that use the copy update only when that part
+    /// Returns a handle to the same state for one panel (`part`). Views that use the handle update only when that panel
     /// is redrawn.
     pub(crate) fn for_part(self, part: Part) -> ViewState {
         let PartClock { frame, now, .. } = self.draws.part(part);
         ViewState { frame, now, ..self }
     }
 
-    /// Redraw the parts whose turn it is. See [`DrawSchedule::draw_next`].
+    /// Redraw the next few out-of-date panels, in round-robin order. Called once per animation frame.
     pub(crate) fn draw_next(self, at_us: u64, page_ms: f64, max_age_ms: f64) {
         let replicas = self.live.with_value(|stage| stage.replicas.len());
         self.draws.draw_next(replicas, at_us, page_ms, max_age_ms);
@@ -192,12 +193,12 @@ impl ViewState {
         self.history.with_value(|history| read(history.events()))
     }
 
-    /// Multiply the timeline's scale by a factor. 0 restores the default.
+    /// Multiply the timeline's zoom by the factor `by`. A factor of 0 restores the default zoom.
     pub(crate) fn zoom_by(self, by: f64) {
         self.zoom.update(|zoom| *zoom = if by > 0.0 { (*zoom * by).clamp(MIN_ZOOM, 20_000.0) } else { DEFAULT_ZOOM });
     }
 
-    /// The schedules that the timeline shows.
+    /// The cron schedules that the timeline shows.
     pub(crate) fn shown_schedules(self) -> ShownSchedules {
         if self.all_schedules.get() {
             ShownSchedules::All(self.with(|stage| stage.catalog.iter().map(|schedule| schedule.name.clone()).collect()))
@@ -240,7 +241,7 @@ impl ViewState {
         self.live.with_value(|stage| stage.at_us)
     }
 
-    /// Send an action to the run. Its effects arrive as events. A refusal is shown as a notice.
+    /// Send an action to the run. Its results arrive on the event stream. A refusal is shown as a notice.
     pub(crate) fn act(self, action: Value) {
         if self.owner {
             client::post_action(self, action);
@@ -302,7 +303,7 @@ pub(crate) fn view_state() -> ViewState {
     expect_context()
 }
 
-/// Like [`view_state`], but tied to the redraw signal of `part`. See [`ViewState::for_part`].
+/// Returns the `ViewState` from the Leptos context, for views that update only when the panel `part` is redrawn.
 pub(crate) fn view_state_of(part: Part) -> ViewState {
     view_state().for_part(part)
 }

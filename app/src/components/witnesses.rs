@@ -1,5 +1,5 @@
-//! The three rows of a replica's card: what the replica believes, what the store says, and what the sink accepted. An
-//! `=` or `≠` sign (`Joint`) between two rows shows whether they agree.
+//! The three rows of a replica's card: what the replica believes, what the lock store says, and which of the replica's
+//! writes the receiver accepted. An `=` or `≠` sign (`Joint`) between two rows shows whether they agree.
 
 use leptos::prelude::*;
 
@@ -53,7 +53,7 @@ fn WitnessLine(
     .into_any()
 }
 
-/// A circle with `=`, `?` or `≠`.
+/// A circled `=`, `≠` or `?` that shows whether two rows of a replica's card agree.
 #[component]
 pub(super) fn JointMark(joint: Memo<Joint>) -> impl IntoView {
     let class = move || match joint.get() {

@@ -15,11 +15,11 @@ use crate::lesson::markup::{Markup, inline};
 
 #[derive(Debug, Default)]
 pub struct Text {
-    /// The question as HTML.
+    /// The exercise's opening question, as HTML.
     pub question: String,
     /// The question as plain text, for the list of exercises.
     pub plain: String,
-    /// The task as HTML.
+    /// The description of what the learner must do, as HTML.
     pub task: String,
     /// The interface that a submission must follow: the name and HTML description of each parameter, return value and
     /// permission.
@@ -29,7 +29,7 @@ pub struct Text {
     /// Whether all checks run at once instead of in order. If so, the checks listed before a failed one have not
     /// necessarily passed.
     pub together: bool,
-    /// The discussion as HTML.
+    /// The discussion that learners see after passing, as HTML.
     pub discussion: String,
 }
 
@@ -104,7 +104,7 @@ fn markup(text: &str, problems: &mut Vec<String>) -> String {
     let mut claims = Vec::new();
     let html = Markup { terms: &[] }.html(text, problems, &mut claims);
     if !claims.is_empty() {
-        problems.push("statements about the failure matrix are only possible in the lesson".to_owned());
+        problems.push("an exercise must not make claims about failure matrix results; only the lesson may".to_owned());
     }
     html
 }
@@ -123,8 +123,9 @@ fn pairs(
     for line in lines.iter().filter(|line| !line.trim().is_empty()) {
         match line.split_once(" | ") {
             Some((key, words)) => found.push((key.trim().to_owned(), made(words.trim(), problems))),
-            None => problems
-                .push(format!("each line of this embed must have the form `name | description`, but found {line:?}")),
+            None => problems.push(format!(
+                "each line of a `:::` list block must have the form `name | description`, but found {line:?}"
+            )),
         }
     }
     found

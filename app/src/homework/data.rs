@@ -21,9 +21,9 @@ pub struct Task {
     pub slug: String,
     /// The exercise's title, question, task and required interface, as HTML.
     pub description_html: String,
-    /// The key and title of each check.
+    /// The key and title of each grading check.
     pub checks: Vec<(String, String)>,
-    /// Whether all checks run at once instead of in order.
+    /// Whether all grading checks run at once instead of in order.
     pub checks_together: bool,
     pub hints: Vec<String>,
     pub starter: String,
@@ -32,7 +32,7 @@ pub struct Task {
     pub max_bytes: usize,
 }
 
-/// Whether a test case (`schedule`, such as `5-2`) is part of the grading check `key`.
+/// Whether the test case with the id `schedule` belongs to the grading check `key`. For example, `5-2` belongs to `5`.
 pub(super) fn belongs_to(schedule: &str, key: &str) -> bool {
     schedule.strip_prefix(key).is_some_and(|rest| rest.is_empty() || rest.starts_with('-'))
 }
@@ -59,7 +59,7 @@ pub struct RunningSchedule {
 pub struct Results {
     pub exercises: Vec<ExerciseLink>,
     pub shown: Option<Report>,
-    /// `None` until the learner has passed.
+    /// The model solution. `None` until the learner has passed.
     pub solution: Option<Solution>,
     /// The learner's submissions, newest first.
     pub attempts: Vec<AttemptLine>,
@@ -109,7 +109,7 @@ pub struct Report {
     pub headline: String,
     /// The sentence after the headline, such as the title of the failed test case.
     pub context: String,
-    /// The error message of the store, the parser or the lab.
+    /// The error message from the store, the parser or the server.
     pub message: Option<String>,
     pub notes: Vec<String>,
     pub error_line: Option<usize>,
@@ -133,6 +133,6 @@ pub enum Evidence {
     Steps(Vec<StepLine>),
     /// The model checker's trace as a picture and a table, in HTML.
     Trace(String),
-    /// A scenario file, or steps in words. May be empty.
+    /// The counterexample as a scenario file, or as steps in plain words. May be empty.
     Text(String),
 }

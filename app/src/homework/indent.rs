@@ -19,7 +19,7 @@ pub(super) struct Edit {
     pub selection: Range<usize>,
 }
 
-/// Returns `None` if the key changes nothing.
+/// Computes the edit for a key press. Returns `None` if the key changes nothing.
 pub(super) fn edit(text: &str, selection: Range<usize>, key: Key) -> Option<Edit> {
     let units: Vec<u16> = text.encode_utf16().collect();
     let selected = units.get(selection.clone())?;

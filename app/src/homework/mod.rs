@@ -44,8 +44,8 @@ pub use state::{Passed, Stand, Standing, SubmissionView};
 #[cfg(feature = "ssr")]
 #[derive(Clone, Debug)]
 pub enum HomeworkPage {
-    /// `/homework`
+    /// `/homework`: the list of exercises.
     List(Standing),
-    /// `/homework/{slug}`
+    /// `/homework/{slug}`: one exercise.
     Exercise(Box<ExercisePage>),
 }

@@ -64,7 +64,7 @@ pub(crate) fn wire(stage: &Stage, now_us: u64, max: usize) -> Vec<WireLine> {
     lines
 }
 
-/// The sandbox's tables and keys. A sandbox has no audit table and no bank, so those sheets are left out.
+/// The tables and Redis keys of the grader's sandbox. Empty tables, such as the unused audit table, are left out.
 pub(crate) fn sheets(stage: &Stage) -> Vec<Sheet> {
     let mut sheets = rows::sheets(stage, None);
     sheets.retain(|sheet| !sheet.rows.is_empty());

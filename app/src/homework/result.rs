@@ -14,7 +14,7 @@ pub(super) fn report(page: &ExercisePage, attempt: &SubmissionView) -> Report {
     match &attempt.graded {
         Graded::Passed { schedules, score, details } => {
             let headline = match (page.exercise.slug, page.exercise.language) {
-                (_, Language::Moves) => "Your moves reached the goal in every part.".to_owned(),
+                (_, Language::Moves) => "Your moves reached the goal in every part of the exercise.".to_owned(),
                 ("keep", _) => format!("No violation in {} states.", words::grouped(u64::from(*schedules))),
                 _ => no_violation(*schedules),
             };
@@ -41,7 +41,8 @@ pub(super) fn report(page: &ExercisePage, attempt: &SubmissionView) -> Report {
         },
         Graded::LabFailed { why } => Report {
             kind: ResultKind::LabFailed,
-            headline: "Not your fault. The attempt is not counted, and your draft is saved.".to_owned(),
+            headline: "The grader had an internal error. The attempt is not counted, and your draft is saved."
+                .to_owned(),
             context: "Try again.".to_owned(),
             message: Some(why.clone()),
             ..base

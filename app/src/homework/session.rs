@@ -175,7 +175,7 @@ fn focus_result() {
     }
 }
 
-/// Returns `None` if the browser has disabled local storage.
+/// Returns the browser's local storage, or `None` if it is disabled.
 fn storage() -> Option<web_sys::Storage> {
     window().local_storage().ok()?
 }

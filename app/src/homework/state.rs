@@ -17,7 +17,7 @@ pub struct Stand {
 pub struct Passed {
     /// When the learner first passed the exercise, in milliseconds since the Unix epoch.
     pub at_ms: i64,
-    /// The number of test schedules that the submission passed.
+    /// The number of test cases that the submission passed.
     pub schedules: u32,
     /// The submission's number, as used in `?attempt=`. `None` if the submission is not available for display.
     pub best: Option<u32>,
@@ -53,7 +53,8 @@ impl Standing {
 pub struct SubmissionView {
     /// The submission's number among all submissions of the learner for this exercise, from 1.
     pub number: u32,
-    /// The position among the graded submissions, from 1. `None`: an internal error prevented grading.
+    /// The submission's number, from 1, counting only graded submissions. `None` if an internal error prevented
+    /// grading.
     pub counted: Option<u32>,
     /// The time of the submission, in milliseconds since the Unix epoch.
     pub at_ms: i64,

@@ -67,7 +67,7 @@ fn an_invalid_text_is_reported() {
     }
 }
 
-/// Words such as "safe" and "correct" promise too much.
+/// A passed test proves nothing in general, so exercise texts must not call a lock "safe" or "correct".
 #[test]
 fn no_text_calls_something_safe_or_correct() {
     for Exercise { slug, text: source, .. } in EXERCISES {
@@ -90,7 +90,7 @@ fn each_result_is_shown_with_its_own_words() {
     let error = render(&shown("release", "a\nb\nc\nd", Some(Graded::YourError(mistake))));
     assert!(error.contains("Line 4.") && error.contains("ln mark\">4<"), "{error}");
     let lab = page(Graded::LabFailed { why: "redis-server did not start".to_owned() });
-    assert!(lab.contains("Not your fault. The attempt is not counted"), "{lab}");
+    assert!(lab.contains("The grader had an internal error. The attempt is not counted"), "{lab}");
     // Each kind of result appears once in the legend. The displayed result also appears in its label and in the
     // announcement for screen readers.
     for (html, word) in

@@ -1,5 +1,5 @@
-//! Draws the counterexample for a failed submission to the exercise `keep`, as a diagram and a table. The
-//! counterexample is recomputed rather than stored, because the model checker's search is deterministic.
+//! Draws the counterexample for a failed submission to the lease renewal exercise (`keep`), as a diagram and a table.
+//! The counterexample is recomputed rather than stored, because the model checker's search is deterministic.
 
 use std::fmt::Write;
 
@@ -19,12 +19,12 @@ const WIDE: usize = 58;
 const AXIS: usize = 18;
 const LANE: usize = 32;
 
-/// Renders the counterexample for a submitted table as HTML. Returns `None` if there is none.
+/// Renders the counterexample for a submitted transition table as HTML. Returns `None` if there is none.
 pub(super) fn html(submission: &str) -> Option<String> {
     let table = Table::read(submission).ok()?;
     let search::Outcome::Violation(_, trace) = search(&table) else { return None };
     let lines = trace_lines(&trace, &table);
-    let label = "The moves that lead to the violation; scrolls sideways";
+    let label = "Diagram of the moves that lead to the violation. It scrolls sideways.";
     Some(static_html(|| {
         view! {
             <div class="tl tr-p">
@@ -146,7 +146,7 @@ fn draw_a<'a>(svg: &mut String, states: impl Iterator<Item = &'a State>) {
     }
 }
 
-/// A solid bar, with its label.
+/// Draws a solid, labelled bar in one row of the diagram, from column `from` to column `to`.
 fn bar(svg: &mut String, hue: &str, (from, to): (usize, usize), lane: usize, text: &str) {
     let (x, wide) = (from * WIDE, (to - from) * WIDE);
     _ = write!(

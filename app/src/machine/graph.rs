@@ -6,7 +6,7 @@
 
 use super::Row;
 
-/// The key of the end state. No state has this name.
+/// The lookup key of the end state. It cannot collide with the name of a real state.
 pub(super) const END: &str = ".";
 /// The step limit for the longest-path search. Every existing strategy stays far below it.
 const PATIENCE: u32 = 2_000_000;
@@ -29,7 +29,7 @@ pub(super) struct Spot {
 
 #[derive(Clone, Debug)]
 pub(super) struct Graph {
-    /// Names in order of appearance. The last state is the end, which has the same name as the first state.
+    /// The state names in order of appearance. The initial state is repeated as the last entry, to serve as the end.
     pub states: Vec<&'static str>,
     pub edges: Vec<Edge>,
     pub spots: Vec<Spot>,
@@ -82,7 +82,7 @@ fn spots(edges: &[Edge], states: usize) -> Vec<Spot> {
     }
     let mut taken: Vec<usize> = Vec::new();
     for state in (0..states).filter(|state| !spine.contains(state)) {
-        // The end does not count as a neighbour, because almost every state has a transition to it.
+        // Place the state near its neighbours. Ignore the end state, because almost every state leads to it.
         let neighbours = edges.iter().filter_map(|edge| match (edge.from == state, edge.to == state) {
             (true, false) => Some(edge.to),
             (false, true) => Some(edge.from),
@@ -91,7 +91,7 @@ fn spots(edges: &[Edge], states: usize) -> Vec<Spot> {
         let mut near: Vec<usize> = neighbours.filter(|other| *other != end).filter_map(|n| columns[n]).collect();
         near.sort_unstable();
         let middle = near.get(near.len() / 2).copied().unwrap_or(1);
-        // Pick the nearest column that has no off-spine state yet.
+        // Pick the nearest column that still has room beside the main path.
         let free = (0..states).flat_map(|by| [middle + by, middle.saturating_sub(by)]).find(|c| !taken.contains(c));
         let column = free.unwrap_or(middle);
         taken.push(column);

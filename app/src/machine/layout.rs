@@ -10,13 +10,13 @@
 
 use super::graph::{Graph, Spot};
 
-/// Distance between two lanes.
+/// Distance between two parallel routing lanes for transition lines.
 const LANE: f64 = 9.0;
-/// Distance between a box and the nearest lane.
+/// Distance between a state's box and the nearest routing lane.
 const NEAR: f64 = 12.0;
 /// Distance between two columns.
 const GAP: f64 = 20.0;
-/// The minimum gap between two lanes that are at the same distance from the boxes.
+/// The minimum gap between the ends of two routing lanes that lie on the same line.
 const APART: f64 = 10.0;
 /// Space at the edges of the picture.
 const MARGIN: f64 = 3.0;
@@ -26,9 +26,9 @@ const PAIR: f64 = 4.0;
 /// The direction in which the diagram's main path (the spine) runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Orientation {
-    /// The spine runs from left to right.
+    /// The main path runs from left to right.
     Across,
-    /// The spine runs from top to bottom.
+    /// The main path runs from top to bottom.
     Down,
 }
 
@@ -51,7 +51,7 @@ impl Box_ {
 #[derive(Clone, Debug)]
 pub(super) struct Layout {
     pub boxes: Vec<Box_>,
-    /// The corner points of each transition's line, as `(along, across)` coordinates.
+    /// The corner points of each transition's line, as coordinates along and across the diagram's main path.
     pub ways: Vec<Vec<(f64, f64)>>,
     /// The diagram's size, parallel and perpendicular to its main path.
     pub size: (f64, f64),
@@ -60,13 +60,13 @@ pub(super) struct Layout {
 /// How a transition's line is routed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Band {
-    /// Straight, to the next state of the spine.
+    /// The line goes straight to the next state on the main path.
     Straight,
-    /// Directly between two states in the same column.
+    /// The line directly connects two states in the same column.
     Facing,
-    /// On a lane outside of the spine.
+    /// The line connects two states of the main path, and runs around the outside of their row.
     Outer,
-    /// On a lane between the spine and the states beside it.
+    /// The line runs in the gap between the main path's row and the row of the other states.
     Inner,
 }
 
@@ -91,17 +91,18 @@ struct Lane {
 /// The point where a transition's line attaches to a state's box.
 struct Port {
     state: usize,
-    /// Whether the port is on the side of the outer lanes.
+    /// Whether the port is on the box's outer edge, which faces away from the second row of states.
     outer: bool,
     lane: usize,
     /// Whether the line ends at this port. Otherwise it begins here.
     enters: bool,
-    /// The sort key of the port. Negative if its line heads back toward the start, positive otherwise.
+    /// The sort key among the ports on one box edge. Negative if the port's line heads back toward the start state.
     towards: f64,
 }
 
 impl Layout {
-    /// Computes the layout of a graph. `length` and `breadth` are the sizes of the boxes.
+    /// Computes the layout of a graph. `length` gives each box's size along the main path. `breadth` is the size of
+    /// every box across it.
     pub fn new(graph: &Graph, length: impl Fn(usize) -> f64, breadth: f64) -> Layout {
         let boxes = boxes(graph, length, breadth);
         let bands: Vec<Band> = graph.edges.iter().map(|e| band(graph.spots[e.from], graph.spots[e.to])).collect();
@@ -127,7 +128,7 @@ impl Layout {
             let own = |port: &&(Port, f64)| (port.0.state, port.0.lane, port.0.enters) == (state, lane, enters);
             ports.iter().find(own).map_or(boxes[state].middle(), |(_, along)| *along)
         };
-        // Returns the `across` coordinate of the box edge where a transition's line attaches.
+        // Returns the position, perpendicular to the main path, of the box edge where a transition's line attaches.
         let side = |state: usize, band: Band| {
             let one = boxes[state];
             let far = graph.spots[state].spine && band != Band::Outer;
@@ -178,7 +179,8 @@ fn boxes(graph: &Graph, length: impl Fn(usize) -> f64, breadth: f64) -> Vec<Box_
     graph.spots.iter().enumerate().map(place).collect()
 }
 
-/// Builds the routing lanes. Each lane goes as close to the boxes as it can without overlap, shortest lane first.
+/// Builds the routing lanes for transition lines. Shorter lanes are placed first, each as close to the state boxes as
+/// possible without overlapping another lane.
 fn lanes(graph: &Graph, boxes: &[Box_], bands: &[Band]) -> Vec<Lane> {
     let mut lanes: Vec<Lane> = Vec::new();
     for (edge, band) in graph.edges.iter().zip(bands) {
@@ -206,8 +208,8 @@ fn lanes(graph: &Graph, boxes: &[Box_], bands: &[Band]) -> Vec<Lane> {
     lanes
 }
 
-/// All ports with their positions along the spine. At each side of a box, ports of lines that lead back come first,
-/// then ports of lines that lead forward. Within each group they are ordered so that their lines do not cross.
+/// Places the ports, where lines attach to state boxes. On each box edge, ports of backward lines come before ports of
+/// forward lines. Within each group, they are ordered so that their lines do not cross.
 fn ports(graph: &Graph, boxes: &[Box_], bands: &[Band], lanes: &[Lane]) -> Vec<(Port, f64)> {
     let mut ports: Vec<Port> = Vec::new();
     for (edge, band) in graph.edges.iter().zip(bands) {
@@ -217,7 +219,7 @@ fn ports(graph: &Graph, boxes: &[Box_], bands: &[Band], lanes: &[Lane]) -> Vec<(
                 return;
             }
             let level = lanes[lane].level as f64 + 1.0;
-            // Lines in outer lanes attach near the centre of the box, so that they do not cross the inner ones.
+            // The farther a line runs from the box, the nearer to the box's centre it attaches, so lines do not cross.
             let leads_on = boxes[other].middle() > boxes[state].middle();
             let towards = if leads_on { 1.0 / level } else { -1.0 / level };
             let outer = *band == Band::Outer;

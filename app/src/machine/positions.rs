@@ -35,7 +35,7 @@ impl Positions {
         self.trace.who.get(&self.selected)?.way.as_ref()
     }
 
-    /// Returns the diagram key of the replica's current state.
+    /// Returns the key that identifies the replica's current state in the diagram.
     fn state_of(&self, replica: &str) -> &str {
         self.trace.who.get(replica).map_or("", |who| who.key(self.initial_state()))
     }
@@ -95,11 +95,11 @@ impl Positions {
         }
     }
 
-    /// Returns the legend text, which names the replica and slot of the highlighted path.
+    /// Returns the legend text, which says which replica and job occurrence the highlighted path belongs to.
     pub fn legend(&self) -> String {
         match self.path() {
             Some(path) => format!("The path of {} for slot {}.", self.selected, words::clock(path.slot.fire_ms)),
-            None => "This replica has had no slot yet.".to_owned(),
+            None => "No job has been triggered on this replica yet.".to_owned(),
         }
     }
 

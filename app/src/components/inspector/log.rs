@@ -41,7 +41,7 @@ pub(super) fn Log() -> impl IntoView {
                 {move || {
                     match (state.log_complete.get(), rows.read().len()) {
                         (false, _) => "loading the log".to_owned(),
-                        (true, 0) => "No event matches. Try a kind such as “effect”, a replica, or clear the filter.".to_owned(),
+                        (true, 0) => "No event matches. Filter by an event type or a replica name.".to_owned(),
                         (true, n) => format!("newest {n} shown"),
                     }
                 }}

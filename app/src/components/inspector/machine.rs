@@ -7,7 +7,7 @@ use crate::components::machine::StateMachine;
 use crate::components::view_state::{Part, view_state_of};
 use crate::machine::{Positions, Trace};
 
-/// Keeps the latest trace, so that only new events are read while the playhead moves forward.
+/// Caches the replicas' state histories, so that only new events are read while the playhead moves forward.
 #[derive(Default)]
 struct TraceCache {
     schedule: String,

@@ -21,14 +21,15 @@ pub(super) fn Scenario() -> impl IntoView {
         let source = source.clone();
         leptos::task::spawn_local(async move {
             match send("GET", &source, Body::Empty).await {
-                // The reader may have closed the tab in the meantime.
+                // Use `try_set`: the user may have left this inspector tab during the request, which disposes of the
+                // signal.
                 Ok(toml) => _ = text.try_set(toml),
                 Err(notice) => state.notice.set(Some(notice)),
             }
         });
     });
     let export = format!("/api/runs/{}/export", state.id.get_value());
-    // While a run is live, only its owner may use it as the script for a strategy comparison (race).
+    // While a run is live, only its owner may replay its scenario to compare strategies.
     let can_race = state.owner || state.stream.get_untracked() == Stream::None;
     let race = move || {
         steps.track();

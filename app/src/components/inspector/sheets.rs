@@ -21,7 +21,8 @@ pub(super) fn Sheets(is_sandbox: bool) -> impl IntoView {
         </div>
         {move || sheets.read().is_empty().then(|| view! { <p class="empty">"The store is empty at this event."</p> })}
         <p class="foot">
-            "The newest rows of each table. Rows written by the current event are highlighted. Every value was read from the store, nothing is computed."
+            "These are the newest rows of each table. Rows written by the current event are highlighted. \
+             All values were read from the store."
         </p>
     }
     .into_any()

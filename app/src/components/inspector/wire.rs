@@ -51,9 +51,9 @@ pub(super) fn Wire(tab: RwSignal<Tab>, is_sandbox: bool) -> impl IntoView {
             <Show when=move || rows.read().is_empty()>
                 <p class="empty">
                     {if state.owner {
-                        "Nothing was sent yet. Fire a slot, or wait for the next one."
+                        "No replica has sent a command yet. Fire a slot to run the job now, or wait for the next slot."
                     } else {
-                        "Nothing was sent up to this event."
+                        "No replica had sent a command by this point in the run."
                     }}
                 </p>
             </Show>
@@ -88,7 +88,7 @@ fn WireRow(line: WireLine, tab: RwSignal<Tab>, is_sandbox: bool) -> impl IntoVie
     .into_any()
 }
 
-/// A link that opens the Machine tab and seeks to the event where the replica sent the command.
+/// A link that seeks to the event at which the replica sent a command, and opens the state machine tab.
 #[component]
 fn StateLink(seq: u64, replica: String, name: String, tab: RwSignal<Tab>) -> impl IntoView {
     let (state, selected) = (view_state(), replica.clone());

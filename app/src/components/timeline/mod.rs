@@ -1,6 +1,6 @@
-//! The timeline panel: names of the lanes at the left, the picture next to them, the overview strip below. In a live
-//! run, each frame only shifts the picture. Marks are redrawn only when they change, and only those near the visible
-//! part.
+//! The timeline panel: row labels on the left, the chart next to them, and the overview strip below. In a live run,
+//! each animation frame only shifts the chart. Bars and symbols are redrawn only when they change, and only near the
+//! visible range.
 
 use leptos::prelude::*;
 
@@ -85,12 +85,12 @@ pub(crate) fn TimelinePanel() -> impl IntoView {
     .into_any()
 }
 
-/// The buttons that select which schedule is displayed.
+/// The buttons that select which cron schedule is displayed.
 #[component]
 fn Schedules() -> impl IntoView {
     let state = view_state_of(Part::Timeline);
     let names = Memo::new(move |_| state.with(crate::stage::view::catalog::names));
-    // Select another schedule when the selected one is deleted.
+    // Select another cron schedule when the selected one is deleted.
     Effect::new(move |_| {
         let names = names.get();
         if !names.contains(&state.schedule.get_untracked())

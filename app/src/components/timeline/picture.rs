@@ -156,7 +156,7 @@ pub(super) fn Picture(view: View) -> impl IntoView {
     .into_any()
 }
 
-/// A note that explains why the store lane is empty when the strategy uses no store.
+/// A note in the timeline's store row. It explains that the row is empty because the strategy uses no store.
 #[component]
 fn NoStoreNote(lanes: Memo<Lanes>) -> impl IntoView {
     let state = view_state_of(Part::Timeline);

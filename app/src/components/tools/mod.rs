@@ -26,7 +26,7 @@ pub(super) fn ToolBar(can_rename: bool) -> impl IntoView {
     let has_shortcuts = state.owner && !state.peek(Stage::is_gated);
     let guest_note = move || {
         (!state.owner && state.stream.get() != Stream::None)
-            .then(|| format!("You are watching “{}” live. Only its owner can change it.", state.title.get()))
+            .then(|| format!("You are watching the run “{}” live. Only its owner can change it.", state.title.get()))
     };
     let end = state.owner.then(|| {
         view! {

@@ -28,7 +28,7 @@ pub(super) fn SaveTest() -> impl IntoView {
         });
     };
     let status = move || match &*result.read() {
-        None => "Writing a test for this run's incident, and checking it on real stores …".to_owned(),
+        None => "Writing a test that reproduces this run's incident, and running it on real stores …".to_owned(),
         Some(Ok(_)) => "This test was just run on real stores, and it reproduced the incident.".to_owned(),
         Some(Err(why)) => format!("{}. {}", why.title, why.detail),
     };

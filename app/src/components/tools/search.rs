@@ -1,5 +1,5 @@
-//! The dialog "How can this break?". It requests one search for each kind of harm, in turn, and caches the results
-//! until the set-up changes.
+//! The dialog "How can this break?". It requests one model checker search per kind of violation, one after another, and
+//! caches the results until the run's settings change.
 
 use leptos::html;
 use leptos::prelude::*;
@@ -13,7 +13,7 @@ use crate::components::view_state::{Notice, view_state};
 use crate::data::{RealRun, SearchReport};
 use crate::stage::view::words;
 
-/// The answers so far, in the order of [`Harm::ALL`].
+/// The search results received so far, one per kind of violation, in the order of [`Harm::ALL`].
 type Answers = RwSignal<Vec<Result<SearchReport, Notice>>>;
 
 #[component]
@@ -120,7 +120,7 @@ fn part(harm: Harm, index: usize, answers: Answers) -> AnyView {
         let text = match answers.with_untracked(|answers| answers.get(index).cloned()) {
             Some(Ok(answer)) => return report(harm, answer),
             Some(Err(why)) => format!("{}. {}", why.title, why.detail),
-            None if is_next => "Searching the model, then playing the moves on real stores …".to_owned(),
+            None if is_next => "Searching for a counterexample, then replaying it on real stores …".to_owned(),
             None => "Not searched yet.".to_owned(),
         };
         view! { <p class="ink2">{text}</p> }.into_any()
@@ -140,7 +140,7 @@ fn report(harm: Harm, SearchReport { summary, moves, real_run, .. }: SearchRepor
     };
     let result = if confirms { "Confirmed on real stores. " } else { "The real run did not confirm the model. " };
     let link = id.map(|id| {
-        let label = format!("Open the real run in a new tab: {}", harm.title());
+        let label = format!("Open the real run for “{violation}” in a new tab", violation = harm.title());
         view! { <a class="btn btn-s" href=format!("/runs/{id}") target="_blank" aria-label=label>"Open the real run"</a> }
     });
     view! {

@@ -1,4 +1,4 @@
-//! The one-click faults "Pause the holder" and "Fire the same slot again".
+//! Buttons that inject a fault with one click: pause the lock holder, or trigger the same job occurrence again.
 
 use leptos::html::Input;
 use leptos::prelude::*;
@@ -55,9 +55,9 @@ pub(super) fn Shortcuts(status: RwSignal<Option<String>>) -> impl IntoView {
 
 fn paused(stage: &Stage, reply: &Value) -> String {
     let advice = match stage.setup.handler {
-        _ if !stage.asks_a_store() => "Choose a strategy to see what a lock changes.",
-        Handler::Stubborn => "Wait until its lock expires, then fire the same slot again.",
-        _ => "To see a payment after the lease expires, first choose the handler “stubborn”.",
+        _ if !stage.asks_a_store() => "This run has no distributed lock. Choose a strategy to see what one changes.",
+        Handler::Stubborn => "Wait until the paused replica's lock expires, then click “Fire the same slot again”.",
+        _ => "To see a replica pay after its lease has expired, first set the handler to “stubborn”.",
     };
     format!("Paused {}. {advice}", reply["replica"].as_str().unwrap_or_default())
 }

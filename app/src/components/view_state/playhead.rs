@@ -34,7 +34,7 @@ impl ViewState {
         self.draws.draw_all(at_us);
     }
 
-    /// Stop the playhead at an event, and select its schedule, so that the reader sees the event on the stage.
+    /// Stop playback at an event, and select the event's cron schedule, because the panels hide other schedules.
     pub(crate) fn show_event(self, seq: u64) {
         if !self.log_complete.get_untracked() {
             self.after_fetching_log(move || self.show_event(seq));

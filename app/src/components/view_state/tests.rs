@@ -1,4 +1,5 @@
-//! Checks that the judge's metrics match the caption after every event, and that each metric links to the right event.
+//! Checks that the displayed metrics agree with the run's one-sentence summary after every event, and that each metric
+//! links to the right event.
 
 #[path = "../../../tests/sample/mod.rs"]
 mod sample;
@@ -12,7 +13,7 @@ use crate::stage::view::caption::{Caption, caption};
 use crate::stage::view::figures::{Figure, figures};
 use sample::{Log, SETTLE};
 
-// Indices into the result of `figures`.
+// The position of each metric in the list that `figures` returns.
 const OVERLAPS: usize = 0;
 const EFFECTS: usize = 1;
 const STALE: usize = 2;

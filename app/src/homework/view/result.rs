@@ -35,7 +35,9 @@ pub(super) fn ResultPanel(session: Session) -> impl IntoView {
 
 fn progress(Grading { running, done, total, is_reducing }: Grading) -> AnyView {
     let activity = match running.first() {
-        _ if is_reducing => "A random test failed. Removing the steps that do not matter …".to_owned(),
+        _ if is_reducing => {
+            "A randomly generated test failed. Removing the steps that do not affect the failure …".to_owned()
+        }
         Some(schedule) => format!("Running: {}", schedule.title),
         None if done == 0 => "Waiting for the stores …".to_owned(),
         None => "Saving the result …".to_owned(),
@@ -105,16 +107,16 @@ fn failure(Counterexample { expected, observed, evidence, .. }: Counterexample) 
 #[component]
 pub(super) fn ResultLegend() -> impl IntoView {
     let kinds = [
-        (ResultKind::Passed, "Your answer passed every test schedule. This does not prove that it is correct."),
-        (
-            ResultKind::Failed,
-            "Your answer failed a test schedule. You see its steps, and the expected and actual results.",
-        ),
+        (ResultKind::Passed, "Your answer passed every test case. This does not prove that it is correct."),
+        (ResultKind::Failed, "Your answer failed a test case. You see its steps, and the expected and actual results."),
         (
             ResultKind::YourError,
             "Your answer could not be run. You see the error message, and the line if it is known.",
         ),
-        (ResultKind::LabFailed, "Not your fault. The attempt is not counted, and your draft is saved."),
+        (
+            ResultKind::LabFailed,
+            "The grader had an internal error. The attempt is not counted, and your draft is saved.",
+        ),
     ];
     let kinds = kinds.map(|(kind, meaning)| {
         let (_, icon, name) = label(kind);
