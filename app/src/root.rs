@@ -4,7 +4,7 @@
 use leptos::prelude::*;
 
 pub(crate) struct Root<T> {
-    /// The id of the root's element. The element also has this CSS class.
+    /// The HTML id, and also the CSS class, of the element that is hydrated.
     pub id: &'static str,
     pub view: fn(T) -> AnyView,
 }
@@ -12,7 +12,7 @@ pub(crate) struct Root<T> {
 #[cfg(feature = "ssr")]
 impl<T: serde::Serialize> Root<T> {
     pub(crate) fn render(&self, data: T) -> AnyView {
-        // An unescaped `</script` in the data would end the element.
+        // Escape `<`, because `</script` in the JSON would close the surrounding `<script>` element.
         let json = serde_json::to_string(&data).unwrap_or_default().replace('<', "\\u003c");
         let html = (self.view)(data).to_html();
         view! {
@@ -25,7 +25,7 @@ impl<T: serde::Serialize> Root<T> {
 
 #[cfg(feature = "hydrate")]
 impl<T: serde::de::DeserializeOwned + 'static> Root<T> {
-    /// Hydrates the root if this page has it, and then sets its attribute `data-hydrated`.
+    /// Hydrates this component if the page contains it, and then sets `data-hydrated` on its element.
     pub(crate) fn hydrate(&self) {
         use wasm_bindgen::JsCast;
         let Some(element) = document().get_element_by_id(self.id) else { return };

@@ -1,4 +1,4 @@
-//! Checks the pictures of all strategies.
+//! Checks the layout of every strategy's state diagram.
 
 use locks::strategy::ALL;
 
@@ -18,7 +18,7 @@ fn inside(point: (f64, f64), one: &Box_) -> bool {
     along > 0.5 && along < one.length - 0.5 && across > 0.5 && across < one.breadth - 0.5
 }
 
-/// Points along the line of a transition.
+/// Samples points along the polyline that draws a state transition.
 fn points(corners: &[(f64, f64)]) -> impl Iterator<Item = (f64, f64)> {
     corners.windows(2).flat_map(|two| {
         let (a, b) = (two[0], two[1]);
@@ -74,7 +74,7 @@ fn boxes_do_not_overlap_and_no_transition_crosses_one() {
     }
 }
 
-/// Transitions may cross, and those to the same state share a lane.
+/// The arrows of two transitions may cross. They may run along the same line only if they lead to the same state.
 #[test]
 fn transitions_to_different_states_do_not_overlap() {
     for info in ALL {

@@ -15,11 +15,11 @@ pub struct Move {
     pub to: String,
     /// How often the transition was taken.
     pub times: u32,
-    /// The event at which the transition was last taken.
+    /// The sequence number of the event at which the transition was last taken.
     pub seq: u64,
 }
 
-/// The path of an attempt through the machine.
+/// The path of an attempt through its strategy's state machine.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Way {
     pub attempt: AttemptId,
@@ -32,16 +32,16 @@ pub struct Way {
     pub moves: Vec<Move>,
 }
 
-/// The state of a replica.
+/// A replica's process state, and the path of its latest attempt through the state machine.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Who {
     /// `stopped` or `dead`, or empty if the process runs.
     pub process: &'static str,
-    /// The path of the latest attempt. `None` before the first slot.
+    /// The state transitions of the replica's latest attempt. `None` if the replica has made no attempt yet.
     pub way: Option<Way>,
 }
 
-/// The state of all replicas, for one schedule.
+/// Each replica's position in its strategy's state machine, for one cron schedule.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Trace {
     setup: Setup,
@@ -52,7 +52,7 @@ pub struct Trace {
 }
 
 impl Trace {
-    /// Computes the state of all replicas for one schedule from the events.
+    /// Replays `events` to find each replica's position in its state machine, for the cron schedule `schedule`.
     pub fn of<'a>(events: impl IntoIterator<Item = &'a Event>, schedule: &str) -> Trace {
         let mut trace = Trace::default();
         for event in events {
@@ -117,7 +117,7 @@ impl Trace {
 }
 
 impl Who {
-    /// The key of the current state. Before the first transition this is the initial state.
+    /// The name of the replica's current state, or the initial state `first` if no transition was taken yet.
     pub fn key<'a>(&'a self, first: &'a str) -> &'a str {
         self.way.as_ref().map_or(first, |way| if way.at.is_empty() { first } else { &way.at })
     }

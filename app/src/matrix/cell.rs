@@ -1,4 +1,4 @@
-//! What a cell shows, and how the learner's prediction compares with the measured result.
+//! What a matrix cell shows, and how the learner's prediction compares with the measured result.
 
 use locks::matrix::{Coverage, Limit};
 use serde::{Deserialize, Serialize};
@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use super::{Cell, Measured, Prediction, Row, UnderWay};
 use crate::page::agreement::Agreement;
 
-pub(super) const NOT_APPLICABLE: &str = "this fault cannot happen to this strategy";
+pub(super) const NOT_APPLICABLE: &str = "this fault does not apply to this strategy";
 
 /// The display state of a matrix cell.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -30,7 +30,7 @@ fn compare(predicted_covered: bool, measured: Coverage) -> Agreement {
     }
 }
 
-/// A result with its limit, such as "covered up to 3 leases".
+/// Formats a result together with its limit, such as "covered up to 3 leases".
 pub(super) fn coverage_text(coverage: Coverage, limit: Option<Limit>) -> String {
     limit.map_or_else(|| coverage.name().to_owned(), |limit| format!("{coverage} {limit}"))
 }
@@ -61,7 +61,7 @@ impl Cell {
         Some(measured.map_or(Agreement::Open, |measured| compare(prediction.covered, measured.coverage)))
     }
 
-    /// Whether the cell should be run: its result is missing, inconclusive, or from an older version of the script.
+    /// Whether this matrix cell must be run: its result is missing, inconclusive or outdated.
     pub fn needs_run(&self) -> bool {
         match self.state() {
             CellState::Unpredicted | CellState::Predicted(_) => true,
@@ -75,7 +75,7 @@ impl Cell {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Score {
     pub predicted: usize,
-    /// The number of predictions whose cell has a conclusive result.
+    /// The number of predictions that could be checked against a conclusive result.
     pub revealed: usize,
     /// The number of correct predictions.
     pub right: usize,
@@ -96,13 +96,13 @@ impl Score {
     }
 }
 
-/// Counts the results of a column.
+/// The totals of one matrix column, that is, of one strategy.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct ColumnTotals {
     pub covered: usize,
-    /// The number of cells that are covered only up to a limit, such as a pause of three leases.
+    /// How many faults the strategy covers only up to a limit, such as a pause of at most three lease durations.
     pub limited: usize,
-    /// Cells with a conclusive result.
+    /// The number of cells in the column that have a conclusive result.
     pub all: usize,
 }
 

@@ -6,8 +6,8 @@ use web_sys::{FocusOptions, HtmlElement};
 
 use super::{CellName, MatrixPage};
 
-/// Moves the focus from a cell to the next visible cell with a control. `step` is the direction in rows and columns.
-/// Returns whether there is such a cell.
+/// Moves the keyboard focus to the next visible matrix cell that has a button or link. `step` is the direction, as
+/// (rows, columns). Returns whether the focus moved.
 pub(super) fn move_to_next_cell(page: &MatrixPage, from: (usize, usize), step: (isize, isize)) -> bool {
     let next = (1..)
         .map_while(|distance| {

@@ -1,12 +1,12 @@
 //! The matrix page. It shows which failures each lock covers, the learner's predictions, and a side-by-side comparison
-//! of strategies (the "race"). The page consists of links and one form, so it works without scripts. After hydration,
+//! of strategies ([`Race`]). The page consists of links and one form, so it works without JavaScript. After hydration,
 //! the same links and buttons fetch a new [`MatrixPage`] instead of a new document.
 //!
 //! | module | what it holds |
 //! |---|---|
 //! | [`place`] | the part of the page's state that is stored in its address |
 //! | `cell` | what a cell shows, and how predictions compare with results |
-//! | `opened`, `race` | compute the data of the opened cell and of the race from runs; server only |
+//! | `opened`, `race` | compute the data of the details panel and of the strategy comparison; server only |
 //! | `state` | the page's data in the browser, and the requests that update it |
 //! | `focus` | moves the keyboard focus, and keeps it when the data changes |
 //! | `view` | the components |
@@ -41,7 +41,7 @@ pub struct MatrixPage {
     pub strategies: Vec<String>,
     /// One row per fault. Rows of the same group are adjacent.
     pub rows: Vec<Row>,
-    /// The learner's prediction score, summed over all guards.
+    /// The learner's prediction score. Each guard has its own matrix, and the score covers all of them.
     pub score: Score,
     pub opened: Option<OpenedCell>,
     pub race: Race,
@@ -52,10 +52,10 @@ impl MatrixPage {
         self.rows.iter().flat_map(|row| &row.cells)
     }
 
-    /// Returns the status of every queued or active run, in both the matrix and the strategy comparison (race).
+    /// Returns the status of every queued or active run, in both the matrix and the strategy comparison.
     fn unfinished_runs(&self) -> impl Iterator<Item = UnderWay> {
-        // If the strategy comparison (race) uses a fault from the matrix, it reuses the runs of that fault's row. Do
-        // not count those runs twice.
+        // If the strategies are compared on a fault from the matrix, the comparison shares the runs of that matrix row.
+        // Do not count those runs twice.
         let is_row = self.rows.iter().any(|row| row.fault == self.race.script);
         let race = self.race.lines.iter().filter(move |_| !is_row).map(|line| &line.cell);
         self.cells().chain(race).filter_map(|cell| cell.under_way)
@@ -75,7 +75,7 @@ pub struct Row {
     /// The fault's name, as used in URLs.
     pub fault: String,
     pub title: String,
-    /// The heading above the row.
+    /// The heading of the group of faults that this row belongs to.
     pub group: String,
     /// The row's cells, in the order of the columns.
     pub cells: Vec<Cell>,
@@ -89,7 +89,7 @@ pub struct Cell {
     pub prediction: Option<Prediction>,
     /// The latest result.
     pub measured: Option<Measured>,
-    /// `None` if no run of this cell is waiting or running.
+    /// Whether a run for this matrix cell is queued or in progress. `None` if there is no such run.
     pub under_way: Option<UnderWay>,
 }
 
@@ -100,27 +100,28 @@ pub struct Prediction {
     pub at_ms: i64,
 }
 
-/// The result of running one script under one strategy.
+/// The result of running one fault scenario against one lock strategy.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Measured {
     pub coverage: Coverage,
-    /// Why the result is inconclusive or not applicable. For a conclusive result in the strategy comparison (race),
-    /// this instead names the replicas that the faults hit.
+    /// Why the result is inconclusive or not applicable. The strategy comparison also uses this field for conclusive
+    /// results, to list the replicas that the faults hit.
     pub why: Option<String>,
     pub figures: Option<Figures>,
     /// The run's id.
     pub run: Option<String>,
-    /// Whether the script has changed since this run. The run must then be repeated.
+    /// Whether the fault scenario or the lock has changed since this result was measured. If so, the run must be
+    /// repeated.
     pub outdated: bool,
 }
 
 impl Measured {
-    /// The limit up to which the lock covers the fault, if there is one.
+    /// The limit beyond which the lock no longer protects against the fault, such as a maximum pause length.
     pub fn limit(&self) -> Option<Limit> {
         self.figures.as_ref().and_then(|figures| figures.limit)
     }
 
-    /// Whether the run decided between "covered" and "not covered".
+    /// Whether the result is "covered" or "not covered", as opposed to inconclusive or not applicable.
     pub fn is_conclusive(&self) -> bool {
         matches!(self.coverage, Coverage::Covered | Coverage::NotCovered)
     }
@@ -129,12 +130,12 @@ impl Measured {
 /// The state of an unfinished run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum UnderWay {
-    /// The cell waits in the queue.
+    /// The run is queued.
     Waits,
     Runs,
 }
 
-/// The result that the lab expects for a cell.
+/// The result that the lab expects for one strategy under one fault.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Expected {
     pub coverage: Coverage,
@@ -142,26 +143,26 @@ pub struct Expected {
     pub why: String,
 }
 
-/// The cell whose details are shown beside the table.
+/// The matrix cell whose details are shown beside the table.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct OpenedCell {
     /// The title of the cell's row.
     title: String,
     name: CellName,
     cell: Cell,
-    /// `None` until the cell has a conclusive result.
+    /// The result that the lab expects. Withheld until the measured result is conclusive.
     expected: Option<Expected>,
     /// This field and the next two come from the run's log. They are `None` if no run is stored.
     timeline: Option<Timeline>,
     foreign_releases: Option<usize>,
-    /// The number of the event that proves the failure.
+    /// The sequence number of the event that proves that the lock failed.
     proof: Option<u64>,
 }
 
-/// A side-by-side comparison of strategies that all run the same script.
+/// A side-by-side comparison of strategies that all run the same fault scenario.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Race {
-    /// The script's name, as used in URLs.
+    /// The name of the fault scenario, as used in URLs.
     script: String,
     title: String,
     /// A short summary of the settings that all compared runs share.

@@ -12,8 +12,8 @@ use crate::stage::Stage;
 const TIMELINE_WIDTH: f64 = 306.0;
 
 impl OpenedCell {
-    /// Builds a cell's details. `run` is the run that produced the cell's result. `expected` is withheld until the
-    /// result is conclusive, because the learner can make a prediction until then.
+    /// Builds the details panel of a matrix cell. `run` is the run that produced the cell's result. `expected` stays
+    /// hidden until the result is conclusive, so that it cannot give the answer away before the learner predicts it.
     pub fn new(row: &Row, cell: &Cell, expected: Option<Expected>, run: Option<&FinishedRun>) -> OpenedCell {
         let result = cell.shown_result();
         let expected = expected.filter(|_| result.is_some_and(Measured::is_conclusive));
@@ -38,8 +38,8 @@ fn certain(findings: &[Finding]) -> impl Iterator<Item = &Finding> {
     findings.iter().filter(|finding| finding.certain)
 }
 
-/// The event that proves the failure: the last event of the first stale effect or overlap, or the second effect of a
-/// slot.
+/// Finds the event that proves that the lock failed. Prefers the last event of the first stale effect or overlap, and
+/// falls back to the first duplicate effect.
 fn proof(stage: &Stage) -> Option<u64> {
     let verdict = &stage.verdict;
     let finding = certain(&verdict.stale_effects).chain(certain(&verdict.overlaps)).next();

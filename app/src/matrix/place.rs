@@ -1,4 +1,4 @@
-//! The matrix page's URL state: the selected guard, cell and strategy, and the script on which strategies are compared.
+//! The matrix page's URL state: the selected guard, cell and strategy, and the scenario used to compare strategies.
 
 use std::fmt;
 use std::str::FromStr;
@@ -33,9 +33,9 @@ impl fmt::Display for CellName {
 impl FromStr for CellName {
     type Err = String;
     fn from_str(text: &str) -> Result<CellName, String> {
-        let (strategy, fault) = text
-            .rsplit_once('/')
-            .ok_or_else(|| format!("{text:?} is not a cell, use a name like `pg-lease/two-at-once`"))?;
+        let (strategy, fault) = text.rsplit_once('/').ok_or_else(|| {
+            format!("{text:?} is not a cell of the matrix. Use strategy/fault, such as `pg-lease/two-at-once`")
+        })?;
         Ok(CellName::new(strategy, fault))
     }
 }
@@ -46,7 +46,7 @@ pub struct Place {
     pub guard: Option<Guard>,
     /// The cell whose details panel is open.
     pub cell: Option<CellName>,
-    /// The script on which all strategies are compared side by side: a fault name or a run id.
+    /// The scenario on which all strategies are compared side by side, given as a fault name or a run id.
     pub race: Option<String>,
     /// The strategy to display on narrow screens, which fit only one column.
     pub strategy: Option<String>,
@@ -85,7 +85,8 @@ impl Place {
         Place { guard, ..self.clone() }
     }
 
-    /// Opening a cell also selects its strategy for narrow screens.
+    /// Returns a copy with the details of `cell` open. Also selects the cell's strategy, so that narrow screens show
+    /// its column.
     pub fn with_cell(&self, cell: Option<CellName>) -> Place {
         let strategy = cell.as_ref().map(|cell| cell.strategy.clone()).or_else(|| self.strategy.clone());
         Place { cell, strategy, ..self.clone() }

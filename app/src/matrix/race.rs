@@ -1,4 +1,4 @@
-//! Computes the data for the strategy comparison (race): a timeline and a verdict for each strategy.
+//! Computes the data for the side-by-side comparison of strategies: a timeline and a verdict for each strategy.
 
 use std::fmt::Write;
 use std::sync::Arc;

@@ -22,7 +22,8 @@ pub(super) struct MatrixState {
     refusal: RwSignal<Option<Notice>>,
     /// The error from the last refresh. Shown until a refresh succeeds.
     refresh_error: RwSignal<Option<Notice>>,
-    /// Refreshes are numbered, because their responses can arrive in any order.
+    /// The number of the latest refresh request. Responses can arrive out of order, and the number reveals outdated
+    /// ones.
     last_requested: StoredValue<u64>,
     last_shown: StoredValue<u64>,
 }

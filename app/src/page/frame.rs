@@ -1,4 +1,4 @@
-//! The top bar of every page, a link that skips it, and the SVG symbols that pictures refer to.
+//! The parts that every page shares: the top bar, the "Skip to content" link, and the SVG symbols used in pictures.
 
 use leptos::prelude::*;
 

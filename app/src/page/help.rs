@@ -1,4 +1,4 @@
-//! The help dialog: all keyboard shortcuts, the marks of the timeline, and some terms.
+//! The help dialog: keyboard shortcuts, the legend of the timeline, and a short glossary.
 
 use leptos::prelude::*;
 use locks::guard::Guard;
@@ -8,9 +8,9 @@ use crate::components::icons::Icon;
 use crate::stage::view::{figures, words};
 
 const KEYS: [(&str, &str); 20] = [
-    ("f", "fire a slot of the current schedule to all replicas"),
+    ("f", "trigger the current cron job on all replicas"),
     ("1 … 9", "select a replica; in a step-by-step run, let it take one step; in the lesson, answer a question"),
-    ("z", "in a step-by-step run: take the last step back"),
+    ("z", "in a step-by-step run: undo the last step"),
     ("p", "pause the selected replica (SIGSTOP)"),
     ("c", "continue the selected replica (SIGCONT)"),
     ("k", "kill the selected replica (SIGKILL)"),
@@ -23,18 +23,18 @@ const KEYS: [(&str, &str); 20] = [
     ("Space", "play or stop the picture"),
     ("+ −", "zoom the timeline"),
     ("← ↑ → ↓", "on the matrix: move between cells"),
-    ("c n", "on the matrix: predict “covered”, “not covered”"),
+    ("c n", "on the matrix: predict “covered” (c) or “not covered” (n)"),
     ("Ctrl ↵", "in homework: grade your answer"),
     ("Esc Tab", "in homework: leave the editor (Tab alone indents)"),
     ("t", "switch between light and dark"),
     ("?", "this help; Escape closes it"),
 ];
 
-/// Samples of the timeline's marks, drawn with the same CSS classes.
+/// The timeline's legend: an SVG sample of each symbol, and its meaning. The samples use the timeline's CSS classes.
 const MARKS: [(&str, &str); 7] = [
     (
         r#"<rect y="1" width="26" height="10" rx="2.5" class="f-a"/><rect y="1" width="26" height="10" rx="2.5" fill="url(#ha)"/>"#,
-        "a replica is inside its critical section, and the store agrees",
+        "a replica is inside its critical section, and the store names it as the holder",
     ),
     (
         r#"<rect x=".75" y="1.75" width="24.5" height="8.5" rx="2" class="hollow s-a"/><rect x=".75" y="1.75" width="24.5" height="8.5" rx="2" fill="url(#oa)"/>"#,
@@ -46,7 +46,7 @@ const MARKS: [(&str, &str); 7] = [
     ),
     (
         r#"<path d="M1 6H25" class="wait s-b"/><circle cx="8" cy="6" r="3" class="busy s-b"/><circle cx="20" cy="6" r="3" class="busy s-b"/>"#,
-        "a replica waits; each ring is one “busy” reply",
+        "a replica waits for the lock; each ring is one “busy” reply",
     ),
     (
         r#"<rect x="1" y="1" width="24" height="10" class="lk s-b"/><path d="M1 10.5H25" class="lk-base s-b"/>"#,
@@ -54,11 +54,11 @@ const MARKS: [(&str, &str); 7] = [
     ),
     (
         r#"<path d="M8 1l5 5-5 5-5-5z" class="f-b s-b"/><path d="M20 1l5 5-5 5-5-5z" class="hollow s-a"/><path d="M17.500 8.500l5-5" class="open s-a"/>"#,
-        "an effect: accepted, or rejected by the sink",
+        "a job’s effect that its receiver accepted (filled) or rejected (hollow)",
     ),
     (
         r#"<rect y="1" width="26" height="10" class="viol-f"/><rect y="1" width="26" height="10" fill="url(#vi)"/>"#,
-        "two replicas are inside at once: a violation",
+        "a violation: two replicas are in the critical section at once",
     ),
 ];
 
@@ -100,8 +100,8 @@ fn MarksAndTerms() -> impl IntoView {
     view! {
         <div class="help-m">
             <p class="ink2">
-                "The shape shows the source: a bar is what a replica believes, a block what the store says, a diamond \
-                 what the sink accepted. The circle between two shapes shows whether they agree."
+                "Bars show what a replica believes, blocks show who holds the lock in the store, and diamonds show \
+                 a job’s effects. The circle between two shapes shows whether they agree."
             </p>
             <ul class="swatches">{marks}</ul>
             <dl class="terms">{terms.collect_view()}</dl>

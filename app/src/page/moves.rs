@@ -1,10 +1,10 @@
-//! The page that lists the moves of a step-by-step run and offers to replay them.
+//! The page that lists the user's actions ("moves") in a step-by-step run and offers to replay them.
 
 use leptos::prelude::*;
 
 use crate::data::MovesPage;
 
-/// `/lab/moves`
+/// Renders the page at `/lab/moves`.
 pub(crate) fn page(MovesPage { setup, moves, lines }: MovesPage) -> AnyView {
     let shown_setup = if setup.trim().is_empty() { "# the default" } else { setup.trim() }.to_owned();
     let lines = lines.into_iter().map(|line| {
@@ -15,8 +15,8 @@ pub(crate) fn page(MovesPage { setup, moves, lines }: MovesPage) -> AnyView {
         <main id="main" class="plain moves">
             <h1>"A list of moves"</h1>
             <p class="ink2">
-                "These moves were made in a step-by-step lab. Play them to repeat them on real stores in this order, \
-                 and go on from there."
+                "These moves were recorded in a step-by-step run. Play them to repeat that run on real stores, \
+                 then continue it yourself."
             </p>
             <PlayForm setup moves />
             <h2>"Set-up"</h2>
@@ -36,7 +36,7 @@ fn PlayForm(setup: String, moves: String) -> impl IntoView {
             <input type="hidden" name="do" value=moves />
             <p class="row">
                 <button class="btn btn-main">"Play the moves in the lab"</button>
-                <span class="muted">"Starts a new run. The current run of your lab is then stored under Runs."</span>
+                <span class="muted">"This starts a new run. Your current run is saved on the Runs page."</span>
             </p>
         </form>
     }

@@ -3,9 +3,9 @@
 //!
 //! | module | what it holds |
 //! |---|---|
-//! | `timeline` | the timeline of a whole run, with the marks of the lab's timeline; server only |
-//! | `strip` | a compact timeline for one strategy in the race panel; server only |
-//! | `quorum` | whose token was on which node, for locks on several nodes; server only |
+//! | `timeline` | the timeline of a whole run, in the style of the live timeline; server only |
+//! | `strip` | a compact timeline for one strategy in the strategy comparison; server only |
+//! | `quorum` | which replica's token each Redis node held, for multi-node locks; server only |
 //! | `view` | the components |
 
 use serde::{Deserialize, Serialize};
@@ -25,15 +25,15 @@ pub struct Picture {
     pub height: f64,
     /// The text for screen readers.
     pub label: String,
-    /// Later shapes cover earlier ones.
+    /// The shapes in drawing order: later shapes cover earlier ones.
     pub shapes: Vec<Shape>,
 }
 
-/// A timeline picture and the labels of its lanes.
+/// A timeline picture and the labels of its rows.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Timeline {
     pub replicas: Vec<String>,
-    /// Whether there is a lane for the nodes of a quorum.
+    /// Whether the timeline has a row for the Redis nodes of a multi-node lock.
     pub has_nodes: bool,
     pub sink: String,
     pub picture: Picture,

@@ -1,6 +1,6 @@
-//! Draws the compact timeline of one strategy in the strategy comparison (race). All strategies share a time scale. It
-//! uses the shapes of the lab's timeline: bars for replicas in their critical section, blocks for the lock in the
-//! store, diamonds for effects.
+//! Draws one strategy's compact timeline for the side-by-side comparison, in which all strategies share a time scale.
+//! The shapes match the live timeline: bars for critical sections, blocks for the lock's holder in the store, and
+//! diamonds for effects.
 
 use locks::event::EffectAnswer;
 
@@ -14,17 +14,17 @@ use crate::stage::view::{hue, words};
 // All lengths are in pixels.
 const HEIGHT: f64 = 76.0;
 const AXIS_HEIGHT: f64 = 28.0;
-/// The top of the lock's lane. The replicas share the space above it.
+/// The y coordinate of the timeline row that shows the lock. The replicas' rows share the space above it.
 const LOCK_Y: f64 = 48.0;
 const EFFECTS_Y: f64 = 68.0;
 const NODE_HEIGHT: f64 = 2.0;
 const LETTER_WIDTH: f64 = 6.1;
-/// Space before the first event.
+/// The padding to the left of the first event.
 const SPACE_BEFORE: f64 = 16.0;
-/// The minimum lane height for drawing the replica's name and the rings that mark "busy" replies.
+/// A replica's row must be at least this high to show the replica's name and the rings for "busy" replies.
 const MIN_DETAILED_LANE: f64 = 12.0;
 
-/// The time scale shared by all timelines in the strategy comparison (race).
+/// The time scale shared by all timelines in the side-by-side comparison of strategies.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct RaceScale {
     width: f64,
@@ -87,7 +87,7 @@ pub fn strip(run: &FinishedRun, scale: RaceScale, has_text: bool, label: &str) -
     Picture { width: scale.width, height: HEIGHT, label: label.to_owned(), shapes: painter.shapes }
 }
 
-/// Draws the lane labels that go to the left of a compact timeline.
+/// Draws the row labels that go to the left of a compact timeline.
 pub fn lane_names(stage: &Stage) -> Picture {
     let height = lane_height(stage);
     let replicas = stage.replicas.keys().enumerate().filter(|_| height >= MIN_DETAILED_LANE);
@@ -113,7 +113,7 @@ struct Painter<'a> {
 }
 
 impl Painter<'_> {
-    /// The top and the height of a replica's bars.
+    /// The y coordinate and the height of the bars in a replica's timeline row.
     fn bar(&self, replica: &str) -> Option<(f64, f64)> {
         let lane = self.stage.replicas.keys().position(|name| name == replica)? as f64 * self.lane_height;
         Some((lane + (self.lane_height * 0.125).min(3.0), (self.lane_height * 0.625).clamp(0.8, 15.0)))
@@ -199,7 +199,7 @@ impl Painter<'_> {
         let mut effects =
             self.stage.track.effects.iter().filter(|effect| self.shown.row(&effect.slot.schedule).is_some()).peekable();
         while let Some(effect) = effects.next() {
-            // Effects of the same slot are drawn side by side if they would overlap.
+            // If two effects of the same slot would be drawn on top of each other, shift the later one to the right.
             let exact = self.scale.x(effect.at_us);
             let x = previous.filter(|(slot, _)| *slot == &effect.slot).map_or(exact, |(_, free_x)| exact.max(free_x));
             previous = Some((&effect.slot, x + 13.0));

@@ -25,7 +25,7 @@ impl FinishedRun {
         FinishedRun { quorum: Quorum::of(&stage, events), stage }
     }
 
-    /// The period that [`FinishedRun::timeline`] shows. It includes space for the label of the last mark.
+    /// The start and end time of [`FinishedRun::timeline`]: the run's active period, plus room for the last label.
     pub fn shown_period(&self) -> (u64, u64) {
         let (from, to) = active_period(&self.stage);
         (from.saturating_sub((to - from) / 24), to + (to - from) / 3)
@@ -37,7 +37,7 @@ impl FinishedRun {
         let (begin, end) = self.shown_period();
         let scale = Scale::linear(begin, end, width);
         let mut lanes = Lanes::new(stage, &shown_schedules(stage));
-        // Insert a lane for the Redis nodes above the sink's lane.
+        // Insert a timeline row for the Redis nodes above the row of effects.
         let (has_nodes, nodes_y) = (self.quorum.nodes > 0, lanes.sink);
         if has_nodes {
             for y in [&mut lanes.sink, &mut lanes.judge, &mut lanes.height] {
@@ -85,7 +85,7 @@ fn with_lane_names(stage: &Stage, has_nodes: bool, picture: Picture) -> Timeline
     Timeline { replicas, has_nodes, sink: stage.setup.sink.to_string(), picture }
 }
 
-/// Returns the schedules to draw in a static timeline: all that fired at least once.
+/// Returns the cron schedules to draw in a static timeline: all that fired at least once.
 pub fn shown_schedules(stage: &Stage) -> ShownSchedules {
     let mut names: Vec<String> = stage.slots.keys().cloned().collect();
     if names.len() > 1 { ShownSchedules::All(names) } else { ShownSchedules::One(names.pop().unwrap_or_default()) }
@@ -99,8 +99,8 @@ pub fn active_period(stage: &Stage) -> (u64, u64) {
     (from, to.max(from + 1))
 }
 
-/// Removes the marks for processes that exited after the last activity. Those exits are the normal shutdown, not
-/// faults.
+/// Removes process exits that follow the run's last activity from the timeline. Those exits are the normal shutdown,
+/// not faults.
 pub fn without_shutdown(mut stage: Stage) -> Stage {
     let (_, end) = active_period(&stage);
     stage.track.stops.retain(|stop| stop.span.0 <= end);

@@ -37,14 +37,14 @@ fn draw(shape: Shape) -> AnyView {
             view! { <text x=x y=y text-anchor=anchor class=class>{text}</text> }.into_any()
         }
         Shape::Group { title, shapes } => {
-            // In `view!`, `<title>` would create the HTML element of that name.
+            // Build the SVG `<title>` by hand, because `view!` would create an HTML `<title>` instead.
             view! { <g>{leptos::svg::title().child(title)}{draw_all(shapes)}</g> }.into_any()
         }
         Shape::TimelineMarks(svg) => view! { <g inner_html=svg></g> }.into_any(),
     }
 }
 
-/// Renders the lane labels to the left of a timeline. They are hidden from screen readers, which read the timeline's
+/// Renders the row labels to the left of a timeline. They are hidden from screen readers, which read the timeline's
 /// `aria-label` instead.
 #[component]
 pub(crate) fn LaneNames(replicas: Vec<String>, has_nodes: bool, sink: String) -> impl IntoView {

@@ -9,10 +9,10 @@ use locks::setup::{Setup, StrategyName};
 
 use super::view::words;
 
-/// A time during which the strategy and the guard stayed the same.
+/// A period of a run during which the strategy and the guard stayed the same.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Era {
-    /// When the era began, in microseconds.
+    /// When this period began, in microseconds.
     pub from_us: u64,
     pub strategy: StrategyName,
     pub guard: Vec<Guard>,
@@ -23,7 +23,7 @@ impl Era {
         Era { from_us, strategy: setup.strategy.clone(), guard: setup.guard.clone() }
     }
 
-    /// Whether this set-up has the era's strategy and guard.
+    /// Whether `setup` has the same strategy and guard as this period.
     pub(super) fn has_setup(&self, setup: &Setup) -> bool {
         (&self.strategy, &self.guard) == (&setup.strategy, &setup.guard)
     }
@@ -42,7 +42,7 @@ pub fn eras<'a>(events: impl IntoIterator<Item = &'a Event>) -> Vec<Era> {
     eras
 }
 
-/// All strategies and guards in words: `none, then pg-lease, then guard max-seen`.
+/// Describes a run's sequence of strategies and guards, such as `none, then pg-lease, then guard max-seen`.
 pub fn listed(eras: &[Era]) -> String {
     let mut texts: Vec<String> = Vec::new();
     for (i, era) in eras.iter().enumerate() {

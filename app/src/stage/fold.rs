@@ -1,4 +1,4 @@
-//! Updates a `Stage` from events, by dispatching each event to the modules that it affects.
+//! Applies events to the run's state, `Stage`, by dispatching each event to the modules that it affects.
 
 use locks::action::Action;
 use locks::event::{Event, Kind, ProcessName, ProcessState, Source, Whose};
@@ -128,8 +128,8 @@ impl Stage {
         }
     }
 
-    /// Records that a slot became due or was fired. A new slot becomes its schedule's latest slot and gets a timeline
-    /// mark.
+    /// Records that a slot became due or was fired. A slot newer than all others of its cron schedule is stored as the
+    /// latest and added to the timeline.
     fn note_slot(&mut self, event: &Event, slot: &Slot) {
         let latest = self.slots.get(&slot.schedule);
         if latest.is_none_or(|latest| latest.fire_ms < slot.fire_ms) {
@@ -246,8 +246,8 @@ impl Stage {
             Kind::Entered { attempt: id, lock, epoch } => {
                 let Some(attempt) = self.attempt_mut(id) else { return };
                 attempt.entered_us = Some(at);
-                // Switch to `Running` now, although the replica reports that state one event later. Overlap links seek
-                // to this `Entered` event, so the task must already appear as running here.
+                // The replica reports `Running` only in its next event. Switch now, because clicking an overlap in the
+                // UI seeks to this `Entered` event, where the task must already appear as running.
                 attempt.move_to(TaskState::Running, at);
                 let (schedule, began_us) = (attempt.slot.schedule.clone(), attempt.began_us);
                 let elsewhere = began_us < self.store_us;

@@ -6,10 +6,10 @@ use locks::judge::Job;
 
 use super::Stage;
 
-/// Events between two checkpoints.
+/// The number of events between two checkpoints of the run's state.
 const EVERY: u64 = 1000;
 
-/// A log without gaps, from its first event on, and its checkpoints.
+/// A run's complete event log, with periodic checkpoints of the run's state.
 #[derive(Clone, Debug, Default)]
 pub struct History {
     events: Vec<Event>,
@@ -31,7 +31,7 @@ impl History {
         self.events.push(event);
     }
 
-    /// The number of the last event.
+    /// The number of events, which is also the sequence number of the last one.
     pub fn len(&self) -> u64 {
         self.events.len() as u64
     }
@@ -53,7 +53,7 @@ impl History {
         stage
     }
 
-    /// Returns the name of the schedule that event `seq` belongs to, if any.
+    /// Returns the name of the cron schedule that event `seq` belongs to, if any.
     pub fn schedule_of(&self, seq: u64) -> Option<&str> {
         let schedule = match &self.events.get(seq.checked_sub(1)? as usize)?.kind {
             Kind::EffectSent { slot, .. } | Kind::EffectSettled { slot, .. } => &slot.schedule,
@@ -63,14 +63,15 @@ impl History {
             | Kind::Entered { lock, .. } => Job::of_lock(lock).schedule,
             _ => return None,
         };
-        // Include the schedules of past slots, because a deleted schedule is no longer in the catalog.
+        // Also search the cron schedules that have fired, because the catalog no longer lists a deleted schedule.
         let names = self.end.catalog.iter().map(|known| &known.name).chain(self.end.slots.keys());
         names.map(String::as_str).find(|name| *name == schedule)
     }
 
     /// The number of the last event that happened at or before a time.
     pub fn seq_at(&self, at_us: u64) -> u64 {
-        // Events arrive nearly in order of time, except those of a stopped replica. So search from the end.
+        // The log is not strictly sorted by time, because a paused replica's events arrive late. So scan backwards
+        // instead of using a binary search.
         self.events.iter().rev().find(|event| event.at_us <= at_us).map_or(1, |event| event.seq)
     }
 }

@@ -20,7 +20,7 @@ pub struct PreviousHold {
     pub owner: Option<AttemptId>,
     pub epoch: Option<u64>,
     pub end: HoldEnd,
-    /// When the hold ended, in microseconds.
+    /// When the previous holder's ownership ended, in microseconds.
     pub at_us: u64,
 }
 
@@ -54,7 +54,8 @@ impl Lock {
             return false;
         }
         let changed = (self.state, &self.token, &self.owner) != (reading.state, &reading.token, &reading.owner);
-        // A Kubernetes leader keeps its Lease from one attempt to the next.
+        // Under Kubernetes-style leader election, the leader keeps its Lease across attempts. A new attempt by the same
+        // replica is therefore not a change of holder.
         let stays_leader = reading.store == Endpoint::Etcd
             && (reading.state, &reading.token) == (self.state, &self.token)
             && self.owner.as_ref().map(|id| &id.replica) == reading.owner.as_ref().map(|id| &id.replica);

@@ -1,5 +1,5 @@
-//! Builds the action menu of a replica, link or store. A menu offers only actions that are currently possible. With
-//! shared stores, actions that need control of the store's process are disabled.
+//! Builds the action menu of a replica, network link or store. A menu offers only actions that are currently possible.
+//! If the lab does not manage a store's process, actions that need control of that process are disabled.
 
 use std::fmt;
 
@@ -13,12 +13,11 @@ use super::replica::Process;
 use super::view::topology::is_used;
 use super::view::words;
 
-/// The subject of a menu. Prints as `replica A`, `link A redis-1` or `store redis-1`.
+/// What a menu's actions apply to. Displayed as `replica A`, `link A redis-1` or `store redis-1`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Target {
     Replica(String),
-    /// A link from the named replica to an endpoint. For a Redis replication link, the name is that of the primary
-    /// node.
+    /// The network link from the named replica to an endpoint. For Redis replication, the name is the primary node's.
     Link(String, Endpoint),
     Store(Endpoint),
 }
@@ -34,7 +33,7 @@ impl fmt::Display for Target {
 }
 
 impl Target {
-    /// Parses a target from its printed form.
+    /// Parses the output of `Display`, such as `replica A`.
     pub fn of(text: &str) -> Option<Target> {
         let (kind, rest) = text.split_once(' ')?;
         match kind {
@@ -61,11 +60,11 @@ impl Target {
 
 #[derive(Clone, Debug, PartialEq)]
 pub enum EntryKind {
-    /// Sends this action, in the short form of scenario files.
+    /// Sends this action to the server. The JSON uses the short action syntax of scenario files.
     Action(Value),
     /// Opens a submenu.
     Submenu(Vec<Entry>),
-    /// A disabled entry. The action is impossible on a shared store, or needs a Redis replica that does not exist.
+    /// A disabled entry. The action needs a store process that the lab manages, or a Redis replica that does not exist.
     Unavailable,
 }
 
@@ -76,7 +75,7 @@ pub struct Entry {
     pub how: String,
     /// The key that triggers this action on the selected replica. Empty if there is no shortcut.
     pub key: &'static str,
-    /// The icon's name, without `i-`.
+    /// The icon's SVG symbol id, without the prefix `i-`.
     pub icon: &'static str,
     pub kind: EntryKind,
 }
@@ -157,7 +156,7 @@ fn replica_entries(stage: &Stage, name: &str) -> Vec<Entry> {
     list
 }
 
-/// Builds an action that targets one link. `further` holds additional JSON fields.
+/// Builds an action that targets one network link. `further` holds additional JSON fields.
 fn on_link(verb: &str, replica: &str, endpoint: Endpoint, further: &[(&str, Value)]) -> EntryKind {
     let mut links = serde_json::Map::new();
     if endpoint.primary().is_none() {
@@ -239,7 +238,7 @@ fn link_entries(stage: &Stage, replica: &str, endpoint: Endpoint) -> Vec<Entry> 
     list
 }
 
-/// Disables `entry` if the stores are shared, because the lab does not control their processes.
+/// Disables `entry` unless the lab manages the stores' processes.
 fn needs_process(stage: &Stage, entry: Entry) -> Entry {
     if stage.topology.has_own_stores() {
         return entry;
@@ -269,7 +268,7 @@ fn store_entries(stage: &Stage, endpoint: Endpoint) -> Vec<Entry> {
     }
 }
 
-/// Builds the menu entry that cuts every replica's link to a store, or heals the links if all are already cut.
+/// Builds the menu entry that partitions a store from all replicas, or heals that partition if it already exists.
 fn cut_from_all(stage: &Stage, endpoint: Endpoint) -> Option<Entry> {
     let cut = |name: &&String| stage.topology.link(name, endpoint).is_some_and(|link| link.cut_us.is_some());
     let all: Vec<&String> = stage.replicas.keys().collect();

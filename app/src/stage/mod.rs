@@ -1,7 +1,7 @@
 //! The state of a run as pages show it, computed from its event log.
 //!
-//! The stage at any event is the result of pushing all events up to it. So live view, rewinding and replaying use the
-//! same code. Nothing here draws or uses a browser: [`view`] computes pictures from a stage.
+//! A [`Stage`] is the state after applying all events up to a given one, so the live view, rewinding and replaying use
+//! the same code. Nothing here draws or uses a browser: [`view`] computes pictures from a `Stage`.
 //!
 //! | module | what it holds |
 //! |---|---|
@@ -9,12 +9,12 @@
 //! | [`replica`] | each replica's process, and what it believes |
 //! | [`era`] | the strategies and guards that the run had |
 //! | [`lock`] | locks as the stores report them |
-//! | [`track`] | the marks of the timeline |
+//! | [`track`] | the intervals and points of the timeline |
 //! | [`wire`] | commands and effects with their answers |
-//! | [`topology`] | links, stores, and messages on their way |
+//! | [`topology`] | network links, stores, and messages in flight |
 //! | [`tables`] | rows and keys as the stores report them |
-//! | [`menu`] | the actions that a replica, a link or a store offers |
-//! | [`history`] | a log in memory, with checkpoints for scrubbing |
+//! | [`menu`] | the actions that a replica, a network link or a store offers |
+//! | [`history`] | a log in memory, with checkpoints for fast seeking |
 
 use std::collections::BTreeMap;
 
@@ -67,7 +67,7 @@ pub struct Stage {
     pub guard_us: u64,
     /// The sequence number of the last strategy or guard change, or 0 if neither has changed.
     pub guard_seq: u64,
-    /// When a strategy change last altered where locks are stored.
+    /// When a strategy change last moved the locks to another store, table or key.
     pub store_us: u64,
     /// The strategies and guards so far, in order. The last entry is the current one.
     pub history: Vec<Era>,
@@ -75,14 +75,14 @@ pub struct Stage {
     pub replicas: BTreeMap<String, Replica>,
     /// Locks as their stores report them.
     pub locks: BTreeMap<LockName, Lock>,
-    /// The latest slot of each schedule, by the schedule's name.
+    /// The latest slot of each cron schedule, by the schedule's name.
     pub slots: BTreeMap<String, Slot>,
     pub track: Track,
     pub wire: Wire,
     pub tables: Tables,
     pub topology: Topology,
     judge: Judge,
-    /// What the judge found since the last change of strategy or guard. Only updated by [`Stage::judge`].
+    /// The violations and metrics since the last change of strategy or guard. Only updated by [`Stage::judge`].
     #[borsh(skip)]
     pub verdict: Verdict,
     /// The stale effects of the whole run, including those before the last change of strategy or guard. Only updated by
@@ -91,9 +91,9 @@ pub struct Stage {
     stale: Vec<Finding>,
     /// The number of the scenario step that began most recently.
     pub steps: u32,
-    /// The number of the event with which that step began.
+    /// The sequence number of the latest `StepBegan` event.
     step_seq: u64,
-    /// The latest problem, with the number of its event.
+    /// The latest reported problem, with the sequence number of the event that reported it.
     pub trouble: Option<(u64, Problem)>,
     /// Why the run ended. `None` while it is in progress.
     pub ended: Option<EndReason>,
@@ -107,7 +107,7 @@ impl Stage {
         stage
     }
 
-    /// Apply the next events and judge them, so that the verdict describes the same moment as the rest of the stage.
+    /// Apply the next events, then recompute the verdict so that it includes them.
     pub fn extend<'a>(&mut self, events: impl IntoIterator<Item = &'a Event>) {
         events.into_iter().for_each(|event| self.push(event));
         self.judge();
@@ -124,9 +124,9 @@ impl Stage {
         self.judge.verdict()
     }
 
-    /// Picks the initial playhead position for a finished run: the first violation, or else the first critical section.
-    /// For an overlap, picks the last event before the overlap ends. `None` means the end of the run, which is also
-    /// where a run opens whose only harm is a missed slot.
+    /// Picks the event at which a finished run opens: the first violation, or else the first critical section. For an
+    /// overlap, picks the last event before the overlap ends. Returns `None` to open at the end of the run, as happens
+    /// if the only violation is a missed slot.
     pub fn opening<'a>(&self, events: impl IntoIterator<Item = &'a Event>) -> Option<u64> {
         let verdict = self.whole_verdict();
         let certain = |found: &&Finding| found.certain;
@@ -168,8 +168,8 @@ impl Stage {
         era.map(|era| &era.strategy)
     }
 
-    /// Whether the lock state read from the store applies to `attempt`. False if the attempt began before a strategy
-    /// change that moved the locks to another location.
+    /// Whether the lock state read from the store applies to `attempt`. False if, after the attempt began, a strategy
+    /// change moved the locks to another store, table or key.
     pub fn concerns(&self, attempt: &AttemptView) -> bool {
         attempt.began_us >= self.store_us
     }
@@ -190,7 +190,7 @@ impl Stage {
         self.asks_a_store() && !self.shows_the_lock()
     }
 
-    /// Explains why [`Stage::shows_the_lock`] is false.
+    /// The note that the UI shows instead of the lock's holder when [`Stage::shows_the_lock`] is false.
     pub fn no_lock_note(&self) -> String {
         let strategy = &self.setup.strategy;
         if self.asks_a_store() { "not readable".to_owned() } else { format!("{strategy} asks no store") }
@@ -201,12 +201,12 @@ impl Stage {
         self.strategy().is_none_or(|info| !info.uses.is_empty())
     }
 
-    /// Whether replicas wait at gates.
+    /// Whether this is a step-by-step run, in which attempts stop at breakpoints.
     pub fn is_gated(&self) -> bool {
         self.setup.gated != Gated::No
     }
 
-    /// The name of the lock for a schedule's latest slot.
+    /// The name of the lock that protects the latest slot of a cron schedule.
     pub fn lock_of(&self, schedule: &str) -> LockName {
         let slot = self.slots.get(schedule).zip(self.strategy());
         slot.map_or_else(|| schedule.to_owned(), |(slot, info)| info.scope.lock_of(slot))

@@ -1,8 +1,8 @@
 //! Replicas: the state of their processes, and what they believe about their latest attempts.
 //!
-//! This module does not use the attempts of [`locks::log_model`]: a card shows an attempt as it is at one moment, and
-//! here a killed process ends its attempts. Only the latest attempt of each schedule is kept, because every page and
-//! every checkpoint contains these attempts.
+//! Attempts are tracked separately from [`locks::log_model`], because the UI needs an attempt's state at one moment,
+//! and treats a kill as the end of the attempt. Only the latest attempt of each cron schedule is kept, because this
+//! state is copied into every page and every checkpoint.
 
 use std::collections::BTreeMap;
 
@@ -33,13 +33,13 @@ pub struct Replica {
     pub process: Process,
     /// When the process entered its current state, in microseconds.
     pub since_us: u64,
-    /// Whether the replica's sessions are open and its timers are set.
+    /// Whether the replica has connected to its stores and set its timers.
     pub ready: bool,
-    /// The schedules for which the replica has set timers. `None` if the log has not reported them.
+    /// The cron schedules for which the replica has set timers. `None` if the log has not reported them.
     pub catalog: Option<Vec<Schedule>>,
     /// Whether the replica is being removed from the run.
     pub leaving: bool,
-    /// The latest attempt of each schedule.
+    /// The replica's latest attempt for each cron schedule, by the schedule's name.
     pub attempts: BTreeMap<String, AttemptView>,
 }
 
@@ -60,7 +60,7 @@ impl Replica {
         }
     }
 
-    /// Looks up an attempt by id. Only the latest attempt of each schedule can be found.
+    /// Looks up an attempt by id. Only the latest attempt of each cron schedule is kept, so older ones return `None`.
     pub(super) fn attempt_mut(&mut self, id: &AttemptId) -> Option<&mut AttemptView> {
         self.attempts.values_mut().find(|attempt| attempt.id == *id)
     }
@@ -101,14 +101,14 @@ pub struct AttemptView {
     /// Whether any store replied "busy" during the current try to acquire the lock.
     is_busy: bool,
     pub gate: Option<Gate>,
-    /// The command or effect that the attempt will send once it is released from its gate (a breakpoint).
+    /// The command or effect that the attempt will send when it continues from its breakpoint.
     pub next_command: String,
     pub grant: Option<Grant>,
     pub entered_us: Option<u64>,
     pub left_us: Option<u64>,
     pub left_why: String,
     pub effect_sent_us: Option<u64>,
-    /// The sink's answer to the attempt's effect.
+    /// Whether the receiver accepted or rejected the attempt's effect. `None` until the answer arrives.
     pub effect: Option<EffectAnswer>,
     pub outcome: Option<Outcome>,
     /// The reason for the outcome, in a few words.
@@ -143,15 +143,15 @@ impl AttemptView {
         }
     }
 
-    /// Whether the lock had been granted by `read_us`. An earlier store reading cannot contradict the grant. Strategies
-    /// without a lock use the start of the critical section instead.
+    /// Whether this attempt had been granted the lock by `read_us`, the time of a store read. Only then can the read
+    /// contradict the grant. Without a lock, entering the critical section counts as the grant.
     pub fn had_grant_at(&self, read_us: u64) -> bool {
         let granted_us = self.grant.as_ref().map(|grant| grant.at_us);
         read_us >= granted_us.or(self.entered_us).unwrap_or(self.since_us)
     }
 
-    /// Whether both attempts work on the same job, even under different lock names. The judge uses the same rule to
-    /// detect overlaps.
+    /// Whether both attempts work on the same job, even under different lock names. The verdict uses the same rule to
+    /// detect overlapping critical sections.
     pub fn collides(&self, other: &AttemptView) -> bool {
         Job::of_lock(&self.lock).collides(Job::of_lock(&other.lock))
     }
@@ -182,8 +182,8 @@ impl AttemptView {
         is_first
     }
 
-    /// Called on a grant, so that the current try no longer counts as failed. Returns true if a node had replied "busy"
-    /// but was outvoted by the quorum.
+    /// Stops counting the current try as failed, because the lock was granted after all. Returns true if one node had
+    /// replied "busy" before a quorum of the others granted the lock.
     pub(super) fn clear_busy(&mut self) -> bool {
         let outvoted = std::mem::take(&mut self.is_busy);
         self.busy -= u32::from(outvoted);

@@ -32,7 +32,7 @@ pub struct Key {
     pub at_us: u64,
 }
 
-/// A row of the audit table.
+/// A row of the audit table, which records the outcome of an attempt.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Audit {
     pub seq: u64,
@@ -42,7 +42,7 @@ pub struct Audit {
     pub outcome: Outcome,
 }
 
-/// The latest rows of each table, and all keys.
+/// The stores' contents: the most recently changed rows of each Postgres table, and all Redis keys.
 #[derive(Clone, Debug, Default, PartialEq, BorshSerialize, BorshDeserialize)]
 pub struct Tables {
     /// Rows by table, in order of their last change.

@@ -1,7 +1,7 @@
-//! The state behind the network map: link faults, store processes and in-flight messages.
+//! The state behind the network map: network faults, store processes and in-flight messages.
 //!
-//! Only what events report is kept, so a reply appears once its link has passed it on. [`super::view::topology`]
-//! computes from these times where a message is drawn.
+//! All of it comes from logged events, so a reply appears only once the proxy has forwarded it.
+//! [`super::view::topology`] computes each message's position on the map from its timestamps.
 
 use borsh::{BorshDeserialize, BorshSerialize};
 use locks::action::{Action, Direction};
@@ -11,26 +11,26 @@ use locks::ids::{AttemptId, CommandId, Endpoint, SinkName};
 use super::replica::Process;
 use super::wire::Answer;
 
-/// How many messages are kept.
+/// The maximum number of messages kept for the network map.
 const MAX_PACKETS: usize = 96;
-/// Messages are dropped this long after they were answered.
+/// How long an answered message is kept for the network map, in microseconds.
 const OLD_US: u64 = 3_000_000;
 
-/// The faults of a link. A link without faults has no entry. Times are in microseconds.
+/// The faults injected into one network link. Only links with a fault are stored. Times are in microseconds.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Link {
-    /// The name of the replica that uses the link. For a Redis replication link, the name of the primary node.
+    /// The name of the replica at the client end of this network link. For Redis replication, the primary node's name.
     pub replica: String,
     pub endpoint: Endpoint,
-    /// When the link was cut. `None` if it is not cut.
+    /// When this network link was cut. `None` if it is not cut.
     pub cut_us: Option<u64>,
-    /// The link's delay: the fixed part, and the maximum of the random part, in milliseconds.
+    /// The injected network delay: the fixed part and the maximum jitter, in milliseconds.
     pub delay_ms: Option<(u64, u64)>,
-    /// When the link started holding back requests.
+    /// When the proxy started holding back requests.
     pub requests_us: Option<u64>,
-    /// When the link started holding back replies.
+    /// When the proxy started holding back replies.
     pub replies_us: Option<u64>,
-    /// When the link's connections were reset. Cleared once the link forwards another message.
+    /// When the connections through the proxy were reset. Cleared once the proxy forwards another message.
     pub reset_us: Option<u64>,
 }
 
@@ -40,7 +40,7 @@ impl Link {
         Link { replica, endpoint, cut_us: None, delay_ms: None, requests_us: None, replies_us: None, reset_us: None }
     }
 
-    /// Whether the link holds back messages of that direction.
+    /// Whether the proxy currently holds back messages that travel in `direction`.
     pub fn keeps(&self, direction: Direction) -> bool {
         let held = match direction {
             Direction::Request => self.requests_us,
@@ -70,7 +70,7 @@ pub enum Back {
 pub struct Store {
     pub endpoint: Endpoint,
     pub process: Process,
-    /// Whether the lab manages the store's process. False for shared stores, which log no process events.
+    /// Whether the lab manages the store's process. False for shared external stores, which log no process events.
     pub own: bool,
     /// When the store's process entered its current state, in microseconds.
     pub since_us: u64,
@@ -82,7 +82,7 @@ pub struct Store {
     pub changing: bool,
 }
 
-/// A command or effect sent over a link, together with its reply. Times are in microseconds.
+/// A command or effect sent over the network, together with its reply. Times are in microseconds.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Packet {
     /// The sequence number of the `Sent` or `EffectSent` event.
@@ -95,26 +95,26 @@ pub struct Packet {
     /// The command's id. `None` for an effect.
     pub command: Option<CommandId>,
     pub to: Endpoint,
-    /// The message's label on the map. Usually the command's first word, such as `SET`.
+    /// The message's label on the network map. Usually the command's first word, such as `SET`.
     pub verb: String,
-    /// The epoch that an effect carries.
+    /// The fencing token (epoch) sent with an effect.
     pub epoch: Option<u64>,
     pub sent_us: u64,
-    /// The delay of the link when the message was sent, in milliseconds.
+    /// The injected network delay at the time the message was sent, in milliseconds.
     pub delay_ms: u64,
-    /// When the link forwarded the request.
+    /// When the proxy forwarded the request.
     pub passed_us: Option<u64>,
-    /// When the link forwarded the reply.
+    /// When the proxy forwarded the reply.
     pub replied_us: Option<u64>,
     /// When the sender got the answer or timed out.
     pub answered_us: Option<u64>,
     pub answer: Option<Answer>,
 }
 
-/// The links, stores and messages that the network map draws.
+/// The network links, stores and messages that the network map draws.
 #[derive(Clone, Debug, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Topology {
-    /// Links with faults.
+    /// The network links that currently have an injected fault.
     pub links: Vec<Link>,
     /// Stores that the log has mentioned.
     pub stores: Vec<Store>,
@@ -125,7 +125,7 @@ pub struct Topology {
 }
 
 impl Topology {
-    /// The faults of a link. `None`: the link has no faults.
+    /// The faults injected between `replica` and `endpoint`. `None` if there are none.
     pub fn link(&self, replica: &str, endpoint: Endpoint) -> Option<&Link> {
         self.links.iter().find(|link| link.endpoint == endpoint && link.replica == replica)
     }
@@ -139,7 +139,7 @@ impl Topology {
         self.store(endpoint).map_or(Process::Running, |store| store.process)
     }
 
-    /// Whether the lab runs the stores' processes. False for shared stores.
+    /// Whether the lab manages the stores' processes. False if the run uses shared external stores.
     pub fn has_own_stores(&self) -> bool {
         self.stores.iter().any(|store| store.own)
     }
@@ -247,7 +247,8 @@ impl Topology {
             Fault::Restart { process: ProcessName::Store(endpoint) } => {
                 let store = self.store_mut(*endpoint);
                 store.changing = begins;
-                // Shared stores log no process events, so infer the restart from the fault.
+                // The lab sees no process events for a store that it does not manage, so infer the restart from the
+                // fault event.
                 if begins && !store.own {
                     store.back = Some((Back::Kept, at));
                 }
@@ -264,7 +265,7 @@ impl Topology {
         }
     }
 
-    /// Records a connection reset on a link, and drops the link's in-flight messages.
+    /// Records a connection reset between `replica` and `endpoint`, and drops the messages in flight between them.
     fn reset(&mut self, replica: &str, endpoint: Endpoint, at: u64) {
         self.link_mut(replica, endpoint, |link| link.reset_us = Some(at));
         self.packets.retain(|packet| packet.replica != replica || packet.to != endpoint);
@@ -273,8 +274,8 @@ impl Topology {
     pub(super) fn push_of_replica(&mut self, event: &Event, name: &str, incarnation: u32) {
         let at = event.at_us;
         match &event.kind {
-            // Skip requests to the adapter of a user-supplied lock. The adapter is local to the replica, so they cross
-            // no network link.
+            // A user-supplied lock is served by a local adapter process. Requests to it do not cross the network, so
+            // leave them off the network map.
             Kind::Sent { attempt, lock, command } if !locks::strategy::own::is_session(&command.session) => {
                 let StoreCommand { command, name: called, to, text, .. } = command;
                 let packet = self.packet(event, name, incarnation, *to);
@@ -373,14 +374,14 @@ impl Topology {
                 Direction::Request => &mut packet.passed_us,
                 Direction::Reply => &mut packet.replied_us,
             };
-            // Keep the time at which the first byte passed.
+            // The proxy may forward a message in several chunks. Keep the time of the first one.
             stamp.get_or_insert(event.at_us);
         }
     }
 }
 
-/// Returns a message's label, normally the first word of `text`. Lua scripts and `with` queries start with an
-/// uninformative keyword, so they use `name` instead.
+/// Returns a message's label, normally the first word of the command `text`. The first word of a Lua script or an SQL
+/// `with` query says nothing useful, so those are labelled with the command's `name`.
 fn verb(text: &str, name: &str) -> String {
     match text.split_whitespace().next().unwrap_or_default() {
         "with" | "if" | "local" => name.to_owned(),

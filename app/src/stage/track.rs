@@ -1,5 +1,5 @@
 //! The intervals and points ("marks") that the timeline draws. A mark without an end time is still in progress. The
-//! oldest marks are dropped, so that a stage stays small enough to embed in a page and to keep as a checkpoint.
+//! oldest marks are dropped, so that the run's state stays small enough to embed in a page and to checkpoint.
 //!
 //! The `seq` of a mark is the number of the event that it shows.
 
@@ -13,9 +13,9 @@ use locks::machine::LockState;
 
 use super::lock::HoldEnd;
 
-/// How many marks of each kind are kept at most.
+/// The maximum number of timeline items kept of each kind.
 const MAX_MARKS: usize = 480;
-/// How many of the oldest marks are dropped when a list reaches `MAX_MARKS`.
+/// How many of the oldest timeline items are dropped when a list reaches `MAX_MARKS`.
 const DROPPED: usize = 120;
 
 /// A start and end time, in microseconds. The end is `None` while the interval is in progress.
@@ -32,8 +32,8 @@ pub struct Section {
     pub span: Span,
     /// The times during which the store reported another holder, or no holder.
     pub denied: Vec<Span>,
-    /// Whether a strategy change moved the locks to another location after this attempt began. If so, the lock state
-    /// read from the store does not apply to this critical section.
+    /// Whether a strategy change moved the locks to another store, table or key after this attempt began. If so, the
+    /// lock state read from the store does not apply to this critical section.
     pub elsewhere: bool,
     /// Whether this critical section uses a user-supplied lock that the lab cannot read from the store.
     pub is_hidden: bool,
@@ -46,7 +46,7 @@ pub struct Hold {
     pub owner: Option<AttemptId>,
     pub epoch: Option<u64>,
     pub span: Span,
-    /// When the lock expires by the latest reading, in microseconds.
+    /// When the lock expires according to the latest read of the store, in microseconds.
     pub expires_us: Option<u64>,
     /// Whether the lock was released or expired. `None` until either happens.
     pub end: Option<HoldEnd>,
@@ -57,14 +57,14 @@ pub struct Hold {
 pub struct Wait {
     pub attempt: AttemptId,
     pub schedule: String,
-    /// Starts at the first acquire request. Ends when the attempt gets the lock, enters its critical section or
-    /// finishes.
+    /// The time spent waiting: from the first acquire request until the attempt gets the lock, enters its critical
+    /// section or finishes.
     pub span: Span,
     /// When a store answered "busy", in microseconds.
     pub busy: Vec<u64>,
 }
 
-/// An effect that has reached its sink, with the sink's decision.
+/// A job's side effect that has reached its receiver, which accepted or rejected it.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Effect {
     pub seq: u64,
@@ -73,15 +73,15 @@ pub struct Effect {
     pub slot: Slot,
     pub epoch: Option<u64>,
     pub answer: EffectAnswer,
-    /// The number of accepted effects of the slot, including this one.
+    /// How many effects had been accepted for the same slot, including this one. More than 1 means a duplicate.
     pub nth: u32,
     /// When the effect was sent, in microseconds. `None`: not known.
     pub sent_us: Option<u64>,
-    /// When the sink accepted or rejected the effect, in microseconds.
+    /// When the receiver accepted or rejected the effect, in microseconds.
     pub at_us: u64,
 }
 
-/// An in-flight effect: the sender is still waiting for the sink's reply.
+/// An in-flight effect: the sender is still waiting for the receiver's reply.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Flight {
     pub attempt: AttemptId,
@@ -89,7 +89,7 @@ pub struct Flight {
     pub epoch: Option<u64>,
     /// When the effect was sent, in microseconds.
     pub sent_us: u64,
-    /// Whether the sink has already accepted or rejected the effect, although its answer has not arrived.
+    /// Whether the receiver has already accepted or rejected the effect, although the sender has no reply yet.
     pub settled: bool,
 }
 
@@ -106,12 +106,12 @@ pub struct Stop {
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Cause {
     pub seq: u64,
-    /// The time of the action or slot, in microseconds.
+    /// When the user acted or the slot became due, in microseconds.
     pub at_us: u64,
-    /// The schedule that the action or slot concerns. `None`: all schedules.
+    /// The cron schedule that the action or slot concerns. `None` if it concerns all schedules.
     pub schedule: Option<String>,
     pub kind: CauseKind,
-    /// The mark's label on the timeline.
+    /// The label on the timeline.
     pub text: String,
 }
 
@@ -126,7 +126,7 @@ impl Cause {
     }
 }
 
-/// All marks by kind, in order of their start.
+/// Everything that the timeline draws, in one list per kind. Each list is ordered by start time.
 #[derive(Clone, Debug, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Track {
     pub sections: Vec<Section>,
@@ -154,8 +154,8 @@ impl Track {
         push(&mut self.sections, section);
     }
 
-    /// Called when a strategy change alters where locks are stored. Ends every open `Hold`, because the old location is
-    /// no longer observed.
+    /// Ends every open `Hold`. Called when a strategy change moves the locks to another store, table or key, because
+    /// the lab then stops reading the old locks.
     pub(super) fn move_locks(&mut self, at_us: u64) {
         for section in self.sections.iter_mut().filter(|section| section.span.1.is_none()) {
             section.elsewhere = true;
@@ -170,8 +170,8 @@ impl Track {
         }
     }
 
-    /// Ends a killed replica's critical sections and lock waits. Also drops its pending effects that the sink has
-    /// already handled.
+    /// Ends a killed replica's critical sections and lock waits. Also drops its in-flight effects if the receiver has
+    /// already handled them.
     pub(super) fn end_replica(&mut self, replica: &str, at_us: u64) {
         for section in self.sections.iter_mut().filter(|section| section.attempt.replica == replica) {
             close_section(section, at_us);
@@ -203,7 +203,8 @@ impl Track {
         }
     }
 
-    /// Remove the attempt's latest "busy" mark. Called when a quorum granted the lock despite that reply.
+    /// Removes the attempt's latest "busy" reply from the timeline. Called when a quorum granted the lock despite that
+    /// reply.
     pub(super) fn clear_last_busy(&mut self, id: &AttemptId) {
         if let Some(wait) = self.open_wait_mut(id) {
             wait.busy.pop();
@@ -245,8 +246,8 @@ impl Track {
         push(&mut self.effects, effect);
     }
 
-    /// Apply a store's report about a lock. The report can begin, extend or end a hold. It can also show that a replica
-    /// is in its critical section without holding the lock.
+    /// Applies a lock state read from the store: begins, extends or ends a `Hold`. Also records when a replica is in
+    /// its critical section without holding the lock.
     pub(super) fn read_lock(&mut self, reading: &LockReading) {
         let (lock, read_us) = (&reading.lock, reading.at.at_us);
         let held = reading.state == LockState::Held;

@@ -76,7 +76,8 @@ fn css_class(cell: &Cell) -> &'static str {
     }
 }
 
-/// `label` names the cell for screen readers. In every state, the cell's main control has the cell's id.
+/// Renders the content of a matrix cell. `label` names the cell for screen readers. The main button or link always gets
+/// the HTML id `name.id()`, so that keyboard navigation can find it.
 fn content(state: MatrixState, cell: &Cell, name: &CellName, label: &str) -> AnyView {
     match cell.state() {
         CellState::NotApplicable => view! { <span title=NOT_APPLICABLE>"n/a"</span> }.into_any(),
@@ -98,7 +99,7 @@ fn content(state: MatrixState, cell: &Cell, name: &CellName, label: &str) -> Any
     }
 }
 
-/// The buttons "covered" and "not covered". The first one gets the `id`.
+/// The buttons with which the learner predicts "covered" or "not covered". `id` is the first button's HTML id.
 #[component]
 pub(super) fn PredictButtons(name: CellName, label: String, #[prop(optional)] id: Option<String>) -> impl IntoView {
     let button = |covered, id: Option<String>| {
@@ -143,7 +144,8 @@ fn result_link(state: MatrixState, cell: &Cell, result: &Measured, name: &CellNa
         Some(agreement) => view! { <AgreementSign agreement /> }.into_any(),
         None => view! { <span class="joint none" aria-hidden="true"></span> }.into_any(),
     };
-    // Keep the leading space: voice control matches the link's visible text against its `aria-label`.
+    // Keep the leading space. Without it the link's visible words run together and no longer match its `aria-label`,
+    // which voice control relies on.
     let note = note.map(|note| view! { <small>{format!(" {note}")}</small> });
     let (this, target) = (Some(name.clone()), Some(name.clone()));
     let class = move || if state.place.read().cell == this { "mx-b open" } else { "mx-b" };
@@ -168,7 +170,7 @@ fn prediction_sign(cell: &Cell) -> AnyView {
         .into_any()
 }
 
-/// The value of the form field `predict`.
+/// Encodes a prediction for the form field `predict`, such as `redlock/clock-jump/covered`.
 fn prediction_value(name: &CellName, covered: bool) -> String {
     format!("{name}/{}", if covered { "covered" } else { "not-covered" })
 }

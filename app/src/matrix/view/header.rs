@@ -1,4 +1,5 @@
-//! The top of the matrix page: the learner's score, the choice of guard and strategy, export, and the main button.
+//! The header of the matrix page: the learner's score, the guard and strategy selectors, the export menu, and the
+//! button that runs all remaining cells.
 
 use leptos::prelude::*;
 use locks::guard::Guard;
@@ -31,7 +32,7 @@ pub(super) fn PageHeader(state: MatrixState) -> impl IntoView {
 
 fn score_text(Score { predicted, revealed, right }: Score) -> AnyView {
     if predicted == 0 {
-        return "Predict a cell, then reveal it by running it.".into_any();
+        return "Predict a cell’s result, then run the cell to check.".into_any();
     }
     let cells = if predicted == 1 { " cell, " } else { " cells, " };
     let total = if revealed == predicted { "them".to_owned() } else { format!("{revealed} revealed") };
@@ -68,7 +69,7 @@ fn ExportMenu(state: MatrixState) -> impl IntoView {
     .into_any()
 }
 
-/// Runs the remaining cells, or cancels the unfinished runs.
+/// The button that runs all matrix cells that still need a result. While runs are unfinished, it cancels them instead.
 #[component]
 fn MainButton(state: MatrixState) -> impl IntoView {
     let count = |kind| state.select(move |page| page.unfinished_runs().filter(|run| *run == kind).count());

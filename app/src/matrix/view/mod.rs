@@ -90,8 +90,8 @@ fn follow_link(state: MatrixState, event: &MouseEvent) {
     state.navigate(href.split('#').next().unwrap_or_default());
 }
 
-/// Renders one option in the selector for the guard, the strategy or the comparison script. `target` returns the
-/// option's URL and whether the option is selected.
+/// Renders one option of a selector (guard, strategy or scenario) as a link. `target` returns the option's URL and
+/// whether the option is selected.
 fn choice_link(
     state: MatrixState,
     text: String,

@@ -1,5 +1,5 @@
-//! The details of the opened cell: prediction, measured and expected result, a small timeline, the reason, and the
-//! figures.
+//! The details panel of a matrix cell: the prediction, the measured and the expected result, a small timeline, an
+//! explanation, and the run's metrics.
 
 use leptos::prelude::*;
 use locks::matrix::{Coverage, Figures, Limit};
@@ -86,8 +86,8 @@ fn Fact(
     agreement: Option<Agreement>,
     value: Option<AnyView>,
     note: String,
-    /// Whether to style a mismatch as a violation. Set for the lab's expected result, but not for the learner's
-    /// prediction.
+    /// Whether to highlight a mismatch as an error. A result that differs from the lab's expectation is an error, but a
+    /// wrong prediction by the learner is not.
     #[prop(optional)]
     must_agree: bool,
 ) -> impl IntoView {
@@ -118,9 +118,9 @@ fn fact_value(icon: &'static str, text: String, class: &'static str) -> AnyView 
 fn explanation(opened: &OpenedCell, result: &Measured) -> AnyView {
     let advice = result.figures.as_ref().and_then(|figures| figures.advice.as_ref());
     let texts = [
-        result.outdated.then(|| {
-            "The fault's script or the lock has changed since this result was measured. Run it again.".to_owned()
-        }),
+        result
+            .outdated
+            .then(|| "The scenario or the lock has changed since this result was measured. Run it again.".to_owned()),
         result.why.as_ref().map(|why| match result.coverage {
             Coverage::NotApplicable => format!("Not measured: {}.", why.trim_start_matches("not applicable here: ")),
             _ => format!("Inconclusive: {why}. Run it again."),

@@ -1,4 +1,4 @@
-//! The race panel compares strategies on the same script. Each strategy gets a timeline and a verdict, and all
+//! The panel that compares strategies on the same fault scenario. Each strategy gets a timeline and a verdict, and all
 //! timelines share one scale.
 
 use leptos::prelude::*;

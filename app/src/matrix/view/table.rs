@@ -64,7 +64,7 @@ fn ColumnHeading(state: MatrixState, column: usize, strategy: String) -> impl In
 }
 
 fn group_heading(row: &Row) -> AnyView {
-    // The heading spans two columns, because a narrow screen shows only two.
+    // The heading spans only two table columns, because a narrow screen hides all the others.
     view! {
         <tr class="grp">
             <th colspan="2" scope="rowgroup">{row.group.clone()}</th>

@@ -8,13 +8,13 @@ use crate::page::short_id;
 use crate::stage::era;
 use crate::stage::view::words;
 
-/// `/runs/compare?run=ID`
+/// Renders `/runs/compare?run=ID`, which lists the stored runs that `first` can be compared with.
 pub(crate) fn page(first: &ComparedRun, stored: &[RunLine]) -> AnyView {
     let choices: Vec<_> = stored.iter().filter(|run| run.id != first.id).map(|run| choice(first, run)).collect();
     let list = if choices.is_empty() {
         view! {
             <p class="ink2">
-                "No other run is stored. A lab session is stored a minute after its last page was closed."
+                "No other run is stored. A live run is stored one minute after you close its last browser tab."
             </p>
             <p><a class="btn btn-main" href="/lab">"Open the lab"</a></p>
         }

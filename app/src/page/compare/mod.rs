@@ -1,4 +1,4 @@
-//! Two runs side by side: set-ups, verdicts, and both timelines on one scale. The page needs no script.
+//! The page that compares two runs: their settings, verdicts and timelines. It works without JavaScript.
 
 use leptos::prelude::*;
 use locks::setup::Setup;
@@ -13,7 +13,7 @@ pub(crate) mod choose;
 mod table;
 mod timelines;
 
-/// `/runs/compare?run=ID&run=ID`
+/// Renders the comparison page, `/runs/compare?run=ID&run=ID`.
 pub(crate) fn page(runs: [ComparedRun; 2]) -> AnyView {
     view! {
         <main id="main" class="mx cmp">
@@ -57,12 +57,9 @@ fn summary(runs: &[ComparedRun; 2]) -> String {
         n => format!("{n} {one}s"),
     };
     let strategies = era::listed(&runs[0].stage.history) != era::listed(&runs[1].stage.history);
-    let first = if strategies { "strategy or guard, in " } else { "" };
-    format!(
-        "The runs differ in {first}{} of the set-up and in {} of the verdict.",
-        count(setups, "value"),
-        count(figures, "figure")
-    )
+    let strategy_or_guard = if strategies { "strategy or guard, in " } else { "" };
+    let (settings, metrics) = (count(setups, "setting"), count(figures, "metric"));
+    format!("The runs differ in {strategy_or_guard}{settings} and in {metrics}.")
 }
 
 fn figure_pairs(runs: &[ComparedRun; 2]) -> impl Iterator<Item = (Figure, Figure)> {
@@ -134,7 +131,7 @@ mod tests {
         ComparedRun { id: id.repeat(16), stage: Stage::of(&recorded.events) }
     }
 
-    /// An imported log can contain arbitrary timestamps.
+    /// An imported log can contain arbitrary timestamps, and a huge time span must not inflate the page.
     #[test]
     fn run_of_a_century_gives_a_page_of_ordinary_size() {
         let mut recorded: Recorded = serde_json::from_str(include_str!("../start/collision.json")).unwrap();
@@ -171,10 +168,7 @@ mod tests {
         row("gated", "yes", "yes: look");
         row("strategies and guards", "none", "none, guard unique-slot");
         assert!(!page.contains(">work_ms<"), "work_ms is equal in both runs");
-        assert!(
-            page.contains("differ in strategy or guard, in 2 values of the set-up and in no figure of the verdict"),
-            "{page}"
-        );
+        assert!(page.contains("differ in strategy or guard, in 2 settings and in no metric"), "{page}");
     }
 
     #[test]

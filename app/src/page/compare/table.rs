@@ -23,7 +23,8 @@ pub(super) fn table(runs: &[ComparedRun; 2]) -> AnyView {
         group_heading("Verdict of the whole run"),
     ]);
     rows.extend(figure_pairs(runs).map(|(a, b)| {
-        // The two runs may label a metric in the singular and the plural. Use the plural, which is longer.
+        // A metric's name depends on its value ("overlap" or "overlaps"). If the runs differ, use the longer, plural
+        // name.
         let name = if a.name.len() >= b.name.len() { a.name } else { b.name };
         let agreement = Agreement::between(&a.value, &b.value);
         row(name, [figure_cell(&runs[0], a), figure_cell(&runs[1], b)], Some(agreement))

@@ -1,5 +1,5 @@
-//! The timelines of both runs, one below the other. Both have the same scale, and both start at the first activity of
-//! their run. Long periods without events are shortened, so that a session of hours can be read.
+//! The timelines of two compared runs, one below the other. Both have the same scale, and each starts at its run's
+//! first activity. Idle periods are compressed, so that a run that lasted hours stays readable.
 
 use leptos::prelude::*;
 
@@ -19,7 +19,8 @@ const MIN_PX_PER_S: f64 = 60.0;
 const MAX_PX_PER_S: f64 = 600.0;
 /// Idle periods wider than this many pixels are compressed.
 const MAX_GAP: f64 = 140.0;
-/// The maximum width of a timeline. It has priority over the minimum scale, because an imported log may span a century.
+/// The maximum width of a timeline, in pixels. It overrides `MIN_PX_PER_S`, because an imported log may span any length
+/// of time.
 const MAX_WIDTH: f64 = 100_000.0;
 
 pub(super) fn timelines(runs: [ComparedRun; 2]) -> Vec<AnyView> {

@@ -1,5 +1,5 @@
-//! `/runs`: the list of stored runs. Opening, exporting and comparing runs work without scripts; filtering, importing
-//! and deleting need them.
+//! `/runs`: the list of stored runs. Opening, exporting and comparing runs work without JavaScript; filtering,
+//! importing and deleting need it.
 
 use leptos::prelude::*;
 
@@ -21,7 +21,7 @@ fn page(runs: Vec<RunLine>) -> AnyView {
         <main id="main" class="plain">
             <ListHeader list />
             <p class="ink2">
-                "Past lab sessions of this browser, and imported runs: files written by Export or "
+                "This page lists your past runs from this browser. You can also import files written by Export or "
                 <code>"aegis run --record"</code> ". Anyone who knows the address of a run can watch it. Open a run to name it."
             </p>
             <p class="runs-status" role="status" tabindex="-1" node_ref=list.status_line>{move || list.status.get()}</p>

@@ -14,7 +14,7 @@ use crate::page::short_id;
 pub(super) struct RunList {
     pub runs: RwSignal<Vec<RunLine>>,
     pub filter: RwSignal<String>,
-    /// The result of the reader's last action.
+    /// A message that reports the result of the user's last action.
     pub status: RwSignal<Option<String>>,
     pub status_line: NodeRef<html::P>,
 }
@@ -38,7 +38,7 @@ impl RunList {
         self.status.set(Some(text));
     }
 
-    /// Imports the file that the reader chose, and opens the new run.
+    /// Imports the file that the user chose, and opens the imported run.
     pub fn import(self, input: HtmlInputElement) {
         let Some(file) = input.files().and_then(|files| files.get(0)) else { return };
         let name = file.name();

@@ -36,15 +36,15 @@ pub(super) fn RunTable(list: RunList) -> impl IntoView {
     .into_any()
 }
 
-/// The runs of one group. A named group is collapsed unless a filter is set. Rows that do not match are only hidden, so
-/// that they stay selected.
+/// Renders one group of runs. A named group is collapsed unless a filter is set. Rows that the filter excludes are
+/// hidden rather than removed, so that their checkboxes stay ticked.
 fn group(list: RunList, name: Option<&'static str>) -> AnyView {
     let runs = Memo::new(move |_| {
         list.runs.read().iter().filter(|run| filter::group_of(run) == name).cloned().collect::<Vec<_>>()
     });
     let count = Memo::new(move |_| runs.read().iter().filter(|run| filter::matches(run, &list.filter.read())).count());
     let is_empty = move || count.get() == 0;
-    // This key rerenders a row when its run gains events, a verdict or a name.
+    // Leptos rerenders a row only when its key changes, so the key includes the event count, `judged` and the title.
     let key = |run: &RunLine| (run.id.clone(), run.events, run.judged, run.title.clone());
     let table = view! {
         <div class="panel scroll-x" tabindex="0" role="group" aria-label=name.unwrap_or("Stored runs") hidden=is_empty>

@@ -9,7 +9,7 @@ mod replay;
 
 pub(crate) use replay::ROOT;
 
-/// `/`
+/// Renders the start page, `/`.
 #[cfg(feature = "ssr")]
 pub(crate) fn page() -> AnyView {
     view! {
@@ -17,7 +17,7 @@ pub(crate) fn page() -> AnyView {
             <div class="start-t">
                 <h1>"Which failure does your lock actually cover?"</h1>
                 <p>"Real scheduler replicas race for real locks, in real Postgres and Redis, on your machine."</p>
-                <p>"Watch them collide, keep them apart with a lock, then break that lock with real faults."</p>
+                <p>"Watch the replicas collide, keep them apart with a lock, then break it with real faults."</p>
                 <p>"Nothing is simulated: every row, command and lost lock comes from a real store or process."</p>
                 <p class="start-a">
                     <a class="btn btn-main btn-l" href="/lesson/1">

@@ -1,4 +1,4 @@
-//! Prepares the recorded run of the start page: its timeline, and the captions that the stage showed over time.
+//! Prepares the recorded run that the start page replays: its timeline, and its captions with their times.
 //!
 //! The run is a real one. To record it again, with a built lab:
 //!

@@ -1,5 +1,5 @@
 //! Replays a recorded run at its original speed: reveals the timeline from left to right, and shows each caption at its
-//! time. Without scripts, and with reduced motion, everything is visible at once.
+//! time. Without JavaScript, or if the user prefers reduced motion, everything is visible at once.
 
 use leptos::html;
 use leptos::prelude::*;
@@ -32,7 +32,7 @@ pub(crate) struct Replay {
 pub(crate) struct TimedCaption {
     /// When the caption appears, from the start of the replay.
     pub at_ms: f64,
-    /// The caption's timestamp as text, measured on the timeline's axis.
+    /// The time printed beside the caption, in seconds since the zero of the timeline's axis.
     pub time: String,
     pub violation: Option<String>,
     pub what: String,

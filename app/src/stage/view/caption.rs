@@ -1,4 +1,4 @@
-//! The caption of the run view: one sentence that describes what is happening to a schedule.
+//! The caption of the run view: one sentence that describes the current state of a cron job.
 
 use locks::event::EffectAnswer;
 use locks::machine::{LockState, Outcome};
@@ -15,7 +15,7 @@ const LATE_HARM_US: u64 = 8_000_000;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Caption {
-    /// A violation, named in a word or two.
+    /// The badge that names a violation, such as "Overlap". `None` if there is no violation.
     pub chip: Option<&'static str>,
     /// The first part of the sentence, printed bold: the current situation.
     pub what: String,
@@ -23,7 +23,7 @@ pub struct Caption {
     pub why: String,
 }
 
-/// Describe the current situation of a schedule.
+/// Describes what the replicas are doing with the cron schedule `schedule` at `now_us`.
 pub fn caption(stage: &Stage, schedule: &str, now_us: u64) -> Caption {
     let attempts: Vec<(&str, &AttemptView, Process)> = stage
         .replicas
@@ -42,11 +42,11 @@ pub fn caption(stage: &Stage, schedule: &str, now_us: u64) -> Caption {
     let settled_of = |slot| accepted().filter(|effect| Some(&effect.slot) == slot).collect::<Vec<&Effect>>();
     let settled = settled_of(slot);
 
-    if let Some(why) = stage.ended.map(words::ended) {
+    if let Some(end_reason) = stage.ended.map(words::ended) {
         let events = words::grouped(stage.seq);
         return plain(
             "The run is over.",
-            format!("{events} events, {why}. Move the playhead back to see what happened."),
+            format!("It ended after {events} events ({end_reason}). Rewind to see what happened."),
         );
     }
     if names.len() > 1 {
@@ -60,7 +60,8 @@ pub fn caption(stage: &Stage, schedule: &str, now_us: u64) -> Caption {
             });
         return Caption { chip: Some("Overlap"), what: format!("{} {all}.", listed(&names)), why };
     }
-    // A replica that wakes up after a long pause posts its effect for an old slot, while the others have moved on.
+    // Check recent effects of older slots too: after a long pause, a replica may send its effect when the others are
+    // already on a newer slot.
     let recent = |effect: &&Effect| {
         let is_new = now_us.saturating_sub(effect.at_us) < LATE_HARM_US && effect.at_us >= stage.guard_us;
         is_new && effect.slot.schedule == schedule
@@ -69,10 +70,10 @@ pub fn caption(stage: &Stage, schedule: &str, now_us: u64) -> Caption {
     let harmed = accepted().rev().filter(recent).find(harmful).map(|effect| &effect.slot).or(slot);
     let harmed_words = harmed.map(|slot| words::clock(slot.fire_ms)).unwrap_or_default();
     let posted = settled_of(harmed);
-    // Ignore effects from before the last strategy or guard change, as the judge does. They say nothing about the
-    // current set-up.
+    // Ignore effects from before the last strategy or guard change, as the verdict does. They say nothing about the
+    // current settings.
     let is_past = |effects: &[&Effect]| effects.iter().all(|effect| effect.at_us < stage.guard_us);
-    // If an attempt began under an earlier strategy, say so.
+    // Builds a note for the caption if one of `effects` came from an attempt that began under an earlier strategy.
     let left_by = |effects: &[&Effect]| {
         let mut left = attempts.iter().filter(|(_, own, _)| effects.iter().any(|effect| effect.attempt == own.id));
         let under = left.find_map(|(name, attempt, _)| Some((name, stage.begun_under(attempt)?)));
@@ -99,7 +100,7 @@ pub fn caption(stage: &Stage, schedule: &str, now_us: u64) -> Caption {
         return Caption {
             chip: Some("Stale effect"),
             what: format!("The {} accepted {name}’s effect{}.", stage.setup.sink, epoch_words(effect.epoch)),
-            why: format!("It was for slot {harmed_words}. The lock had already been granted again.{under}"),
+            why: format!("The effect for slot {harmed_words} arrived after the lock had been granted again.{under}"),
         };
     }
     if let Some((name, attempt, process)) = inside.first() {
@@ -109,21 +110,22 @@ pub fn caption(stage: &Stage, schedule: &str, now_us: u64) -> Caption {
             return plain(what, why);
         }
         if !stage.asks_a_store() {
-            return plain(what, "It took no lock. No other replica is running the job at the moment.");
+            return plain(what, "The strategy uses no lock, but no other replica is running the job right now.");
         }
         if !holds && let Some(why) = denied(stage, &inside, now_us) {
-            return plain(
-                format!("{name} believes that it holds{}; the store denies it.", epoch_words(attempt.epoch())),
-                why,
-            );
+            let lock_or_epoch = attempt.epoch().map_or_else(|| "the lock".to_owned(), |epoch| format!("epoch {epoch}"));
+            return plain(format!("{name} believes that it holds {lock_or_epoch}; the store denies it."), why);
         }
         let busy: Vec<&str> = attempts
             .iter()
             .filter(|(_, other, _)| other.busy > 0 && other.slot == attempt.slot)
             .map(|(n, ..)| *n)
             .collect();
-        let stopped =
-            if *process == Process::Stopped { "It is stopped, but its lease keeps counting down. " } else { "" };
+        let stopped = if *process == Process::Stopped {
+            "The replica is stopped, but its lease keeps counting down. "
+        } else {
+            ""
+        };
         let refused = match busy.as_slice() {
             [] => String::new(),
             [one] => format!("{one} was told “busy”."),
@@ -132,7 +134,7 @@ pub fn caption(stage: &Stage, schedule: &str, now_us: u64) -> Caption {
         let store = match holds {
             true => "The store agrees.",
             false if stage.hides_the_lock() => "The lab cannot read this lock in the store.",
-            false => "The lab has not read the store since then.",
+            false => "The lab has not read the store since the lock was granted.",
         };
         return plain(what, format!("{stopped}{store} {refused}").trim_end().to_owned());
     }
@@ -147,7 +149,7 @@ pub fn caption(stage: &Stage, schedule: &str, now_us: u64) -> Caption {
     {
         let left = lock.expires_us.map(|expires| expires.saturating_sub(now_us)).unwrap_or(0);
         return plain(
-            format!("{} is gone; the store still holds its lock.", owner.replica),
+            format!("{holder} is dead, but the store still lists it as the holder.", holder = owner.replica),
             format!("Others can take over in {}.", words::ms(left)),
         );
     }
@@ -156,8 +158,8 @@ pub fn caption(stage: &Stage, schedule: &str, now_us: u64) -> Caption {
         (Some(_), Some(_)) if is_past(&settled) => {
             let times = words::times(settled.len());
             let why = format!(
-                "No slot of {schedule} was due since the change. The slot before the change, {slot_words}, was settled \
-                 {times}."
+                "No slot of {schedule} was due since the change of strategy or guard. The last slot, {slot_words}, was \
+                 settled {times}."
             );
             plain("Nobody is inside.", why)
         }
@@ -183,17 +185,17 @@ pub fn caption(stage: &Stage, schedule: &str, now_us: u64) -> Caption {
         }
         (Some(slot), None) => {
             let lost = attempts.iter().any(|(_, attempt, _)| attempt.outcome == Some(Outcome::Lost));
-            // Let the judge decide whether the slot was missed, because another replica (such as one with a slow clock)
-            // may still start it. The judge ignores slots from before the last strategy change. Treat those as finished
-            // once they have no open attempt.
+            // A slot without an effect is not always missed: a replica with a slow clock may still start it. So rely on
+            // the verdict's list of missed slots. That list omits slots from before the last strategy change, which
+            // count as over once no attempt works on them.
             let latest = attempts.iter().filter(|(_, own, _)| own.slot == *slot).map(|(_, own, _)| own.began_us).max();
             let began_before = latest.is_some_and(|began_us| began_us < stage.strategy_us);
             let is_over =
                 stage.verdict.missed_slots.contains(slot) || (began_before && !stage.verdict.open_slots.contains(slot));
             let why = match (is_over, lost) {
-                (true, true) => "was not settled: its holder gave up at its deadline",
+                (true, true) => "was not settled: the lock holder reached its deadline and gave up",
                 (true, false) => "was not settled: no effect was accepted",
-                (false, true) => "is not settled yet; its holder gave up at its deadline",
+                (false, true) => "is not settled yet: the lock holder reached its deadline and gave up",
                 (false, false) => "is not settled yet",
             };
             plain("Nobody is inside.", format!("Slot {slot_words} {why}."))
@@ -209,12 +211,13 @@ fn plain(what: impl Into<String>, why: impl Into<String>) -> Caption {
 /// lock cannot exclude such a replica.
 fn begun_under(stage: &Stage, inside: &[&(&str, &AttemptView, Process)]) -> Option<String> {
     inside.iter().find_map(|(name, attempt, _)| {
-        let under = stage.begun_under(attempt)?;
-        Some(format!("{name} began under {under}, so {} does not cover it.", stage.setup.strategy))
+        let old_strategy = stage.begun_under(attempt)?;
+        let current_strategy = &stage.setup.strategy;
+        Some(format!("{name} began under {old_strategy}, so {current_strategy} cannot keep it out of the job."))
     })
 }
 
-/// Returns an explanation if the overlapping replicas use different strategies.
+/// Returns an explanation if the replicas whose critical sections overlap use different lock strategies.
 fn two_locks(stage: &Stage, names: &[&str]) -> Option<String> {
     let by: Vec<String> = names.iter().map(|name| stage.setup.of_replica(name).strategy.to_string()).collect();
     if by.iter().all(|strategy| by.first() == Some(strategy)) {
@@ -222,7 +225,8 @@ fn two_locks(stage: &Stage, names: &[&str]) -> Option<String> {
     }
     let each: Vec<String> = names.iter().zip(&by).map(|(name, strategy)| format!("{name} by {strategy}")).collect();
     let each: Vec<&str> = each.iter().map(String::as_str).collect();
-    Some(format!("They lock the same job differently, {}: the two locks do not exclude each other.", listed(&each)))
+    let strategies = listed(&each);
+    Some(format!("The replicas lock the job by different strategies ({strategies}), which do not exclude each other."))
 }
 
 /// Returns an explanation if a replica is in its critical section but, according to the store, does not hold the lock.

@@ -1,8 +1,8 @@
-//! The content of a replica's card: process state, task state and three witnesses. The witnesses are what the replica
-//! believes, what the store says, and what the sink accepted.
+//! The content of a replica's status card: its process state, its task state and three rows ([`Witness`]). The rows
+//! show what the replica believes, what the lock store reports, and which effects the receiver accepted.
 //!
-//! A joint is the symbol between two witnesses that shows whether they agree. Only lock ownership is compared, not the
-//! displayed texts. A joint is red only if two critical sections overlap, or if an effect is stale or a duplicate.
+//! A symbol between two rows ([`Joint`]) shows whether they agree. Only lock ownership is compared, not the displayed
+//! texts. The symbol is red only if two critical sections overlap, or if an effect is stale or a duplicate.
 
 use locks::event::EffectAnswer;
 use locks::machine::{LockState, Outcome, TaskState};
@@ -18,11 +18,12 @@ use crate::stage::track::Effect;
 /// in flight.
 const IN_TRANSIT_US: u64 = 100_000;
 
-/// The result of comparing two adjacent rows of a card: replica with store, or store with sink.
+/// Whether two adjacent rows of a replica's status card agree. The rows show the replica's belief, the lock store's
+/// state and the accepted effects.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Joint {
     Equal,
-    /// There is no store reading to compare with.
+    /// Agreement is unknown, because no read of the store applies to this attempt.
     Open,
     /// The two rows disagree, but no safety rule is violated.
     Differs,
@@ -48,7 +49,7 @@ impl Joint {
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Witness {
-    /// The replica that this row names, usually the lock holder.
+    /// The replica that this row of the status card is about, usually the lock holder.
     pub of: Option<String>,
     pub value: String,
     /// A detail, shown next to the value.
@@ -62,7 +63,7 @@ fn witness(of: Option<&str>, value: impl Into<String>, note: impl Into<String>) 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Card {
     pub name: String,
-    /// The process id. If the replica's clock is shifted, the offset is shown instead.
+    /// The label that shows the process id. If the replica's clock is shifted, it shows the clock offset instead.
     pub pid: String,
     pub process: Process,
     /// Icon and text of the process's state.
@@ -73,23 +74,24 @@ pub struct Card {
     pub state: &'static str,
     pub believes: Witness,
     pub store: Witness,
-    /// What the sink accepted for the slot.
+    /// The effects that the receiver accepted for the slot.
     pub sink: Witness,
     /// Whether the replica and the store agree.
     pub first: Joint,
-    /// Whether the store and the sink agree.
+    /// Whether the accepted effects are consistent with the lock, that is, none is stale or a duplicate.
     pub second: Joint,
     pub sink_name: String,
 }
 
 impl Card {
-    /// Whether replica, store and sink agree. A missing store reading counts as agreement.
+    /// Whether the replica's belief, the lock store and the accepted effects are consistent. A missing read of the
+    /// store counts as consistent.
     pub fn agrees(&self) -> bool {
         !self.first.is_disagreement() && !self.second.is_disagreement()
     }
 }
 
-/// Compute the card of a replica for one schedule.
+/// Computes a replica's status card for one cron schedule.
 pub fn card(stage: &Stage, name: &str, schedule: &str, now_us: u64) -> Card {
     let none = Replica::default();
     let replica = stage.replicas.get(name).unwrap_or(&none);
@@ -186,7 +188,8 @@ fn belief(stage: &Stage, replica: &Replica, attempt: Option<&AttemptView>, name:
     witness(None, if has_led(stage, attempt) { "led the last slot" } else { "holds nothing" }, note)
 }
 
-/// The Postgres idle timeout that ends a session-bound lock. `None` for other locks, or if the timeout is disabled.
+/// The Postgres idle timeout after which a lock tied to a database session is lost. `None` for other kinds of lock, or
+/// if the timeout is disabled.
 fn idle_bound_ms(stage: &Stage) -> Option<u64> {
     let bounded = stage.setup.strategy.mutant.as_deref() != Some("no-bound");
     let is_in_session = matches!(stage.strategy()?.lock_at, LockAt::RowLock | LockAt::Advisory | LockAt::JobRow);
@@ -243,7 +246,8 @@ fn first_joint(
     let believes = attempt.is_some_and(|attempt| believes_to_hold(replica, attempt));
     let is_inside = attempt.is_some_and(AttemptView::is_inside);
     let denied = if is_inside && inside > 1 { Joint::Harm } else { Joint::Differs };
-    // There is nothing to compare with if the strategy uses no store, or if the grant predates a strategy change.
+    // The replica's belief cannot be checked against the store if the lab cannot read the lock, or if a strategy change
+    // has moved the locks since the attempt began.
     if !stage.shows_the_lock() || attempt.is_some_and(|attempt| believes && !stage.concerns(attempt)) {
         return match (is_inside, inside) {
             (true, 2..) if !stage.hides_the_lock() => Joint::Harm,
@@ -259,7 +263,7 @@ fn first_joint(
         match (attempt_holds, heard) {
             (true, _) => Joint::Equal,
             (false, true) => denied,
-            // The store was last read before the grant.
+            // The latest read of the store predates the grant, so it can neither confirm nor contradict the replica.
             (false, false) => Joint::Open,
         }
     } else if replica.process != Process::Dead && attempt.is_some_and(|attempt| has_led(stage, attempt)) {

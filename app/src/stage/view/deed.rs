@@ -1,11 +1,12 @@
-//! Confirmation messages for actions taken while a live run is rewound. The user cannot see their results yet.
+//! Confirmation messages for actions that the user takes while viewing an earlier moment of a live run. The actions
+//! affect the present, so the rewound view does not show their results.
 
 use serde_json::Value;
 
 use super::words;
 
-/// Build the confirmation message for `action`, which is in scenario format. `ahead_us` is how far the live run is
-/// ahead of the playhead.
+/// Builds the message that confirms `action`, which uses the syntax of scenario files. `ahead_us` is how far the live
+/// run is ahead of the moment that the user is viewing.
 pub fn in_live_run(action: &Value, ahead_us: u64) -> String {
     // Actions on a Redis node are nested under the key `node`.
     let (name, what) = first(action.get("node").unwrap_or(action)).unzip();
@@ -14,8 +15,8 @@ pub fn in_live_run(action: &Value, ahead_us: u64) -> String {
     if let Some(what) = what {
         collect_values(what, name == "set", &mut to);
     }
-    let (name, to) = (name.replace('_', " "), to.join(" "));
-    format!("Done in the live run, {} after the moment shown: {name} {to}", words::short(ahead_us))
+    let (verb, arguments, ahead) = (name.replace('_', " "), to.join(" "), words::short(ahead_us));
+    format!("Your action was applied to the live run, which is {ahead} ahead of this view: {verb} {arguments}")
 }
 
 /// The first key of an object, with its value.
@@ -23,7 +24,7 @@ fn first(table: &Value) -> Option<(&String, &Value)> {
     table.as_object()?.iter().next()
 }
 
-/// Collect all values of an action in order, with or without their keys.
+/// Flattens a JSON value into words in `out`. Object keys are included only if `with_keys` is set.
 fn collect_values(value: &Value, with_keys: bool, out: &mut Vec<String>) {
     match value {
         Value::Object(fields) => fields.iter().for_each(|(key, value)| {
@@ -47,7 +48,10 @@ mod tests {
     #[test]
     fn action_is_described_with_its_target_and_delay() {
         let describe = |action| in_live_run(&action, 3_200_000);
-        assert_eq!(describe(json!({ "kill": "A" })), "Done in the live run, 3.20 s after the moment shown: kill A");
+        assert_eq!(
+            describe(json!({ "kill": "A" })),
+            "Your action was applied to the live run, which is 3.20 s ahead of this view: kill A"
+        );
         assert!(describe(json!({ "terminate_backend": "A" })).ends_with(": terminate backend A"));
         assert!(describe(json!({ "set": { "lease_ms": 5000 } })).ends_with(": set lease ms 5000"));
         assert!(describe(json!({ "node": { "kill": "redis-3" } })).ends_with(": kill redis-3"));

@@ -8,16 +8,16 @@ use crate::stage::Stage;
 
 /// Tooltip of the "overlaps" counter.
 const OVERLAPS: &str =
-    "Pairs of replicas that were in the critical section at once. A replica counts until the log says that it left";
+    "Pairs of replicas that were in the critical section at once. A replica is inside until its exit is logged";
 
 /// Tooltip of the "takeover" time.
-pub const TAKEOVER: &str = "Time from the latest fault on a holder until another replica was granted its lock";
+pub const TAKEOVER: &str = "Time from the latest fault that hit a lock holder until another replica got the lock";
 
 /// Tooltip of the "missed" counter.
-pub const MISSED: &str = "Slots that were due but have no accepted effect, and no attempt can send one any more";
+pub const MISSED: &str = "Slots that were due, but whose job never took effect and no longer can";
 
 /// Tooltip of the "missed" counter while a slot is pending.
-const NOT_YET: &str = "A slot is not settled yet, so it is not known whether it will be missed";
+const NOT_YET: &str = "A slot is due but has no accepted effect yet, so it may still be missed";
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Figure {
@@ -28,7 +28,7 @@ pub struct Figure {
     pub title: &'static str,
     /// Whether the value is a violation.
     pub harm: bool,
-    /// The `seq` of the event that proves the latest violation. The counter reached its current value at that event.
+    /// The sequence number of the event that proves the latest violation that this counter counts.
     pub event: Option<u64>,
 }
 
@@ -42,8 +42,8 @@ pub fn whole_figures(stage: &Stage) -> Vec<Figure> {
     figures_of(stage, &stage.whole_verdict(), 0)
 }
 
-/// Build the counters, each with a link to the event that proves it. Counting starts at event `first_seq`. No link
-/// points to an earlier event, even if an overlap began earlier.
+/// Builds the verdict's counters, each with a hyperlink to the event that proves its latest violation. `first_seq` is
+/// the event at which counting began. Hyperlinks to earlier events point to `first_seq` instead.
 fn figures_of(stage: &Stage, verdict: &Verdict, first_seq: u64) -> Vec<Figure> {
     let count = |found: &[Finding]| found.iter().filter(|found| found.certain).count() as u64;
     let figure = |n: u64, one: &'static str, many: &'static str, allowed: u64, event: Option<u64>| Figure {
@@ -54,7 +54,8 @@ fn figures_of(stage: &Stage, verdict: &Verdict, first_seq: u64) -> Vec<Figure> {
         event: event.filter(|_| n > allowed).map(|seq| seq.max(first_seq)),
     };
     let found = |one, many, found: &[Finding]| {
-        // Events can arrive late, so link to the evidence with the highest `seq`, not the latest timestamp.
+        // Link to the violation's event with the highest sequence number. Timestamps cannot be used, because events can
+        // reach the log late.
         let proofs = found.iter().filter(|found| found.certain).flat_map(|found| &found.events);
         figure(count(found), one, many, 0, proofs.max().copied())
     };
@@ -76,7 +77,7 @@ fn figures_of(stage: &Stage, verdict: &Verdict, first_seq: u64) -> Vec<Figure> {
     ]
 }
 
-/// The counter of missed slots. Shows a dash instead of 0 while a slot is pending.
+/// The counter of missed slots. Shows a dash instead of 0 while a slot may still turn out to be missed.
 fn missed(verdict: &Verdict) -> Figure {
     let count = verdict.missed_slots.len() as u64;
     let (value, title) = match count {
@@ -86,7 +87,7 @@ fn missed(verdict: &Verdict) -> Figure {
     Figure { value, name: "missed", title, harm: count > 0, event: None }
 }
 
-/// The `seq` of the latest accepted effect among the slots with the most effects.
+/// Finds the slots with the most accepted effects, and returns the sequence number of the latest of those effects.
 fn worst_duplicate(stage: &Stage, verdict: &Verdict) -> Option<u64> {
     let most = verdict.most_effects();
     let mut effects = stage.judge.accepted_effects().iter();
@@ -119,7 +120,8 @@ pub fn duplicates(stage: &Stage) -> Option<String> {
     Some(format!("{} settled {slots} of {} more than once{remedy}", stage.setup.sink, listed(&schedules)))
 }
 
-/// Name the schedules and the period that the counters cover. `None` if they cover a whole run with one schedule.
+/// Describes which cron schedules and which period the verdict's counters cover. `None` in the simple case: one
+/// schedule, and the whole run.
 pub fn scope(stage: &Stage) -> Option<String> {
     let mut parts = Vec::new();
     if stage.catalog.len() > 1 {
