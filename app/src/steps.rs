@@ -22,14 +22,14 @@ pub struct MoveHistory {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct NextStep {
     pub replica: String,
-    /// Where the replica is, such as `at gate enter`.
+    /// Where the replica's attempt stands, as shown in the panel, such as `at gate enter` or `stopped`.
     pub position: String,
     /// The command that the step sends, or the reason why the replica cannot take a step.
     pub detail: String,
     pub is_possible: bool,
 }
 
-/// The next step of each replica in its attempt at a schedule.
+/// What each replica will do next for `schedule` when the learner advances it.
 pub fn next_steps(stage: &Stage, schedule: &str) -> Vec<NextStep> {
     let steps = stage.replicas.iter().map(|(name, replica)| {
         let attempt = replica.attempts.get(schedule);
@@ -39,7 +39,7 @@ pub fn next_steps(stage: &Stage, schedule: &str) -> Vec<NextStep> {
             (Process::Dead, ..) => ("dead".to_owned(), "Start the replica first."),
             (_, Some(attempt), Some(gate)) => (format!("at gate {gate}"), attempt.next_command.as_str()),
             (_, Some(attempt), None) if attempt.outcome.is_none() => {
-                (attempt.machine.clone(), "The replica is running to its next gate.")
+                (attempt.machine.clone(), "The replica is running. Wait until it pauses at its next gate.")
             }
             _ => ("no slot".to_owned(), "Fire a slot: f"),
         };

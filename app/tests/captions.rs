@@ -1,4 +1,4 @@
-//! Tests that the caption of a run agrees with the counts that the judge reports.
+//! Tests that a run's one-sentence caption agrees with the violation counts in its verdict.
 
 use crate::sample;
 
@@ -20,7 +20,7 @@ fn caption_of(log: &Log) -> (Stage, Caption) {
     (stage, caption)
 }
 
-/// Change the log so that this replica locks slots instead of the schedule.
+/// Rewrite the log so that replica `name` takes one lock per firing (slot) instead of one per schedule.
 fn lock_slots(log: &mut Log, name: &str) {
     let mut slots = BTreeMap::new();
     for event in &mut log.events {
@@ -39,7 +39,7 @@ fn lock_slots(log: &mut Log, name: &str) {
     }
 }
 
-/// The number of overlaps on the timeline, and the number that the judge counted.
+/// The number of overlapping critical sections that the timeline draws, and the number in the run's verdict.
 fn overlaps(stage: &Stage) -> (usize, String) {
     (clashes(stage, &ShownSchedules::One(SETTLE.to_owned())).len(), figures(stage)[0].value.clone())
 }

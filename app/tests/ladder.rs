@@ -1,4 +1,4 @@
-//! Tests that the guard panel agrees with the sink's logged decisions.
+//! Tests that the panel that compares guards agrees with which effects the log shows as accepted or rejected.
 
 use crate::sample;
 use crate::stage::page;
@@ -30,7 +30,7 @@ fn stale_effect_is_shown_before_it_arrives() {
     assert!(ladder.rungs[0].set && ladder.rungs[1..].iter().all(|rung| !rung.set), "no guard is set");
 }
 
-/// The newer holder has not sent an effect, so the highest epoch that the sink has seen is an older one.
+/// The new holder has not sent an effect yet, so the sink has not seen its epoch and cannot tell that A's is stale.
 #[test]
 fn max_seen_accepts_a_stale_effect_until_the_newer_holder_writes() {
     let mut log = paused_holder();
@@ -49,7 +49,8 @@ fn settled_effect_is_checked_with_the_state_of_its_time() {
     assert_eq!(ladder.rungs[2].decision, Decision::Rejects, "the sink rejected it, too");
 }
 
-/// A strategy change hides earlier effects. A guard change does not, because the panel compares all guards anyway.
+/// After a strategy change, the panel ignores earlier effects. After a guard change it keeps them, because it shows the
+/// decisions of all guards anyway.
 #[test]
 fn effect_of_an_earlier_strategy_is_not_shown() {
     let mut log = rejected_effect();
@@ -110,7 +111,7 @@ fn without_a_late_effect_the_panel_is_empty() {
     assert!(page(&rejected_effect()).contains("rejects: 8 ≠ 9, current"));
 }
 
-/// A failover of Postgres lost the grants 7 and 8, so B's grant has epoch 7 again.
+/// A Postgres failover loses the writes of epochs 7 and 8, so B is granted epoch 7 after A was granted epoch 8.
 #[test]
 fn current_epoch_is_the_latest_one_even_if_it_is_lower() {
     let mut log = Log::new(Setup { strategy: "pg-lease".into(), ..Setup::live() });

@@ -1,5 +1,5 @@
-//! Tests of what the pages show, computed from event logs. All tests are in one program, which is linked only once. Add
-//! new files below.
+//! Tests of what the pages show, computed from event logs. They form one test binary, to save link time. Declare new
+//! test files as modules below.
 
 mod sample;
 

@@ -1,4 +1,5 @@
-//! Tests the server-rendered failure matrix page: its cells, the opened cell, and the strategy comparison (race).
+//! Tests the server-rendered failure matrix page: its cells, the details of a selected cell, and the side-by-side
+//! comparison of strategies.
 #![cfg(feature = "ssr")]
 
 use std::sync::Arc;
@@ -14,7 +15,7 @@ use locks::matrix::{Coverage, Figures, Limit};
 use crate::sample::{self, collision, dead_holder, paused_holder, rejected_effect};
 
 const FAULT: &str = "pause-past-lease";
-/// The column of the opened cell.
+/// The column of the matrix cell whose details are shown.
 const OPENED: usize = 3;
 
 fn runs() -> Vec<Arc<FinishedRun>> {
@@ -189,7 +190,7 @@ fn all_lines_of_a_race_share_one_scale() {
     }
 }
 
-/// Render the strategy comparison (race) for a single run. Returns the HTML for wide and for narrow screens.
+/// Render the side-by-side strategy comparison with a single run. Returns the HTML for wide and for narrow screens.
 fn race_pictures(run: Arc<FinishedRun>) -> (String, String) {
     let line = (Cell { measured: measured(Coverage::NotCovered), ..cell("none") }, Some(run));
     let race = Race::new(FAULT.to_owned(), String::new(), String::new(), &[line]);
@@ -212,7 +213,7 @@ fn line_of_a_race_shows_its_events() {
     }
 }
 
-/// A gets three of five nodes, which is a quorum, and B gets two. The log has each node's own report.
+/// A locks three of five Redis nodes, which is a quorum, and B locks two. The log records each node's state separately.
 #[test]
 fn quorum_is_shown_per_node() {
     use locks::event::{Kind, Param, Source, StoreCommand};

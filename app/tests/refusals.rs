@@ -1,4 +1,4 @@
-//! Tests of how the stage shows an action that the run refused.
+//! Tests of how the page shows an action that the server refused.
 
 use app::stage::Stage;
 use locks::action::Action;

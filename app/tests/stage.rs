@@ -131,7 +131,7 @@ fn skipped_slot_does_not_hide_the_attempt_at_work() {
     assert_eq!((c.state, c.believes.value.as_str()), ("Running", "holds epoch 1"));
 }
 
-/// A is granted the lock and waits at a gate. The store reports B as the holder before A enters.
+/// A acquires the lock but pauses before its critical section. By the time A enters, the store reports B as the holder.
 #[test]
 fn store_contradicts_a_replica_that_enters_after_it_lost_the_lock() {
     let mut log = Log::new(Setup { strategy: "pg-lease".into(), ..Setup::live() });
@@ -226,7 +226,7 @@ fn lock_card_tells_overwritten_from_released() {
         let lock = lock_card(&stage, SETTLE, now);
         (lock.before, lock.path)
     };
-    // The lock's state diagram highlights only the grant transition.
+    // A never released the lock, so the state diagram highlights only B's grant and no release.
     assert_eq!(before(&log), ("A, epoch 1, overwritten".to_owned(), vec![Transition::Grant]));
     log.store_says(1020.0, &b, LockState::Free, None);
     assert_eq!(before(&log).0, "B, epoch 2, taken away");
@@ -278,7 +278,8 @@ fn epoch_is_not_shown_after_a_change_of_strategy() {
         let (stage, now) = at_end(&log);
         let lock = lock_card(&stage, SETTLE, now);
         assert_eq!((lock.epoch.as_str(), lock.before.as_str()), ("–", "–"), "{strategy}");
-        // The new strategy's store reports a holder, with the epoch that the earlier strategy published.
+        // The store reports a holder together with an epoch left over from the earlier strategy. The page must not show
+        // that epoch.
         let a = log.due(3000.0, "A", SETTLE);
         let says = |epoch| Kind::StoreSays {
             lock: SETTLE.to_owned(),
@@ -353,7 +354,8 @@ fn caption_names_replicas_that_began_under_an_earlier_strategy() {
     assert!(figures(&stage).iter().all(|figure| !figure.harm), "pg-lease did not cause it");
 }
 
-/// A's effect with epoch 8 arrives after B's grant; the guard was changed while A was inside.
+/// A log in which the guard is changed during A's critical section. A's effect (epoch 8) then arrives after B has
+/// acquired the lock.
 fn stale_after_a_guard_change() -> Log {
     let mut log = paused_holder();
     let guard = SetupChange { guard: Some(vec![Guard::MaxSeen]), ..SetupChange::default() };
@@ -579,7 +581,7 @@ fn slot_is_shown_as_unsettled_once_the_judge_finds_it_missed() {
         caption(&stage, SETTLE, stage.at_us).why
     };
     assert!(why(&events).contains("is not settled yet"), "another replica may start it: {}", why(&events));
-    // Half a second later, no other replica has started the slot.
+    // Add an unrelated event to advance the log by 600 ms, in which no other replica starts the job.
     let kind = Kind::CatalogChanged { catalog: Vec::new() };
     let at_us = last.at_us + 600_000;
     events.push(locks::event::Event { seq: last.seq + 1, at_us, source: Source::Runner, kind, until_us: None });

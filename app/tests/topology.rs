@@ -164,7 +164,7 @@ fn message_moves_visibly_slowly_even_if_it_was_fast() {
     assert_eq!(part(300), Some((Direction::Reply, 1.0)));
     assert_eq!(part(450), Some((Direction::Reply, 0.5)));
     assert_eq!(part(600), None, "the reply arrived");
-    // The request never moves back.
+    // The animated request must never move backwards.
     let request: Vec<f64> = (0..300).map(|ms| part(ms).unwrap().1).collect();
     assert!(request.is_sorted());
 }

@@ -29,7 +29,7 @@ pub enum Route {
     AdapterToStore { connection: u64, nth: u64 },
 }
 
-/// One command or effect.
+/// One request (a store command or a job's side effect), with its reply.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct WireRow {
     /// The `seq` of the event that logged the request.
@@ -39,7 +39,7 @@ pub struct WireRow {
     pub replica: String,
     pub incarnation: u32,
     pub attempt: Option<AttemptId>,
-    /// The lock that a command is for, or the schedule of an effect.
+    /// The lock's name for a store command, or the schedule's name for a side effect.
     pub about: String,
     /// The command's id. `None` for an effect.
     pub command: Option<CommandId>,
@@ -51,13 +51,13 @@ pub struct WireRow {
     pub params: Vec<Param>,
     /// The reply and its latency in microseconds. `None` while the reply is pending.
     pub answer: Option<(Answer, u64)>,
-    /// The total delay that the link added to request and reply, in microseconds.
+    /// The total delay that the proxy added to the request and its reply, in microseconds.
     pub kept_us: u64,
-    /// When the link passed the message on, in microseconds.
+    /// When the proxy forwarded the request, in microseconds.
     pub passed_us: Option<u64>,
     /// The state of the strategy's state machine when the message was sent.
     pub machine: String,
-    /// The task's state transition after this request, if any, as `(from, to)`.
+    /// How the attempt's `TaskState` changed between this request and its next one, as `(from, to)`.
     pub task: Option<(TaskState, TaskState)>,
 }
 
@@ -85,7 +85,7 @@ impl WireRow {
     }
 }
 
-/// The latest commands and effects.
+/// The most recent requests that replicas sent to stores and sinks.
 #[derive(Clone, Debug, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Wire {
     /// The commands and effects, in the order in which they were sent.
@@ -112,7 +112,8 @@ impl Wire {
         }
     }
 
-    /// Apply a replica's event. If the event sends a request, `machine` names the strategy's state at that time.
+    /// Update the rows from a replica's event. `machine` is the lock strategy's current state, which is recorded with a
+    /// new request.
     pub(super) fn push_of_replica(&mut self, event: &Event, name: &str, incarnation: u32, machine: Option<String>) {
         let machine = machine.unwrap_or_default();
         let row = |about: &str, attempt: Option<&AttemptId>| WireRow {
@@ -163,8 +164,8 @@ impl Wire {
         }
     }
 
-    /// Records a message between an adapter and a store. If the message names a schedule, it is listed under that
-    /// schedule.
+    /// Record a message between a user's lock adapter and a store. A request whose text contains a schedule's name is
+    /// listed under that schedule.
     pub(super) fn push_of_adapter(&mut self, event: &Event, replica: &str, to: Endpoint, catalog: &[Schedule]) {
         let Kind::AdapterTraffic { connection, nth, direction, text, .. } = &event.kind else { return };
         let route = Route::AdapterToStore { connection: *connection, nth: *nth };
@@ -178,7 +179,7 @@ impl Wire {
         self.answer(|row| row.route == route, Answer::Store(reply), event.at_us.saturating_sub(sent_us));
     }
 
-    /// Apply an event of a link.
+    /// Record a proxy's delay and forwarding time in the row of the matching request.
     pub(super) fn push_of_link(&mut self, event: &Event) {
         let Kind::LinkPassed { command, attempt: Some(attempt), name: Some(_), direction, kept_us, .. } = &event.kind
         else {
@@ -202,7 +203,7 @@ impl Wire {
                 Source::Link { .. } => wire.push_of_link(event),
                 _ => {}
             }
-            // Stop if the first event sent nothing, or if its message is answered.
+            // Stop if the first event was not a request, or once that request has its reply.
             if wire.rows.front().is_none_or(|row| row.answer.is_some()) {
                 break;
             }

@@ -25,7 +25,7 @@ pub struct Log {
     steps: u32,
 }
 
-/// An attempt with its slot.
+/// One replica's attempt to run a job, and the slot (the firing of the schedule) that it is for.
 #[derive(Clone)]
 pub struct Go {
     pub id: AttemptId,
@@ -115,7 +115,7 @@ impl Log {
         self.replica(at_ms, &go.id.replica, Kind::Task { attempt: go.id.clone(), from, to });
     }
 
-    /// A slot becomes due at a replica. The slot's fire time is `at_ms` without the fraction of a second.
+    /// Log that a job becomes due at replica `name`. Its scheduled time is `at_ms`, rounded down to a whole second.
     pub fn due(&mut self, at_ms: f64, name: &str, schedule: &str) -> Go {
         let n = self.attempts.entry(name.to_owned()).or_default();
         *n += 1;
@@ -264,7 +264,8 @@ impl Log {
         }
     }
 
-    /// Send the effect, have it accepted, and leave the critical section.
+    /// Log the end of a job: the replica sends its side effect, the sink accepts it, and the replica leaves the
+    /// critical section.
     pub fn execute(&mut self, at_ms: f64, go: &Go, epoch: Option<u64>, nth: u32) {
         self.effect_sent(at_ms, go, epoch);
         self.settled(at_ms + 2.0, go, epoch, EffectAnswer::Accepted, nth);
@@ -288,7 +289,7 @@ impl Log {
         }
     }
 
-    /// One slot under `pg-lease`: the first replica gets the lock, and the others are told "busy".
+    /// Log one firing of a job under `pg-lease`: the first replica gets the lock, and the others are told "busy".
     pub fn lease_slot(&mut self, at_ms: f64, schedule: &str, names: &[&str], epoch: u64) {
         let goes: Vec<Go> =
             names.iter().enumerate().map(|(i, name)| self.due(at_ms + i as f64, name, schedule)).collect();

@@ -1,4 +1,5 @@
-//! `advance = { replica, until, limit_ms }`: let replicas pass their current gate, or all gates before `until`.
+//! `advance = { replica, until, limit_ms }`: resume replicas that are paused at a gate (a breakpoint). They run to the
+//! next gate, or to the gate `until`.
 
 use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
@@ -12,7 +13,7 @@ use crate::scenario::toml_text::{TomlTable, one_or_more, quoted};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 pub struct Advance {
     pub replica: Vec<String>,
-    /// The gate at which the replicas stop. `None` passes exactly one gate.
+    /// The gate at which the replicas pause again. With `None`, they pass only their current gate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub until: Option<Gate>,
     /// The step's timeout. Exceeding it makes the run inconclusive.

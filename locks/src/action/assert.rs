@@ -15,9 +15,9 @@ use crate::scenario::toml_text::{TomlTable, json, quoted};
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Assert {
-    /// The expected state of the most recently fired slot's lock.
+    /// The expected state of the lock for the job that was fired last.
     Lock(LockState),
-    /// The expected holder of the most recently fired slot's lock.
+    /// The replica that must hold the lock for the job that was fired last.
     Holder(String),
     /// The first value that `sql` returns must equal `is`.
     Sql {

@@ -1,4 +1,4 @@
-//! Metadata of actions: name, menu entry, timeline mark, and the replicas that they affect.
+//! Metadata of each action: its name, its menu entry, its icon on the timeline, and the replicas that it affects.
 
 use borsh::{BorshDeserialize, BorshSerialize};
 
@@ -19,24 +19,24 @@ pub struct Description<'a> {
 
 #[derive(Clone, Copy, Debug)]
 pub struct MenuEntry {
-    /// The icon's name, without `i-`.
+    /// The icon's SVG id, without the `i-` prefix.
     pub icon: &'static str,
     pub label: &'static str,
     /// How the action is implemented, such as `SIGSTOP`. Shown next to the menu label.
     pub how: &'static str,
-    /// The keyboard shortcut while the replica is selected; empty: none.
+    /// The keyboard shortcut that applies the action to the selected replica. Empty if there is none.
     pub key: &'static str,
 }
 
 /// Selects the icon that represents an action on the timeline.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub enum MarkKind {
-    /// A slot became due.
+    /// A scheduled job became due.
     Slot,
     /// The set-up was changed.
     Set,
     Pause,
-    /// A process was continued or started, or a link works again.
+    /// A process was resumed or started, or a network fault ended.
     Go,
     Kill,
     Cut,

@@ -11,10 +11,10 @@ use crate::scenario::toml_text::{TomlTable, list, quoted};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 pub struct Fire {
     pub schedule: String,
-    /// The replicas that get the slot; `None`: all running replicas.
+    /// The replicas on which the job becomes due. `None` means all running replicas.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub to: Option<Vec<String>>,
-    /// Whether to fire the schedule's latest slot again instead of a new one.
+    /// Whether to repeat the schedule's latest firing (the same slot) instead of creating a new one.
     #[serde(default)]
     pub again: bool,
 }

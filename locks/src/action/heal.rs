@@ -1,4 +1,4 @@
-//! `heal = { replica, endpoint, drop }`: let cut links work again, or reset their connections (`drop`).
+//! `heal = { replica, endpoint, drop }`: restore network links that were cut. With `drop`, their connections are reset.
 
 #[cfg(feature = "scenario")]
 use super::reading::*;

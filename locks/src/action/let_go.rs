@@ -1,4 +1,4 @@
-//! `let_go = { replica, endpoint, what }`: deliver the messages that `hold` kept back, and end the hold.
+//! `let_go = { replica, endpoint, what }`: end a `hold` fault, and deliver the messages that it buffered.
 
 #[cfg(feature = "scenario")]
 use super::reading::*;

@@ -1,4 +1,4 @@
-//! The links that `cut`, `heal`, `delay`, `hold` and `let_go` act on: `{ replica, endpoint }`.
+//! Selects the network links for the actions `cut`, `heal`, `delay`, `hold` and `let_go`: `{ replica, endpoint }`.
 
 use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
@@ -8,8 +8,8 @@ use super::reading::*;
 use crate::ids::Endpoint;
 use crate::scenario::toml_text::{TomlTable, one_or_more, quoted};
 
-/// The links between each named replica and each named endpoint. A replication link belongs to its store, so it does
-/// not depend on the named replicas.
+/// A set of network links: one from each replica in `replica` to each store in `endpoint`. An endpoint that is a
+/// standby selects the replication link from its primary instead, regardless of `replica`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 pub struct Links {
     /// The replicas' names. Empty if `endpoint` lists only replication links.
@@ -19,7 +19,8 @@ pub struct Links {
 }
 
 impl Links {
-    /// List each link as `(source, endpoint)`. The source is a replica, or the primary for a replication link.
+    /// List each link as `(source, endpoint)`. The source is a replica's name, or the primary's name for a replication
+    /// link.
     pub fn each(&self) -> Vec<(String, Endpoint)> {
         let replication =
             self.endpoint.iter().filter_map(|endpoint| Some((endpoint.primary()?.to_string(), *endpoint)));
@@ -28,7 +29,7 @@ impl Links {
         replication.chain(of_replicas).collect()
     }
 
-    /// The numbers of the Redis nodes whose replication links are named.
+    /// The numbers of the Redis primaries whose replication links are in this set.
     pub fn pairs(&self) -> impl Iterator<Item = u8> + '_ {
         self.endpoint.iter().filter_map(|endpoint| match endpoint {
             Endpoint::RedisReplica(node) => Some(*node),
@@ -36,7 +37,7 @@ impl Links {
         })
     }
 
-    /// The text for the timeline: `A, B–postgres`.
+    /// Format the links as a timeline label, such as `A, B–postgres`.
     pub(super) fn words(&self) -> String {
         let endpoints: Vec<String> = self.endpoint.iter().map(ToString::to_string).collect();
         format!("{}–{}", self.replica.join(", "), endpoints.join(", "))
@@ -62,9 +63,9 @@ impl Links {
 )]
 #[serde(rename_all = "snake_case")]
 pub enum Direction {
-    /// From the replica.
+    /// From the replica to the store.
     Request,
-    /// To the replica.
+    /// From the store to the replica.
     Reply,
 }
 

@@ -101,13 +101,13 @@ pub enum Action {
     LetGo {
         #[serde(flatten)]
         links: Links,
-        /// `None`: both directions.
+        /// The direction in which held messages are released. `None` releases both directions.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         what: Option<Direction>,
     },
     Clock {
         replica: Vec<String>,
-        /// Offset from the machine's clock.
+        /// The offset of the replicas' wall clocks from the host's clock.
         shift_ms: i64,
     },
     Node(NodeAction),
@@ -184,7 +184,7 @@ impl Action {
         self.describe().strikes.map_or(&[], |(_, names)| names)
     }
 
-    /// The links that the action is about.
+    /// The network links that the action affects, if any.
     pub fn links(&self) -> Option<&Links> {
         match self {
             Action::Cut(links)
@@ -196,7 +196,7 @@ impl Action {
         }
     }
 
-    /// The existing replicas that the action refers to. Names that `add` and `role` introduce are excluded.
+    /// The names of existing replicas in this action. Excludes the new names that the `add` and `role` actions define.
     fn replicas_mut(&mut self) -> &mut [String] {
         match self {
             Action::Pause(names)
@@ -249,7 +249,7 @@ impl Action {
         self
     }
 
-    /// Whether a run in the lab can perform the action. `session` exists only in homework.
+    /// Whether the action is allowed outside homework grading. Only `session` is not.
     pub fn is_for_a_lab(&self) -> bool {
         !matches!(self, Action::Session(_))
     }
@@ -333,7 +333,8 @@ mod reading {
 mod tests {
     use super::*;
 
-    /// Takes the names of all actions from serde's error message about an unknown variant.
+    /// Checks that `READERS` has a parser for every action. Serde's "unknown variant" error supplies the list of
+    /// actions.
     #[test]
     fn every_action_has_a_reader() {
         let error = serde_json::from_str::<Action>(r#"{"?":1}"#).unwrap_err().to_string();

@@ -1,7 +1,7 @@
-//! `session`: a step in a database session, used only in homework. `{ replica, do = "begin" }` starts a transaction,
-//! and `commit` or `rollback` ends it. `{ replica, set = { TimeZone = "..." } }` changes a setting. To run the
-//! learner's statement, `do` is `submit`, `send`, `pass` or `answer`. Then `with` lists the parameters, and `until`
-//! names a gate.
+//! `session`: one step of a homework test case, performed on a database connection. `do` is the operation: `begin`,
+//! `commit` or `rollback` for transactions, `submit` to run the learner's code, `send` to run it without waiting,
+//! `pass` to resume it from a breakpoint, or `answer` to wait for its reply. `with` lists the code's parameters, and
+//! `until` names the breakpoint. Instead of `do`, `set = { TimeZone = "..." }` changes a connection setting.
 
 use std::collections::BTreeMap;
 

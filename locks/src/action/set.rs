@@ -6,7 +6,7 @@ use super::reading::*;
 use crate::scenario::write::setup_change;
 use crate::setup::SetupChange;
 
-/// Adds no timeline mark, because the page labels set-up changes itself.
+/// Describes the `set` action. It needs no timeline icon, because the timeline already labels every set-up change.
 pub(super) fn describe() -> Description<'static> {
     Description::new("set")
 }

@@ -16,13 +16,13 @@ use crate::scenario::write::event_pattern;
 pub enum Wait {
     /// Sleep for this many milliseconds.
     Ms(u64),
-    /// Wait until the most recently fired slot's lock is in one of `states`, according to the store.
+    /// Wait until the store reports one of `states` for the lock of the job that was fired last.
     Lock { states: Vec<LockState>, limit_ms: u64 },
     /// Wait until Postgres reports that another session's lock blocks the replica.
     Blocked { replica: String, limit_ms: u64 },
     /// Wait until the log has `count` events that match. Events from before this step count too.
     Event { event: EventPattern, count: u64, limit_ms: u64 },
-    /// Wait until all leases that the replica has not released have expired.
+    /// Wait until every lease of the replica has been released or has expired.
     Lease { replica: String, limit_ms: u64 },
 }
 
@@ -60,7 +60,7 @@ pub(super) fn write(wait: &Wait) -> String {
 pub(super) const LOCK_STATES: &[(&str, LockState)] =
     &[("free", LockState::Free), ("held", LockState::Held), ("expired", LockState::Expired)];
 
-/// The upper limit of `count`. No run has so many events.
+/// The largest `count` that a `wait` step accepts. No run logs this many events.
 #[cfg(feature = "scenario")]
 const MAX_EVENTS: u64 = 1_000_000;
 

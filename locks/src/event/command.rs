@@ -9,10 +9,10 @@ use crate::ids::{At, CommandId, Endpoint, LockName};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 pub struct StoreCommand {
     pub command: CommandId,
-    /// The command's name. The gate before the command is `send:<name>`.
+    /// The command's name, such as `acquire`. A scenario can pause a replica before the command at gate `send:<name>`.
     pub name: String,
     pub to: Endpoint,
-    /// The session's name, as in its `session_opened` event.
+    /// The name of the connection that carries the command, as in its `session_opened` event.
     pub session: String,
     /// SQL, or a Redis command.
     pub text: String,
@@ -35,13 +35,13 @@ pub enum Param {
     Time(i64),
     /// A placeholder for the replica's wall-clock time. The driver replaces it with a `Time` when it sends the command.
     WallClock,
-    /// A placeholder for this lock's Redis key. The driver builds the key from the arena's key prefix, [`Param::KEY`]
-    /// and the lock's name, and logs it as `Text`.
+    /// A placeholder for this lock's Redis key. When the command is sent, it is replaced with `Text`: the run's key
+    /// prefix, [`Param::KEY`] and the lock's name.
     Key(LockName),
 }
 
 impl Param {
-    /// The part of a Redis key between the arena's prefix and the lock's name.
+    /// The fixed middle part of a lock's Redis key: `<run's prefix>lock:<lock name>`.
     pub const KEY: &'static str = "lock:";
 }
 
@@ -75,7 +75,8 @@ pub enum Reply {
     /// A reply from the adapter program of a user-supplied lock.
     Adapter {
         line: String,
-        /// The `valid_until_ms` of the adapter's answer, converted to the replica's lease clock.
+        /// When the lock expires according to the adapter (`valid_until_ms`), converted to the clock by which the
+        /// replica times its leases.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         valid_until: Option<At>,
     },

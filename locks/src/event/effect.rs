@@ -1,4 +1,4 @@
-//! How the work of an attempt ends, and how the sink answers its effect.
+//! The outcomes of a job's work and of the side effect that the job sends to its receiver (the sink).
 
 use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
@@ -19,7 +19,7 @@ pub enum WorkEnd {
 pub enum EffectAnswer {
     Accepted,
     Rejected(Guard),
-    /// The guard could not reach the store that it has to ask, and therefore rejected the effect.
+    /// The sink rejected the effect because this guard could not read the lock's current epoch from the store.
     GuardUnreachable(Guard),
     /// Timeout or lost connection. The sink may or may not have accepted the effect.
     Unknown,

@@ -9,7 +9,8 @@ use super::ProcessName;
 use crate::action::Direction;
 use crate::ids::Endpoint;
 
-/// A fault. `replica` and `endpoint` together name a link. `Display` writes it as in the page's log: `A–postgres cut`.
+/// An injected fault. A network fault affects the link between `replica` and `endpoint`. `Display` gives the text for
+/// the event log, such as `A–postgres cut`.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(rename_all = "snake_case", tag = "fault_kind")]
 pub enum Fault {
@@ -31,7 +32,7 @@ pub enum Fault {
         /// Upper limit of the random delay that is added to `ms`.
         jitter_ms: u64,
     },
-    /// The link holds back messages in one direction.
+    /// The proxy between `replica` and `endpoint` holds back messages in one direction.
     Hold {
         replica: String,
         endpoint: Endpoint,
@@ -42,7 +43,7 @@ pub enum Fault {
         replica: String,
         shift_ms: i64,
     },
-    /// A store is restarted and loses its sessions. Ends when the store answers again.
+    /// A store is restarted, which closes its connections. The fault ends when the store answers again.
     Restart {
         process: ProcessName,
     },
@@ -51,7 +52,7 @@ pub enum Fault {
         node: Endpoint,
         shift_ms: i64,
     },
-    /// A Redis node or Postgres fails over to its replica. The fault ends when the promoted replica answers.
+    /// A Redis node or Postgres fails over to its standby. The fault ends when the promoted standby answers.
     Failover {
         node: Endpoint,
     },

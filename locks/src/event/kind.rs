@@ -20,13 +20,13 @@ pub enum Kind {
     Began {
         /// The run's id: 128 bits, hexadecimal.
         run: String,
-        /// The scenario's name, or `live`.
+        /// The scenario's name, or `live` for an interactive run.
         name: String,
         title: String,
-        /// What the run belongs to: a lesson step, an exercise, a matrix cell.
+        /// Identifies the lesson step, exercise or cell of the failure matrix that started the run.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         tag: Option<String>,
-        /// SHA-256 of the script, hexadecimal.
+        /// SHA-256 of the scenario's script, in hexadecimal.
         script: String,
         /// Wall-clock time at `at_us`, in milliseconds since the Unix epoch.
         wall_ms: i64,
@@ -41,10 +41,10 @@ pub enum Kind {
     },
     /// A schedule was added, edited or deleted.
     CatalogChanged {
-        /// The complete catalog after the change.
+        /// All schedules after the change.
         catalog: Vec<Schedule>,
     },
-    /// A step of the script, or an action of a live session, began.
+    /// A step of the scenario, or a user's action in an interactive run, began.
     StepBegan {
         /// The step's number, from 1.
         step: u32,
@@ -56,14 +56,14 @@ pub enum Kind {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         problem: Option<Problem>,
     },
-    /// The `fire` action triggered a slot on the replicas in `to`.
+    /// The `fire` action made a scheduled job due on the replicas in `to`.
     SlotFired {
         slot: Slot,
         /// The lock for which the attempts compete.
         lock: LockName,
         to: Vec<String>,
     },
-    /// A process of the arena was started, stopped, continued, or ended.
+    /// The process of a replica or a store was started, paused or resumed, or it exited.
     Process {
         process: ProcessName,
         pid: u32,
@@ -88,7 +88,7 @@ pub enum Kind {
         /// The store's reply, formatted for display.
         answer: String,
     },
-    /// An error to show to the user. Its cause may be the lab, the scenario file or a command.
+    /// An error to show to the user. `problem` says who caused it.
     Trouble {
         problem: Problem,
     },
@@ -100,7 +100,7 @@ pub enum Kind {
     // Events reported by replicas. They show a replica's own view, which may be outdated.
     /// The replica has opened its sessions, prepared its statements and set its timers.
     Ready,
-    /// The replica has read the catalog and set its timers.
+    /// The replica has read the list of schedules and set their timers.
     CatalogBound {
         catalog: Vec<Schedule>,
     },
@@ -114,26 +114,26 @@ pub enum Kind {
     ClockSet {
         /// Offset of the replica's wall clock from the machine's clock.
         shift_ms: i64,
-        /// How far the replica's lease clock was moved ahead.
+        /// How far the clock by which the replica times its leases was moved ahead, to simulate elapsed time.
         elapsed_ms: u64,
     },
     /// A replica opened a session (a named connection). During a change of the set-up, two sessions with the same name
     /// may be open at once.
     SessionOpened {
         endpoint: Endpoint,
-        /// The session's name within the replica: `settle-invoices/lock`, or `audit` for the replica's own session.
+        /// The connection's name, such as `settle-invoices/lock` for a schedule's lock, or `audit` for the audit table.
         session: String,
-        /// Parameters that the strategy set for the session.
+        /// The connection settings that the lock strategy asked for.
         #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
         settings: BTreeMap<String, String>,
     },
-    /// A session's connection was lost, or the replica closed it.
+    /// A connection to a store was lost, or the replica closed it.
     SessionClosed {
         endpoint: Endpoint,
         session: String,
         why: String,
     },
-    /// A slot became due, and an attempt begins.
+    /// A scheduled job became due, and the replica begins an attempt to run it.
     SlotDue {
         attempt: AttemptId,
         slot: Slot,
@@ -142,7 +142,7 @@ pub enum Kind {
         /// `true` if the replica's own timer fired the slot, `false` if the `fire` action did.
         by_timer: bool,
     },
-    /// The attempt's task changed its state.
+    /// The attempt moved from one [`TaskState`] to another.
     Task {
         attempt: AttemptId,
         from: TaskState,
@@ -162,18 +162,18 @@ pub enum Kind {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         timer_ms: Option<u64>,
     },
-    /// An attempt waits at a gate.
+    /// An attempt is paused at a gate (a breakpoint).
     GateReached {
         attempt: AttemptId,
         gate: Gate,
-        /// The request that the attempt will send after the gate. Empty if there is none.
+        /// The request that the attempt will send when it continues. Empty if there is none.
         #[serde(default, skip_serializing_if = "String::is_empty")]
         text: String,
-        /// Parameters of `text`.
+        /// The values for the placeholders in `text`.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         params: Vec<Param>,
     },
-    /// The attempt passed the gate, because a step let it pass or the gate was opened.
+    /// The attempt continued from its gate, because a scenario step advanced it or the gate was disabled.
     GatePassed {
         attempt: AttemptId,
         gate: Gate,
@@ -206,16 +206,17 @@ pub enum Kind {
         /// `None` if the strategy has no epochs.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         epoch: Option<u64>,
-        /// The replica's deadline for this grant, on the monotonic clock. `None` if the grant does not expire.
+        /// The time until which the replica assumes that it holds the lock, on the monotonic clock. `None` if the lock
+        /// does not expire.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         trusted_until_us: Option<u64>,
         /// The stores that granted the lock.
         nodes: Vec<Endpoint>,
     },
-    /// The grant was extended.
+    /// The replica renewed its lease.
     Extended {
         attempt: AttemptId,
-        /// The replica's new deadline for the grant, on the monotonic clock.
+        /// The time until which the replica now assumes that it holds the lock, on the monotonic clock.
         trusted_until_us: u64,
     },
     /// The replica believes that it holds the lock, and entered the critical section.
@@ -225,7 +226,7 @@ pub enum Kind {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         epoch: Option<u64>,
     },
-    /// The work was told to stop.
+    /// The replica asked the job's handler to stop.
     StopAsked {
         attempt: AttemptId,
     },
@@ -233,15 +234,16 @@ pub enum Kind {
         attempt: AttemptId,
         how: WorkEnd,
     },
-    /// The effect is sent to the sink. Logged before its first byte leaves.
+    /// The replica sends the job's side effect to its receiver (the sink). Logged before the first byte leaves.
     EffectSent {
         attempt: AttemptId,
         slot: Slot,
         sink: SinkName,
-        /// The epoch that the effect carries.
+        /// The fencing token that was sent with the effect.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         epoch: Option<u64>,
-        /// The session whose open transaction writes the effect. `None` if the sink uses its own session.
+        /// The database connection whose open transaction writes the effect. `None` if the effect is written outside
+        /// the replica's transactions.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         within: Option<String>,
         /// The exact text of the request.
@@ -269,12 +271,12 @@ pub enum Kind {
     },
 
     // Events reported by links, the proxies between replicas and stores.
-    /// A link forwarded the first byte of a message.
+    /// A proxy started to forward a message.
     LinkPassed {
-        /// `None` until the connection has sent its session's name.
+        /// The connection's name. `None` until the replica has sent that name on the connection.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         session: Option<String>,
-        /// The session's pending command, if any. The forwarded message is its request or reply.
+        /// The command that is pending on this connection, if any. The forwarded message is its request or reply.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         command: Option<CommandId>,
         /// The command's name.
@@ -283,29 +285,29 @@ pub enum Kind {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         attempt: Option<AttemptId>,
         direction: Direction,
-        /// How long the link delayed the message.
+        /// How long the proxy delayed the message.
         kept_us: u64,
     },
 
     // Events about the adapter programs of user-supplied locks. Requests to an adapter and its replies are logged as
     // `sent` and `answered`.
-    /// A link read a message between an adapter and a store.
+    /// A proxy saw a message between an adapter and a store.
     AdapterTraffic {
         connection: u64,
         /// The number of the request within its connection. A reply has the same number as its request.
         nth: u64,
         direction: Direction,
         text: String,
-        /// Whether a `hold` fault stops this request or its reply.
+        /// Whether the proxy holds back this request or its reply, because of a `hold` fault.
         is_held: bool,
     },
-    /// An adapter wrote a line that is not an answer, for example to standard error.
+    /// A user's lock adapter printed a line outside the protocol, for example to standard error.
     AdapterOutput {
         text: String,
     },
-    /// An adapter broke the protocol, exited, or hangs.
+    /// A user's lock adapter violated the protocol, exited, or stopped responding.
     AdapterFailed {
-        /// The name of the adapter's replica.
+        /// The name of the replica that runs the adapter.
         name: String,
         hangs: bool,
         text: String,
@@ -316,13 +318,13 @@ pub enum Kind {
     StoreSays {
         lock: LockName,
         state: LockState,
-        /// The token that the store has for the lock.
+        /// The holder's token, as recorded in the store.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         token: Option<Token>,
         /// The attempt that the token belongs to, according to the log.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         owner: Option<AttemptId>,
-        /// The lock's current epoch, as published for the guards.
+        /// The lock's current fencing token, against which the `current-epoch` guard checks effects.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         epoch: Option<u64>,
         /// Time until the lock expires, by the store's clock; `None`: the lock does not expire.
@@ -334,7 +336,7 @@ pub enum Kind {
         table: String,
         /// The row's key, as text.
         key: String,
-        /// The row after the change; `None`: the row was deleted.
+        /// The row after the change, or `None` if the row was deleted.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[borsh(
             serialize_with = "crate::packed::maybe_fields::write",
@@ -345,10 +347,10 @@ pub enum Kind {
     /// A key and its value, read from a Redis node.
     Key {
         key: String,
-        /// `None`: there is no such key.
+        /// The key's value, or `None` if the key does not exist.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         value: Option<String>,
-        /// Redis' answer to PTTL; -1: the key does not expire.
+        /// The key's remaining time to live (`PTTL`), or -1 if the key does not expire.
         pttl_ms: i64,
     },
     /// A row of the audit table was committed.
@@ -367,15 +369,16 @@ pub enum Kind {
         /// The lock under which the effect was sent.
         lock: LockName,
         slot: Slot,
-        /// The epoch that the effect carried.
+        /// The fencing token that was sent with the effect.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         epoch: Option<u64>,
         answer: EffectAnswer,
-        /// The number of accepted effects of this slot, including this one.
+        /// How many effects the sink has accepted for this slot so far. More than 1 means a duplicate.
         nth: u32,
     },
 
-    /// A queue gave the replica a different slot from the one that was due. The attempt now works on `slot`.
+    /// The replica took a job from a queue, and got a different slot from the one that started the attempt. The attempt
+    /// now works on `slot`.
     SlotTaken {
         attempt: AttemptId,
         slot: Slot,
@@ -389,9 +392,9 @@ pub enum Kind {
 pub enum EndReason {
     /// All steps of the script are done.
     Done,
-    /// A live session was closed, or suspended because no page showed it.
+    /// An interactive run was closed, or suspended because no browser was showing it.
     Closed,
-    /// A live session continues in a new segment of the log.
+    /// This segment of the log ended. The interactive run continues in a new segment.
     Segment,
     /// A precondition was not met or a time limit ran out, so the run proves nothing.
     Inconclusive,

@@ -60,8 +60,8 @@ impl Event {
     }
 }
 
-/// The name of a virtual table in `row` events, and of its only column. The table lists the replicas that wait for a
-/// schedule's lock, or the slots in the schedule's queue.
+/// The name of a pseudo-table through which `row` events report who waits: the replicas queued for a lock, or the slots
+/// in a job queue. The table's only column has the same name.
 pub const WAITING: &str = "waiting";
 
 /// One line of a replica's output, as JSON. The server adds `seq` and `source` when the line arrives.

@@ -7,11 +7,11 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Whose {
-    /// The user, through a scenario file or an action in the lab.
+    /// The user caused the problem, through a scenario file or an action in the lab.
     Yours,
-    /// The lab itself.
+    /// The lab itself failed.
     Lab,
-    /// An injected fault.
+    /// An injected fault caused the problem.
     Fault,
     /// A homework submission that breaks the exercise's contract.
     Answer,

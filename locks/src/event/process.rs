@@ -1,4 +1,4 @@
-//! The processes of an arena: replicas and stores.
+//! The operating-system processes of a run: replicas and stores.
 
 use std::fmt;
 

@@ -1,7 +1,7 @@
-//! The panel that shows how each guard would treat a stale or duplicate effect.
+//! The panel that shows whether each guard (a check at the receiver) would reject a stale or duplicate side effect.
 //!
-//! The panel prefers an effect in flight. Next comes an effect that a former holder could still send, and then the
-//! latest effect that reached the sink. The real guard code decides, using the state of sink and lock at that time.
+//! The panel shows one effect: one in flight, or else one that a former holder could still send, or else the latest one
+//! that arrived. The decisions come from the real guard code, given the sink's and the lock's state at that time.
 
 use locks::event::EffectAnswer;
 use locks::guard::{Guard, Seen, rejects};
@@ -17,17 +17,17 @@ use crate::stage::track::{Effect, Flight};
 pub enum Decision {
     Accepts,
     Rejects,
-    /// The guard compares epochs, and the grant has none.
+    /// The decision is unknown: the guard needs an epoch, but the effect was sent without one.
     Unknown,
 }
 
 /// One row of the guard panel: whether a guard accepts the effect, and why.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Rung {
-    /// `None` for the row that shows an unguarded sink.
+    /// The guard in this row. `None` for the baseline row, in which the sink checks nothing.
     pub guard: Option<Guard>,
     pub decision: Decision,
-    /// The reason, in a few words.
+    /// Why the guard accepts or rejects the effect, in a few words.
     pub why: String,
     /// Whether the guard is part of the current set-up.
     pub set: bool,
@@ -38,15 +38,15 @@ pub struct Rung {
 pub struct Ladder {
     /// The replica that sends the effect.
     pub replica: String,
-    /// The heading: which effect, and when it arrives.
+    /// The panel's heading, such as `When A’s epoch 8 arrives`.
     pub title: String,
-    /// A detail, shown next to the heading.
+    /// Small text next to the heading, such as `sent 519 ms ago`.
     pub note: String,
     /// The unguarded sink comes first, then the guards from weakest to strongest.
     pub rungs: Vec<Rung>,
 }
 
-/// An effect, with everything that guards check.
+/// The side effect that the panel examines, with the data that the guards check.
 struct Subject<'a> {
     attempt: &'a AttemptId,
     lock: LockName,
@@ -75,7 +75,7 @@ pub fn ladder(stage: &Stage, schedule: &str, now_us: u64) -> Option<Ladder> {
             None => Decision::Accepts,
         };
         let why = if decision == Decision::Unknown {
-            "no epoch to check: this guard was not set".to_owned()
+            "this guard was off, so no epoch was sent".to_owned()
         } else {
             why(guard, subject.epoch, &seen)
         };
@@ -93,7 +93,8 @@ fn accepted<'a>(effects: &'a [Effect], slot: &'a Slot) -> impl Iterator<Item = &
     effects.iter().filter(move |effect| effect.slot == *slot && effect.answer == EffectAnswer::Accepted)
 }
 
-/// Whether an attempt was overtaken: a newer holder entered its critical section, or the slot has an accepted effect.
+/// Whether the attempt's effect would be stale or a duplicate: a newer holder has entered its critical section, or the
+/// sink has already accepted an effect for the slot.
 fn is_late(stage: &Stage, id: &AttemptId, slot: &Slot) -> bool {
     let sections = &stage.track.sections;
     let own = sections.iter().find(|section| section.attempt == *id);

@@ -17,9 +17,9 @@ pub struct LockCard {
     pub source: String,
     pub ring: Ring,
     pub holder: Option<String>,
-    /// The current epoch, or a dash.
+    /// The lock's current epoch (fencing token), or a dash if it has none.
     pub epoch: String,
-    /// The current token, or a dash.
+    /// The holder's token, shortened, or a dash if there is none.
     pub token: String,
     /// The Redis nodes that store the holder's token. `None` unless the lock spans several nodes.
     pub nodes: Option<String>,
@@ -52,7 +52,7 @@ pub fn lock_card(stage: &Stage, schedule: &str, now_us: u64) -> LockCard {
     let dash = || "–".to_owned();
     let held = lock.is_some_and(|lock| lock.state == LockState::Held);
     let was_taken = lock.and_then(|lock| lock.before.as_ref()).is_some_and(|before| was_taken(stage, before));
-    // The panel names the last holder until the lock is acquired again. Do not also list it as the previous holder.
+    // An expired or released lock still shows its last holder. Do not show that replica as the previous holder too.
     let is_shown_as_holder =
         |before: &&PreviousHold| !held && before.owner.is_some() && lock.is_some_and(|lock| lock.owner == before.owner);
     let earlier = lock.and_then(|lock| lock.before.as_ref()).filter(|before| !is_shown_as_holder(before));
@@ -125,8 +125,8 @@ fn waiting(stage: &Stage, schedule: &str) -> Option<String> {
     })
 }
 
-/// Whether the previous holder's lock was removed before the holder released it. Returns `false` once that replica has
-/// started a newer attempt.
+/// Whether the previous holder lost the lock in the store before it could release it. This is known only until that
+/// replica starts its next attempt; after that, the result is `false`.
 fn was_taken(stage: &Stage, before: &PreviousHold) -> bool {
     let Some(owner) = before.owner.as_ref().filter(|_| before.end == HoldEnd::Released) else { return false };
     let attempts = stage.replicas.get(&owner.replica).into_iter().flat_map(|replica| replica.attempts.values());

@@ -1,4 +1,4 @@
-//! Everything that the page displays, computed from a stage and a time: values, texts and pictures, no components.
+//! Everything that the page displays, computed from a `Stage` and a time: values, texts and pictures, no components.
 //! Timeline and map are SVG markup (see [`crate::html`]). These functions are pure, so tests need no browser.
 //!
 //! | module | what it computes |
@@ -43,7 +43,7 @@ pub fn hue(name: &str) -> char {
     }
 }
 
-/// Format an epoch as a suffix, such as ` epoch 7`. Returns an empty string for `None`.
+/// Format an epoch for appending to a label, such as `" epoch 7"`. Returns an empty string for `None`.
 fn epoch_words(epoch: Option<u64>) -> String {
     epoch.map(|epoch| format!(" epoch {epoch}")).unwrap_or_default()
 }

@@ -11,7 +11,7 @@ use crate::stage::lock::Lock;
 pub struct Ring {
     /// The part of the lease that is left, from 0 to 1.
     pub part: f64,
-    /// The colour of the ring's arc. See [`hue`].
+    /// The letter that selects the colour of the ring's arc, from [`hue`].
     pub hue: char,
     /// The large text inside the ring.
     pub value: String,

@@ -11,9 +11,9 @@ use serde_json::Value;
 /// One step of a grading run, with its results.
 #[derive(Clone, Debug, PartialEq, BorshSerialize, BorshDeserialize)]
 pub struct Step {
-    /// The event that began the step.
+    /// The `seq` of the event that began the step.
     pub seq: u64,
-    /// The session that ran the step. `None` for the grader's own steps.
+    /// The name of the database client that ran the step. `None` if the grader ran the step itself.
     pub session: Option<String>,
     pub action: String,
     pub answers: Vec<String>,
@@ -38,7 +38,7 @@ pub fn steps<'a>(events: impl Iterator<Item = &'a Event>) -> Option<Vec<Step>> {
                 step.changes.push(key_change(key, value.as_deref(), *pttl_ms));
             }
             (Kind::Trouble { problem }, Some(step)) => step.violation = Some(problem.text.clone()),
-            // Only real replicas log `SlotDue`. Their runs get the normal view with a timeline.
+            // A run with real replicas (only they log `SlotDue`) is shown as a timeline, not as a list of steps.
             (Kind::SlotDue { .. }, _) => return None,
             _ => {}
         }
@@ -69,12 +69,13 @@ fn session_action(fields: &BTreeMap<String, Value>) -> (Option<String>, String) 
         "begin" => "begins a transaction".to_owned(),
         "commit" => "commits".to_owned(),
         "rollback" => "rolls back".to_owned(),
-        "answer" => "finishes its pending request and gets the reply".to_owned(),
+        "answer" => "waits for the reply to the request that it sent earlier".to_owned(),
         "pass" => "passes the gate".to_owned(),
         "submit" => format!("runs the submitted code with {with}"),
         "send" if fields.contains_key("own") => format!("sends {}", text("sql")),
         "send" if fields.contains_key("until") => {
-            format!("sends the submitted code with {with}, and waits at {}", text("until"))
+            let gate = text("until");
+            format!("sends the submitted code with {with}, and the code pauses at gate {gate}")
         }
         "send" => format!("sends the submitted code with {with}"),
         _ => match fields.get("set").and_then(Value::as_object).and_then(|set| set.iter().next()) {

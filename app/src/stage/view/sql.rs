@@ -7,7 +7,7 @@ pub enum Piece {
     Keyword,
     /// Quoted text.
     Text,
-    /// A number or a placeholder.
+    /// A numeric literal, or a parameter placeholder such as `$1`.
     Number,
     Plain,
 }

@@ -9,7 +9,7 @@ pub fn ms(us: u64) -> String {
     format!("{} ms", grouped(us / 1000))
 }
 
-/// Tenths of a millisecond: `0.8 ms`, `1,663.0 ms`.
+/// Format as milliseconds with one decimal place: `0.8 ms`, `1,663.0 ms`.
 pub fn fine_ms(us: u64) -> String {
     format!("{}.{} ms", grouped(us / 1000), us % 1000 / 100)
 }
@@ -59,7 +59,7 @@ pub fn clock(wall_ms: i64) -> String {
     if ms == 0 { format!("{h:02}:{m:02}:{s:02}") } else { format!("{h:02}:{m:02}:{s:02}.{ms:03}") }
 }
 
-/// A long token is shortened to its first four and last two characters.
+/// Format a lock token. A long one is shortened to its first four and last two characters.
 pub fn token(text: &str) -> String {
     match (text.get(..4), text.len().checked_sub(2).and_then(|from| text.get(from..))) {
         (Some(head), Some(tail)) if text.len() > 8 => format!("{head}…{tail}"),
@@ -84,31 +84,31 @@ pub fn handler(handler: Handler) -> &'static str {
     }
 }
 
-/// Help text that says how a handler reacts when its lease ends.
+/// Help text that says how this kind of job handler behaves while it works or when it loses the lock.
 pub fn handler_text(handler: Handler) -> &'static str {
     match handler {
         Handler::Cooperative => "stops working when it learns that it has lost the lock",
         Handler::Stubborn => "keeps working and sends its effect even after it has lost the lock",
-        Handler::Blocking => "blocks the lock's own thread, so that nothing can renew the grant or stop the work",
+        Handler::Blocking => "blocks the thread that manages the lock, so nothing can renew the lease or stop the work",
     }
 }
 
 /// Help text that says which effects a guard rejects.
 pub fn guard_text(guard: Guard) -> &'static str {
     match guard {
-        Guard::MaxSeen => "rejects an epoch lower than the highest that the sink accepted for the lock",
+        Guard::MaxSeen => "rejects an effect whose epoch is lower than the highest one accepted for the lock",
         Guard::CurrentEpoch => {
-            "rejects every epoch but the lock's current one, and every effect if it cannot read that epoch"
+            "accepts only effects with the lock's current epoch, and none if that epoch cannot be read"
         }
         Guard::UniqueSlot => "rejects the second effect of a slot, from any replica",
     }
 }
 
-/// Explains the setting `renew`.
+/// Help text for the `renew` setting.
 pub const RENEW: &str =
-    "The lease is extended while the work goes on. Without this, work that takes longer than the lease loses its grant";
+    "The lease is renewed while the job runs. Without renewal, a job that outlasts its lease loses the lock";
 
-/// A change of the set-up, in a few words.
+/// Summarise a change of the set-up in a few words.
 pub fn change(change: &SetupChange) -> String {
     let mut parts = Vec::new();
     if let Some(strategy) = &change.strategy {
@@ -136,7 +136,7 @@ pub fn change(change: &SetupChange) -> String {
 
 /// Date and time of day in UTC: `2026-11-29 21:00:00`.
 pub fn date(wall_ms: i64) -> String {
-    // Civil date from days since 1970-01-01, by the era arithmetic of the proleptic Gregorian calendar.
+    // Convert days since 1970-01-01 to a Gregorian date, with Howard Hinnant's `civil_from_days` algorithm.
     let days = wall_ms.div_euclid(86_400_000) + 719_468;
     let era = days.div_euclid(146_097);
     let day_of_era = days.rem_euclid(146_097);
@@ -170,7 +170,7 @@ pub fn signed(ms: i64) -> String {
     format!("{sign} {} ms", grouped(ms.unsigned_abs()))
 }
 
-/// The heading of an error message. It tells the user who caused the error.
+/// The heading of an error message, which says who caused the error.
 pub fn whose(whose: Whose) -> &'static str {
     match whose {
         Whose::Yours => "This is not possible",

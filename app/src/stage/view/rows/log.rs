@@ -41,7 +41,7 @@ pub fn log_line(event: &Event, origin_us: u64) -> LogLine {
     }
 }
 
-/// The name of an event's kind, and its content.
+/// Format an event as the name of its kind and a text with its details.
 fn describe(kind: &Kind) -> (&'static str, String) {
     let slot = |slot: &locks::ids::Slot| format!("{} {}", slot.schedule, words::clock(slot.fire_ms));
     match kind {

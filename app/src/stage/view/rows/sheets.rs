@@ -1,4 +1,4 @@
-//! Tables and keys, as the stores and the sink reported them.
+//! Formats the reported database rows, Redis keys and side effects as tables for the inspector.
 
 use locks::event::EffectAnswer;
 use locks::machine::Outcome;
@@ -11,11 +11,11 @@ use crate::stage::view::words;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Cell {
     pub text: String,
-    /// A replica, shown as its badge.
+    /// The replica whose coloured badge is shown in this table cell, if any.
     pub replica: Option<String>,
     /// Whether the value is a number. Numbers are aligned to the right.
     pub number: bool,
-    /// Whether the value is a violation.
+    /// Whether the cell is highlighted as a safety violation.
     pub harm: bool,
 }
 
@@ -39,7 +39,7 @@ pub struct Sheet {
     pub table: String,
     /// Column names, each with whether its values are numbers.
     pub heads: Vec<(String, bool)>,
-    /// Rows, newest first. The flag marks a row that was written by the event at the playhead.
+    /// The rows, newest first. The `bool` is `true` if the event at the current playback position wrote the row.
     pub rows: Vec<(bool, Vec<Cell>)>,
 }
 

@@ -27,15 +27,15 @@ pub struct WireLine {
     pub open: bool,
     /// The round-trip time, or the time waited so far if the reply is pending.
     pub latency: String,
-    /// The current state in the strategy's state machine when the command was sent.
+    /// The state of the lock strategy's state machine when the command was sent.
     pub machine: String,
-    /// The state change of the task after the command.
+    /// How the attempt's `TaskState` changed after the command, as `from → to`. Empty if it did not change.
     pub task: String,
-    /// Whether the row shows the event at the playhead.
+    /// Whether the row shows the event at the current playback position.
     pub current: bool,
 }
 
-/// The latest `max` commands and effects, newest first.
+/// The latest `max` rows for the Wire tab, newest first.
 pub fn wire(stage: &Stage, schedule: Option<&str>, now_us: u64, max: usize) -> Vec<WireLine> {
     let is_wanted =
         |row: &&WireRow| schedule.is_none_or(|schedule| row.about.is_empty() || schedule_of(row) == schedule);

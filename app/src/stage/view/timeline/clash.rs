@@ -1,5 +1,5 @@
-//! Finds overlapping critical sections of the same job, for display only. Overlaps are detected as in the judge, but
-//! simultaneous ones are drawn as a single overlap.
+//! Finds overlapping critical sections of the same job, for display only. The rule is the same as for the run's
+//! verdict, but overlaps that coincide in time are merged into one.
 
 use locks::judge::Job;
 
@@ -9,13 +9,13 @@ use crate::stage::Stage;
 /// A period in which two or more replicas were in their critical sections.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Clash {
-    /// The event that began the overlap: the second replica entered.
+    /// The `seq` of the event in which the second replica entered its critical section.
     pub seq: u64,
-    /// The name of the lock under which the second replica entered.
+    /// The lock that the second replica believed it held.
     pub lock: String,
     pub replicas: Vec<String>,
     pub from_us: u64,
-    /// `None`: the overlap has not ended.
+    /// When the overlap ended. `None` if it is still going on.
     pub until_us: Option<u64>,
 }
 

@@ -13,7 +13,7 @@ use crate::stage::wire::WireRow;
 /// Half the width of a tick's label, in pixels.
 const LABEL: f64 = 20.0;
 
-/// Axis, lanes and gaps in the visible range.
+/// Draw the timeline's background for the visible range: the axis, the lanes and the collapsed idle periods.
 pub fn ground(stage: &Stage, scale: &Scale, lanes: &Lanes, window: (f64, f64)) -> String {
     let mut svg = String::new();
     let (left, right) = window;
@@ -88,8 +88,8 @@ fn gap(svg: &mut String, x: f64, height: f64, length: String) {
     );
 }
 
-/// Draw what lies after the playhead: the lease's expiry by the store's clock, and the arrival of delayed effects. Also
-/// draw the full round trip of `picked`, the command sent at the playhead.
+/// Draw the known future, to the right of the playback position: when the lease expires in the store, and when delayed
+/// effects arrive. Also draw the whole round trip of `picked`, the command that is being sent now.
 pub fn scheduled(
     stage: &Stage,
     shown: &ShownSchedules,

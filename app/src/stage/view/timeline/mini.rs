@@ -6,11 +6,11 @@ use super::{ShownSchedules, clashes, sections};
 use crate::stage::Stage;
 use crate::stage::view::hue;
 
-/// Size of the strip's coordinate system.
+/// The width of the overview strip, in SVG units.
 const WIDTH: f64 = 1000.0;
 const HEIGHT: f64 = 21.0;
 
-/// The strip as SVG, with the times of its start and end.
+/// Render the overview strip of the run. Returns its SVG, its start time and its end time.
 pub fn mini(stage: &Stage, shown: &ShownSchedules, now_us: u64) -> (String, u64, u64) {
     let first = stage.track.sections.first().map_or(stage.origin_us, |section| section.span.0.min(now_us));
     let from = if stage.track.sections.len() < 300 { stage.origin_us } else { first };

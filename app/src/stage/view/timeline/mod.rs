@@ -1,5 +1,6 @@
-//! The timeline of a run. Its lanes, from the top, show slots and faults, each replica's belief, the lock in the store,
-//! the sink's effects, and overlaps. New events never move existing marks, so a live run only has to scroll.
+//! The timeline of a run, drawn as horizontal lanes. From the top, they show due jobs and faults, when each replica
+//! believes that it holds the lock, who holds it according to the store, the jobs' side effects, and overlapping
+//! critical sections. New events never move existing shapes, so a live run only has to scroll.
 
 use std::collections::BTreeMap;
 
@@ -30,7 +31,7 @@ pub const CAUSES: f64 = 22.0;
 pub const REPLICA: f64 = 32.0;
 /// Height of a replica's lane if all schedules are shown.
 pub const REPLICA_ALL: f64 = 44.0;
-/// Height of the sink's lane. The store's lane has the same height if only one schedule is shown.
+/// Height of the timeline lane for side effects. The store's lane has this height too if one schedule is shown.
 pub const STORE: f64 = 28.0;
 /// Height of the store's lane if all schedules are shown.
 pub const STORE_ALL: f64 = 36.0;
@@ -40,12 +41,12 @@ pub const JUDGE: f64 = 22.0;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ShownSchedules {
     One(String),
-    /// All schedules, each with a row of its own within the lanes.
+    /// All schedules. Each lane of the timeline is split into one row per schedule.
     All(Vec<String>),
 }
 
 impl ShownSchedules {
-    /// The row of a schedule within the lanes. `None` if it is not shown.
+    /// The index of a schedule's row within each lane. `None` if the schedule is not shown.
     pub fn row(&self, schedule: &str) -> Option<usize> {
         match self {
             ShownSchedules::One(one) => (one == schedule).then_some(0),
@@ -68,17 +69,17 @@ fn schedule_of(lock: &str) -> &str {
     Job::of_lock(lock).schedule
 }
 
-/// The positions of the lanes, from the top in pixels.
+/// The vertical layout of the timeline's lanes, in pixels from the top.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Lanes {
-    /// Names of the replicas, with the tops of their lanes.
+    /// Each replica's name, with the y position of its lane.
     pub replicas: Vec<(String, f64)>,
     /// Height of a replica's lane.
     pub replica_height: f64,
-    /// Top of the store's lane.
+    /// The y position of the lane that shows the lock's holder according to the store.
     pub store: f64,
     pub store_height: f64,
-    /// Top of the sink's lane.
+    /// The y position of the lane that shows side effects.
     pub sink: f64,
     /// Top of the row that contains the overlap labels.
     pub judge: f64,
@@ -135,7 +136,7 @@ fn sections<'a>(stage: &'a Stage, shown: &'a ShownSchedules) -> impl Iterator<It
     stage.track.sections.iter().filter(|section| shown.row(&section.schedule).is_some())
 }
 
-/// Map each slot to the `seq` of its latest effect.
+/// Map each slot (one firing of a schedule) to the `seq` of its latest side effect.
 fn last_of_slot(stage: &Stage) -> BTreeMap<&locks::ids::Slot, u64> {
     stage.track.effects.iter().map(|effect| (&effect.slot, effect.seq)).collect()
 }

@@ -3,29 +3,29 @@
 
 use std::collections::BTreeMap;
 
-/// Width of a shortened gap, in pixels.
+/// The width to which a long idle period is collapsed, in pixels.
 pub const GAP: f64 = 44.0;
 /// Padding before and after a busy period, in pixels. `AFTER` is larger, to leave room for the last label.
 const BEFORE: f64 = 26.0;
 const AFTER: f64 = 92.0;
 
-/// A part of the scale: a busy period, or the gap between two of them.
+/// A segment of the time axis: a period with activity, or the collapsed idle time between two such periods.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Piece {
     pub from_us: u64,
-    /// The end time. The scale's last piece is extrapolated beyond it.
+    /// The segment's end time. Times after the last segment are extrapolated from it.
     pub to_us: u64,
-    /// Position of the piece's start, in pixels.
+    /// The x position of the segment's start, in pixels.
     pub x: f64,
-    /// Position of the piece's end, in pixels.
+    /// The x position of the segment's end, in pixels.
     pub x_to: f64,
-    /// Whether this piece is a gap, which is drawn shorter.
+    /// Whether this segment is idle time, which is collapsed to a fixed width.
     pub gap: bool,
 }
 
 #[derive(Clone, Debug, PartialEq)]
 pub struct Scale {
-    /// The pieces in order of time, at least one.
+    /// The segments of the time axis, in chronological order. Never empty.
     pub pieces: Vec<Piece>,
     per_us: f64,
 }
@@ -37,11 +37,12 @@ impl Scale {
         let per_us = px_per_s / 1e6;
         let before = (BEFORE / per_us) as u64;
         let after = (AFTER / per_us) as u64;
-        // Add space around the periods, and join those that touch.
+        // Pad each busy period on both sides, then merge the periods that are close together.
         let mut starts: BTreeMap<u64, u64> = BTreeMap::new();
         for (from, to) in busy {
             let from = from.saturating_sub(before).max(origin_us);
-            // The page's clock may lag behind an event. Keep an ongoing period from ending before it starts.
+            // An ongoing period ends at the page's current time, which may lag behind the period's start. Clamp the
+            // end.
             let to = to.saturating_add(after).max(from);
             let end = starts.entry(from).or_default();
             *end = (*end).max(to);

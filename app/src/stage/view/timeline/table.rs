@@ -16,12 +16,12 @@ pub struct TableRow {
     pub replica: Option<String>,
     /// Start, in seconds since the start of the run.
     pub from: String,
-    /// End, in seconds since the start of the run. Empty for a single moment.
+    /// The end, in seconds since the start of the run. Empty if the row is an instant rather than a period.
     pub to: String,
-    /// The duration. Empty for a single moment.
+    /// The formatted duration. Empty if the row is an instant rather than a period.
     pub duration: String,
     pub what: String,
-    /// Whether the row is a violation.
+    /// Whether the row is highlighted as a safety violation.
     pub harm: bool,
 }
 

@@ -26,7 +26,8 @@ pub struct Face {
     pub class: &'static str,
     /// The name of an icon before the text.
     pub icon: Option<&'static str>,
-    /// The replica that holds the lock in this store, or whose effect the bank accepted.
+    /// The replica whose badge the box shows: the lock's holder or, in the bank's box, the sender of the accepted
+    /// effect.
     pub of: Option<String>,
     pub text: String,
 }
@@ -47,7 +48,7 @@ pub fn face(view: &MapView<'_>, endpoint: Endpoint) -> Face {
         }
     }
     let held = held(view, endpoint);
-    // Show a restart only if no replica holds a lock in this store.
+    // The box shows either the lock's holder or a restart notice. The holder takes precedence.
     let back = recent_restart(view, endpoint).filter(|_| held.as_ref().is_none_or(|held| held.of.is_none()));
     if let Some(back) = back {
         let text = match (back, short, narrow) {
@@ -88,13 +89,13 @@ pub fn face(view: &MapView<'_>, endpoint: Endpoint) -> Face {
     plain("", None, text)
 }
 
-/// How a store recovered (restart or failover). `None` unless it did so within `RESTART_SHOWN_US`.
+/// How a store came back from a restart or failover. `None` if that did not happen within the last `RESTART_SHOWN_US`.
 pub(super) fn recent_restart(view: &MapView<'_>, endpoint: Endpoint) -> Option<Back> {
     let (back, at) = view.stage.topology.store(endpoint)?.back?;
     (view.now_us.saturating_sub(at) < RESTART_SHOWN_US).then_some(back)
 }
 
-/// What the store contains for the current schedule, if anything.
+/// The content of a store's box for the shown schedule: its lock, or the effects that the bank accepted.
 fn held(view: &MapView<'_>, endpoint: Endpoint) -> Option<Face> {
     match endpoint {
         Endpoint::Postgres | Endpoint::Etcd | Endpoint::ZooKeeper => as_observed(view, endpoint),
@@ -145,7 +146,7 @@ fn in_redis(view: &MapView<'_>, endpoint: Endpoint) -> Option<Face> {
     Some(Face { of: owner_of_token(view, &key.value), text, ..Face::default() })
 }
 
-/// The replica that a token belongs to, as far as the log shows it.
+/// The replica that owns a lock token, or `None` if the log does not tell.
 fn owner_of_token(view: &MapView<'_>, token: &str) -> Option<String> {
     let stage = view.stage;
     let by_lock = stage.locks.values().filter(|lock| lock.token.as_ref().is_some_and(|known| known.0 == token));
@@ -169,7 +170,7 @@ fn at_bank(view: &MapView<'_>) -> Option<Face> {
     }
     let accepted = view.stage.track.effects.iter().rev().filter(|effect| effect.answer == EffectAnswer::Accepted);
     let mut of_slot = accepted.filter(|effect| effect.slot == *slot);
-    // The slot's time is shown if there is enough space.
+    // Show the job's scheduled time only if the bank's box is wide enough.
     let wide = view.geometry.stores.iter().any(|(of, area)| *of == Endpoint::Bank && area.w >= WIDTH_WITH_SLOT);
     let at = if wide { format!("slot {}: ", words::clock(slot.fire_ms)) } else { String::new() };
     let Some(last) = of_slot.next() else {
@@ -179,7 +180,7 @@ fn at_bank(view: &MapView<'_>) -> Option<Face> {
     let count = of_slot.count() + 1;
     let class = if count > 1 { "harm" } else { "" };
     let icon = (count > 1).then_some("oct");
-    // On a narrow screen there is space for either the badge or the icon.
+    // A narrow screen has no room for both the replica's badge and the warning icon of a duplicate. The icon wins.
     let of = (count == 1 || !view.geometry.small).then(|| last.attempt.replica.clone());
     let text = match (view.geometry.small, count) {
         (true, _) => format!("{count} ×"),
@@ -194,10 +195,10 @@ fn tenths(us: u64) -> String {
     format!("{}.{}s", us / 1_000_000, us / 100_000 % 10)
 }
 
-/// The bank's box shows the slot's time only if the box is at least this many pixels wide.
+/// The minimum width, in pixels, at which the bank's box also shows the job's scheduled time.
 const WIDTH_WITH_SLOT: i32 = 200;
 
-/// All boxes as SVG.
+/// Render the boxes of the stores and replicas as SVG.
 pub fn svg(view: &MapView<'_>) -> String {
     let mut out = String::new();
     for (endpoint, area) in &view.geometry.stores {
@@ -233,7 +234,7 @@ fn store(view: &MapView<'_>, area: Area, name: &str, face: &Face, out: &mut Stri
     _ = write!(out, r#"<text x="{pad}" y="19" class="sto-n">{name}</text>"#);
     let mut at = pad;
     let base = h - 11;
-    // On a narrow screen there is space for the text only.
+    // On a narrow screen, omit the icon unless it warns of a violation.
     let icon = face.icon.filter(|_| !view.geometry.small || face.class == "harm");
     if let Some(icon) = icon {
         _ = write!(

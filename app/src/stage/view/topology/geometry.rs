@@ -45,7 +45,7 @@ pub struct Curve {
 }
 
 impl Curve {
-    /// The value for the `d` attribute of a path.
+    /// The curve as the `d` attribute of an SVG `path`.
     pub fn path(self) -> String {
         let ((x0, y0), (x1, y1)) = (self.from, self.to);
         let bend = (y1 - y0) / 2;
@@ -69,7 +69,7 @@ pub struct Geometry {
     pub height: i32,
     /// Whether the layout for narrow screens is used.
     pub small: bool,
-    /// Replicas, with the area that their links start from.
+    /// Each replica's name, with the rectangle on the map at which its network links start.
     pub replicas: Vec<(String, Area)>,
     /// Whether the map draws its own replica boxes. They are needed when the replica cards do not fit in one row.
     pub has_replica_boxes: bool,
@@ -98,7 +98,7 @@ impl Geometry {
         let links = if small { 104 } else { 108 + 6 * (count - 3).clamp(0, 6) };
         let y = top + links;
         let h = if small { 50 } else { 46 };
-        // Relative widths of a Redis node, and of Postgres and the bank.
+        // The relative widths of the boxes: `node` for each Redis node, `other` for Postgres and for the bank service.
         let (node, other) = if small { (11, 13) } else { (10, 17) };
         let (wide, near) = if small { (GAPS.0 / 2, GAPS.1 / 2) } else { GAPS };
         let free = width - 4 * near - 2 * wide;
@@ -114,8 +114,8 @@ impl Geometry {
         x += unit(other) + wide;
         stores.push((Endpoint::Bank, Area { x, y, w: width - x, h }));
         let mut height = y + h;
-        // Draw etcd and ZooKeeper each in place of two unused Redis nodes. If those nodes are in use, draw the store
-        // below them.
+        // The boxes of etcd and ZooKeeper each replace the boxes of two unused Redis nodes. If those nodes are in use,
+        // the box goes below them.
         for (store, first) in [(Endpoint::Etcd, 2), (Endpoint::ZooKeeper, 4)] {
             if !is_used(stage, store) {
                 continue;

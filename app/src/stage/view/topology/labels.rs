@@ -1,5 +1,5 @@
-//! Labels on the lines of the map, which never cover each other. A label without enough space is reduced to its icon
-//! and badge, and then to a dot.
+//! Places labels on the lines of the topology map so that they do not overlap. If space is short, a label shrinks to
+//! its icon and badge, and then to a dot.
 
 use std::fmt::Write;
 
@@ -14,7 +14,7 @@ const HEIGHT: i32 = 20;
 pub(super) struct MapLabel<'a> {
     /// The replica that the label belongs to.
     pub badge: Option<&'a str>,
-    /// The name of an icon.
+    /// The name of the icon at the start of the label, if any.
     pub icon: Option<&'static str>,
     /// Text in a monospaced font.
     pub code: &'a str,
@@ -80,7 +80,7 @@ fn chars(text: &str) -> i32 {
     text.chars().count() as i32
 }
 
-/// A replica's badge with a size of 14 pixels.
+/// Draw a replica's coloured badge, 14 pixels in size.
 pub(super) fn badge(name: &str, x: i32, y: i32, out: &mut String) {
     let hue = hue(name);
     let name = escaped(name);

@@ -15,7 +15,7 @@ use crate::stage::view::words;
 /// Possible positions of a label along its line, the best one first.
 const LABEL_POSITIONS: [f64; 7] = [0.5, 0.4, 0.6, 0.3, 0.7, 0.2, 0.8];
 
-/// The links to draw: those that the set-up uses, and those with a fault.
+/// The network links to draw: those that the current set-up uses, and those with an injected fault.
 pub(super) fn drawn(view: &MapView<'_>) -> Vec<(String, Endpoint)> {
     let stage = view.stage;
     let mut all = Vec::new();
@@ -82,7 +82,7 @@ pub fn lines(view: &MapView<'_>) -> String {
     plain + &above
 }
 
-/// The messages that a link holds back, oldest first.
+/// The messages that are held back on a network link, oldest first.
 fn held_back<'a>(view: &MapView<'a>, link: &Link) -> Vec<&'a Packet> {
     let of = |packet: &&Packet| packet.to == link.endpoint && packet.replica == link.replica;
     let waits = |packet: &&Packet| {
@@ -160,7 +160,7 @@ pub(super) fn space(view: &MapView<'_>) -> LabelSpace {
     write_labels(view, &mut String::new())
 }
 
-/// The labels of links with a fault.
+/// Render the labels of all faulty network links as SVG.
 pub fn labels(view: &MapView<'_>) -> String {
     let mut out = String::new();
     write_labels(view, &mut out);

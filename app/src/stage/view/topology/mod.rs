@@ -22,7 +22,7 @@ use locks::ids::{Endpoint, SinkName};
 use crate::stage::Stage;
 use geometry::Geometry;
 
-/// Everything that the map is drawn from.
+/// The inputs for drawing the topology map.
 #[derive(Clone, Copy)]
 pub struct MapView<'a> {
     pub stage: &'a Stage,

@@ -17,15 +17,15 @@ use crate::stage::view::rows::result;
 use crate::stage::view::words;
 use crate::stage::wire::Answer;
 
-/// The minimum and maximum time that a message takes to travel half of its link, in microseconds.
+/// The minimum and maximum duration of a message's animation over half of its line, in microseconds.
 const HALF_US: (u64, u64) = (150_000, 600_000);
-/// A message that has waited for at least this time, in microseconds, shows its waiting time.
+/// A message's label shows its waiting time once it has waited this long, in microseconds.
 const LONG_US: u64 = 150_000;
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Place {
     pub direction: Direction,
-    /// Distance from the replica, as a fraction of the line.
+    /// How far the message is along the line, from 0 (at the replica) to 1 (at the store).
     pub part: f64,
     /// When the message started waiting, in microseconds. `None` while it is moving.
     pub waits_us: Option<u64>,
@@ -43,7 +43,7 @@ pub fn place(packet: &Packet, link: Option<&Link>, stopped: bool, now_us: u64, s
     let half = if still { 0 } else { (packet.delay_ms * 500).clamp(HALF_US.0, HALF_US.1) };
 
     let Some(passed) = passed else {
-        // After the sender times out, draw the request only while the link still buffers it.
+        // After the sender times out, draw the request only while the proxy still buffers it.
         if answered.is_some() && !keeps(Direction::Request) && !slow {
             return None;
         }
@@ -85,7 +85,7 @@ pub(super) fn placed(view: &MapView<'_>, packet: &Packet) -> Option<Place> {
     place(packet, link, stopped, view.now_us, view.still)
 }
 
-/// Whether an effect comes too late: its lock already has a higher epoch.
+/// Whether the message is a stale side effect: the lock has since been granted with a higher epoch.
 fn is_stale(view: &MapView<'_>, packet: &Packet) -> bool {
     let Some(id) = packet.attempt.as_ref().filter(|_| packet.command.is_none()) else { return false };
     let attempts = view.stage.replicas.get(&packet.replica).map(|replica| &replica.attempts);
@@ -117,7 +117,7 @@ fn draw(view: &MapView<'_>, packet: &Packet, place: Place, space: &mut LabelSpac
     let link = view.stage.topology.link(&packet.replica, packet.to);
     let is_request = place.direction == Direction::Request;
     if place.part == 0.5 && place.waits_us.is_some() && link.is_some_and(|link| link.keeps(Direction::Request)) {
-        // The link's label shows this message.
+        // Do not draw a held-back message: the label of the faulty link already shows it.
         return;
     }
     let answer = packet.answer.as_ref().map(result).filter(|answer| answer.chars().count() <= 14);

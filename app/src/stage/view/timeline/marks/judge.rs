@@ -8,7 +8,7 @@ use super::{MarkWriter, repeated_positions, text_width};
 use crate::html::escaped;
 use crate::stage::view::words;
 
-/// An overlap with its position in the picture. `open`: the overlap has not ended.
+/// An overlap of critical sections, with its position on the timeline. `open` is `true` while it is ongoing.
 struct PlacedClash {
     clash: Clash,
     from: f64,

@@ -9,7 +9,7 @@ use crate::html::escaped;
 use crate::stage::view::{hue, words};
 use crate::stage::wire::WireRow;
 
-/// A message is always drawn if its link delayed it for at least this long.
+/// A message that a proxy delayed for at least this long is drawn even if it is not selected.
 const LATE_US: u64 = 50_000;
 
 impl MarkWriter<'_> {
@@ -26,7 +26,7 @@ impl MarkWriter<'_> {
     }
 }
 
-/// Draw one message, as far as its path is known.
+/// Draw a request and its reply on the timeline, as far as the log shows that they have travelled.
 pub(in super::super) fn message(row: &WireRow, scale: &Scale, lanes: &Lanes) -> Option<String> {
     let top = lanes.of(&row.replica)? + lanes.replica_height - 12.0;
     let bottom = if row.command.is_some() { lanes.store + 5.0 } else { lanes.sink + 14.0 };

@@ -17,11 +17,11 @@ pub(super) use replica::{section_words, wait_words};
 /// One shape on the timeline. It is redrawn only if its `id` or `svg` changes.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct Mark {
-    /// Drawing order: higher layers cover lower ones. Overlaps are lowest.
+    /// Drawing order: higher layers cover lower ones. The stripes of overlapping critical sections are at the bottom.
     pub layer: u8,
-    /// Identifies the event or period that the mark shows.
+    /// Identifies the event or period that this shape represents.
     pub id: String,
-    /// The mark as SVG.
+    /// The shape's SVG markup.
     pub svg: String,
 }
 
@@ -48,8 +48,8 @@ struct MarkWriter<'a> {
     marks: Vec<Mark>,
 }
 
-/// All marks in the visible range. Marks of periods that have not ended are drawn beyond `now_us`; the picture clips
-/// everything after the playhead.
+/// Draw all shapes in the timeline's visible range. Ongoing periods extend beyond `now_us`, and the caller clips them
+/// at that time.
 pub fn marks(
     stage: &Stage,
     shown: &ShownSchedules,
@@ -76,7 +76,8 @@ impl MarkWriter<'_> {
     /// Convert a time span to `(left x, right x, is ongoing)`. `None` if the span is outside the visible range.
     fn visible_span(&self, span: (u64, Option<u64>)) -> Option<(f64, f64, bool)> {
         let from = self.scale.x(span.0);
-        // Extend an ongoing span past the playhead, where it is clipped. Its SVG then stays the same as time passes.
+        // Draw an ongoing span beyond the visible range and rely on clipping, so that its SVG does not change as time
+        // passes.
         let to = span.1.map_or(self.window.1 + 400.0, |until| self.scale.x(until));
         (to >= self.window.0 && from <= self.window.1).then_some((from, to.max(from + 3.0), span.1.is_none()))
     }

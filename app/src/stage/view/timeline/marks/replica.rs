@@ -107,7 +107,8 @@ impl MarkWriter<'_> {
                         text_width(&text) * 0.92 + 6.0
                     );
                 }
-                // A wait that ended with a grant needs no label, because the critical section's bar follows it.
+                // Do not label a wait that ended with the lock acquired: the bar of the critical section follows and
+                // shows that.
                 let granted = stage.track.sections.iter().any(|section| section.attempt == wait.attempt);
                 if wide || (wait.span.1.is_some() && !granted) {
                     _ = write!(svg, r#"<text x="{x:.1}" y="{:.1}" class="t t-s t-halo">{text}</text>"#, y + 4.0);
@@ -197,14 +198,18 @@ fn label(
 pub(in super::super) fn wait_words(wait: &Wait) -> String {
     match wait.busy.len() {
         0 => "asked for the lock".to_owned(),
-        n => format!("asked for the lock, was told “busy” {n} ×"),
+        n => format!("asked for the lock and was told “busy” {}", words::times(n)),
     }
 }
 
 pub(in super::super) fn section_words(section: &Section) -> String {
     let epoch = section.epoch.map(|epoch| format!(", believes epoch {epoch}")).unwrap_or_default();
-    let denied =
-        if section.denied.is_empty() { "" } else { "; for part of this time the store did not list it as the holder" };
-    let elsewhere = if section.elsewhere { "; began before the strategy was changed" } else { "" };
+    let denied = if section.denied.is_empty() {
+        ""
+    } else {
+        "; for part of this time, the store did not list this replica as the lock's holder"
+    };
+    let elsewhere =
+        if section.elsewhere { "; this critical section began under the previous lock strategy" } else { "" };
     format!("{} inside{epoch}{denied}{elsewhere}", section.attempt.replica)
 }

@@ -1,5 +1,5 @@
-//! Marks in the sink's lane: one diamond per effect. The diamond is filled if the effect was accepted, and slashed if
-//! it was rejected. It has a ring if the slot already had an accepted effect.
+//! Draws the jobs' side effects on the timeline, one diamond each. The diamond is filled if the effect was accepted,
+//! and slashed if it was rejected. A ring around it means that the slot already had an accepted effect.
 
 use std::fmt::Write;
 
@@ -23,7 +23,8 @@ impl MarkWriter<'_> {
             if exact < self.window.0 - 160.0 || exact > self.window.1 {
                 continue;
             }
-            // Effects close together are drawn side by side. Tooltip and table have the exact time.
+            // Shift a diamond to the right if it would cover the previous one. Its tooltip and the table give the exact
+            // time.
             let x = exact.max(free);
             let hue = hue(&effect.attempt.replica);
             let mut svg = String::new();
