@@ -1,5 +1,5 @@
-//! Guards are the checks that a sink runs before it accepts an effect. They are pure functions: the sink passes in its
-//! state, and stores accepted effects itself.
+//! Guards are checks, such as fencing, that the receiver of a job's side effect runs before it accepts the effect. They
+//! are pure functions: the receiver passes in its state, and stores accepted effects itself.
 
 use borsh::{BorshDeserialize, BorshSerialize};
 use std::fmt;
@@ -9,18 +9,19 @@ use serde::{Deserialize, Serialize};
 
 use crate::ids::{BadName, as_text};
 
-/// A check that a sink runs on each effect. Guards can be combined, because each catches different mistakes.
+/// A check that decides whether a receiver accepts a job's side effect. Guards can be combined, because each catches
+/// different mistakes.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize, BorshSerialize, BorshDeserialize,
 )]
 #[serde(try_from = "String", into = "String")]
 pub enum Guard {
-    /// Rejects an epoch lower than the highest that this sink has accepted for the lock.
+    /// Rejects a write whose epoch (fencing token) is lower than the highest one accepted so far for the lock.
     MaxSeen,
-    /// Rejects an effect whose epoch differs from the lock's current epoch. Rejects all effects while the current epoch
+    /// Rejects a write whose epoch differs from the lock's current epoch. Rejects all writes while the current epoch
     /// cannot be read.
     CurrentEpoch,
-    /// Rejects the second effect of a slot, even from the current holder.
+    /// Accepts only one write per slot (scheduled job run), even from the current lock holder.
     UniqueSlot,
 }
 
@@ -54,19 +55,19 @@ impl FromStr for Guard {
 }
 as_text!(Guard);
 
-/// What the sink knows when an effect arrives.
+/// The receiver's state that the guards check an incoming write against.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Seen {
-    /// The highest epoch of an effect accepted for this lock.
+    /// The highest epoch among the writes accepted so far for this lock.
     pub highest_epoch: Option<u64>,
     /// The epoch in the lock's row. `None`: there is no row, or it could not be read.
     pub current_epoch: Option<u64>,
-    /// How many effects of this slot were accepted before.
+    /// How many writes were already accepted for the same slot.
     pub effects_of_slot: u32,
 }
 
-/// The first guard that rejects an effect with this epoch. An effect without an epoch passes `MaxSeen` only if no epoch
-/// was accepted yet, and never passes `CurrentEpoch`.
+/// Returns the first guard that rejects a write with this epoch. A write without an epoch passes `MaxSeen` only if no
+/// epoch was accepted yet, and never passes `CurrentEpoch`.
 pub fn rejects(guards: &[Guard], epoch: Option<u64>, seen: &Seen) -> Option<Guard> {
     guards.iter().copied().find(|guard| match guard {
         Guard::MaxSeen => epoch < seen.highest_epoch,

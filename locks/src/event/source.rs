@@ -1,29 +1,29 @@
-//! The sources of events.
+//! Identifies the component that reported an event.
 
 use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
 
 use crate::ids::{BadName, Endpoint, SinkName, as_text};
 
-/// The component that reported an event. Prints as `runner`, `replica A.1`, `link A postgres`, `store redis-1` or
-/// `sink bank`. Events of the same time are ordered by their sources.
+/// The component that reported an event. Prints as `runner`, `replica A.1`, `link A postgres` (a proxy), `store
+/// redis-1` or `sink bank`. Events with equal timestamps are sorted by source.
 #[derive(
     Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize, BorshSerialize, BorshDeserialize,
 )]
 #[serde(try_from = "String", into = "String")]
 pub enum Source {
-    /// The runner plays the scenario. It reports steps, processes and faults.
+    /// The scenario runner. It reports the scenario's steps, process starts and exits, and injected faults.
     Runner,
     Replica {
         name: String,
-        /// 1 for the first process with this name, 2 for the next, and so on.
+        /// Counts restarts: 1 for the replica's first process, 2 for the next, and so on.
         incarnation: u32,
     },
     Link {
         replica: String,
         endpoint: Endpoint,
     },
-    /// A store, whose state the observer reads.
+    /// A lock store. The lab's observer reads the store's state and reports it under this source.
     Store(Endpoint),
     Sink(SinkName),
 }

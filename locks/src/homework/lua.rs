@@ -4,20 +4,21 @@ use super::Exercise;
 use super::reason::{BrokenRule, Reason};
 use super::schedule::{Environment, Schedule, Step};
 
-/// An exercise in which the learner submits Redis scripts. The first parameter of a step is `KEYS[1]`, and the others
-/// are `ARGV`.
+/// An exercise in which the learner submits Redis scripts. When a test calls a script, its first parameter becomes
+/// `KEYS[1]`, and the others become `ARGV`.
 pub struct LuaExercise {
     pub exercise: &'static Exercise,
     pub environment: Environment,
     /// Whether a submission may contain several scripts, separated by lines with `---`. Each script then gets the
     /// previous script's reply as its last parameter.
     pub allows_several_scripts: bool,
-    /// Builds all test schedules for a submission with the given number of scripts.
+    /// Builds all test cases for a submission with the given number of scripts.
     pub schedules: fn(usize) -> Vec<Schedule>,
     pub reason: fn(&BrokenRule) -> Reason,
 }
 
-/// Acquires a lock in the grader's connection. Without `lease_ms`, the lock never expires.
+/// Builds a test step in which the grader itself takes a lock with `SET NX`. Without `lease_ms`, the lock never
+/// expires.
 pub(super) fn acquire(key: &str, token: &[u8], lease_ms: Option<u64>) -> Step {
     let mut parts = vec![b"SET".to_vec(), key.as_bytes().to_vec(), token.to_vec(), b"NX".to_vec()];
     if let Some(ms) = lease_ms {

@@ -1,16 +1,16 @@
 //! The homework: exercises that are graded by running the learner's code. One exercise is one folder, with its text,
-//! starter, model answer and schedules. Code that needs a store or a run is in the server's module `homework`.
+//! starter, model answer and test cases. Grading that needs a store or replicas is in the server's module `homework`.
 //!
 //! | module | what it holds |
 //! |---|---|
 //! | [`result`] | the possible results of grading |
 //! | [`mod@release`], [`lease`], [`claim`], [`fence`], [`renew`], [`rescue`], [`pay`] | exercises that run in a sandbox |
 //! | [`keep`], [`redlock`], [`break_it`], [`choose`], [`own_lock`] | exercises that need no sandbox |
-//! | [`schedule`] | the test steps that a submission is run through |
+//! | [`schedule`] | test cases: the steps that a submission is run through |
 //! | [`sql`], [`lua`] | what the exercises in SQL, or in Lua, have in common |
-//! | [`reason`] | names the mistake behind a broken rule |
+//! | [`reason`] | explains why a submission failed |
 //!
-//! To add an exercise, add its folder and its lines in this file.
+//! To add an exercise, create its folder, declare its module here, and list it in [`EXERCISES`].
 
 pub mod break_it;
 pub mod choose;
@@ -51,7 +51,7 @@ pub const EXERCISES: [&Exercise; 12] = [
 /// The language in which the learner writes a submission.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Language {
-    /// Redis scripts.
+    /// Lua scripts that run in Redis.
     Lua,
     /// One Postgres statement.
     Sql,
@@ -59,11 +59,12 @@ pub enum Language {
     Toml,
     /// Definitions of the form `name = expression`, one per line.
     Expression,
-    /// Moves that advance replicas or inject faults, as TOML.
+    /// A list of commands in TOML, such as `pause A`, that step replicas forward or inject faults.
     Moves,
-    /// A strategy, a guard and parameters for each use case, as TOML.
+    /// A lock configuration for each of several use cases, as TOML.
     Choice,
-    /// An adapter program in any language. The submission stores only the adapter's name from the command line.
+    /// An external program that implements a lock, in any language. The submission holds only the name that the program
+    /// was given on the command line.
     Program,
 }
 

@@ -1,18 +1,19 @@
-//! Names the mistake behind a broken rule, so that the learner reads a cause and not only a symptom.
+//! Explains which mistake made a submission fail a check, so that the learner sees the cause and not only a symptom.
 
 /// An exercise rule that the learner's submission broke.
 #[derive(Clone, Copy, Debug)]
 pub struct BrokenRule<'a> {
-    /// The name of the test schedule that exposed the violation.
+    /// The name of the test case that exposed the violation.
     pub schedule: &'a str,
-    /// The rule's key, such as `freed`. Each exercise defines its own keys.
+    /// Identifies the broken rule, such as `freed` for releasing another replica's lock. Each exercise has its own
+    /// rules.
     pub rule: &'static str,
     /// The learner's submitted code.
     pub answer: &'a str,
 }
 
 impl BrokenRule<'_> {
-    /// The part of the schedule's name before the dash, such as `5` for `5-2`. Variations of a schedule share it.
+    /// The test case's name up to the dash, such as `5` for `5-2`. All variants of a test case share this prefix.
     pub fn kind(&self) -> &str {
         self.schedule.split('-').next().unwrap_or(self.schedule)
     }
@@ -24,7 +25,8 @@ pub type Reason = (&'static str, &'static str);
 /// SQL words that suggest that a statement uses timestamps without a time zone.
 pub const WITHOUT_ZONE: &[&str] = &["timestamp", "localtimestamp", "zone", "to_char", "date", "time"];
 
-/// Whether a SQL statement uses one of these names (in lower case) or parameters. Comments and quoted text are ignored.
+/// Whether `sql` contains one of `names`, which are lower-case words or parameters such as `$5`. Comments and string
+/// literals are ignored.
 pub fn uses(sql: &str, names: &[&str]) -> bool {
     let code = without_comments_and_quotes(sql).to_lowercase();
     code.split(|c: char| !(c.is_alphanumeric() || matches!(c, '_' | '$'))).any(|word| names.contains(&word))

@@ -1,5 +1,5 @@
-//! Exercise 7: the learner decides in which order the replicas act, and must cause a duplicate, stale effect in as few
-//! moves as possible. The moves are read from TOML and translated into scenarios, which the server runs.
+//! Exercise 7: the learner interleaves two replicas so that a job runs twice, once under a lost lock, in as few moves
+//! as possible. The moves are read from TOML and translated into scenarios, which the server runs.
 
 pub mod moves;
 #[cfg(test)]
@@ -16,10 +16,10 @@ pub const EXERCISE: Exercise = Exercise {
     model: include_str!("model.toml"),
     text: include_str!("text.md"),
     hints: [
-        "Stop replica A after its last check of the lease, and before it sends its effect.",
-        "If you hold back A's requests to N Redis nodes, then N - 2 of the other nodes must lose A's key before B can \
-         get a quorum.",
-        "The guard current-epoch checks each effect against a stored epoch. Where is that epoch stored, and what \
-         happens to it when B acquires the lock?",
+        "Stop replica A after its last check of the lease, and before it sends its payment to the bank.",
+        "B needs three of the five Redis nodes. If A's key is on N nodes, N - 2 of them must lose it. Hold back some \
+         of A's requests to make N smaller.",
+        "The guard current-epoch compares the epoch of each payment with a stored epoch. Where is that epoch stored, \
+         and what happens to it when B acquires the lock?",
     ],
 };

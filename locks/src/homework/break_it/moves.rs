@@ -1,5 +1,5 @@
-//! Parses the learner's moves from TOML and translates each into a scenario step. A step that fires the slot is
-//! prepended automatically.
+//! Parses the moves that the learner wrote in TOML, such as `pause A`, and translates each into a scenario step. Every
+//! scenario begins with an extra step that triggers the job.
 
 use crate::homework::Mistake;
 use crate::scenario::Scenario;
@@ -18,34 +18,40 @@ const MAX_MOVES: usize = 20;
 /// The lease is so long that it never expires by itself during a run, even on a slow machine.
 const LEASE_MS: u64 = 600_000;
 
-/// The multiple-choice answers for part 3, which asks why the guard `current-epoch` prevents stale effects.
+/// The multiple-choice answers for part 3, which asks why the guard `current-epoch` rejects a former holder's write.
 const REASONS: [Reason; 5] = [
     Reason {
         name: "lock-row",
         is_right: true,
-        explanation: "the bank checks the epoch in the lock's row, which changed when B got the lock",
+        explanation: "the bank compares A's epoch with the epoch in the lock's row, which changed when B got the lock",
     },
-    Reason { name: "renewal", is_right: false, explanation: "A waits at the gate and does not renew its lease" },
+    Reason {
+        name: "renewal",
+        is_right: false,
+        explanation: "A is stopped at a breakpoint, so it does not renew its lease",
+    },
     Reason {
         name: "told",
         is_right: false,
-        explanation: "A is never told that it lost the lock, so it still sends its effect",
+        explanation: "A is never told that it lost the lock, so it still sends its payment",
     },
     Reason {
         name: "written",
         is_right: false,
-        explanation: "this reason describes the guard max-seen, which accepts a stale effect that arrives first",
+        explanation: "you chose the description of the guard `max-seen`, which accepts a former holder's write if it \
+                      arrives before the new holder's",
     },
     Reason {
         name: "once",
         is_right: false,
-        explanation: "a later holder, whose epoch is current, can send a second effect for the slot",
+        explanation: "the guard allows duplicates, because a later lock holder has the current epoch and can pay for \
+                      the same slot again",
     },
 ];
 
 #[derive(Debug)]
 pub struct Part {
-    /// The name of this part's table in the learner's file.
+    /// The name of the TOML table that holds this part's moves, such as `part1`.
     pub name: &'static str,
     pub strategy: &'static str,
     /// Whether the learner may use the `elapse` move, which expires all leases.
@@ -54,7 +60,7 @@ pub struct Part {
     pub fewest_moves: usize,
 }
 
-/// An explanation that can be chosen in part 3.
+/// One of the multiple-choice answers in part 3 of the exercise.
 #[derive(Clone, Copy, Debug)]
 pub struct Reason {
     pub name: &'static str,
@@ -64,13 +70,13 @@ pub struct Reason {
 
 #[derive(Clone, Debug)]
 pub struct Answer {
-    /// For each of [`PARTS`]: the scenario, and the number of moves.
+    /// For each entry of [`PARTS`], the scenario built from the learner's moves, and the number of those moves.
     pub parts: Vec<(Scenario, usize)>,
-    /// The explanation that was chosen in part 3.
+    /// The multiple-choice answer that the learner picked in part 3 of the exercise.
     pub because: Reason,
 }
 
-/// A move with its position in the file.
+/// The text of one submitted move, such as `pause A`, and its position in the file.
 struct Move {
     text: String,
     span: std::ops::Range<usize>,
@@ -126,13 +132,13 @@ fn reason(node: &Node, problems: &mut Problems) -> Option<Reason> {
 
 fn read_moves(node: &Node, problems: &mut Problems) -> Vec<Move> {
     let Value::List(items) = &node.value else {
-        problems.add(&node.span, "`moves` must be a list of moves", "`[\"A until effect\", \"elapse\"]`");
+        problems.add(&node.span, "`moves` must be a list of strings", "`[\"A until effect\", \"elapse\"]`");
         return Vec::new();
     };
     if items.is_empty() || items.len() > MAX_MOVES {
         problems.add(
             &node.span,
-            format!("`moves` has too few or too many entries: {}", items.len()),
+            format!("`moves` has {} entries, which is too few or too many", items.len()),
             format!("1 to {MAX_MOVES}"),
         );
     }
@@ -180,10 +186,12 @@ fn scenario(part: &Part, moves: &[Move], problems: &mut Problems) -> Option<Scen
 fn allowed_moves(part: &Part) -> String {
     let mut forms = vec!["`A until effect`", "`A done`", "`pause A`", "`resume A`"];
     forms.extend(if part.can_elapse { &["`elapse`"][..] } else { &["`hold A 1 2`", "`jump 3`"][..] });
-    forms.join(", ") + "; A or B, and the gates enter, effect, leave"
+    forms.join(", ")
+        + "; the replica can be `A` or `B`, and the breakpoint after `until` can be `enter`, `effect` or `leave`"
 }
 
-/// Translates a move into the TOML of a scenario step. `None` if the move is invalid in this part.
+/// Translates a move such as `pause A` into a scenario step in TOML. Returns `None` if the move is malformed, or not
+/// allowed in `part`.
 fn step(part: &Part, text: &str) -> Option<String> {
     let words: Vec<&str> = text.split_whitespace().collect();
     let is_replica = |name: &&str| matches!(*name, "A" | "B");

@@ -7,14 +7,14 @@ use crate::scenario::read::node::{Node, Table, Value};
 use crate::scenario::read::problems::Problems;
 use crate::setup::StrategyName;
 
-/// The leases that can be chosen.
+/// The lease durations that the learner can choose from.
 const LEASES_MS: [u64; 4] = [500, 1500, 5000, 30_000];
 
 /// The lock configuration that the learner chose for one use case.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Choice {
     pub strategy: StrategyName,
-    /// `None`: the sink accepts everything.
+    /// The check that the receiver runs on each write. With `None`, it accepts every write.
     pub guard: Option<Guard>,
     pub lease_ms: u64,
     /// Whether the lease is renewed while the work goes on.
@@ -30,7 +30,8 @@ impl Choice {
     }
 }
 
-/// Parses one choice for each entry of `STORIES`, in order. Returns the first error if the file is invalid.
+/// Parses the learner's lock configuration for each use case in `STORIES`, in order. Returns the first error if the
+/// file is invalid.
 pub fn read(text: &str) -> Result<Vec<Choice>, Mistake> {
     let mut problems = Problems::default();
     let root = Node::of_toml(text, &mut problems);
@@ -71,7 +72,7 @@ fn choice(mut table: Table, problems: &mut Problems) -> Option<Choice> {
 }
 
 fn strategy(node: &Node, problems: &mut Problems) -> Option<StrategyName> {
-    // Offer only Postgres and Redis strategies, because the teams in the exercise's stories run no other stores.
+    // Offer only Postgres and Redis strategies, because the exercise's use cases have no other stores.
     let names = || ["pg-lease", "pg-claim", "pg-row-lock", "redis-set-nx", "redlock"].into_iter();
     let found = match &node.value {
         Value::Text(text) => names().find(|name| name == text),
@@ -92,7 +93,7 @@ fn guard(node: &Node, problems: &mut Problems) -> Option<Option<Guard>> {
     };
     if found.is_none() {
         let allowed = "`\"none\"`, `\"max-seen\"`, `\"current-epoch\"`, `\"unique-slot\"`";
-        problems.add(&node.span, "`guard` must be the name of a guard", allowed);
+        problems.add(&node.span, "`guard` must name the check that the receiver runs on each write", allowed);
     }
     found
 }

@@ -2,24 +2,24 @@
 //! requirements that the learner's choice must meet.
 
 pub struct Story {
-    /// The name of this story's table in the learner's file.
+    /// The name of the TOML table that holds the learner's choice for this use case, such as `story1`.
     pub name: &'static str,
     pub title: &'static str,
-    /// Scenario files, played in this order with the learner's choice. They contain the story's faults.
+    /// The scenario files that inject this use case's faults. They run in order, with the learner's lock configuration.
     pub scenarios: &'static [&'static str],
     pub has_postgres: bool,
     pub has_redis: bool,
     /// Another replica must get the lock within this time after a fault on the holder.
     pub max_takeover_ms: Option<u64>,
-    /// The maximum number of Redis commands per slot.
+    /// The maximum number of Redis commands that one scheduled job run may cost.
     pub max_redis_commands: Option<usize>,
     /// Whether critical sections must not overlap.
     pub forbids_overlaps: bool,
-    /// Whether each slot must have at most one effect, and no stale one.
+    /// Whether it is an error if a job run takes effect twice, or if a former lock holder's write is accepted.
     pub forbids_duplicates: bool,
-    /// Whether different slots must run in parallel, because running them one by one would be too slow.
+    /// Whether different job runs must execute in parallel, because one by one they would be too slow.
     pub needs_concurrent_slots: bool,
-    /// Whether each slot must have an effect.
+    /// Whether it is an error if a scheduled job run is missed.
     pub needs_every_slot: bool,
 }
 

@@ -17,14 +17,15 @@ pub const EXERCISE: Exercise = Exercise {
     model: include_str!("model.sql"),
     text: include_str!("text.md"),
     hints: [
-        "While A's claim is not committed, what does B's statement do? And what does it do after A commits?",
+        "A has claimed a slot, but has not committed yet. What does B's statement do now, and what does it do after A \
+         commits?",
         "FOR UPDATE SKIP LOCKED skips rows that another transaction has locked.",
-        "Pick one row once: select id ... order by fire_at limit 1 for update skip locked in a CTE, and update the \
-         row with that id.",
+        "Pick the row in a CTE, which runs only once: select id ... order by fire_at limit 1 for update skip locked. \
+         Then update the row with that id.",
     ],
 };
 
-/// The tables, test schedules and error explanations that the server uses to grade a submission.
+/// The tables, test cases and error explanations that the server uses to grade a submission.
 pub const SQL: SqlExercise = SqlExercise {
     exercise: &EXERCISE,
     environment: Environment {

@@ -9,7 +9,8 @@ pub fn reason(broken: &BrokenRule) -> Reason {
         ),
         ("16", "several") => (
             "claimed several",
-            "Two slots fire at the same time, and the statement claimed both. Only the id identifies a single slot.",
+            "Two slots have the same `fire_at`, and your statement claimed both. Select the slot by its id, which is \
+             unique.",
         ),
         (_, "several") => ("claimed several", "One statement claimed more than one slot."),
         (_, "waited") => (
@@ -19,8 +20,8 @@ pub fn reason(broken: &BrokenRule) -> Reason {
         ),
         ("11", "twice") => (
             "claimed twice",
-            "B read the slot as due, and A claimed it before B locked the row. Check the condition again where you \
-             lock the row.",
+            "B saw that the slot was due, but A claimed it before B locked the row, so both got it. Check the slot's \
+             state in the part of your statement that locks the row.",
         ),
         (_, "twice") => ("claimed twice", "Two replicas were given the same slot."),
         ("17", "not due" | "unclaimed") if uses(broken.answer, WITHOUT_ZONE) => (
@@ -36,18 +37,19 @@ pub fn reason(broken: &BrokenRule) -> Reason {
         (_, "not due") => ("not due", "The statement claimed a slot that is not due yet."),
         (_, "order") => (
             "not the earliest",
-            "The statement must take the earliest slot that is due and free. Another slot was earlier, or this one was \
-             not free.",
+            "Your statement must claim the earliest slot that is due and free. It skipped an earlier slot, or took one \
+             that was not free.",
         ),
         (_, "unclaimed") => ("free slot not claimed", "A slot was due and free, and the statement did not take it."),
         (_, "written") => (
             "claim not written",
-            "The slot's row does not show the claim. Set state, claimed_by and token of this slot, and change no \
-             other.",
+            "Your statement did not record the claim correctly. It must set `state`, `claimed_by` and `token` in the \
+             claimed slot's row, and change no other row.",
         ),
         _ => (
             "answer",
-            "A claim returns one row with the slot's id in the first column. If no slot is free, it returns no row.",
+            "Your statement must return one row with the claimed slot's id in the first column, or no row if no slot \
+             is free.",
         ),
     }
 }

@@ -4,12 +4,13 @@ pub fn reason(broken: &BrokenRule) -> Reason {
     match (broken.kind(), broken.rule) {
         ("4", "accepted") => (
             "stale accepted before the newer wrote",
-            "B had taken over, but had not written anything yet. The ledger cannot show that there is a newer holder.",
+            "Your statement accepted A's write after B had taken over the lock. B had not written yet, so the ledger \
+             alone cannot show that A's epoch is outdated.",
         ),
         ("6", "accepted") => (
             "accepted the same replica's older grant",
-            "Both grants belong to A, and the write carries the epoch of the older one. Compare the grant's epoch, not \
-             the holder.",
+            "A acquired the lock twice, and your statement accepted a write with the epoch of the first grant. Compare \
+             epochs, not holder names.",
         ),
         ("7" | "13", _) => (
             "mixed up two locks",
@@ -35,8 +36,8 @@ pub fn reason(broken: &BrokenRule) -> Reason {
         ),
         ("11", "accepted") => (
             "compared before it waited",
-            "B's takeover was committed while your statement waited for it. A value that was read before the wait, or \
-             in another sub-select, is outdated then. Compare the epoch where you lock the row.",
+            "B's takeover was committed while your statement waited for the lock's row. An epoch read before that \
+             wait, or in another sub-select, is outdated. Compare the epoch in the select that locks the row.",
         ),
         (_, "accepted") => (
             "stale accepted",
@@ -49,13 +50,14 @@ pub fn reason(broken: &BrokenRule) -> Reason {
         ),
         (_, "slipped") => (
             "takeover slipped between check and commit",
-            "Your check was true when it ran, but a takeover came before A's commit. Lock the row that you check until \
-             the transaction ends.",
+            "Your epoch check passed, but another replica took over the lock before A committed its write. Keep the \
+             row that you check locked until the transaction ends.",
         ),
         (_, "written") => ("not written", "The statement's result does not match what it wrote to the ledger."),
         _ => (
             "answer",
-            "An accepted write returns one row with the entry's id in the first column. A rejected one returns no row.",
+            "Your statement must return one row with the ledger entry's id in the first column if it accepts the \
+             write, and no row if it rejects the write.",
         ),
     }
 }

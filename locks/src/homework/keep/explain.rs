@@ -5,7 +5,7 @@ use super::state::{Answer, Call, Move, Phase, Row, State, Timer};
 use super::table::{Base, Table};
 use crate::homework::Failure;
 
-/// One line of a counterexample: a move and the resulting state.
+/// One line of a counterexample: a transition of the model, and the resulting state.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TraceLine {
     pub tick: u8,
@@ -17,7 +17,7 @@ pub struct TraceLine {
     pub is_b_inside: bool,
 }
 
-/// Describes each move of a trace.
+/// Describes each transition of a counterexample in words, for display.
 pub fn trace_lines(trace: &Trace, table: &Table) -> Vec<TraceLine> {
     let mut before = State::start();
     let mut lines = Vec::with_capacity(trace.len());
@@ -44,21 +44,25 @@ fn what_happens(by: Move, before: &State, state: &State) -> String {
         Move::Reaches(Answer::Ok) => {
             format!("A's renewal reaches the store: the lease is extended until tick {}", state.expires)
         }
-        Move::Reaches(Answer::Zero) => "A's renewal reaches the store: A no longer holds the lock".to_owned(),
-        Move::Reaches(Answer::Error) => "A's renewal fails at the store, which changes nothing".to_owned(),
+        Move::Reaches(Answer::Zero) => {
+            "A's renewal reaches the store, which answers that A no longer holds the lock".to_owned()
+        }
+        Move::Reaches(Answer::Error) => "A's renewal fails with an error, so the lease is not extended".to_owned(),
         Move::ReachesLate => "a renewal reaches the store after A has stopped waiting for the answer".to_owned(),
         Move::Reads(Answer::Ok) if is_asking => format!("A reads its grant and enters{}", a_continues(before, state)),
         Move::Reads(Answer::Ok) => format!("A reads `ok`{}", a_continues(before, state)),
         Move::Reads(Answer::Zero) => format!("A reads `zero`{}", a_continues(before, state)),
         Move::Reads(Answer::Error) => format!("A reads `error`{}", a_continues(before, state)),
         Move::ReadsTooLate => {
-            "A learns only after its deadline that it got the lock, and does not enter the critical section".to_owned()
+            "A's deadline has passed when the grant arrives, so A does not enter the critical section".to_owned()
         }
         Move::Due(Timer::Deadline) => format!("A's deadline is reached{}", a_continues(before, state)),
         Move::Due(Timer::RenewDue) => format!("a renewal is due{}", a_continues(before, state)),
         Move::Due(Timer::Timeout) => format!("A's call times out{}", a_continues(before, state)),
         Move::Deletes => "an operator deletes the row".to_owned(),
-        Move::TakesOver => "the lease has expired in the store: B takes over and enters".to_owned(),
+        Move::TakesOver => {
+            "the lease has expired in the store, so B takes the lock and enters the critical section".to_owned()
+        }
     }
 }
 
@@ -69,7 +73,7 @@ fn a_continues(before: &State, state: &State) -> String {
         Phase::Stopped => ": it stops".to_owned(),
         _ if before.a == Phase::Asking => String::new(),
         Phase::Holding if state.deadline != before.deadline => {
-            format!(": it continues in Holding, with the deadline at tick {}", state.deadline)
+            format!(": it continues in Holding, with its deadline moved to tick {}", state.deadline)
         }
         phase => format!(": it continues in {phase:?}"),
     }
@@ -107,13 +111,13 @@ pub(super) fn failure(violation: Violation, trace: &Trace, table: &Table) -> Fai
         Violation::BothInside => {
             let expected = match last.a {
                 Phase::Renewing => {
-                    "A leaves the critical section before B gets the lock, even if A is waiting for a renewal."
+                    "A must leave the critical section before B gets the lock, even if A is waiting for a renewal."
                 }
-                _ => "A leaves the critical section before B gets the lock.",
+                _ => "A must leave the critical section before B gets the lock.",
             };
             let believed = match (table.base, last.deadline > last.expires) {
                 (Base::Answered, true) => {
-                    format!(" A counts its lease from when it read the answer, and stays until tick {}.", last.deadline)
+                    format!(" A counts its lease from the reply's arrival, so it works until tick {}.", last.deadline)
                 }
                 _ => String::new(),
             };
@@ -126,13 +130,17 @@ pub(super) fn failure(violation: Violation, trace: &Trace, table: &Table) -> Fai
         Violation::IgnoredLoss => (
             "went on after \"not yours\"",
             "The store answered that A no longer holds the lock, but A kept working.",
-            "A replica whose renewal changes no row (`zero`) has lost the lock, and stops immediately.".to_owned(),
-            format!("A got the answer `zero` at tick {} and is still in state {:?}.", last.now, last.a),
+            "A replica must stop immediately when its renewal returns `zero`, which means that it has lost the lock."
+                .to_owned(),
+            format!(
+                "At tick {} the store told A that it had lost the lock (`zero`), but A is still in state {:?}.",
+                last.now, last.a
+            ),
         ),
         Violation::NeedlessRelease => (
             "let go without trouble",
-            "Every call was answered within a tick, but A did not keep the lock.",
-            format!("If nothing fails, A is still in the critical section at tick {MAX_CALM_TICK}."),
+            "A gave up the lock needlessly: the store answered every call within one tick.",
+            format!("If nothing fails, A must still be in the critical section at tick {MAX_CALM_TICK}."),
             match trace.iter().any(|(_, state)| state.is_a_inside()) {
                 true => format!("A stopped at tick {}.", last.now),
                 false => format!("A never entered the critical section: its deadline had passed at tick {}.", last.now),
@@ -142,7 +150,7 @@ pub(super) fn failure(violation: Violation, trace: &Trace, table: &Table) -> Fai
     let steps: Vec<String> = lines.iter().zip(1..).map(|(line, n)| line.numbered(n)).collect();
     Failure {
         schedule: format!("{} moves", trace.len()),
-        title: format!("The shortest path to the violation has {} moves", trace.len()),
+        title: format!("The shortest sequence of events that breaks the rule has {} moves", trace.len()),
         reason: reason.to_owned(),
         why: why.to_owned(),
         expected,

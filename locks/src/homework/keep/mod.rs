@@ -30,7 +30,8 @@ pub const EXERCISE: Exercise = Exercise {
     hints: [
         "A renewal timed out. What do you know about the lease now?",
         "Measure the lease from when you sent the request, not from when you read the reply.",
-        "Handle the deadline in both Holding and Renewing, or keep the renewal timeout within the safety margin.",
+        "Stop at the deadline in both states, Holding and Renewing. Or make the timeout so short that a renewal \
+         times out within the safety margin.",
     ],
 };
 

@@ -25,7 +25,7 @@ pub enum Violation {
     NeedlessRelease,
 }
 
-/// All moves from the start, each with the state after it.
+/// A path from the initial state: each transition, paired with the resulting state.
 pub type Trace = Vec<(Move, State)>;
 
 #[derive(Clone, Debug)]
@@ -119,7 +119,7 @@ fn trace_to<S: Node>(from: &HashMap<S, Option<(S, Move)>>, to: S) -> Trace {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 struct Calm {
     state: State,
-    /// Whether the store answered the current call in an earlier tick.
+    /// Whether the store's reply to A's pending call has already been in flight for one tick.
     is_answered: bool,
 }
 

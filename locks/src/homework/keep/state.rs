@@ -6,7 +6,7 @@ use super::table::{Base, Table, Target};
 /// The length of a lease, in ticks.
 pub const LEASE: u8 = 6;
 
-/// What A is doing.
+/// The state of replica A, which follows the learner's transition table.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Phase {
     /// A has requested the lock and is waiting for the reply.
@@ -25,7 +25,7 @@ pub enum Row {
     /// The lock has not been granted yet.
     Empty,
     HeldByA,
-    /// An operator deleted the row. B still waits until the lease has expired.
+    /// An operator deleted the lock's row. Replica B still cannot take over until A's lease has expired.
     Deleted,
     /// B has taken over and is in its critical section.
     HeldByB,
@@ -41,18 +41,18 @@ pub enum Call {
     Answered(Answer),
 }
 
-/// What the store answers.
+/// The store's reply to a request to acquire or renew the lease.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Answer {
     /// The lease was granted or extended.
     Ok,
-    /// The row does not belong to A. Nothing was changed.
+    /// The store updated zero rows, because A no longer holds the lock.
     Zero,
     /// The call failed. Nothing was changed.
     Error,
 }
 
-/// A's timers.
+/// The timers that can fire in replica A.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Timer {
     Deadline,
@@ -68,15 +68,15 @@ pub enum Move {
     Tick,
     /// A's call reaches the store, which answers.
     Reaches(Answer),
-    /// A call that A has abandoned reaches the store.
+    /// A renewal reaches the store after A has stopped waiting for the reply.
     ReachesLate,
-    /// A reads the answer to its call.
+    /// Replica A receives the store's reply.
     Reads(Answer),
-    /// A learns only after its deadline that it got the lock, and does not enter the critical section.
+    /// A's deadline has passed when the grant arrives, so A does not enter the critical section.
     ReadsTooLate,
     /// One of A's timers expires.
     Due(Timer),
-    /// An operator deletes the row.
+    /// An operator deletes the lock's row from the store.
     Deletes,
     /// B takes the lock and enters its critical section.
     TakesOver,
@@ -91,12 +91,12 @@ pub struct State {
     pub deadline: u8,
     /// Whether A stayed in the critical section after its deadline timer fired. Keeps the timer from firing twice.
     pub is_deadline_over: bool,
-    /// When A sent its last call.
+    /// The tick at which A sent its latest request to the store.
     pub sent: u8,
     /// Whether the store has told A that it lost the lock.
     pub has_read_zero: bool,
     pub call: Call,
-    /// Whether a call that A has abandoned is still in flight.
+    /// Whether a renewal that A no longer waits for is still on its way to the store.
     pub has_late_call: bool,
     pub row: Row,
     /// When the lease expires in the store.
@@ -182,7 +182,8 @@ impl State {
                 after.go(if is_holding { table.holding_deadline } else { table.renewing_deadline }, table)
             }
             Timer::RenewDue => {
-                // If A does not renew now, the timer starts again.
+                // If the learner's table neither renews nor stops here, restart the renewal timer from the current
+                // tick.
                 let restarted = State { sent: self.now, ..*self };
                 match table.renew_due {
                     Target::Renewing | Target::Stopped => self.go(table.renew_due, table),
@@ -235,7 +236,7 @@ impl State {
         }
     }
 
-    /// The deadline that A computes if it receives a grant or renewal now.
+    /// The tick by which A must stop working, as A computes it when a grant or renewal arrives now.
     fn new_deadline(&self, table: &Table) -> u8 {
         let base = match table.base {
             Base::Sent => self.sent,

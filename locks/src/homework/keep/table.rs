@@ -5,14 +5,15 @@ use crate::homework::Mistake;
 use crate::scenario::read::node::{Node, Table as Entries, Value};
 use crate::scenario::read::problems::Problems;
 
-/// What a holder does next.
+/// A lock holder's reaction to a timer or to a reply from the store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Target {
-    /// The replica ignores the event. A timer with this reaction is disabled.
+    /// The replica ignores the reply or timer. A timer with this reaction is never set.
     Ignore,
     /// The replica stays in the critical section, and waits until the next renewal is due.
     Holding,
-    /// Like [`Target::Holding`], but also computes a new deadline. [`Base`] selects when the lease starts.
+    /// Like [`Target::Holding`], but also recomputes the deadline, counting the lease from the time that [`Base`]
+    /// selects.
     HoldingAnew,
     /// The replica stays in the critical section, and sends a renewal.
     Renewing,
@@ -44,9 +45,9 @@ pub enum Base {
 pub struct Table {
     /// The safety margin: the holder's deadline is this many ticks before the lease ends.
     pub margin: u8,
-    /// The time from sending a call until the next renewal is due.
+    /// How many ticks after its last request to the store the holder renews the lease.
     pub renew_every: u8,
-    /// How long the holder waits for an answer.
+    /// How many ticks the holder waits for the store's reply to a renewal.
     pub timeout: u8,
     pub base: Base,
     /// The reaction in `Holding` when the next renewal is due.
@@ -55,7 +56,7 @@ pub struct Table {
     pub holding_deadline: Target,
     /// The reaction in `Renewing` when the store has extended the lease.
     pub ok: Target,
-    /// The reaction in `Renewing` when the row does not belong to the holder.
+    /// The reaction in `Renewing` when the store updated zero rows, because the holder has lost the lock.
     pub zero: Target,
     /// The reaction in `Renewing` when the call has failed.
     pub error: Target,

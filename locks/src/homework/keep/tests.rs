@@ -24,7 +24,7 @@ fn model(changes: &[(&str, &str)]) -> String {
     text
 }
 
-/// Keys of the table, with their new values.
+/// Overrides for the reference solution, as pairs of TOML key and new value.
 type Changes = &'static [(&'static str, &'static str)];
 
 fn failed(text: &str) -> (String, usize) {
@@ -45,7 +45,7 @@ fn right_answers_always_pass_with_the_same_result() {
         model(&[("Renewing.error", "\"Stopped\""), ("Renewing.timeout", "\"Stopped\"")]),
         // After a failed renewal, A sends the next one immediately.
         model(&[("Renewing.error", "\"Renewing\""), ("Renewing.timeout", "\"Renewing\"")]),
-        // A's call times out before the safety margin is used up.
+        // `Renewing` needs no deadline timer here, because a renewal times out within the safety margin.
         model(&[("timeout", "1"), ("Renewing.deadline", "\"-\"")]),
         model(&[("margin", "2"), ("renew_every", "1")]),
     ];

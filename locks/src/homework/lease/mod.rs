@@ -25,7 +25,7 @@ pub const EXERCISE: Exercise = Exercise {
     ],
 };
 
-/// The tables, test schedules and error explanations that the server uses to grade a submission.
+/// The tables, test cases and error explanations that the server uses to grade a submission.
 pub const SQL: SqlExercise = SqlExercise {
     exercise: &EXERCISE,
     environment: Environment {

@@ -5,8 +5,8 @@ pub fn reason(broken: &BrokenRule) -> Reason {
     match (broken.kind(), broken.rule) {
         (_, "answer") => (
             "answer",
-            "If the lease is granted, return one row with token and epoch. If it is busy, return no row and change \
-             nothing. The caller has no other way to know whether it holds the lease.",
+            "If your statement grants the lease, it must return one row with token and epoch. If the lease is taken, \
+             it must return no row and change nothing. The caller has no other way to know whether it holds the lease.",
         ),
         (_, "written") => ("not written", "The statement's result does not match what it wrote to the lease's row."),
         (_, "other") => (
@@ -15,8 +15,8 @@ pub fn reason(broken: &BrokenRule) -> Reason {
         ),
         ("13", "epoch") if uses(&["select"]) => (
             "same epoch twice after waiting",
-            "B waited for A's transaction. After the wait Postgres reads the locked row again, but not your \
-             sub-select, which still returned the epoch from before A's grant.",
+            "B got the same epoch as A. After B had waited for A's transaction, Postgres read the locked row again, \
+             but did not rerun your sub-select, which still returned the old epoch.",
         ),
         (_, "epoch") => (
             "epoch not increased",
@@ -55,13 +55,13 @@ pub fn reason(broken: &BrokenRule) -> Reason {
         ),
         ("16", "taken") => (
             "both hold",
-            "B read the lease as expired, and A took it before B locked the row. Check the expiry again where you lock \
-             the row.",
+            "B saw an expired lease, but A took it before B locked the row, so both hold it. Check the expiry in the \
+             part of your statement that locks the row.",
         ),
         ("2b" | "15", "no row" | "expired") => (
             "another lock decided",
-            "The lock was free, and the statement did not take it because of another lock's row. Check only the row of \
-             the lock that was asked for.",
+            "The requested lock was free, but your statement did not take it, because it looked at another lock's row. \
+             Check only the row of the requested lock.",
         ),
         (_, "taken") => {
             ("taken while live", "The lease had not expired, and the statement gave it to another replica.")

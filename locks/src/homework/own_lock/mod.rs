@@ -1,4 +1,5 @@
-//! Exercise 9: write a complete lock as an adapter program. The server grades it with scenarios of the failure matrix.
+//! Exercise 9: implement a complete lock as an external program. The server grades it by injecting the faults of the
+//! failure matrix.
 
 use super::{Exercise, Language};
 
@@ -14,12 +15,13 @@ pub const EXERCISE: Exercise = Exercise {
         "The store ends the lease by itself. How does a holder that cannot reach the store find out?",
         "A pause can delay a reply for any length of time. What is the earliest time at which the lease can have \
          begun?",
-        "Read the clock before each acquire and renew command. Answer with valid_until_ms: that time, plus the lease, minus a margin.",
+        "Read the clock before each acquire and renew command. In your reply, set valid_until_ms to that time plus \
+         the lease, minus a safety margin.",
     ],
 };
 
-/// The faults that the learner's lock must tolerate without a guard. Faults in a store that the lock does not use are
-/// skipped.
+/// The faults that the learner's lock must tolerate on its own, without fencing at the receiver. Faults in a store that
+/// the lock does not use are skipped.
 pub const FAULTS: [&str; 9] = [
     "two-at-once",
     "crash-while-holding",

@@ -17,9 +17,10 @@ pub const EXERCISE: Exercise = Exercise {
     model: include_str!("model.sql"),
     text: include_str!("text.md"),
     hints: [
-        "The crash undoes everything that your statement wrote. What does the next attempt still have in common with \
-         the first?",
-        "Build the key only from what identifies the invoice. Two different invoices must never get the same key.",
+        "A crash rolls back everything that your statement wrote. Which data stays the same for the retry, so that you \
+         can build the idempotency key from it?",
+        "Build the idempotency key only from what identifies the invoice. Two different invoices must never get the \
+         same key.",
         "update invoice set paid = true where ... and not paid returning customer || '/' || number, cents",
     ],
 };
@@ -63,19 +64,19 @@ fn reason(broken: &BrokenRule) -> Reason {
         ),
         ("7", "not open") => (
             "checked before it waited",
-            "A paid the invoice while B's statement waited for the row. Check `paid` in the update itself, or in a \
-             select that locks the row.",
+            "A paid the invoice while B's statement waited for the row, and then B paid it again. Check `paid` in the \
+             update itself, or in a select that locks the row.",
         ),
         (_, "not open") => (
             "paid without an open invoice",
-            "The invoice is already paid, or does not exist. The bank forgets keys after a day, so the key alone \
-             does not prevent a second payment.",
+            "Your statement returned an invoice that is already paid or does not exist. Check `paid`: the bank forgets \
+             idempotency keys after a day, so the key alone does not prevent a second payment.",
         ),
         (_, "skipped") => {
             ("not paid", "The invoice is open and no other replica is paying it, but your statement returned no row.")
         }
         (_, "written") => {
-            ("not written", "After the commit, exactly the invoice that was sent to the bank must be marked as paid.")
+            ("not written", "Your statement must mark the invoice that it returns as paid, and no other invoice.")
         }
         _ => ("answer", "Return one row with two columns: a key that is not empty, and the invoice's amount in cents."),
     }

@@ -22,7 +22,8 @@ pub const EXERCISE: Exercise = Exercise {
     text: include_str!("text.md"),
     hints: [
         "Think of an even number of nodes: can two disjoint sets both be a quorum?",
-        "The lease starts before the first node is asked.",
+        "The lease counts from just before the first request to a Redis node. Subtract the time that has elapsed since \
+         then.",
         "A node whose clock runs fast ends a lease early: subtract one percent of the whole lease, and a little for \
          rounding.",
     ],

@@ -27,7 +27,7 @@ const NODES: std::ops::RangeInclusive<i64> = 3..=9;
 const MAX_LEASE_MS: i64 = 60_000;
 /// The lease that the learner's node timeout and retry jitter are checked against.
 const LEASE_MS: i64 = 1500;
-/// How much of [`LEASE_MS`] must be left for the work if one node is dead.
+/// The minimum time that must remain of [`LEASE_MS`] for the job after the replica has waited for a dead node.
 const WORK_MS: i64 = 1150;
 /// The latency of a slow but healthy node.
 const SLOW_REPLY_MS: i64 = 40;
@@ -165,7 +165,7 @@ fn failure(name: &str, reason: &str, why: &str, steps: String, expected: String,
     }
 }
 
-/// Two replicas never both hold the lock with disjoint sets of nodes.
+/// Checks that two replicas cannot both acquire the lock from disjoint sets of nodes.
 fn quorums_overlap(answer: &Answer, checked: &mut u32) -> Checked {
     for n in NODES {
         let quorum = answer.quorum(n)?;
@@ -184,8 +184,10 @@ fn quorums_overlap(answer: &Answer, checked: &mut u32) -> Checked {
                     "two disjoint quorums",
                     "Two replicas hold the lock at the same time, each granted by different nodes.",
                     steps,
-                    format!("At most one replica at a time can have a quorum of the {n} nodes."),
-                    format!("A with {granted} nodes and B with {granted} others both have a quorum."),
+                    format!(
+                        "Any two quorums of the {n} nodes must overlap, so that only one replica can hold the lock."
+                    ),
+                    format!("A has {granted} of the nodes and B has {granted} others, and both count as a quorum."),
                 )));
             }
         }
@@ -207,10 +209,11 @@ fn majority_suffices(answer: &Answer, checked: &mut u32) -> Checked {
                     "A majority of the nodes granted the lock, but your answer says that it was not acquired.",
                     format!("{}\nquorum = {quorum}\n", of.words()),
                     format!(
-                        "The replica holds the lock: {granted} of {n} nodes are a majority, so no other replica can \
+                        "The replica must get the lock: {granted} of {n} nodes are a majority, so no other replica can \
                          have a majority."
                     ),
-                    "The replica does not hold the lock. If the other nodes were dead, no replica could ever get it."
+                    "The replica does not get the lock. If the nodes that did not grant it were dead, no replica could \
+                     ever get it."
                         .to_owned(),
                 )));
             }
@@ -239,7 +242,7 @@ fn validity_is_exact(answer: &Answer, checked: &mut u32) -> Checked {
         if validity <= 0 {
             continue;
         }
-        // The minimum is in hundredths of a millisecond, to avoid rounding.
+        // Compute the lower bound for `validity` in hundredths of a millisecond, to avoid rounding.
         let (max, min_hundredths) = (max_validity(&of), 98 * lease - 100 * elapsed - 1000);
         let at = format!("{}\nvalidity = {validity}\n", of.words());
         if validity > max {
@@ -250,20 +253,24 @@ fn validity_is_exact(answer: &Answer, checked: &mut u32) -> Checked {
                  it.",
                 at,
                 format!(
-                    "At most {max} ms: the lease of {lease} ms started before the first node was asked, {elapsed} ms \
-                     ago. A node whose clock runs 1 % fast ends it early, and rounding may take another millisecond."
+                    "`validity` must be at most {max} ms. The lease of {lease} ms started {elapsed} ms ago, before the \
+                     first request. A node whose clock runs 1 % fast ends the lease early, and rounding may cost \
+                     another millisecond."
                 ),
-                format!("{validity} ms. Another replica can get the lock while this one still trusts its grant."),
+                format!(
+                    "`validity` is {validity} ms, so another replica can get the lock while this one still relies on \
+                     it."
+                ),
             )));
         }
         if 100 * validity < min_hundredths {
             return Ok(Some(failure(
                 "validity",
                 "too timid",
-                "The answer subtracts much more from the lease than clocks can drift.",
+                "Your `validity` is too short: it subtracts much more from the lease than clock drift requires.",
                 at,
                 format!(
-                    "At least {} ms: 2 % and 10 ms are more than enough for drift.",
+                    "`validity` must be at least {} ms. A drift margin of 2 % of the lease plus 10 ms is enough.",
                     (min_hundredths + 99).div_euclid(100)
                 ),
                 format!("{validity} ms."),
@@ -273,8 +280,8 @@ fn validity_is_exact(answer: &Answer, checked: &mut u32) -> Checked {
     Ok(None)
 }
 
-/// Generates test inputs for all leases and many elapsed times. The validity must not depend on the number of nodes or
-/// grants.
+/// Generates test inputs that combine each lease length with many elapsed times. The node and grant counts vary too, to
+/// catch a `validity` formula that wrongly depends on them.
 fn tries() -> impl Iterator<Item = Try> {
     leases().flat_map(|lease| {
         let elapsed = [0, 1, 2, lease / 100, lease / 10, lease / 3, lease / 2, lease - 3, lease - 1, lease, 2 * lease];
@@ -296,7 +303,8 @@ fn validity_is_checked(answer: &Answer, checked: &mut u32) -> Checked {
                     "grant without validity",
                     "The lock counts as acquired although its lease has expired.",
                     format!("{}\nvalidity = {validity}\n", of.words()),
-                    "The lock is not acquired: the replica releases it on all nodes and tries again.".to_owned(),
+                    "`acquired` must be false, so that the replica releases the lock on all nodes and tries again."
+                        .to_owned(),
                     "The lock counts as acquired, although the nodes may have granted it to another replica by now."
                         .to_owned(),
                 )));
@@ -316,7 +324,7 @@ fn node_timeout(answer: &Answer, checked: &mut u32) -> Checked {
             "live nodes given up",
             "All five nodes are alive and answer after 40 ms, but the replica's timeout expires first.",
             format!("all five nodes answer after {SLOW_REPLY_MS} ms\nnode_timeout_ms = {timeout}\n"),
-            format!("A node timeout above {SLOW_REPLY_MS} ms, so that the answers arrive in time."),
+            format!("`node_timeout_ms` must be above {SLOW_REPLY_MS}, so that the nodes' replies arrive in time."),
             format!("No node answers within the timeout of {timeout} ms, so the replica can never acquire the lock."),
         )));
     }
@@ -328,7 +336,7 @@ fn node_timeout(answer: &Answer, checked: &mut u32) -> Checked {
             "nothing left",
             "One of five nodes is dead, and waiting for it uses up the lease.",
             format!("one node is dead, the others answer at once\n{}\nvalidity = {left}\n", of.words()),
-            format!("With a lease of {LEASE_MS} ms at least {WORK_MS} ms are left for the work."),
+            format!("At least {WORK_MS} ms of the {LEASE_MS} ms lease must be left for the work."),
             format!("{} ms are left.", left.max(0)),
         )));
     }
@@ -342,8 +350,8 @@ fn retry_jitter(answer: &Answer, checked: &mut u32) -> Checked {
     if answer.retry_jitter_ms > 0 && answer.retry_jitter_ms <= LEASE_MS {
         return Ok(None);
     }
-    let steps = "A, B and C ask at the same moment: nodes 1 and 2 grant to A, 3 and 4 to B, 5 to C\nnone has 3 of 5; \
-                 all release their nodes, wait, and try again\n";
+    let steps = "A, B and C request the lock at the same moment: nodes 1 and 2 grant it to A, 3 and 4 to B, and 5 to \
+                 C\nno replica has a majority, so all three release their nodes, wait, and try again\n";
     let jitter = answer.retry_jitter_ms;
     Ok(Some(match jitter > LEASE_MS {
         false => failure(
@@ -351,15 +359,15 @@ fn retry_jitter(answer: &Answer, checked: &mut u32) -> Checked {
             "retries in step",
             "Three replicas always retry at the same moment. Each gets some of the nodes, and none gets a majority.",
             format!("{steps}retry_jitter_ms = {jitter}\n"),
-            "A jitter above 0 ms, so that the replicas retry at different times.".to_owned(),
+            "`retry_jitter_ms` must be above 0, so that the replicas retry at different times.".to_owned(),
             "All replicas wait equally long, so their retries collide again.".to_owned(),
         ),
         true => failure(
             "retries in step",
             "waits too long",
-            "A retry may wait longer than a lease.",
+            "Your retry jitter is too large: a replica may wait longer than a whole lease before it retries.",
             format!("{steps}retry_jitter_ms = {jitter}\n"),
-            format!("A jitter of at most {LEASE_MS} ms, the length of the lease."),
+            format!("`retry_jitter_ms` must be at most {LEASE_MS}, the length of the lease."),
             format!("A retry waits up to {jitter} ms, although the lock may be free."),
         ),
     }))
@@ -382,7 +390,7 @@ fn random_delays(answer: &Answer, checked: &mut u32) -> Checked {
         let of = Try { n: 5, granted: answered.count() as i64, lease, elapsed: timeout };
         let (acquired, validity) = (answer.acquired(&of)?, answer.validity(&of)?);
         *checked += 1;
-        // If the lease has almost expired, accept both "acquired" and "not acquired".
+        // If the lease has almost expired, the learner's `acquired` formula may return either value.
         let (is_valid, is_expired) = (98 * lease - 100 * timeout - 1000 > 0, max_validity(&of) <= 0);
         let expected = match of.granted >= 3 {
             true if is_valid => true,
@@ -396,7 +404,7 @@ fn random_delays(answer: &Answer, checked: &mut u32) -> Checked {
             return Ok(Some(failure(
                 &format!("seed-{seed}"),
                 "counted wrongly",
-                "With these delays, your answer decides wrongly whether the lock is acquired.",
+                "Your `acquired` formula gives the wrong result when the nodes reply with these delays.",
                 format!(
                     "the nodes answer after {} ms; node {} is dead\n{}\nvalidity = {validity}\n",
                     delays_ms.join(", "),

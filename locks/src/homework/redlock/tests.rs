@@ -28,10 +28,10 @@ fn right_answers_always_pass_with_the_same_result() {
         &[("acquired", "validity >= 1 and granted >= quorum")],
         &[("validity", "max(0, lease - elapsed - lease / 100 - 2)")],
         &[("node_timeout_ms", "50"), ("retry_jitter_ms", "1")],
-        // Slow nodes answer after 40 ms.
+        // A timeout just above 40 ms passes, because the grader's slow nodes reply after 40 ms.
         &[("node_timeout_ms", "45")],
         &[("node_timeout_ms", "41")],
-        // A node's clock that runs 1 % fast ends a lease after lease / 1.01, which is a little more than 99 % of it.
+        // This is the exact bound: on a node whose clock runs 1 % fast, the lease expires after `lease / 1.01`.
         &[("validity", "lease / 1.01 - elapsed - 1")],
         &[("validity", "lease * 100 / 101 - elapsed - 2")],
         &[("validity", "lease * 0.99 - elapsed - 1")],

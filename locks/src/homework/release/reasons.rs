@@ -4,13 +4,14 @@ pub fn reason(broken: &BrokenRule) -> Reason {
     match (broken.schedule, broken.rule) {
         (_, "freed") if broken.kind() == "5" => (
             "freed another's, acquired between two steps",
-            "Between your two steps A's lease expired and B acquired the lock. What you had read was no longer true \
-             when you deleted the key.",
+            "Between your two scripts, A's lease expired and B acquired the lock. The second script relied on an \
+             outdated check and deleted B's key.",
         ),
         (_, "extended") => (
             "made its own lease longer",
-            "Your first step extends A's lease. If A crashes before the second step, all other replicas wait longer. \
-             A can also be paused for longer than any lease, so it may still release another replica's lock.",
+            "Your first script extends A's lease. If A crashes before the second script, all other replicas wait \
+             longer. The extension is not safe either: A can pause for longer than any lease, and then release another \
+             replica's lock.",
         ),
         ("13" | "13-2" | "13-3", "freed") => (
             "freed another's (look-alike token)",
@@ -32,7 +33,7 @@ pub fn reason(broken: &BrokenRule) -> Reason {
         ),
         ("10" | "10-2", "freed") => ("freed another lock", "The script freed a lock that it was not asked to free."),
         (_, "freed") if broken.kind() == "seed" => {
-            ("freed another's", "The release freed a lock that held another token.")
+            ("freed another's", "Your script deleted a lock whose token was not the caller's.")
         }
         (_, "freed") => ("freed another's", "A's lease had expired and B held the lock. A's release freed B's lock."),
         (_, "lease") => {

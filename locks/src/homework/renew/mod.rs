@@ -19,8 +19,8 @@ pub const EXERCISE: Exercise = Exercise {
     hints: [
         "A request can arrive twice, after a newer request, or after the lease has ended. What must happen in each \
          case?",
-        "Compare the token first. PTTL then tells you whether the key already lasts longer than this request asks \
-         for.",
+        "Compare the token first. Then use PTTL to check whether the key's remaining time already exceeds the \
+         requested lease.",
         "Return 0 unless GET equals ARGV[1]. Call PEXPIRE only if PTTL is less than ARGV[2]. Return ARGV[3] + \
          ARGV[2].",
     ],
@@ -53,18 +53,19 @@ fn reason(broken: &BrokenRule) -> Reason {
         (_, "lost") => ("lost its own lock", "After a renewal, the key must still hold the caller's token."),
         (_, "shortened") => (
             "shortened the lease",
-            "The key already lasted longer than this request asks for. The replica trusts that longer lease, so a \
-             late request must not shorten it.",
+            "Your script shortened the key's expiry. The replica relies on the longer lease that it already has, so a \
+             delayed renewal must not shorten it.",
         ),
         (_, "short") => ("not renewed", "After a renewal, the key must last for at least the requested lease."),
         ("2", "long") => (
             "retries add up",
-            "The first reply was late, so A sent its request again. Each copy made the lease longer. If A crashes \
+            "The first reply was late, so A retried its renewal, and your script added the lease twice. If A crashes \
              now, all other replicas wait longer than one lease.",
         ),
         (_, "long") => (
             "lease too long",
-            "The key lasts longer than requested. If the holder crashes, all other replicas wait too long.",
+            "Your script set the key's expiry later than requested. If the holder crashes, all other replicas wait too \
+             long.",
         ),
         (_, "refusal") => (
             "no refusal",
@@ -72,8 +73,8 @@ fn reason(broken: &BrokenRule) -> Reason {
         ),
         _ => (
             "wrong deadline",
-            "Return a time on the replica's clock, counted from when the request was sent. A duration or a plain “yes” \
-             is outdated if the reply arrives late.",
+            "Return the lease's deadline on the replica's clock: the time at which the request was sent, plus the \
+             lease. A duration or a plain “yes” is outdated if the reply arrives late.",
         ),
     }
 }

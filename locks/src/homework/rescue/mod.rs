@@ -50,17 +50,18 @@ fn reason(broken: &BrokenRule) -> Reason {
     match (broken.kind(), broken.rule) {
         ("5", "alive" | "missed") => (
             "application clock",
-            "The rescuer's clock is wrong. Heartbeats carry the database's time, so compare them with the database's \
-             clock.",
+            "The clock of the replica that runs your statement is wrong. Heartbeats carry the database's time, so \
+             compare them with the database's clock.",
         ),
         ("8", "alive" | "unclaimed") => (
             "checked before it locked",
-            "The worker changed its row after your statement had read it. Postgres checks a changed row again only \
-             in the select that locks it, so put all conditions there.",
+            "The worker changed its row after your statement had read it. Postgres rechecks a changed row only against \
+             the conditions of the select that locks it, so put all conditions in that select.",
         ),
         (_, "alive") => (
             "rescued live work",
-            "The worker's last heartbeat is recent, so the worker is alive. Its slot would now run twice.",
+            "Your statement requeued the slot of a live worker, whose last heartbeat is recent. The slot would now run \
+             twice.",
         ),
         (_, "unclaimed") => (
             "rescued a slot without a claim",
@@ -68,8 +69,8 @@ fn reason(broken: &BrokenRule) -> Reason {
         ),
         (_, "missed") => (
             "dead claim left",
-            "A claim without a recent heartbeat was not rescued, or its id was not returned. Its slot would never \
-             run.",
+            "Your statement did not requeue a dead worker's slot, or did not return the slot's id. That slot would \
+             never run.",
         ),
         (_, "waited") => (
             "waited",
@@ -78,8 +79,8 @@ fn reason(broken: &BrokenRule) -> Reason {
         ),
         (_, "written") => (
             "not written",
-            "Make the returned slots due, clear their worker and token, and change no other slot. If the token stays, \
-             the old worker could come back and still finish the slot.",
+            "For each slot that you return, set `state` to 'due' and clear `claimed_by` and `token`. Change no other \
+             slot. If the token stays, the old worker could come back and still finish the slot.",
         ),
         _ => (
             "answer",

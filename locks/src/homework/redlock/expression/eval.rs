@@ -72,7 +72,7 @@ pub(super) fn value(tree: &Tree, variables: &dyn Fn(&str) -> Option<Value>) -> R
     })
 }
 
-/// The quotient, rounded down. `None`: overflow.
+/// Divides `a` by `b`, rounding down. Returns `None` on overflow.
 fn divide_floor(a: i64, b: i64) -> Option<i64> {
     let quotient = a.checked_div(b)?;
     Some(if a % b != 0 && (a < 0) != (b < 0) { quotient - 1 } else { quotient })

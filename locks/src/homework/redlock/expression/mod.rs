@@ -53,7 +53,7 @@ impl Place {
     }
 }
 
-/// A name that the learner's submission must define.
+/// A formula that the learner's submission must define: its name, result type and allowed variables.
 #[derive(Clone, Copy, Debug)]
 pub struct Wanted {
     pub name: &'static str,

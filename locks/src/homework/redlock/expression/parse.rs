@@ -46,7 +46,7 @@ pub(super) enum Operator {
 }
 
 pub(super) struct Definition {
-    /// The index of the defined name in `wanted`.
+    /// Which of the required formulas this line defines, as an index into the `wanted` slice.
     pub index: usize,
     pub place: Place,
     pub tree: Tree,
@@ -165,7 +165,7 @@ impl Parser<'_> {
                 let right = self.sum()?;
                 let both = binary(operator, place, left, right)?;
                 match self.operator(COMPARISONS) {
-                    Some(_) => Err(place.mistake("two comparisons in a row: join them with `and`")),
+                    Some(_) => Err(place.mistake("two comparisons cannot be chained; join them with `and`")),
                     None => Ok(both),
                 }
             }

@@ -29,7 +29,7 @@ fn operators_have_the_usual_precedence_and_division_rounds_down() {
         ("--3", 3),
         ("min(n, 3) + max(n, 30)", 33),
         ("1_000 * 2 # and so on", 2000),
-        // A product or quotient with a fraction is exact, and then rounded down.
+        // Multiplying or dividing by a decimal fraction uses exact arithmetic. Only the result is rounded down.
         ("1000 / 1.01", 990),
         ("1000 * 0.99 + 1", 991),
         ("0.5 * n", 3),
