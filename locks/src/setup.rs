@@ -25,7 +25,7 @@ pub struct StrategyName {
 }
 
 impl StrategyName {
-    /// Returns `NAME` if this is the own lock `own/NAME`.
+    /// For a user-supplied lock `own/NAME`, returns `NAME`.
     pub fn own(&self) -> Option<&str> {
         self.mutant.as_deref().filter(|_| self.strategy == own::INFO.name)
     }
@@ -69,7 +69,8 @@ impl From<StrategyName> for String {
 pub enum Handler {
     #[default]
     Cooperative,
-    /// The handler ignores the request to stop, and sends its effect without checking that it still holds the lock.
+    /// The handler ignores the request to stop, and performs its side effect without checking that it still holds the
+    /// lock.
     Stubborn,
     /// The handler blocks the thread of the lock's state machine, so that nothing can ask it to stop.
     Blocking,
@@ -84,23 +85,24 @@ pub enum Clock {
     /// The store's clock, read inside the statement.
     #[default]
     Store,
-    /// The replica's wall clock. This is wrong on purpose.
+    /// The replica's wall clock. Deliberately unsafe, because the clocks of replicas can disagree.
     Replica,
 }
 
 /// A deliberate defect in a component other than the lock strategy. The `mutant` setting enables it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BrokenPart {
-    /// The name, as `part/defect`.
+    /// The defect's name, such as `binder/local-time`.
     pub name: &'static str,
     /// Explains the defect to learners, in one sentence.
     pub text: &'static str,
 }
 
-/// A deliberate defect: each replica times its slots from its own start, so replicas disagree about when a slot is due.
+/// A deliberate defect: each replica counts a schedule's period from its own start time, so replicas disagree about
+/// when a slot is due.
 pub const PROCESS_START: &str = "binder/process-start";
 
-/// A deliberate defect: timers match the cron expression against local time, and ignore clock changes.
+/// A deliberate defect: timers match the cron expression against local time, and ignore daylight saving changes.
 pub const LOCAL_TIME: &str = "binder/local-time";
 
 pub const BROKEN_PARTS: &[BrokenPart] = &[
@@ -111,24 +113,24 @@ pub const BROKEN_PARTS: &[BrokenPart] = &[
     },
     BrokenPart {
         name: LOCAL_TIME,
-        text: "A timer fires whenever the local clock matches its expression. As a result, a nightly job runs twice when \
-               daylight saving time ends, and not at all when it begins.",
+        text: "A timer fires whenever the local time matches its cron expression. As a result, a nightly job runs \
+               twice when daylight saving time ends, and not at all when it begins.",
     },
 ];
 
-/// Selects the gates (breakpoints) at which attempts stop until a step lets them pass.
+/// Selects the gates (breakpoints) at which attempts stop until a scenario step resumes them.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Gated {
-    /// Attempts wait at no gate.
+    /// Attempts never stop at a breakpoint.
     No,
-    /// Attempts stop at the default gates, and at the extra gates in this list. An entry may name a gate from
-    /// [`Gate::USUALLY_OPEN`]. It may also name a command such as `release`, whose retries then wait at its gate.
+    /// Attempts stop at the default breakpoints. The list enables more: name one from [`Gate::USUALLY_OPEN`], or name a
+    /// command such as `release` to stop before its retries too.
     Yes(Vec<String>),
 }
 
 impl Gated {
-    /// Whether an attempt waits at this gate. `retry` is true if the command is being retried.
+    /// Whether attempts stop at the breakpoint `gate`. `retry` is true if the command is being retried.
     pub fn closed_at(&self, gate: &Gate, retry: bool) -> bool {
         let Gated::Yes(further) = self else { return false };
         match gate {
@@ -167,9 +169,9 @@ pub struct ReplicaSetup {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(default)]
 pub struct NodeSetup {
-    /// `maxmemory`, as Redis spells it.
+    /// Redis's `maxmemory` setting, in the syntax of `redis.conf`.
     pub maxmemory: Option<String>,
-    /// `maxmemory-policy`, as Redis spells it.
+    /// Redis's `maxmemory-policy` setting, such as `allkeys-lru`.
     pub maxmemory_policy: Option<String>,
     /// Whether to run Redis as a single-node cluster, so that the restrictions of cluster mode apply.
     pub cluster: bool,
@@ -182,20 +184,20 @@ pub struct Setup {
     /// The names of the replicas that the run starts with.
     pub replicas: Vec<String>,
     pub lease_ms: u64,
-    /// How long the handler works.
+    /// How long the job handler's simulated work takes.
     pub work_ms: u64,
     pub handler: Handler,
     /// Whether to renew the lease while the handler works.
     pub renew: bool,
     /// How long to wait for a busy lock. With 0, the replica skips the slot immediately.
     pub acquire_timeout_ms: u64,
-    /// The guards at the sink.
+    /// The checks that the receiver runs before it accepts a side effect, such as a fencing token check.
     pub guard: Vec<Guard>,
     pub sink: SinkName,
     pub clock: Clock,
-    /// Whether replicas start slots by their own timers.
+    /// Whether each replica's cron timers start jobs automatically.
     pub cron: bool,
-    /// The interval between the slots of each default schedule, in seconds.
+    /// How often each default schedule fires, in seconds.
     pub every_s: u64,
     pub gated: Gated,
     /// The seed for all random numbers of the run.
@@ -206,7 +208,7 @@ pub struct Setup {
     pub node_timeout_ms: u64,
     /// How long before the end of its lease a replica stops trusting it.
     pub margin_ms: u64,
-    /// How long the run may go on after its last step.
+    /// How long attempts may take to finish after the scenario's last step.
     pub end_limit_ms: u64,
     /// Defects from [`BROKEN_PARTS`] that are switched on.
     pub mutant: Vec<String>,
@@ -217,10 +219,11 @@ pub struct Setup {
     /// The schedules configured for this run. If empty, the run uses the default schedules.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub schedules: Vec<Schedule>,
-    /// If set, timers follow a scripted clock. It starts at this time (RFC 3339), and only `time` steps move it.
+    /// If set, timers follow a simulated clock. It starts at this time (RFC 3339), and only a scenario's `time` action
+    /// advances it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub start_time: Option<String>,
-    /// The user's own locks that the run may use, by name. Only the server sets this field; a scenario file cannot.
+    /// The user-supplied locks that the run may use, by name. Only the server sets this field; a scenario file cannot.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub own_locks: BTreeMap<String, Profile>,
 }
@@ -260,10 +263,10 @@ impl Default for Setup {
 impl Setup {
     /// The maximum number of replicas in a run.
     pub const MAX_REPLICAS: usize = 50;
-    /// The maximum number of replicas in a live session.
+    /// The maximum number of replicas in an interactive run.
     pub const MAX_LIVE_REPLICAS: usize = 9;
 
-    /// The defaults of live sessions: three replicas that start slots by themselves, and no gates.
+    /// The defaults of interactive runs: three replicas with cron timers, and no breakpoints.
     pub fn live() -> Self {
         Setup {
             replicas: ["A", "B", "C"].map(str::to_owned).to_vec(),
@@ -299,7 +302,7 @@ impl Setup {
         self.own_locks.get(name.own()?)
     }
 
-    /// Describes a built-in strategy, or one of this run's own locks.
+    /// Describes the strategy `name`, which may be built in or supplied by the user.
     pub fn info(&self, name: &StrategyName) -> Option<Info> {
         self.profile(name).map(Profile::info).or_else(|| strategy::info(&name.strategy).copied())
     }
@@ -309,7 +312,7 @@ impl Setup {
         if self.schedules.is_empty() { catalog::defaults() } else { self.schedules.clone() }
     }
 
-    /// Applies the changes to the catalog. If one change fails, none is applied.
+    /// Applies the changes to the list of schedules. If one change fails, none is applied.
     pub fn change_catalog(&mut self, changes: &[Change]) -> Result<(), CatalogError> {
         self.schedules = catalog::apply(self.catalog(), changes)?;
         Ok(())

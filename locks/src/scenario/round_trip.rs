@@ -286,7 +286,7 @@ prop_compose! {
     fn scenario()(
         title in text(), setup in setup(), actions in vec(action(), 1..20), expect in expect(), timed in any::<bool>(),
     ) -> Scenario {
-        // Keep only possible steps: try each action on a copy of the state first.
+        // Drop impossible actions, such as resuming a running replica. Try each one on a copy of the state to find out.
         let mut state = ScriptState::new(&setup);
         let mut steps: Vec<Step> = Vec::new();
         for action in actions {
@@ -305,14 +305,18 @@ prop_compose! {
     }
 }
 
-/// A new action must be added to the generator above.
+/// Fails if a new kind of action is missing from the proptest generator `action()`.
 #[test]
 fn the_generator_makes_every_action() {
     let mut runner = TestRunner::deterministic();
     let action = action();
     let made: BTreeSet<&str> = (0..5000).map(|_| action.new_tree(&mut runner).unwrap().current().name()).collect();
     let missing: Vec<&str> = READERS.iter().map(|(name, _)| *name).filter(|name| !made.contains(name)).collect();
-    assert_eq!(missing, ["session"], "steps of homework have their own test");
+    assert_eq!(
+        missing,
+        ["session"],
+        "`action()` must generate every action except `session`, which is tested separately"
+    );
 }
 
 proptest! {

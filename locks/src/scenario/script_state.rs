@@ -1,5 +1,6 @@
-//! Simulates a script to find impossible actions, such as resuming a replica that is not paused. It tracks process
-//! states, link faults and fired schedules. Only a real run can tell whether a replica waits at a gate.
+//! Simulates a scenario's steps to find impossible actions, such as resuming a replica that is not paused. It tracks
+//! process states, network faults and fired schedules. Only a real run can tell whether a replica is stopped at a
+//! breakpoint.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,10 +14,10 @@ use crate::setup::{Gated, Setup, SetupChange};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Impossible {
-    /// The word in the step that the error points at. `None` points at the action's name.
+    /// The word of the scenario step to report the error at. If `None`, the error is reported at the action's name.
     pub(super) about: Option<String>,
     pub(super) what: String,
-    /// What is allowed instead; may be empty.
+    /// The valid alternatives, shown as a hint below the error. May be empty.
     pub(super) allowed: String,
     /// Whether the action is impossible regardless of the earlier steps.
     is_always: bool,
@@ -58,7 +59,7 @@ pub(super) struct ScriptState {
     setup: Setup,
     replicas: BTreeMap<String, Status>,
     removed: BTreeSet<String>,
-    /// Replicas that got a slot since they were started.
+    /// The replicas that a slot was fired on since they last started.
     has_slot: BTreeSet<String>,
     fired: BTreeSet<String>,
     stores: BTreeMap<Endpoint, Status>,
@@ -227,7 +228,7 @@ impl ScriptState {
         self.check_schedule(&fire.schedule);
         if fire.again && !self.fired.contains(&fire.schedule) {
             let what = format!("`{}` cannot be fired again, because it was never fired", fire.schedule);
-            self.add_problem("again", what, "`fire` it once without `again` first");
+            self.add_problem("again", what, "`fire` the schedule without `again` first");
         }
         let to = match &fire.to {
             Some(to) => {
@@ -256,10 +257,10 @@ impl ScriptState {
             self.problems.push(Impossible {
                 about: None,
                 what: "this run has no gates".to_owned(),
-                allowed: "`gated = true` in `[setup]`, or `wait`".to_owned(),
+                allowed: "set `gated = true` in `[setup]`, or use `wait` instead of `advance`".to_owned(),
                 is_always: true,
             });
-            // Pretend that the run has gates, so that later steps do not repeat this error.
+            // Pretend that breakpoints are enabled, so that later steps do not repeat this error.
             self.setup.gated = Setup::default().gated;
             return;
         }
@@ -267,7 +268,7 @@ impl ScriptState {
             && command != "release"
             && !self.setup.gated.closed_at(gate, false)
         {
-            let what = format!("gate `{gate}` is open in this set-up, so no replica stops there");
+            let what = format!("gate `{gate}` is a disabled breakpoint in this set-up, so no replica stops there");
             self.add_problem(&gate.to_string(), what, format!("`gated = [\"{command}\"]` in `[setup]`"));
         }
         for name in &advance.replica {
@@ -290,25 +291,28 @@ impl ScriptState {
 
     fn check_fired(&mut self) {
         if self.fired.is_empty() {
-            let what = "`lock` means the lock of the latest `fire`, but nothing was fired yet".to_owned();
+            let what =
+                "this step checks the lock of the most recently fired slot, but no slot was fired yet".to_owned();
             self.add_problem("lock", what, "`fire` first");
         }
     }
 
-    /// Checks a `role` step, which may reassign a name to another replica. The name of a paused or killed replica
-    /// cannot be reassigned.
+    /// Checks a `role` step. It gives a name to whichever replica is the lock's holder, a waiter or idle. The replica
+    /// that has the name now must not be paused or killed.
     fn role(&mut self, role: &RoleStep) {
         if let Some(name) = &role.schedule {
             self.check_schedule(name);
         }
         if role.is != Role::Idle && self.fired.is_empty() && self.setup.start_time.is_none() {
-            let what = format!("there is no {} before a slot is fired", role.is.name());
+            let wanted_role = role.is.name();
+            let what = format!("no replica can be a lock {wanted_role} yet, because no slot was fired");
             self.add_problem("is", what, "`fire` first");
         }
         match self.status(&role.replica) {
             Some(Status::Paused) => {
-                let what = format!("`{}` is paused and cannot change its role", role.replica);
-                self.add_problem(&role.replica, what, "`resume` it first, or name another replica");
+                let what =
+                    format!("`role` cannot reassign the name `{}`, because that replica is paused", role.replica);
+                self.add_problem(&role.replica, what, "`resume` the replica first, or name another one");
             }
             Some(Status::Killed) => {
                 self.add_problem(&role.replica, format!("`{}` is killed", role.replica), "`start` it first");
@@ -398,8 +402,8 @@ impl ScriptState {
         }
     }
 
-    /// Whether the link exists. Replication links always exist. Other links exist as long as their replica
-    /// exists.
+    /// Whether the network link exists. A link between a store and its standby always does. A link between a replica
+    /// and a store exists until that replica is removed.
     fn link_exists(&self, (name, endpoint): &(String, Endpoint)) -> bool {
         self.replicas.contains_key(name) || endpoint.primary().is_some()
     }
@@ -439,7 +443,11 @@ impl ScriptState {
     /// it.
     fn failover(&mut self, node: Endpoint) {
         if self.stores.get(&node) == Some(&Status::Paused) {
-            self.add_problem(&node.to_string(), format!("{node} is paused"), "resume or kill it in an earlier step");
+            self.add_problem(
+                &node.to_string(),
+                format!("{node} is paused"),
+                "resume or kill the store before the failover",
+            );
         }
         self.stores.insert(node, Status::Running);
     }

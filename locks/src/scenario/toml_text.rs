@@ -1,4 +1,4 @@
-//! Writes single values as TOML, without a TOML library, so that pages can show actions too.
+//! Formats values as TOML. Needs no TOML library, so that the web UI can use it to display scenario actions.
 
 use serde_json::Value;
 
@@ -21,7 +21,7 @@ impl TomlTable {
         }
     }
 
-    /// Adds `limit_ms` unless it is the default.
+    /// Adds the key `limit_ms`, an action's timeout, unless it has the default value.
     pub(crate) fn add_limit(&mut self, limit_ms: u64) {
         self.add_some("limit_ms", (limit_ms != LIMIT_MS).then(|| limit_ms.to_string()));
     }
@@ -60,7 +60,7 @@ fn without_lists_of_one(value: &Value) -> String {
     }
 }
 
-/// Writes one string as a string, and several strings as a list.
+/// Formats a single string as a TOML string, and any other number of strings as a TOML array.
 pub(crate) fn one_or_more<S: AsRef<str>>(strings: &[S]) -> String {
     match strings {
         [one] => quoted(one.as_ref()),

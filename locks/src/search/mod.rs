@@ -1,4 +1,4 @@
-//! Implements "How can this break?": searches the model for the shortest path to a double or lost payment.
+//! Implements the page "How can this break?": searches the model for the shortest path to a double or lost payment.
 //!
 //! A move is one step of that path: it advances a replica or injects a fault. The search uses only moves that a
 //! scenario can force, so every path that it finds can be replayed on real stores.
@@ -34,10 +34,10 @@ pub use {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Harm {
-    /// The sink accepts two payments for one slot.
+    /// Two payments are accepted for the same slot.
     Double,
-    /// The sink accepts two payments for one slot, and both replicas were in their critical sections before the first
-    /// payment.
+    /// Two payments are accepted for the same slot, and both replicas were in their critical sections before the first
+    /// one.
     TwoHolders,
     /// Every replica has finished the slot or is dead, and the slot is not paid.
     Lost,

@@ -11,7 +11,7 @@ use crate::model::rules::Rules;
 use crate::model::world::{NAMES, Step};
 use crate::strategy::{LockScope, Strategy};
 
-/// An upper bound on the number of gates that one attempt passes.
+/// An upper bound on the number of gates (breakpoints) that one attempt passes.
 const MAX_GATES: usize = 32;
 
 pub(super) struct Moves<'a, S> {
@@ -39,7 +39,7 @@ impl<S: Strategy<Op: ModelCommand>> Moves<'_, S> {
         moves
     }
 
-    /// Lists the moves that advance replica `r` alone: one per gate that it can reach, farthest gate first.
+    /// Lists the moves that advance only replica `r`: one move for each breakpoint that it can reach, farthest first.
     fn runs(&self, before: &State<S>, r: usize) -> Vec<(Move, State<S>)> {
         let replica = &before.world.replicas[r];
         let is_again = replica.outcome == Some(Outcome::Skipped) && !before.has_fired_again;
@@ -51,7 +51,8 @@ impl<S: Strategy<Op: ModelCommand>> Moves<'_, S> {
             state.deeds.push(Deed::Resumes);
             state.resume(&self.rules, r);
         }
-        // Create at most one move per gate name, because the action `advance` stops at the first gate with that name.
+        // Create at most one move per breakpoint name: a scenario's `advance` always stops at the first one of that
+        // name.
         let mut seen = Vec::new();
         if is_again || !replica.fired {
             state.has_fired_again |= is_again;
@@ -111,8 +112,8 @@ impl<S: Strategy<Op: ModelCommand>> Moves<'_, S> {
         }
     }
 
-    /// Checks for a lost payment. A strategy that stores its slots may retry an unpaid slot later, so the next slot is
-    /// run before the payment counts as lost.
+    /// Checks for a lost payment. Strategies that record slots in a store may catch up on an unpaid slot later. For
+    /// those, run the next slot too before counting the payment as lost.
     fn proof_of_loss(&self, state: &State<S>) -> Option<Vec<Move>> {
         let replicas = &state.world.replicas;
         if state.payments > 0 || replicas.iter().any(|replica| replica.alive && replica.outcome.is_none()) {
@@ -133,7 +134,7 @@ impl<S: Strategy<Op: ModelCommand>> Moves<'_, S> {
     }
 }
 
-/// Whether replica `r` is in an attempt, or keeps its lock between slots as a leader does.
+/// Whether replica `r` is running an attempt, or is a leader that holds the lock between attempts.
 fn is_active<S: Strategy>(state: &State<S>, r: usize) -> bool {
     let replica = &state.world.replicas[r];
     let leads = |outcome| outcome != Outcome::Skipped && replica.strategy.next_timer().is_some();

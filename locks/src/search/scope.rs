@@ -9,7 +9,8 @@ use crate::strategy::{self, Info, LockAt, Mutant, Unknown};
 
 pub(super) const MAX_MOVES: usize = 8;
 pub(super) const MAX_FAULTS: usize = 2;
-/// The longest lease, work or wait in a search. Longer durations are scaled down, to keep the real run short.
+/// The longest lease, work time or lock wait in a search. Longer durations are scaled down, so that replaying a
+/// counterexample on real stores is quick.
 pub(super) const MAX_WAIT_MS: u64 = 6000;
 /// The store timeout: long enough that commands do not time out merely because the machine is busy.
 const TIMEOUT_MS: u64 = 2000;
@@ -42,7 +43,8 @@ impl Scope {
             return Err(SearchError::ShortLease(wanted.margin_ms));
         }
         let grant_ms = grant_ms(info, wanted.lease_ms).max(wanted.lease_ms);
-        // Cap very long work and waits before scaling. Otherwise a short lease would be scaled down to almost zero.
+        // All durations are scaled by the same factor. Cap the work time and the lock wait first, or a huge value would
+        // shrink a short lease to almost zero.
         let [work_ms, wait_ms] =
             [wanted.work_ms, wanted.acquire_timeout_ms].map(|ms| ms.min(grant_ms.saturating_mul(2).max(MAX_WAIT_MS)));
         let longest_ms = grant_ms.max(work_ms).max(wait_ms).max(MAX_WAIT_MS);
@@ -80,26 +82,34 @@ impl Scope {
         grant_ms(self.info, self.setup.lease_ms).next_multiple_of(1000) + 1000
     }
 
-    /// Describes the limits of the search in sentences for the page.
+    /// Describes the limits of the search to the user.
     pub fn describe(&self) -> Vec<String> {
         let Setup { lease_ms, work_ms, acquire_timeout_ms, .. } = self.setup;
         let faults = match (self.has_lock(), self.has_one_redis()) {
             (false, _) => "One replica may crash.".to_owned(),
             (true, false) => "Faults searched: one crash, and one pause that lasts until the lock expires.".to_owned(),
             (true, true) => {
-                format!("Up to {MAX_FAULTS} of these faults: a crash, a pause until the lock expires, a Redis restart.")
+                format!(
+                    "The search injects up to {MAX_FAULTS} of these faults: a crash, a pause until the lock expires, a \
+                     Redis restart."
+                )
             }
         };
         let mut lines = vec![
-            format!("Two replicas with the same settings, one slot, and up to {MAX_MOVES} moves. One replica that skipped the slot may get it again."),
+            format!("The search covers two replicas with the same settings, one slot, and up to {MAX_MOVES} moves. \
+                     If a replica skips the slot, the slot may be fired once more."),
             faults,
             "Not searched: network faults, failovers, other faults of stores, wrong clocks, shared host names, and several slots at once.".to_owned(),
         ];
         if self.is_shortened {
-            lines.push(format!("Times are shortened to keep the real run short: lease {lease_ms} ms, work {work_ms} ms, waiting for the lock {acquire_timeout_ms} ms."));
+            lines.push(format!(
+                "Durations are scaled down so that the replay on real stores is quick: lease \
+                 {lease_ms} ms, work {work_ms} ms, waiting for the lock {acquire_timeout_ms} ms."
+            ));
         }
         if let Some(mutant) = self.mutant.filter(|mutant| mutant.broken) {
-            lines.push(format!("The shortest failure may not depend on this variant's defect: {}", mutant.text));
+            let defect = mutant.text;
+            lines.push(format!("The shortest failure may be unrelated to this variant's deliberate defect: {defect}"));
         }
         lines
     }

@@ -1,4 +1,4 @@
-//! Converts the moves of a counterexample into sentences for the page, and into a scenario for the real stores.
+//! Converts a counterexample into sentences for the user, and into a scenario that replays it on real stores.
 
 use super::{Harm, Scope};
 use crate::action::{Action, Advance, Fire, NodeAction, Wait};
@@ -26,11 +26,11 @@ pub(super) enum Move {
     Pause([bool; 2]),
     Crash(usize),
     RestartRedis,
-    /// After every grant has expired, this replica handles the schedule's next slot.
+    /// Waits until every lease has expired, then fires the next slot on the replica with this index.
     NextSlot(usize),
 }
 
-/// An action of a replica between two gates. Used to describe a counterexample in words.
+/// Something that a replica does during a move, such as taking the lock. Used to describe a counterexample in words.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) enum Deed {
     Resumes,
@@ -127,7 +127,8 @@ impl Move {
             Move::Crash(r) => format!("{} crashes.", NAMES[*r]),
             Move::RestartRedis => "Redis restarts and loses its keys.".to_owned(),
             Move::NextSlot(r) => {
-                format!("{seconds} s later, {} gets the next slot. The first slot stays unpaid.", NAMES[*r])
+                let replica = NAMES[*r];
+                format!("{seconds} s later, {replica} gets the next slot. The first slot stays unpaid.")
             }
         }
     }
@@ -166,7 +167,7 @@ impl Deed {
             Deed::TakesLock => "takes the lock",
             Deed::Works => "does the work",
             Deed::WorksLong => "works longer than the lock lasts without renewal",
-            Deed::GivesUp => "gives up (its lock has run out)",
+            Deed::GivesUp => "stops working (its lock has expired)",
             Deed::Pays => "pays",
             Deed::PaysAgain => "makes a second payment",
             Deed::PaysInTransaction => "pays in its open transaction",

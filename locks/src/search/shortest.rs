@@ -19,13 +19,14 @@ pub struct Searched {
     pub way: Option<Way>,
     /// The number of different states that were checked.
     pub states: usize,
-    /// The depth that was searched completely: no sequence of this many moves or fewer causes the harm.
+    /// The depth that was searched completely: no sequence of this many moves or fewer causes the failure.
     pub safe_moves: usize,
-    /// Whether the caller stopped the search before it reached its bound.
+    /// Whether the caller stopped the search before it reached its maximum depth.
     pub was_stopped: bool,
 }
 
-/// `must_stop` is called regularly with the number of states so far, so that the caller can limit time and memory.
+/// Finds the shortest counterexample for `harm`. Calls `must_stop` regularly with the number of states visited, so that
+/// the caller can limit time and memory.
 pub fn search(scope: &Scope, harm: Harm, must_stop: &dyn Fn(usize) -> bool) -> Result<Searched, SearchError> {
     dispatch_model(scope.info.name, Search { scope, harm, must_stop }).ok_or(SearchError::NoModel)
 }
@@ -55,8 +56,8 @@ impl ModelVisitor for Search<'_> {
                     return Searched { way, states: seen.len(), safe_moves, was_stopped: true };
                 }
                 for (next, mut state) in moves.after(&before) {
-                    // Clear the observations. They do not affect later moves, but would make equal states hash
-                    // differently.
+                    // Clear the recorded observations before hashing. They do not affect later moves, but would make
+                    // equivalent states look different.
                     state.world.observed = Observations::default();
                     if !seen.insert(hasher.hash_one(&state)) {
                         continue;
@@ -85,7 +86,7 @@ impl ModelVisitor for Search<'_> {
 }
 
 impl Searched {
-    /// Describes the result in a sentence for the page. The result holds for the model only, not for real stores.
+    /// Summarizes the result for the user. The result holds for the model only, not for real stores.
     pub fn summary(&self) -> String {
         let Searched { states, safe_moves, .. } = self;
         match (&self.way, self.was_stopped) {
@@ -95,7 +96,8 @@ impl Searched {
                  checked)."
             ),
             (None, true) => format!(
-                "The search reached its limit of time or memory after {states} states. The model has no way with up to {safe_moves} moves; longer ways were not checked."
+                "The search reached its limit of time or memory after {states} states. It found no way to \
+                 cause this failure with up to {safe_moves} moves; longer ways were not checked."
             ),
         }
     }

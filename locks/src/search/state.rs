@@ -12,7 +12,7 @@ use crate::model::world::{LOCK, Message, MessageId, NAMES, Position, Step, World
 use crate::setup::{Handler, Setup};
 use crate::strategy::{EffectAnswer, Input, LockAt, Op, Reply, Strategy};
 
-/// Limits the loops that advance a replica, which may otherwise retry forever without reaching a gate.
+/// The iteration limit of the simulation loops. Without it, a replica that keeps retrying could hang the search.
 const MAX_STEPS: usize = 10_000;
 
 /// The slot with the given number. The search counts only the payments of slot 0.
@@ -26,7 +26,7 @@ pub(super) struct State<S: Strategy> {
     pub paused: [bool; 2],
     pub has_paused: bool,
     pub has_fired_again: bool,
-    /// The number of the latest slot.
+    /// The number of the most recently fired slot.
     pub slot: i64,
     pub payments: u32,
     highest_epoch: Option<u64>,
@@ -58,7 +58,7 @@ impl<S: Strategy<Op: ModelCommand>> State<S> {
         usize::from(self.world.deaths + self.world.faults) + usize::from(self.has_paused)
     }
 
-    /// Fires the latest slot on replica `r`.
+    /// Tells replica `r` that the current slot is due, which starts an attempt.
     pub fn fire(&mut self, rules: &Rules<S>, r: usize) {
         let replica = &mut self.world.replicas[r];
         let token = Token(format!("token {}{} of {}", self.slot, if replica.fired { "b" } else { "a" }, NAMES[r]));
@@ -75,14 +75,14 @@ impl<S: Strategy<Op: ModelCommand>> State<S> {
     }
 
     pub fn crash(&mut self, rules: &Rules<S>, r: usize) -> Option<()> {
-        // Drop the replica's commands that wait at a gate, because it has not sent them yet.
+        // Drop the commands that are held at a breakpoint: the replica crashes before it sends them.
         self.world.in_flight.retain(|id, _| id.replica != r);
         rules.take_step(&mut self.world, Step::Die(r))?;
         self.deliver_ungated(rules);
         Some(())
     }
 
-    /// The gate at which replica `r` waits.
+    /// The gate (breakpoint) at which replica `r` is stopped, if any.
     pub fn gate(&self, rules: &Rules<S>, r: usize) -> Option<Gate> {
         let replica = &self.world.replicas[r];
         match replica.position {
@@ -93,7 +93,7 @@ impl<S: Strategy<Op: ModelCommand>> State<S> {
         }
     }
 
-    /// Advances the clock until replica `r` is at a gate. Returns `None` if the replica never reaches one.
+    /// Advances the clock until replica `r` stops at a breakpoint. Returns `None` if it never does.
     pub fn reach_gate(&mut self, rules: &Rules<S>, r: usize) -> Option<Gate> {
         let limit = self.world.now.plus(2 * MAX_WAIT_MS);
         for _ in 0..MAX_STEPS {
@@ -108,10 +108,11 @@ impl<S: Strategy<Op: ModelCommand>> State<S> {
         None
     }
 
-    /// Lets replica `r` pass its gate. Returns `None` if Postgres would block it behind the other replica's
-    /// transaction.
+    /// Resumes replica `r` from its breakpoint. Returns `None` if its next statement would block on the other replica's
+    /// open transaction.
     pub fn pass_gate(&mut self, rules: &Rules<S>, r: usize) -> Option<()> {
-        // The ledger's guards take database locks. The other replica holds those locks until its transaction ends.
+        // A guarded payment takes database locks until its transaction ends. So an uncommitted payment of the other
+        // replica blocks this replica.
         let is_ledger_locked = self.uncommitted[1 - r].is_some() && !rules.setup.guard.is_empty();
         match self.world.replicas[r].position {
             Position::AtEnter { .. } => self.work(rules, r)?,
@@ -146,8 +147,8 @@ impl<S: Strategy<Op: ModelCommand>> State<S> {
         Some(())
     }
 
-    /// Delivers replica `r`'s payment to the sink. Unlike the sinks in `crate::model`, this sink applies the set-up's
-    /// guards, reports rejections to the replica, and supports transactions.
+    /// Delivers replica `r`'s payment to the simulated receiver. Unlike the receivers in `crate::model`, this one
+    /// applies the configured guards, reports rejections to the replica, and supports transactions.
     fn pay(&mut self, rules: &Rules<S>, r: usize, epoch: Option<u64>, is_in_session: bool) {
         let own = self.world.replicas[r].taken.clone().unwrap_or_else(|| slot(self.slot));
         let current_epoch = S::Op::epoch(&self.world.store, &S::info().scope.lock_of(&own));
@@ -195,7 +196,7 @@ impl<S: Strategy<Op: ModelCommand>> State<S> {
             self.set_clock(rules, at);
             let (was_inside, waiting) = (self.world.replicas[r].inside, self.commands_at_gate(r));
             rules.feed(&mut self.world, r, Input::Tick);
-            // A replica that leaves its critical section withdraws the commands that wait at a gate.
+            // When a replica leaves its critical section, cancel its commands that are still held at a breakpoint.
             if was_inside && !self.world.replicas[r].inside {
                 waiting.into_iter().for_each(|id| self.fail(rules, id, Reply::NotSent));
             }
@@ -240,7 +241,7 @@ impl<S: Strategy<Op: ModelCommand>> State<S> {
                 self.count_payment(epoch);
                 self.deeds.push(Deed::Commits);
             }
-            // Replication has no delay, so a command that waits for the standby succeeds.
+            // The search assumes instant replication, so `confirm` sees a standby that is up to date.
             self.world.standby = (op.wire().name == "confirm").then(|| self.world.store.clone());
         }
         rules.arrive(&mut self.world, id, message);

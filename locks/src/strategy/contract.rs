@@ -47,8 +47,8 @@ pub trait Strategy: Clone + Eq + Hash + Debug + Send + 'static {
     /// The driver calls this before each input, with the replica's wall clock in microseconds since the Unix epoch.
     fn set_wall_clock(&mut self, _wall_us: i64) {}
 
-    /// Whether a command is in flight although no attempt is running. During shutdown, the driver repeats
-    /// [`Input::Shutdown`] until this is false.
+    /// Whether a command sent outside any attempt, such as a leader's renewal, still awaits its reply. During shutdown,
+    /// the driver repeats [`Input::Shutdown`] until this is false.
     fn awaits_reply(&self) -> bool {
         false
     }
@@ -72,7 +72,7 @@ pub trait Op: Clone + Eq + Hash + Debug + Send + 'static {
 /// The language of a command's text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Language {
-    /// A JSON request to the adapter of an own lock, with placeholders.
+    /// A JSON request with placeholders, sent to the adapter program of a user-supplied lock.
     Adapter,
     /// A statement with the placeholders `$1`, `$2` and so on.
     Sql,
@@ -92,10 +92,10 @@ pub enum Language {
     ZooKeeper,
 }
 
-/// A command as it is sent.
+/// A command in the form in which it is sent to a store: its text and parameters.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Wire {
-    /// The command's name, such as `acquire` or `release`. Its gate is called `send:<name>`.
+    /// The command's name, such as `acquire` or `release`. The breakpoint before it is called `send:<name>`.
     pub name: &'static str,
     pub language: Language,
     pub text: &'static str,
@@ -105,11 +105,11 @@ pub struct Wire {
 /// An event that the driver reports to a strategy.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Input {
-    /// A slot is due.
+    /// A scheduled job is due, so a new attempt starts.
     Due {
         attempt: AttemptId,
         slot: Slot,
-        /// The lock to acquire. Its name depends on the strategy's scope.
+        /// The lock to acquire. Depending on the strategy, there is one lock per schedule, per slot or for all jobs.
         lock: LockName,
         /// A fresh token, for this acquisition only.
         token: Token,
@@ -119,31 +119,29 @@ pub enum Input {
     /// The result of a command. Late replies are reported too, and the strategy decides whether to use them.
     Reply {
         command: CommandId,
-        /// When the command was sent. The time is taken after the command passes its gate and before any byte is
-        /// written.
+        /// When the command was sent: after any wait at its breakpoint, and before its first byte is written.
         sent: At,
         reply: Reply,
     },
     /// The timer requested by [`Strategy::next_timer`] has fired.
     Tick,
-    /// The attempt passed gate `enter` and is in its critical section. The handler is working.
+    /// The attempt has entered its critical section, and the handler is working.
     Entered { attempt: AttemptId },
-    /// The grant had expired (`not_after`) when the attempt passed gate `enter`, so it did not enter the critical
-    /// section.
+    /// The attempt did not enter its critical section, because the grant had already expired (`not_after`).
     EnterRefused { attempt: AttemptId },
     /// The handler ended.
     WorkEnded { attempt: AttemptId, how: WorkEnd },
-    /// The effect passed gate `effect` and is being sent.
+    /// The job's side effect has passed the breakpoint `effect` and is being sent.
     EffectSent { attempt: AttemptId },
-    /// The effect is not sent, because the grant had expired (`not_after`) at the check before gate `effect`.
+    /// The side effect was not sent, because the grant had already expired (`not_after`).
     EffectRefused { attempt: AttemptId },
-    /// The sink answered, or the effect's timeout expired.
+    /// The receiver of the side effect answered, or the request timed out.
     EffectAnswered { attempt: AttemptId, answer: EffectAnswer },
-    /// The attempt passed gate `leave` and has left its critical section.
+    /// The attempt has left its critical section.
     Left { attempt: AttemptId },
-    /// The attempt is cancelled and must release any lock it holds. The driver withdraws any output that still waits at
-    /// a gate. It answers a withdrawn `Send` with `Reply::NotSent`, `Enter` with `EnterRefused`, and `Effect` with
-    /// `EffectRefused`. A waiting `Leave` is performed instead of withdrawn.
+    /// The attempt is cancelled and must release any lock it holds. The driver drops any output that is held at a
+    /// breakpoint. It answers a dropped `Send` with `Reply::NotSent`, `Enter` with `EnterRefused`, and `Effect` with
+    /// `EffectRefused`. Only a held `Leave` is still performed.
     Cancel { attempt: AttemptId },
     /// A session lost its connection. The driver reconnects, and answers the command in flight with `Reply::Unknown`.
     SessionLost { session: Session },
@@ -152,7 +150,7 @@ pub enum Input {
 }
 
 impl Input {
-    /// The attempt that the input names. `None` for inputs that concern the whole state machine.
+    /// The attempt that this input belongs to. `None` for inputs that concern the whole state machine.
     pub fn attempt(&self) -> Option<&AttemptId> {
         match self {
             Input::Due { attempt, .. }
@@ -172,21 +170,22 @@ impl Input {
 /// An instruction for the driver. The driver performs a strategy's outputs in their order.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Output<O> {
-    /// Send a command, after gate `send:<name>`. Answered by `Reply`.
+    /// Send a command to a store, possibly after stopping at the breakpoint `send:<name>`. Answered by `Reply`.
     Send {
         command: CommandId,
         attempt: Option<AttemptId>,
         to: Endpoint,
         session: Session,
         op: O,
-        /// The reply timeout. It starts when the command passes its gate.
+        /// The reply timeout. Time spent at a breakpoint does not count.
         timeout_ms: u64,
-        /// Whether the command is a retry. Retries do not wait at their gate, unless the set-up lists that gate.
+        /// Whether the command is a retry. Retries skip the command's breakpoint, unless the `gated` setting lists the
+        /// command.
         retry: bool,
     },
     /// Close a session's connection. The driver opens a new one.
     Discard { session: Session },
-    /// A queue gave the replica a different slot from the one that was due. The attempt now works on `slot`.
+    /// The attempt took `slot` from a job queue, and works on it instead of the slot that started the attempt.
     Takes { attempt: AttemptId, slot: Slot },
     /// Enter the critical section. Answered by `Entered` or `EnterRefused`.
     Enter {
@@ -203,24 +202,25 @@ pub enum Output<O> {
     Extended { attempt: AttemptId, not_after: At },
     /// Ask the handler to stop. Answered by `WorkEnded`, even if the handler ignores the request.
     Stop { attempt: AttemptId },
-    /// Send the effect. Answered by `EffectSent` or `EffectRefused`, then by `EffectAnswered`.
+    /// Send the job's side effect. Answered by `EffectSent` or `EffectRefused`, then by `EffectAnswered`.
     Effect {
         attempt: AttemptId,
         epoch: Option<u64>,
-        /// The effect is refused after this time. `None`: the grant does not expire, or the handler ignores deadlines.
+        /// The driver does not send the side effect after this time. `None`: the grant does not expire, or the handler
+        /// ignores deadlines.
         not_after: Option<At>,
-        /// The session whose open transaction should contain the effect. Used only with the `ledger` sink. The effect
-        /// is not sent if the session has lost its connection since its last command.
+        /// The database session whose open transaction must contain the write. Used only if the side effect goes to the
+        /// `ledger` table. Nothing is written if the session has lost its connection since its last command.
         within: Option<Session>,
     },
-    /// Leave the critical section. Answered by `Left`. The driver withdraws commands of the attempt that still wait at
-    /// a gate, and answers them with `Reply::NotSent`.
+    /// Leave the critical section. Answered by `Left`. The driver drops the attempt's commands that are still held at a
+    /// breakpoint, and answers them with `Reply::NotSent`.
     Leave {
         attempt: AttemptId,
-        /// The latest time until which the attempt may wait at gate `leave`. `None`: no limit.
+        /// The attempt stays at the breakpoint `leave` until this time at most. `None`: no limit.
         not_after: Option<At>,
-        /// Whether to pass the gate at once, because the deadline passed, the attempt was cancelled or the session was
-        /// lost.
+        /// Whether to skip the breakpoint `leave`, because the deadline passed, the attempt was cancelled or the
+        /// connection was lost.
         forced: bool,
         /// A short reason for leaving the critical section.
         why: &'static str,
@@ -234,7 +234,8 @@ pub enum Output<O> {
     },
 }
 
-/// A callback that is generic over the strategy type. See [`super::dispatch`].
+/// A callback that is generic over the strategy type, so that [`super::dispatch`] can pick the type by name at run
+/// time.
 pub trait Visitor {
     type Out;
     fn visit<S: Strategy>(self, mutant: Option<&'static str>) -> Self::Out;

@@ -1,10 +1,10 @@
-//! The critical section of one attempt: enter, work, send the effect, leave. This part is the same under every
+//! The critical section of one attempt: enter, work, send the side effect, leave. This part is the same under every
 //! strategy. This module knows nothing about locks or stores: a strategy sends its own commands before, during and
 //! after the critical section.
 //!
-//! This module also enforces the grant's deadline: when it passes, the handler is stopped. The deadline is not checked
-//! while the effect waits at its gate, because the gate simulates a pause after the last check, which no code can
-//! prevent. It is checked again once the effect was sent.
+//! This module also stops the handler when the grant's deadline passes. The deadline is not checked at the breakpoint
+//! before the side effect. That breakpoint simulates a process pause after the last check, which no code can prevent.
+//! Checking resumes once the side effect is sent.
 
 use super::{EffectAnswer, Input, Output, Session, WorkEnd};
 use crate::ids::{At, AttemptId, Endpoint, Token};
@@ -21,7 +21,7 @@ pub(super) const GRANT_LOST: AttemptEnd = (Outcome::Lost, "lock lost");
 /// The lock was bound to a connection that was lost.
 pub(super) const SESSION_LOST: AttemptEnd = (Outcome::Lost, "connection lost, which ended the lock");
 
-/// Maps the sink's reply to the attempt's outcome.
+/// Derives the attempt's outcome from the receiver's answer to the side effect.
 pub(super) fn end_after_answer(answer: &EffectAnswer) -> AttemptEnd {
     match answer {
         EffectAnswer::Accepted => (Outcome::Executed, "effect accepted"),
@@ -43,18 +43,18 @@ pub(super) struct Grant {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 enum SectionState {
-    /// The attempt is at gate `enter`.
+    /// The attempt has the lock, and waits for the driver to let it enter the critical section.
     Entering,
     Working,
     /// The handler was asked to stop, and has not ended yet.
     Stopping,
     /// The work is done. The strategy must write the slot's idempotency key before the effect is sent.
     Keying,
-    /// The effect is about to be sent: the driver is checking the grant, or waits at gate `effect`.
+    /// The side effect is about to be sent: the driver is checking the grant, or is stopped at the breakpoint `effect`.
     Effecting,
-    /// The effect was sent and has no answer yet.
+    /// The side effect was sent and has no answer yet.
     Sent,
-    /// The attempt is at gate `leave`.
+    /// The attempt waits for the driver to confirm that it has left the critical section.
     Leaving,
     /// The attempt has left the critical section, or never entered it.
     Outside,
@@ -67,16 +67,16 @@ pub(super) struct CriticalSection {
     epoch: Option<u64>,
     /// Whether the handler ignores requests to stop.
     stubborn: bool,
-    /// Whether the effect must wait until the strategy has written the slot's idempotency key.
+    /// Whether the strategy must write the slot's idempotency key before the side effect is sent.
     needs_key: bool,
-    /// If set, the effect is written inside this session's open transaction.
+    /// If set, the side effect is written inside this database session's open transaction.
     within: Option<Session>,
     has_sent_effect: bool,
     /// When the handler must stop. `None`: the grant does not expire, or the handler is stubborn.
     deadline: Option<At>,
     /// The reason for ending the critical section early, if any.
     stop_reason: Option<AttemptEnd>,
-    /// How the attempt ends. `None`: not known yet, for example because the effect was not answered.
+    /// The attempt's outcome. `None`: not known yet, for example because the side effect has no answer.
     end: Option<AttemptEnd>,
 }
 
@@ -100,17 +100,18 @@ impl CriticalSection {
         }
     }
 
-    /// Hold the effect back until the strategy calls [`CriticalSection::key_written`].
+    /// Delays the side effect until the strategy has written an idempotency key and calls
+    /// [`CriticalSection::key_written`].
     pub fn with_key(self) -> CriticalSection {
         CriticalSection { needs_key: true, ..self }
     }
 
-    /// Write the effect in the transaction that is open on this session.
+    /// Makes the side effect part of the open transaction of `session`.
     pub fn in_transaction(self, session: Option<Session>) -> CriticalSection {
         CriticalSection { within: session, ..self }
     }
 
-    /// The name of the state in the strategies' transition tables.
+    /// The current state's name, as it appears in the strategies' transition tables.
     pub fn state(&self) -> &'static str {
         match self.state {
             SectionState::Entering => "entering",
@@ -123,8 +124,8 @@ impl CriticalSection {
         }
     }
 
-    /// Returns the attempt's outcome once the attempt has left the critical section, and `None` before that. Returns
-    /// `Some(None)` if the attempt has left but the sink's reply is still pending.
+    /// Returns `None` until the attempt has left the critical section. After that, returns `Some(outcome)`, where
+    /// `outcome` is `None` while the side effect has no answer.
     pub fn exit(&self) -> Option<Option<AttemptEnd>> {
         (self.state == SectionState::Outside).then_some(self.end)
     }
@@ -135,7 +136,7 @@ impl CriticalSection {
             && matches!(self.state, SectionState::Working | SectionState::Effecting | SectionState::Sent)
     }
 
-    /// Whether the effect waits for [`CriticalSection::key_written`].
+    /// Whether the work is done, and the strategy must now write the idempotency key.
     pub fn needs_key_now(&self) -> bool {
         self.state == SectionState::Keying
     }
@@ -144,21 +145,21 @@ impl CriticalSection {
         self.has_sent_effect
     }
 
-    /// When to check the deadline.
+    /// When the grant's deadline must next be checked, if at all.
     pub fn next_timer(&self) -> Option<At> {
         let is_checked = matches!(self.state, SectionState::Working | SectionState::Keying | SectionState::Sent);
         self.deadline.filter(|_| self.stop_reason.is_none() && is_checked)
     }
 
-    /// Send the effect, now that the slot's idempotency key is written.
+    /// Sends the side effect, now that the slot's idempotency key is written.
     pub fn key_written<O>(&mut self, out: &mut Vec<Output<O>>) {
         if self.state == SectionState::Keying {
             self.send_effect(out);
         }
     }
 
-    /// Drop the effect, because the slot's idempotency key could not be written. This also applies to a `stubborn`
-    /// handler.
+    /// Leaves without sending the side effect, because the slot's idempotency key could not be written. This also
+    /// applies to a `stubborn` handler.
     pub fn key_refused<O>(&mut self, end: AttemptEnd, out: &mut Vec<Output<O>>) {
         if self.state == SectionState::Keying {
             self.leave(Some(end), true, out);
@@ -173,22 +174,22 @@ impl CriticalSection {
         out.push(Output::Extended { attempt: self.attempt.clone(), not_after });
     }
 
-    /// The store answered that this replica does not hold the lock any more.
+    /// Stops the work because the store reports that the lock is lost. Does nothing if no deadline is being enforced.
     pub fn grant_lost<O>(&mut self, out: &mut Vec<Output<O>>) {
         if self.deadline.is_some() {
             self.stop_for(GRANT_LOST, out);
         }
     }
 
-    /// Handles a user-supplied lock reporting that it was lost. Unlike `grant_lost`, this also applies to a grant
-    /// without a deadline.
+    /// Stops the work because a user-supplied lock reports that it is lost. Unlike `grant_lost`, this also applies to a
+    /// grant without a deadline.
     pub fn lock_lost<O>(&mut self, out: &mut Vec<Output<O>>) {
         if !self.stubborn {
             self.stop_for(GRANT_LOST, out);
         }
     }
 
-    /// The session that the lock was bound to is lost.
+    /// Stops the work because the connection that held the lock is lost, unless the handler is stubborn.
     pub fn session_lost<O>(&mut self, out: &mut Vec<Output<O>>) {
         if !self.stubborn {
             self.stop_for(SESSION_LOST, out);
@@ -243,8 +244,8 @@ impl CriticalSection {
         }
     }
 
-    /// Ends the critical section early. A running handler is asked to stop. If the effect was already sent, the attempt
-    /// leaves immediately. An attempt that waits at a gate ends after passing the gate.
+    /// Ends the critical section early. A running handler is asked to stop. If the side effect was already sent, the
+    /// attempt leaves immediately. An attempt that is stopped at a breakpoint ends once it resumes.
     fn stop_for<O>(&mut self, end: AttemptEnd, out: &mut Vec<Output<O>>) {
         self.stop_reason.get_or_insert(end);
         match self.state {

@@ -1,5 +1,6 @@
-//! Epochs for strategies whose store cannot count grants. A sequence in Postgres supplies a number before each try
-//! ("mint"). After the grant, the replica writes it to the lock's row of the table `lock_epochs` ("publish").
+//! Epochs (fencing tokens) for strategies whose store cannot generate them. Before each try to acquire the lock, the
+//! replica takes a number from a Postgres sequence ("mint"). After the grant, it writes that number to the lock's row
+//! of the table `lock_epochs` ("publish").
 //!
 //! The order of minting does not show which grant is newer. Only the order of publishing does. A replica that finds a
 //! higher epoch already published has been overtaken by another replica.
@@ -16,7 +17,7 @@ pub(super) const MINT_SEEING: &str = "\
 select nextval('lock_epochs_minted'),
        (select epoch from lock_epochs where name = $1::text) as seen";
 
-/// Publishes an epoch, unless the published one is as high or higher. Creates the row if it is missing.
+/// Stores a lock's new epoch, unless the stored one is as high or higher. Creates the row if it is missing.
 pub(super) const PUBLISH: &str = "\
 insert into lock_epochs as published (name, epoch)
 values ($1::text, $2::bigint)
@@ -62,7 +63,7 @@ mod statements {
         PublishOver {
             lock: LockName,
             epoch: u64,
-            /// The published epoch at the time of minting. `None`: nothing was published.
+            /// The lock's epoch in `lock_epochs` when `epoch` was taken from the sequence. `None`: there was no row.
             seen: Option<u64>,
         },
     }
@@ -95,7 +96,7 @@ mod statements {
             Wire { name, language: Language::Sql, text, params }
         }
 
-        /// Run the statement on the model. See [`Op::apply`](crate::strategy::Op::apply).
+        /// Simulates the statement on the in-memory `tables`, and returns the reply that Postgres would give.
         pub fn apply(&self, tables: &mut EpochTables) -> Reply {
             match self {
                 EpochStatement::Mint => Reply::Rows { affected: 1, row: vec![tables.mint()] },

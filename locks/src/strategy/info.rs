@@ -1,12 +1,11 @@
-//! The description of a strategy: everything that pages, the scenario format and the observer need to know about it
-//! without running it.
+//! Static facts about a strategy, which the web UI, the scenario parser and the lock observer need without running it.
 
 use crate::ids::{Endpoint, LockName, Slot};
 use crate::setup::Setup;
 
 #[derive(Clone, Copy, Debug)]
 pub struct Info {
-    /// The name in scenario files.
+    /// The strategy's name in scenario files, such as `pg-lease`.
     pub name: &'static str,
     /// How the strategy works, in one or two sentences for learners.
     pub text: &'static str,
@@ -16,9 +15,9 @@ pub struct Info {
     /// Whether a grant expires.
     pub has_lease: bool,
     pub epochs: Epochs,
-    /// Where the lock is stored. The observer reads it there, and pages show the place.
+    /// Where the lock is stored. The lab reads the lock's state from there, and the UI shows the location.
     pub lock_at: LockAt,
-    /// The stores that the strategy always needs, whichever guard is used.
+    /// The stores that the strategy itself needs. A guard may need more.
     pub uses: &'static [Endpoint],
     /// The state machine's transitions, as (source state, event, target state).
     pub transitions: &'static [(&'static str, &'static str, &'static str)],
@@ -40,7 +39,7 @@ pub struct Mutant {
     pub name: &'static str,
     /// Explains to learners how the variant differs from its strategy, in one sentence.
     pub text: &'static str,
-    /// Whether the variant is broken on purpose. If so, a scenario must show the damage.
+    /// Whether the variant is broken on purpose. Each broken variant must have a scenario that makes it fail.
     pub broken: bool,
     /// The store commands that this variant overrides.
     pub commands: Commands,
@@ -61,7 +60,7 @@ pub const SYNC_STANDBY: Mutant = Mutant {
 pub enum LockScope {
     /// One lock per schedule.
     Schedule,
-    /// One lock per slot.
+    /// One lock per slot, that is, per firing of a schedule.
     Slot,
     /// One lock for everything: its holder is the leader.
     Election,
@@ -84,7 +83,7 @@ pub enum LockAt {
     /// There is no lock.
     #[default]
     Nowhere,
-    /// The lock is a user's own lock, and the lab cannot read it in the store.
+    /// The lock is supplied by the user, and the lab cannot read its state from the store.
     Hidden,
     /// A row of the table `locks`, named after the lock.
     LocksRow,
@@ -99,7 +98,7 @@ pub enum LockAt {
     Advisory,
     /// A row of the table `slot_jobs`, named after the lock and locked by an open transaction.
     JobRow,
-    /// A worker's list on Redis node 1.
+    /// A Redis list on node 1. A worker claims a job by moving it from the queue to its own list.
     Queue,
     /// A Kubernetes Lease object in etcd.
     LeaseObject,
@@ -114,13 +113,13 @@ pub enum LockAt {
 pub enum Epochs {
     /// Grants have no epoch.
     None,
-    /// The statement that grants the lock also raises its epoch.
+    /// The statement that grants the lock also increments the lock's epoch.
     Granted,
-    /// A sequence in Postgres supplies a number before each try, and the replica publishes it after the grant. This
-    /// only happens if a guard of the set-up checks epochs.
+    /// The replica takes a number from a Postgres sequence before acquiring the lock, and stores it as the lock's epoch
+    /// after the grant. It does so only if a configured guard checks epochs.
     Minted,
-    /// The epoch is the revision number that the store assigned to the grant. The replica publishes it only if a guard
-    /// of the set-up checks epochs.
+    /// The epoch is the revision number that the store assigned to the grant. The replica copies it to `lock_epochs`
+    /// only if a configured guard checks epochs.
     Own,
 }
 

@@ -14,7 +14,7 @@
 //!
 //! A strategy is a state machine without I/O, clock or randomness. It receives an [`Input`] together with the replica's
 //! monotonic time and returns [`Output`]s, which the driver in the replica performs. The driver answers every output
-//! that waits at a gate with an input. An undisturbed attempt looks like this (`→` input, `←` output):
+//! that can stop at a gate (a breakpoint) with an input. A normal attempt looks like this (`→` input, `←` output):
 //!
 //! ```text
 //! → Due                ← Send acquire
@@ -65,7 +65,7 @@ macro_rules! registry {
             Ok(visitor.visit::<own::OwnLock>(None))
         }
 
-        /// Like [`dispatch`], for the model. `None` if no built-in strategy has this name.
+        /// Like [`dispatch`], but for the model checker. Returns `None` if no built-in strategy has this name.
         #[cfg(feature = "strategies")]
         pub(crate) fn dispatch_model<V: crate::model::ModelVisitor>(name: &str, visitor: V) -> Option<V::Out> {
             $(if name == $module::INFO.name {
@@ -110,7 +110,7 @@ pub fn info(name: &str) -> Option<&'static Info> {
     ALL.iter().copied().chain([&own::INFO]).find(|info| info.name == name)
 }
 
-/// A name that matches no strategy or no variant.
+/// The error for an unknown strategy or variant name.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Unknown {
     #[error(
@@ -118,7 +118,7 @@ pub enum Unknown {
         ALL.iter().map(|info| info.name).collect::<Vec<_>>().join(", ")
     )]
     Strategy { name: String },
-    #[error("an own lock is called own/NAME, where NAME has 1 to 30 lower-case letters, digits, `-` and `_`")]
+    #[error("your lock must be named own/NAME, where NAME has 1 to 30 lower-case letters, digits, `-` and `_`")]
     OwnName,
     #[error("{strategy} has no mutant {name:?}; {}", variants(allowed))]
     Mutant { strategy: &'static str, name: String, allowed: Vec<&'static str> },

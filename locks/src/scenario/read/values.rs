@@ -15,7 +15,7 @@ use crate::strategy;
 
 /// The maximum for any duration in a scenario: one day.
 pub(crate) const DAY_MS: u64 = 86_400_000;
-/// The allowed shifts of a clock.
+/// The range by which a scenario may shift a clock: one day in either direction.
 pub(crate) const SHIFTS_MS: RangeInclusive<i64> = -(DAY_MS as i64)..=DAY_MS as i64;
 
 pub(crate) fn text(node: &Node, name: &str, problems: &mut Problems) -> Option<String> {
@@ -79,13 +79,13 @@ pub(crate) fn word<T: Copy>(node: &Node, name: &str, words: &[(&str, T)], proble
     found
 }
 
-/// Reads a name through its type's parser, ignoring case. `near` lists the names to suggest after a typo.
+/// Parses a name with `T::from_str`, ignoring case. `near` lists the names to suggest after a typo.
 fn parsed<T: FromStr<Err = BadName>>(node: &Node, name: &str, near: &[&str], problems: &mut Problems) -> Option<T> {
     let text = text(node, name, problems)?;
     text.to_ascii_lowercase()
         .parse()
         .map_err(|bad: BadName| {
-            // `wanted` has the form "a gate: send, enter". Split it into the type and the allowed names.
+            // `wanted` has the form "<what was expected>: <allowed names>". Split it into these two parts.
             let (what, allowed) = bad.wanted.split_once(": ").unwrap_or((bad.wanted, ""));
             let near = hint(&text, near.iter().copied());
             problems.add(&node.span, format!("`{name}`: {text:?} is not {what}{near}"), allowed);
@@ -115,7 +115,7 @@ pub(crate) fn node_name(node: &Node, name: &str, problems: &mut Problems) -> Opt
     }
 }
 
-/// A Redis node, or one of the stores in `others`.
+/// Parses the name of a store, which must be a Redis node or one of `others`.
 pub(crate) fn node_or(others: &[Endpoint], node: &Node, name: &str, problems: &mut Problems) -> Option<Endpoint> {
     let store = endpoint(node, name, problems)?;
     if matches!(store, Endpoint::Redis(_)) || others.contains(&store) {
@@ -161,7 +161,7 @@ pub(crate) fn one_or_list<T: PartialEq>(
     is_valid.then_some(values)
 }
 
-/// A replica's name. Its characters must be valid in file names, event sources and tables.
+/// Parses a replica's name. Allows only characters that are safe in file names, the event log and tables.
 pub(crate) fn replica(node: &Node, name: &str, problems: &mut Problems) -> Option<String> {
     let Value::Text(text) = &node.value else {
         let what = format!("`{name}` must be a replica's name, not {}", node.kind());
@@ -172,7 +172,7 @@ pub(crate) fn replica(node: &Node, name: &str, problems: &mut Problems) -> Optio
         && text.len() <= 20
         && text.chars().all(|c| c.is_ascii_alphanumeric() || c == '-' || c == '_');
     if !is_valid {
-        let allowed = "a letter, then letters, digits, `-` and `_`, 20 at most";
+        let allowed = "up to 20 letters, digits, `-` and `_`, starting with a letter";
         problems.add(&node.span, format!("`{name}`: {text:?} is not a replica's name"), allowed);
     }
     is_valid.then(|| text.clone())
@@ -182,7 +182,7 @@ pub(crate) fn replicas(node: &Node, name: &str, problems: &mut Problems) -> Opti
     one_or_list(node, name, problems, |node, problems| Some(vec![replica(node, name, problems)?]))
 }
 
-/// An endpoint or a list of endpoints; `redis` means all five.
+/// Parses an endpoint or a list of endpoints. `redis` stands for all five Redis nodes.
 fn endpoints(node: &Node, name: &str, problems: &mut Problems) -> Option<Vec<Endpoint>> {
     one_or_list(node, name, problems, |node, problems| match &node.value {
         Value::Text(text) if text.eq_ignore_ascii_case("redis") => {
@@ -192,13 +192,14 @@ fn endpoints(node: &Node, name: &str, problems: &mut Problems) -> Option<Vec<End
     })
 }
 
-/// Parses the keys `replica` and `endpoint` into a set of links. Replication links take no `replica`.
+/// Parses the keys `replica` and `endpoint`, which select network links. For a link between a store and its standby,
+/// `replica` must be absent.
 pub(crate) fn links(table: &mut Table<'_>, problems: &mut Problems) -> Option<Links> {
     let endpoint = table.need("endpoint", problems).and_then(|node| endpoints(node, "endpoint", problems));
     let of_pair = |endpoint: &Endpoint| endpoint.primary().is_some();
     if let Some(all) = endpoint.as_ref().filter(|all| all.iter().all(of_pair)) {
         if let Some(node) = table.get("replica") {
-            let what = "a replication link does not take the key `replica`";
+            let what = "remove the key `replica`: this endpoint is the link between a store and its standby";
             problems.add(&node.span, what, "`{ endpoint = \"redis-1/replica\" }` alone");
         }
         return Some(Links { replica: Vec::new(), endpoint: all.clone() });
@@ -271,7 +272,7 @@ impl Table<'_> {
         self.get(key).and_then(|node| flag(node, key, problems))
     }
 
-    /// The value of `limit_ms`, or the default.
+    /// Parses the action's timeout `limit_ms`. Returns the default if the key is missing.
     pub(crate) fn limit_ms(&mut self, problems: &mut Problems) -> u64 {
         self.ms("limit_ms", 1, problems).unwrap_or(crate::scenario::LIMIT_MS)
     }

@@ -15,7 +15,7 @@ pub struct EtcdRecipe {
     lease_ms: u64,
     /// When the lease was requested, or last renewed while waiting for the lock.
     renewed: At,
-    /// The revision of the attempt's key.
+    /// The etcd revision at which this attempt's key was created.
     revision: i64,
     is_first: bool,
 }

@@ -33,7 +33,7 @@ const LOOK: &str = r#"kv/txn {
 "success": [{"request_range": {"key": "/locks/$1/", "range_end": "/locks/$1/~",
   "sort_target": "CREATE", "sort_order": "ASCEND", "limit": 1}}]}"#;
 const RENEW: &str = r#"lease/keepalive {"ID": "$1"}"#;
-/// Ends the lease, which deletes its key. A delayed `acquire` is then refused.
+/// Revokes the lease, which deletes its key. If a delayed `acquire` with this lease arrives later, etcd rejects it.
 const REVOKE: &str = r#"lease/revoke {"ID": "$1"}"#;
 
 const LOOK_UNCHECKED: &str = r#"kv/range {"key": "/locks/$1/", "range_end": "/locks/$1/~",
@@ -47,8 +47,8 @@ pub const INFO: Info = Info {
     mutants: &[
         Mutant {
             name: OWN_KEY_UNCHECKED,
-            text: "A waiter enters when the keys before it are gone, although its own lease has expired in the \
-                   meantime.",
+            text: "A waiter assumes that it holds the lock once all older keys are gone, even if its own lease has \
+                   expired.",
             broken: true,
             commands: &[("look", LOOK_UNCHECKED)],
         },
@@ -61,8 +61,8 @@ pub const INFO: Info = Info {
         },
         Mutant {
             name: UNLOCK_BY_NAME,
-            text: "The release deletes keys by the lock's name instead of revoking its own lease: a late release \
-                   deletes a newer lock.",
+            text: "A replica releases the lock by deleting all of the lock's keys instead of revoking its lease, so a \
+                   late release deletes the next holder's key.",
             broken: true,
             commands: &[("release", DELETE_ALL)],
         },

@@ -132,7 +132,8 @@ impl Recipe for ElectionRecipe {
         match self.observe(action, reply, now) {
             _ if !self.leads() => Renewal::Lost,
             Some(true) => Renewal::Renewed,
-            // Retry. If this replica still holds the Lease, the conflict came from its own renewal that timed out.
+            // This replica is still the leader, so retry. A write conflict can only come from its own earlier renewal,
+            // which timed out but was applied.
             Some(false) | None => Renewal::TryAgain,
         }
     }

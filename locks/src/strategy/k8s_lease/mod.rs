@@ -27,7 +27,8 @@ const RELEASES_FIRST: &str = "releases-first";
 pub const LEASES: &str = "/registry/leases/aegis/";
 
 const LOOK: &str = r#"kv/range {"key": "/registry/leases/aegis/$1"}"#;
-/// Writes the Lease if it has not changed since the replica read it, and reads it otherwise. Revision 0 creates it.
+/// Compare-and-swap: writes the Lease if its revision is unchanged, and otherwise returns the current Lease. An
+/// expected revision of 0 creates the Lease.
 const WRITE: &str = r#"kv/txn {
 "compare": [{"key": "/registry/leases/aegis/$1", "target": "MOD", "mod_revision": "$2"}],
 "success": [{"request_put": {"key": "/registry/leases/aegis/$1", "value": "$3"}}],
@@ -36,7 +37,7 @@ const WRITE: &str = r#"kv/txn {
 pub const INFO: Info = Info {
     name: "k8s-lease",
     text: "Leader election as in Kubernetes: the leader renews a Lease object in etcd and runs every slot. Another \
-           replica takes over when it has seen no change for one lease.",
+           replica takes over when the Lease has not changed for a full lease duration.",
     mutants: &[
         Mutant {
             name: TRUSTS_TIMES,
@@ -47,14 +48,14 @@ pub const INFO: Info = Info {
         },
         Mutant {
             name: HOST_IDENTITY,
-            text: "The identity is the host name: two processes on one host both act as the leader.",
+            text: "Candidates identify themselves by host name, so two processes on one host both act as the leader.",
             broken: true,
             commands: &[],
         },
         Mutant {
             name: WHOLE_SECONDS,
-            text: "The duration is rounded down to whole seconds: 0.9 s becomes 0, and every candidate takes over at \
-                   once.",
+            text: "The lease duration is rounded down to whole seconds: 0.9 s becomes 0, and every candidate takes \
+                   over at once.",
             broken: true,
             commands: &[],
         },

@@ -29,7 +29,7 @@ pub(super) struct ReceivedGrant {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) enum AfterRelease {
     End(AttemptEnd),
-    /// Wait for the sink's reply to the effect. The reply determines the attempt's outcome.
+    /// Wait for the answer to the job's side effect, which determines the attempt's outcome.
     AwaitAnswer,
     /// Try to acquire the lock again, or end the attempt if there is no time left.
     RetryOrEnd(AttemptEnd),
@@ -59,12 +59,13 @@ pub(super) enum Phase {
     Releasing {
         after: AfterRelease,
         call: PendingCall,
-        /// Whether `call` is a renewal that is still in flight. The release waits for the renewal's reply.
+        /// Whether `call` is an earlier renewal rather than the release. The release is sent once that renewal is
+        /// answered.
         is_renewal: bool,
         /// The stores that have not confirmed the release.
         remaining: Vec<usize>,
     },
-    /// The lock is released, but the sink has not replied to the effect yet.
+    /// The lock is released, but the job's side effect has no answer yet.
     Settling,
 }
 
@@ -76,9 +77,10 @@ pub(super) struct LeaseAttempt {
     pub tries: u16,
     /// How many times this attempt failed to publish its epoch because another replica had published first.
     pub overtaken: u16,
-    /// The epoch taken from the sequence for the current try.
+    /// The epoch (fencing token) taken from the Postgres sequence for the current `acquire`.
     pub minted: Option<u64>,
-    /// The lock's published epoch at the time when `minted` was taken from the sequence.
+    /// The lock's epoch in `lock_epochs` when `minted` was taken. It is the expected value of the later
+    /// compare-and-set.
     pub published: Option<u64>,
     /// The attempt sends no `acquire` after this time.
     pub give_up_at: At,

@@ -36,7 +36,7 @@ pub struct Defects {
     pub takes_timeout_for_grant: bool,
     /// The holder keeps working after its lease has expired.
     pub ignores_deadline: bool,
-    /// Counts the lease from the reply instead of from the request.
+    /// Starts the lease's countdown when the reply arrives, instead of when the request was sent.
     pub counts_lease_from_reply: bool,
     /// Repeats a release after the store answered that the lock belongs to somebody else.
     pub retries_foreign_release: bool,
@@ -48,13 +48,13 @@ pub struct Defects {
     pub keeps_lock_after_failed_try: bool,
 }
 
-/// The part of a lease strategy that differs from strategy to strategy.
+/// What each lease strategy must supply to the shared state machine: its commands, and how to read their replies.
 pub trait LeaseStrategy: Clone + Eq + Hash + Debug + Send + 'static {
     type Op: Op;
     const INFO: &'static Info;
-    /// The stores that keep the lock, each with its session. Commands are sent to all stores in parallel.
+    /// The stores that keep the lock, each with the name of its connection. Commands go to all stores in parallel.
     const STORES: &'static [(Endpoint, Session)];
-    /// See [`Strategy::new`](crate::strategy::Strategy::new).
+    /// Creates the strategy or its variant `mutant`, for a replica that runs on `host`.
     fn new(setup: &Setup, mutant: Option<&'static str>, host: &str) -> Self;
     fn settings(&self, setup: &Setup) -> LeaseSettings {
         LeaseSettings::of(setup)
@@ -70,7 +70,8 @@ pub trait LeaseStrategy: Clone + Eq + Hash + Debug + Send + 'static {
         fresh
     }
     fn acquire(&self, request: &LockRequest, lease_ms: u64, at: Endpoint) -> Self::Op;
-    /// A second command that must succeed on the same session before the grant counts.
+    /// Returns an optional command to send after `acquire`, on the same connection. The lock is held only if it
+    /// succeeds.
     fn confirm(&self, _request: &LockRequest, _lease_ms: u64) -> Option<Self::Op> {
         None
     }
@@ -81,7 +82,8 @@ pub trait LeaseStrategy: Clone + Eq + Hash + Debug + Send + 'static {
     fn read_confirm_reply(&self, reply: &Reply) -> AcquireReply {
         self.read_acquire_reply(reply)
     }
-    /// Wraps an epoch statement in the strategy's command type. Returns `None` if the strategy does not mint epochs.
+    /// Wraps a statement that generates or stores an epoch in the strategy's command type. Returns `None` if the
+    /// strategy does not take its epochs from Postgres's sequence.
     fn epoch_command(&self, _statement: EpochStatement) -> Option<Self::Op> {
         None
     }
@@ -120,13 +122,13 @@ pub struct LeaseSettings {
     pub margin_ms: u64,
     /// The timeout of commands to the stores that hold the lock.
     pub timeout_ms: u64,
-    /// The timeout of the Postgres statements that mint and publish epochs.
+    /// The timeout of the Postgres statements that generate and store epochs (fencing tokens).
     pub epoch_timeout_ms: u64,
     /// How long to retry while the lock is busy.
     pub acquire_timeout_ms: u64,
     /// Whether to renew the lease during the work.
     pub renew: bool,
-    /// Whether to mint and publish epochs.
+    /// Whether each grant needs an epoch (fencing token) from the Postgres sequence.
     pub epochs: bool,
     /// Whether the handler ignores deadlines.
     pub stubborn: bool,
@@ -135,7 +137,7 @@ pub struct LeaseSettings {
 }
 
 impl LeaseSettings {
-    /// The settings for a single store.
+    /// Builds the settings for a lock that is kept in a single store, so the quorum is 1.
     pub fn of(setup: &Setup) -> LeaseSettings {
         LeaseSettings {
             lease_ms: setup.lease_ms,
@@ -151,8 +153,8 @@ impl LeaseSettings {
     }
 
     /// Returns the delay before the next retry. The base delay is a fraction of the lease, so that retries fit into a
-    /// short lease. `backoff` doubles the delay on each of the first five retries. `jitter` keeps replicas from
-    /// retrying in step.
+    /// short lease. `backoff` doubles the delay on each of the first five retries. `jitter` keeps replicas from all
+    /// retrying at the same time.
     pub(in crate::strategy) fn pause_ms(&self, tries: u16, jitter: Option<u16>, backoff: bool) -> u64 {
         let base = (self.lease_ms / 4).clamp(1, 50);
         let pause = if backoff { base << tries.min(5) } else { base };

@@ -10,8 +10,7 @@ use crate::ids::At;
 use crate::strategy::Input;
 use crate::strategy::critical_section::{AttemptEnd, end_after_answer};
 
-/// The maximum number of release retries once the lock is effectively free, which means that too few stores still hold
-/// it to form a quorum.
+/// The retry limit of a release once the lock is effectively free: too few stores still hold it to form a quorum.
 const MOST_TRIES: u16 = 3;
 
 impl<L: LeaseStrategy> LeaseMachine<L> {

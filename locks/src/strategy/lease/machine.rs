@@ -13,10 +13,10 @@ use crate::strategy::critical_section::{AttemptEnd, CriticalSection, Grant, end_
 use crate::strategy::epochs::{EpochStatement, minted_epoch, published_epoch};
 use crate::strategy::{Epochs, Info, Input, Output, Reply, Session, SessionSpec, Strategy};
 
-/// The Postgres session that mints and publishes epochs.
+/// The Postgres connection that generates and stores epochs (fencing tokens).
 const EPOCHS: Session = Session("epochs");
-/// How many times an attempt may retry, regardless of the acquire timeout, after another replica published an epoch
-/// first.
+/// The retry limit for an attempt whose epoch was superseded by another replica's. These retries ignore the acquire
+/// timeout.
 const MOST_OVERTAKEN: u16 = 3;
 const OVERTAKEN: AttemptEnd = (Outcome::Skipped, "overtaken by a newer epoch");
 
@@ -184,7 +184,7 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
         }
     }
 
-    /// Starts an acquisition. Mints an epoch first if a guard needs one.
+    /// Starts acquiring the lock. First takes a new epoch from Postgres if a guard checks epochs.
     fn begin_try(&mut self, attempt: &mut LeaseAttempt, is_retry: bool, out: &mut Outputs<L::Op>) {
         let mint = EpochStatement::MintSeeing { lock: attempt.request.lock.clone() };
         match self.lease.epoch_command(mint).filter(|_| self.settings.epochs) {
@@ -274,7 +274,7 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
         None
     }
 
-    /// The lock was granted. The lease counts from the moment at which the request was sent.
+    /// Handles a granted lock. The lease is measured from when the request was sent, not from the reply.
     fn on_granted(&mut self, attempt: &mut LeaseAttempt, now: At, grant: ReceivedGrant, out: &mut Outputs<L::Op>) {
         attempt.lease_end = grant.sent.plus(self.settings.lease_ms);
         if self.gave_back_useless_grant(attempt, now, &grant, out) {
@@ -310,7 +310,7 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
         self.give_back(attempt, AfterRelease::RetryOrEnd((Outcome::Skipped, why)), PendingCall::Idle, out);
     }
 
-    /// Publish the grant's epoch if a guard needs it. Otherwise enter the critical section at once.
+    /// Stores the grant's epoch in Postgres if a guard checks epochs. Otherwise enters the critical section at once.
     fn publish(&mut self, attempt: &mut LeaseAttempt, grant: ReceivedGrant, out: &mut Outputs<L::Op>) {
         let (lock, seen) = (attempt.request.lock.clone(), attempt.published);
         let publish = grant

@@ -254,7 +254,7 @@ fn effect_answer_decides_the_outcome_whenever_it_arrives() {
         (Accepted, "executed: effect accepted"),
     ];
     for (answer, end) in failed {
-        // The sink's reply arrives before `Leave`, between `Leave` and `Left`, or during the release.
+        // The answer to the side effect arrives before `Leave`, between `Leave` and `Left`, or during the release.
         for place in 0..3 {
             let mut driver = new_driver();
             driver.enter_at_once().work_ended(WorkEnd::Done);
@@ -402,7 +402,7 @@ fn cancel_releases_the_lock_in_every_state() {
     driver.due();
     driver.reply(rows(0));
     assert_eq!(short(&driver.cancel()), ["skipped: cancelled"]);
-    // Cancel at gate `enter`. Either the driver withdraws `Enter`, or the attempt has just passed the gate.
+    // Cancel just before the critical section. The driver either refuses `Enter`, or has already performed it.
     let mut driver = new_driver();
     driver.due();
     driver.reply(granted(1));
@@ -422,7 +422,7 @@ fn cancel_releases_the_lock_in_every_state() {
     assert_eq!(short(&driver.left()), ["send release"]);
     assert!(driver.cancel().is_empty(), "nothing cancels a release");
     assert_eq!(short(&driver.reply(rows(1))), ["failed: cancelled"]);
-    // Cancel at gate `effect`.
+    // Cancel just before the side effect is sent.
     let mut driver = new_driver();
     driver.enter_at_once().work_ended(WorkEnd::Done);
     driver.cancel();

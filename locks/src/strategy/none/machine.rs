@@ -1,4 +1,4 @@
-//! The state machine of `none`: a critical section without a lock around it.
+//! The state machine of the strategy `none`, which runs the critical section without taking a lock.
 
 use super::INFO;
 use crate::ids::{At, AttemptId};

@@ -66,9 +66,9 @@ struct Attempt {
     lock: LockName,
     phase: Phase,
     grant: Grant,
-    /// The name of the request that has no answer yet.
+    /// The name of the request in flight, such as `acquire`.
     pending: Option<&'static str>,
-    /// The granted lease, which can differ from the requested one.
+    /// The duration of the granted lease, which can differ from the requested duration.
     lease_ms: u64,
     renew_at: Option<At>,
     end: Option<AttemptEnd>,
@@ -167,7 +167,7 @@ impl OwnLock {
                 Some("acquire") => self.acquired(attempt, now, reply, out),
                 Some("publish") => self.published(attempt, reply, out),
                 Some("renew") => attempt.renewed(*sent, reply, out),
-                // A release that was withdrawn at its gate (`NotSent`) is sent again. Any other reply completes it.
+                // A release that was never sent is tried again. Any other reply completes the release.
                 Some(_) if *reply != Reply::NotSent => attempt.phase = Phase::Settling,
                 _ => {}
             },
@@ -223,7 +223,8 @@ impl OwnLock {
         }
         (attempt.grant.epoch, attempt.grant.not_after) = (answer.fence, valid_until);
         if valid_until.is_some_and(|deadline| deadline <= now) {
-            // Do not log this expired grant: it would look newer to the judge than the current holder's grant.
+            // Skip `Enter`, which would log the expired grant. The log's checker would mistake it for a newer grant
+            // than the current holder's.
             attempt.end.get_or_insert((Outcome::Skipped, "grant expired before entering"));
         }
         attempt.lease_ms = answer.lease_ms.unwrap_or(self.lease_ms);

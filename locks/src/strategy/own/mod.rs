@@ -16,10 +16,10 @@ mod tests;
 #[cfg(feature = "strategies")]
 pub use machine::OwnLock;
 
-/// The name of the session whose commands go to the adapter instead of a store.
+/// The name of the connection that leads to the user's adapter program instead of a store.
 pub const SESSION: &str = "adapter";
 
-/// Whether a session's name in the log, such as `mail/adapter`, is that of an adapter.
+/// Whether a connection name from the event log, such as `mail/adapter`, refers to an adapter program.
 pub fn is_session(name: &str) -> bool {
     name.rsplit('/').next() == Some(SESSION)
 }
@@ -40,7 +40,7 @@ pub struct Profile {
     /// The lock's Redis key, with the placeholder `{lock}`. `None` if the lab cannot read the lock.
     pub key: Option<String>,
     pub has_lease: bool,
-    /// Whether grants come with `valid_until_ms`.
+    /// Whether the adapter reports when each grant expires (`valid_until_ms`).
     pub has_deadline: bool,
     pub has_fence: bool,
 }

@@ -1,4 +1,4 @@
-//! The JSON lines that a replica exchanges with an adapter.
+//! The JSON-lines protocol between a replica and an adapter, the program that wraps a user's lock library.
 
 use serde_json::{Value, json};
 
@@ -37,7 +37,7 @@ pub struct Answer {
     pub is_unsupported: bool,
     pub valid_until_ms: Option<u64>,
     pub fence: Option<u64>,
-    /// The lease that the library really asked for, if the adapter reports one.
+    /// The lease duration that the lock library actually requested from its store, if the adapter reports it.
     pub lease_ms: Option<u64>,
     pub never_expires: bool,
     /// Whether the library renews the lock by itself.
@@ -57,7 +57,7 @@ impl Answer {
                 .or(found.as_f64().filter(|number| *number >= 0.0).map(|number| number as u64))
                 .filter(|number| i64::try_from(*number).is_ok())
                 .map(Some)
-                .ok_or_else(|| format!("\"{name}\" as a positive number below 2^63, without quotes")),
+                .ok_or_else(|| format!("a non-negative number below 2^63, without quotes, in the field \"{name}\"")),
         };
         let is_error = !value["error"].is_null() && value["error"] != "";
         let is_unsupported = op == "renew" && value["unsupported"] == true;
@@ -70,7 +70,7 @@ impl Answer {
         };
         let valid_until_ms = number("valid_until_ms")?;
         if valid_until_ms.is_some_and(|ms| !(EARLIEST_TIME_MS..10 * EARLIEST_TIME_MS).contains(&ms)) {
-            return Err("\"valid_until_ms\" as a time in milliseconds since 1970, not a duration".to_owned());
+            return Err("a Unix time in milliseconds, not a duration, in the field \"valid_until_ms\"".to_owned());
         }
         Ok(Answer {
             success,
@@ -84,7 +84,7 @@ impl Answer {
     }
 }
 
-/// Returns the field that answers the request `op`, and examples of valid answers.
+/// Returns the name of the JSON field that holds the result of the request `op`, and examples of valid answers.
 pub fn expected(op: &str) -> (&'static str, &'static str) {
     match op {
         "hello" => ("ok", r#"{"ok":true,"lock":"my lock","uses":["redis-1"]}"#),

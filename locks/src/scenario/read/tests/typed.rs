@@ -47,7 +47,7 @@ fn text_with_only_one_meaning_is_corrected() {
         with("gated = true", "gated = True"),
         with("strategy = \"pg-lease\"", "Strategy = \"PG-Lease\""),
         with("[setup]", "[Setup]"),
-        // Change only one header, so that `[[Step]]` and `[[step]]` must become one list.
+        // Capitalize only the first header. `[[Step]]` and `[[step]]` must still end up in the same list.
         PLAIN.replacen("[[step]]", "[[Step]]", 1),
         with("advance = { replica", "Advance = { Replica"),
         with("\"done\"", "\"Done\""),
