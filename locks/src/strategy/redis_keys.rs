@@ -44,7 +44,7 @@ pub(super) const SET_OVER: &str = "SET $1 $2 PX $3";
 pub(super) const SET_FOR_EVER: &str = "SETNX $1 $2";
 /// Sets the expiry of a lock that was taken with [`SET_FOR_EVER`].
 pub(super) const EXPIRE: &str = "PEXPIRE $1 $2";
-/// Blocks until one Redis replica has acknowledged all writes of this session.
+/// Blocks until one Redis standby has acknowledged all writes made on this connection.
 pub(super) const WAIT: &str = "WAIT 1 $1";
 
 #[cfg(feature = "strategies")]
@@ -76,35 +76,35 @@ mod commands {
         pub node: Endpoint,
         pub lock: LockName,
         pub token: Token,
-        /// Whether to call scripts by their hash only, and never send them in full.
+        /// Whether to run Lua scripts only with `EVALSHA`, without falling back to `EVAL`.
         pub by_hash: bool,
     }
 
     #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
     pub enum KeyAction {
-        /// See [`SET`].
+        /// Take the lock if its key is missing.
         Set { lease_ms: u64 },
-        /// See [`SET_SECONDS`].
+        /// Take the lock if its key is missing, with a lease in whole seconds.
         SetSeconds { lease_s: u64 },
-        /// See [`SET_OR_SAME`].
+        /// Take the lock if its key is missing or already holds this replica's token.
         SetOrSame { lease_ms: u64 },
-        /// See [`LOOK`].
+        /// Read the key to check whether the lock is free.
         Look,
-        /// See [`SET_OVER`].
+        /// Set the key, even if another replica holds the lock.
         SetOver { lease_ms: u64 },
-        /// See [`SET_FOR_EVER`].
+        /// Take the lock if its key is missing, without an expiry.
         SetForEver,
-        /// See [`EXPIRE`].
+        /// Set the key's expiry, without checking the owner.
         Expire { lease_ms: u64 },
-        /// See [`EXTEND_OWN`].
+        /// Renew the lease if the key still holds this replica's token.
         ExtendOwn { lease_ms: u64 },
-        /// See [`DELETE_OWN`].
+        /// Delete the key if it still holds this replica's token.
         DeleteOwn,
-        /// See [`DELETE_OWN_AND_SIGNAL`].
+        /// Delete the key if it still holds this replica's token, and wake waiting replicas through a second key.
         DeleteOwnAndSignal,
-        /// See [`DELETE`].
+        /// Delete the key, without checking the owner.
         Delete,
-        /// See [`WAIT`].
+        /// Wait up to `most_ms` until one Redis standby has acknowledged this connection's writes.
         Wait { most_ms: u64 },
     }
 
@@ -247,7 +247,7 @@ mod commands {
         }
     }
 
-    /// Whether a node granted the lock.
+    /// Parses a Redis node's reply to an acquire command.
     pub(in crate::strategy) fn read_acquire_reply(reply: &Reply) -> AcquireReply {
         match reply {
             Reply::Redis(Param::Null | Param::Int(0)) | Reply::Busy => AcquireReply::NotGranted("busy"),

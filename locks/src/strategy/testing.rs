@@ -79,7 +79,7 @@ impl<S: Strategy> FakeDriver<S> {
         out
     }
 
-    /// Start a new attempt.
+    /// Tells the strategy that a slot is due, which starts a new attempt.
     pub fn due(&mut self) -> Vec<Output<S::Op>> {
         let token = Token(format!("token-{}", self.attempts + 1));
         self.due_with(token, 7)

@@ -97,7 +97,8 @@ fn run_attempt<S: Strategy>(driver: &mut FakeDriver<S>, dice: &mut Dice) {
     panic!("the attempt does not end: {:?}, unanswered: {unanswered:?}", driver.strategy);
 }
 
-/// Possible replies when a strategy reads a slot's row, in sets of four.
+/// Returns three sets of possible replies to a read of a slot's row: for an unclaimed slot, an expired claim and a live
+/// claim.
 fn slot_rows<O: Op>(sent: &[(CommandId, At, O)]) -> Vec<[Reply; 4]> {
     let token = sent.iter().rev().find_map(|(_, _, op)| {
         let wire = op.wire();
@@ -115,12 +116,13 @@ fn slot_rows<O: Op>(sent: &[(CommandId, At, O)]) -> Vec<[Reply; 4]> {
     ]
 }
 
-/// Strategies that depend on the values in replies. Random values would be invalid, so their replies come from the
-/// store's model.
+/// Strategies that parse the values in replies. Random values would be invalid, so their replies come from the
+/// simulated store.
 const FOLLOW_A_RECIPE: [&str; 6] =
     ["pg-advisory", "pg-skip-locked", "redis-queue", "k8s-lease", "etcd-lease", "zookeeper"];
 
-/// The model's reply to the latest command, assuming that all commands arrived and no other replica uses the store.
+/// Returns the simulated store's reply to the latest command, assuming that all commands arrived and no other replica
+/// uses the store.
 fn reply_without_rivals<O: Op>(sent: &[(CommandId, At, O)]) -> Reply {
     let mut store = O::Store::default();
     sent.iter().fold(Reply::Unknown, |_, (_, at, op)| op.apply(&mut store, *at))

@@ -1,5 +1,5 @@
 //! An in-memory lab that runs the real strategies against a model of their store. The test advances the clock. The lab
-//! logs replica, link and sink events as a real run does.
+//! logs the same events as a real run: those of the replicas, the network proxies and the receiver of effects.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -68,7 +68,7 @@ impl Lab {
         self.replicas.insert(name.to_owned(), replica);
     }
 
-    /// Fires slot number `slot` on a replica, and runs the replica until it reaches `stop`.
+    /// Tells replica `name` that slot number `slot` is due, and runs the replica until it reaches `stop`.
     pub fn fire(&mut self, name: &str, slot: i64, stop: Stop) {
         let slot = Slot { schedule: "s".to_owned(), fire_ms: slot };
         let replica = self.of(name);
@@ -154,7 +154,8 @@ impl Lab {
                 && self.of(name).stop == Stop::Effect
                 && !over(*not_after, self.now)
             {
-                // Clear the deadline: the grant is checked before gate `effect`, and not again before sending.
+                // Hold the effect back, without its deadline: a real replica checks the deadline before it stops here,
+                // and not again when it resumes.
                 let (attempt, epoch, within) = (attempt.clone(), *epoch, *within);
                 self.of(name).outputs.push_front(Output::Effect { attempt, epoch, not_after: None, within });
                 return;

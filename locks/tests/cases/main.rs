@@ -31,7 +31,7 @@ fn lab_with_replicas(setup: &Setup) -> Lab {
     lab
 }
 
-/// A works for longer than its lease while B waits for the lock.
+/// Replica A works for longer than its lease while replica B waits for the lock.
 fn work_past_lease(setup: Setup) -> Lab {
     let mut lab = lab_with_replicas(&setup);
     lab.elapse(1000);

@@ -1,4 +1,4 @@
-//! Connects `locks::model` to the model checker.
+//! Adapts `locks::model` to the model checker Stateright.
 
 use locks::model::rules::Rules;
 pub use locks::model::rules::{Bounds, Fault};
@@ -17,7 +17,7 @@ pub type Invariant<S> = (&'static str, fn(&Lab<S>, &World<S>) -> bool);
 pub struct Lab<S: Strategy> {
     /// The initial state machine of each replica.
     pub strategies: [S; 2],
-    /// The model reads only the lease and handler settings from this set-up.
+    /// The run's configuration. The model reads only its lease and job handler settings.
     pub setup: Setup,
     pub bounds: Bounds,
     pub invariants: Vec<Invariant<S>>,

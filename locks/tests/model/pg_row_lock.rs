@@ -1,8 +1,8 @@
-//! `pg-row-lock`: a lock that is bound to a connection. Postgres closes the connection if its transaction is idle for
-//! too long, even if the holder is still working.
+//! Model checks of `pg-row-lock`, a lock that is bound to a connection. Postgres closes the connection if its
+//! transaction is idle for too long, even if the holder is still working.
 //!
-//! Times in milliseconds: lease 1 (so the idle limit is 3), margin 1, command timeout 1, clock step 1. The check lasts
-//! 3 steps.
+//! Times in milliseconds: lease 1 (so the idle timeout is 3), safety margin 1, command timeout 1, clock step 1. Each
+//! check covers 3 clock steps.
 
 use locks::setup::{Handler, Setup};
 use locks::strategy::Strategy;

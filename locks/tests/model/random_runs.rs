@@ -1,5 +1,5 @@
 //! Random runs of models that are too large for an exhaustive search. These runs are longer, combine all job handlers
-//! and renewal settings, and pause or crash replicas at any gate. Both `redlock` replicas reach all five nodes.
+//! and renewal settings, and pause or crash replicas at any breakpoint. Both `redlock` replicas reach all five nodes.
 //!
 //! The invariants are checked after every step. Each state machine also gets inputs that it must ignore: early timer
 //! ticks and duplicate replies.
@@ -26,7 +26,7 @@ use crate::story::Checkable;
 
 const RUNS: u32 = 1000;
 const STEPS: usize = 250;
-/// Makes crashes rare: on average, a replica may crash in only one of this many steps.
+/// Makes crashes rare: on average, only one step in `DEATH_RARITY` may be a crash.
 const DEATH_RARITY: u16 = 64;
 
 /// The settings that differ from run to run.
@@ -106,8 +106,8 @@ fn random_run<S: Checkable>(lab: &Lab<S>, choices: &[u16]) -> Result<World<S>, T
     Ok(world)
 }
 
-/// Weights the random steps: message delivery is the most likely, then a clock step, then a crash. Without weights, few
-/// runs would reach a grant.
+/// Whether the random number `choice` allows `step`. Message deliveries are always allowed, clock steps sometimes, and
+/// crashes rarely. Without this bias, few runs would get as far as acquiring the lock.
 fn is_likely(step: &Step, choice: u16) -> bool {
     match step {
         Step::Die(_) => choice.is_multiple_of(DEATH_RARITY),
@@ -172,7 +172,8 @@ fn random_runs_of_redis_set_nx() {
     random_runs_hold::<RedisSetNx>(setup("redis-set-nx", 3, 6), 1, &[]);
 }
 
-/// The replicas try only once, because [`World::observed`] cannot tell the votes of different tries apart.
+/// Each replica tries to acquire the lock only once, because [`World::observed`] cannot tell which try a Redis node
+/// granted.
 #[test]
 fn random_runs_of_redlock() {
     let setup = Setup { margin_ms: 0, node_timeout_ms: 2, store_timeout_ms: 2, ..setup("redlock", 6, 0) };

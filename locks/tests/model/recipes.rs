@@ -19,7 +19,7 @@ use crate::story::{Checkable, check};
 const STEP_MS: u64 = 1000;
 
 fn setup<S: Checkable>() -> Setup {
-    // Make every grant last two clock steps. The idle timeout of a session lock is `3 * lease_ms`.
+    // Make every lock expire after two clock steps. A lock without a lease expires after `3 * lease_ms` of idleness.
     let lease_ms = if S::info().has_lease { 2 * STEP_MS } else { 2 * STEP_MS / 3 };
     Setup { lease_ms, margin_ms: 1, store_timeout_ms: 2 * STEP_MS, ..Setup::default() }
 }
@@ -87,7 +87,7 @@ fn violates<S: Checkable>(mutant: &'static str, invariant: fn() -> Invariant<S>)
 
 #[test]
 fn broken_variants_fail_without_a_pause() {
-    // This variant treats a worker as dead after two seconds. The defect shows only with a longer lease.
+    // The variant `reaps-live` treats a worker as dead after two seconds. The defect shows only with a longer lease.
     let long_lease = Setup { lease_ms: 3 * STEP_MS, ..setup::<RedisQueue>() };
     let reaping = lab::<RedisQueue>(long_lease, Some("reaps-live"), Bounds::no_pauses(), Vec::new());
     check("reaps-live", reaping, &[sections_never_overlap]);

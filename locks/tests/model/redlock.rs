@@ -85,7 +85,8 @@ fn node_that_loses_its_memory_votes_twice() {
     check("redlock, a node loses its memory", memory_loss(), &[grants_never_overlap, sections_never_overlap]);
 }
 
-/// B needs all three nodes that it reaches, and one of them still knows that A holds the lock.
+/// Replica B needs all three Redis nodes that it can reach. One of them loses its data, but another still has replica
+/// A's key, so B cannot get the lock.
 #[test]
 fn memory_loss_is_harmless_if_four_nodes_granted_the_lock() {
     let faulty = Bounds::faulty(Fault::Forgets { node: 3, away_ms: 0 });

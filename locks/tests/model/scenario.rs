@@ -1,7 +1,7 @@
 //! Turns a counterexample into a scenario, so that it can be repeated with real replicas and stores. The script
-//! advances each replica to the gate at which it stands in the model, and repeats pauses, kills and faults. Where a
-//! lease expires in the model, the script waits for the real lease to expire. At the end all replicas continue, and the
-//! model's results become the expectations.
+//! advances each replica to the gate (breakpoint) that matches its position in the model, and repeats pauses, kills and
+//! faults. Where a lease expires in the model, the script waits for the real lease to expire. At the end all replicas
+//! continue, and the model's results become the expectations.
 //!
 //! Not every path can become a scenario: no script can force a command to time out at an exact moment, for example.
 
@@ -73,8 +73,8 @@ pub fn scenario_for<S: Checkable>(
     })
 }
 
-/// Converts the model's final state to scenario expectations. Each replica makes one attempt, so there is at most one
-/// overlap.
+/// Converts the model's final state to scenario expectations. Each replica makes one attempt, so critical sections
+/// overlap at most once.
 fn expected<S: Checkable>(world: &World<S>, setup: &Setup) -> Expect {
     let sink = world.sink(setup.guard.first().copied());
     let outcomes = NAMES.iter().zip(&world.replicas);
@@ -102,10 +102,10 @@ struct Script<'l, S: Checkable> {
     lab: &'l Lab<S>,
     setup: Setup,
     actions: Vec<Action>,
-    /// The gate to which each replica was advanced.
+    /// The breakpoint at which the script has left each replica.
     at: [Option<Gate>; NAMES.len()],
-    /// The replica that is currently between two gates in the model. A scenario cannot run another action until this
-    /// replica reaches its next gate.
+    /// The replica that is running between two breakpoints in the model. A scenario cannot run another action until
+    /// this replica reaches its next breakpoint.
     between_gates: Option<usize>,
     paused: BTreeSet<usize>,
 }
@@ -194,7 +194,8 @@ impl<S: Checkable> Script<'_, S> {
         Some(())
     }
 
-    /// Adds an action that advances replica `r` to `gate`. Consecutive advances of one replica are merged.
+    /// Adds an action that runs replica `r` up to the breakpoint `gate`. Consecutive such actions for one replica are
+    /// merged.
     fn advance(&mut self, r: usize, gate: Option<Gate>) {
         if gate.is_none() || gate == self.at[r] {
             return;
@@ -212,8 +213,8 @@ impl<S: Checkable> Script<'_, S> {
     }
 }
 
-/// Returns the gate at which replica `r` waits in the model. Returns `None` if the replica has no slot yet, is dead, or
-/// is between two gates.
+/// Returns the breakpoint at which replica `r` waits in the model. Returns `None` if the replica has not started an
+/// attempt, is dead, or is between two breakpoints.
 fn current_gate<S: Checkable>(world: &World<S>, r: usize) -> Option<Gate> {
     let replica = &world.replicas[r];
     match replica.position {

@@ -1,4 +1,4 @@
-//! Runs checks, and prints the number of states and the counterexamples step by step.
+//! Runs model checks. Prints how many states each check explored, and each counterexample step by step.
 
 use std::fmt::Write as _;
 

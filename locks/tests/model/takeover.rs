@@ -14,7 +14,7 @@ use locks::strategy::redlock::Redlock;
 use crate::lab::{Bounds, Invariant, Lab};
 use crate::story::{Checkable, check};
 
-/// How long a replica waits for a busy lock. This outlasts every check, so no replica gives up.
+/// How long a replica waits for a busy lock. This is longer than any model check here, so no replica gives up.
 const PATIENCE_MS: u64 = 1000;
 
 /// Invariant: the waiting replica gets a dead replica's lock within `takeover_ms`. A strategy with one lock per slot
@@ -65,7 +65,8 @@ fn takeover_never_happens<S: Checkable>(setup: &Setup, bounds: &Bounds) {
     check(&setup.strategy.to_string(), lab::<S>(setup, bounds), &[waiter_is_granted_in_time]);
 }
 
-/// With renewals, the lease may expire just after the waiting replica's try. That adds one retry delay to the takeover.
+/// A renewed lease may expire just after the waiting replica has tried to take it. So with renewals, the takeover takes
+/// one retry delay longer.
 #[test]
 fn pg_lease_is_taken_over_after_a_lease() {
     for (renew, takeover_ms) in [(false, 8), (true, 9)] {
@@ -80,7 +81,7 @@ fn redis_set_nx_is_taken_over_after_a_lease() {
     }
 }
 
-/// The waiting replica takes over only after seeing the claim expired twice, one heartbeat interval apart.
+/// The waiting replica takes over only after two reads, one heartbeat interval apart, both show an expired claim.
 #[test]
 fn pg_claim_is_taken_over_after_a_lease_and_a_heartbeat() {
     for renew in [false, true] {

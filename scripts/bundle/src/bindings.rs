@@ -25,8 +25,8 @@ const FEATURES: [&str; 6] = [
 ];
 
 /// Options of wasm-opt. `--low-memory-unused` is safe, because the first kilobyte of memory is the end of the stack and
-/// holds no static data. Inlining is limited, because the browser compiles each function as a whole at its first call:
-/// without the limit, the entry point contains the start-up code of all pages.
+/// holds no static data. Inlining is limited, because the browser compiles a whole function at its first call. Without
+/// the limit, the start-up code of all pages would be inlined into the entry point and compiled on every load.
 const SHRINK: [&str; 3] = ["-Os", "--low-memory-unused", "--inline-max-combined-binary-size=2048"];
 
 /// Writes `NAME.js` and `NAME.wasm`, and returns the path of the wasm file.
@@ -43,7 +43,7 @@ pub fn write(wasm: &Path, name: &str, pkg: &Path) -> Result<PathBuf> {
         .remove_name_section(true)
         .remove_producers_section(true);
     bindgen.generate(pkg).with_context(|| format!("make the bindings of {}", wasm.display()))?;
-    // wasm-bindgen always adds `_bg` to the name.
+    // wasm-bindgen always writes `NAME_bg.wasm`, but the page loads `NAME.wasm`.
     let target = pkg.join(format!("{name}.wasm"));
     fs::rename(pkg.join(format!("{name}_bg.wasm")), &target).context("rename the wasm")?;
     Ok(target)

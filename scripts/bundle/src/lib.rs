@@ -25,17 +25,17 @@ pub use precompress::Compressed;
 pub struct Sources {
     /// The frontend, compiled for wasm32-unknown-unknown.
     pub wasm: PathBuf,
-    /// The name of the files in `pkg`, without extension.
+    /// The base name of the generated `.js`, `.wasm` and `.css` files.
     pub name: String,
     /// The main stylesheet, which imports the others.
     pub style: PathBuf,
-    /// A folder with files that are served from `/` (may be missing).
+    /// A folder of static files that are served from `/`. The folder need not exist.
     pub assets: PathBuf,
     /// Binaryen's wasm-opt, which makes the wasm smaller.
     pub wasm_opt: Option<PathBuf>,
 }
 
-/// The files of a packed page.
+/// The result of [`pack`]: the files written, and any error from wasm-opt.
 #[derive(Debug)]
 pub struct Packed {
     pub files: Vec<Compressed>,

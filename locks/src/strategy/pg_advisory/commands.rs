@@ -47,7 +47,7 @@ impl Action for AdvisoryAction {
                 lock.held = None;
                 found(vec![text(0)])
             }
-            // Postgres has closed the connection.
+            // The lock is gone because Postgres closed the connection, so no reply arrives.
             (Self::Confirm { .. }, _) => Reply::Unknown,
             _ => nothing(),
         }

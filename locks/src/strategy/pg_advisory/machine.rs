@@ -9,7 +9,7 @@ use crate::strategy::{Session, SessionSpec};
 
 pub type PgAdvisory = RecipeMachine<AdvisoryRecipe>;
 
-/// The second connection of the variant `pooled`.
+/// The second connection, on which the broken variant `pooled` sends its unlock.
 const POOL: Session = Session("pool");
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

@@ -1,5 +1,5 @@
 //! `pg-advisory`: a session-level advisory lock. Postgres keeps the lock in memory, and releases it when the connection
-//! closes. While the lock is held, the session has the same idle limit as a transaction of `pg-row-lock`.
+//! closes. Postgres closes the holder's connection if it is idle for three times `lease_ms`.
 
 use super::recipe::transitions;
 use super::{Epochs, Info, LockAt, LockScope, Mutant, epochs};
@@ -25,7 +25,7 @@ const SHORT_KEY: &str = "short-key";
 const ACQUIRE: &str = "\
 select set_config('idle_session_timeout', $2::text, false)
  where pg_try_advisory_lock(hashtextextended($1::text, 0))";
-/// Returns no row if this session did not hold the lock.
+/// Releases the lock. Returns no row if this session did not hold it.
 const RELEASE: &str = "\
 select set_config('idle_session_timeout', '0', false)
  where pg_advisory_unlock(hashtextextended($1::text, 0))";
@@ -47,8 +47,8 @@ select set_config('idle_session_timeout', '0', false)
 
 pub const INFO: Info = Info {
     name: "pg-advisory",
-    text: "An advisory lock: Postgres locks a number in its memory, not a table row. The lock ends with its session: \
-           by an unlock, a closed connection, a restart of Postgres, or three leases without a statement.",
+    text: "An advisory lock: Postgres locks a number in its memory, not a table row. The lock ends on an unlock, a \
+           closed connection or a restart of Postgres, or when the session is idle for three times the lease.",
     mutants: &[
         Mutant {
             name: POOLED,
@@ -59,15 +59,15 @@ pub const INFO: Info = Info {
         },
         Mutant {
             name: KEEPS_CONNECTION,
-            text: "The connection is reused after an acquire timed out: it may hold the lock without the replica \
-                   knowing.",
+            text: "The connection is reused after a lock request timed out: the connection may hold the lock without \
+                   the replica knowing.",
             broken: true,
             commands: &[],
         },
         Mutant {
             name: LOCK_IN_WHERE,
-            text: "The lock function is in the WHERE clause of a query with LIMIT 1: it locks every row that the \
-                   query looks at.",
+            text: "The lock function is called in the WHERE clause of a query with LIMIT 1: it takes a lock for every \
+                   row that Postgres scans, not only for the row returned.",
             broken: true,
             commands: &[("acquire", ACQUIRE_IN_WHERE)],
         },

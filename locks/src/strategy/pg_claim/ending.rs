@@ -10,7 +10,7 @@ use crate::strategy::{EffectAnswer, Input, Output, Reply};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 enum ClosingAction {
-    /// Wait for the sink's reply, which determines whether to complete or release the slot.
+    /// Wait for the answer to the effect, which determines whether to complete or release the slot.
     AwaitAnswer,
     Complete(FinalState),
     Release,
@@ -19,7 +19,7 @@ enum ClosingAction {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct ClaimEnding {
     action: ClosingAction,
-    /// The attempt's outcome. `None` if it depends on the sink's answer to the effect.
+    /// The attempt's outcome. `None` if it depends on whether the effect is accepted.
     end: Option<AttemptEnd>,
     command: PendingCommand,
     /// Whether `command` was sent during the critical section and is still in flight. Closing the claim must wait for
@@ -46,8 +46,8 @@ impl ClaimEnding {
     }
 }
 
-/// Decides from the sink's answer whether to complete the slot, or release it for other replicas. A slot is released
-/// only if it certainly has no accepted effect.
+/// Decides from the answer to the effect whether to complete the slot, or release it for other replicas. A slot is
+/// released only if its effect was certainly not accepted.
 fn closing_action(answer: Option<&EffectAnswer>) -> ClosingAction {
     match answer {
         None => ClosingAction::AwaitAnswer,

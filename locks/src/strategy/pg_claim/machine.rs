@@ -20,7 +20,7 @@ use crate::strategy::{EffectAnswer, Info, Input, Output, Param, Reply, Session, 
 pub(super) const SESSION: Session = Session("lock");
 /// The maximum number of immediate retries if reading the slot's row returns nothing.
 const MOST_EMPTY_LOOKS: u16 = 3;
-/// The outcome when an earlier holder's effect may have reached the sink. Such a slot is never run again.
+/// The outcome when an earlier holder may already have sent the effect. Such a slot is never run again.
 const IN_DOUBT: AttemptEnd = (Outcome::Skipped, "in doubt: the slot never runs again");
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -32,7 +32,7 @@ pub struct PgClaim {
     attempt: Option<ClaimAttempt>,
 }
 
-/// The state of the session's current command. A session runs one command at a time.
+/// The state of the current command on the Postgres connection, which runs one command at a time.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) enum PendingCommand {
     /// Nothing was sent, and nothing is scheduled.
@@ -52,7 +52,8 @@ pub(super) enum Phase {
         is_second_look: bool,
     },
     Claiming(CommandId),
-    /// The claim sent at time `claimed` got no answer. The replica reads the row to see whether it succeeded.
+    /// The claim statement, sent at the time in `claimed`, got no reply. The replica reads the row to see whether the
+    /// claim succeeded.
     LookingUp {
         claimed: At,
         command: PendingCommand,
@@ -80,7 +81,8 @@ pub(super) struct ClaimAttempt {
     /// When the lease expires. Commands are not retried after this time.
     pub lease_end: At,
     is_cancelled: bool,
-    /// The version of the claim whose heartbeat was overdue at the last read.
+    /// The row's version, if the last read found an overdue heartbeat. The claim is taken over only if the next read
+    /// finds the same version still overdue.
     dead_version: Option<u64>,
     /// The version of this attempt's claim.
     pub version: u64,
@@ -202,8 +204,8 @@ impl PgClaim {
                 self.on_claimed(attempt, now, *sent, reply, out)
             }
             (Phase::Waiting { until, is_second_look }, Input::Tick) if now >= *until => {
-                // The read that confirms an overdue heartbeat must stop at its gate. Retries usually skip gates, so do
-                // not mark this read as a retry.
+                // Retries usually skip gates (breakpoints). The read that confirms an overdue heartbeat must stop at
+                // its gate, so it is not marked as a retry.
                 let is_retry = !is_second_look;
                 self.look(attempt, is_retry, out);
                 None

@@ -52,7 +52,8 @@ pub const INFO: Info = Info {
     mutants: &[
         Mutant {
             name: CLAIMS_BY_ID,
-            text: "The claim checks neither the version nor the old state: two replicas that saw the slot due both win.",
+            text: "The claim checks neither the row's version nor its state: two replicas that saw the slot due both \
+                   claim it.",
             broken: true,
             commands: &[("acquire", sql::CLAIM_BY_ID)],
         },
@@ -72,8 +73,8 @@ pub const INFO: Info = Info {
         },
         Mutant {
             name: EFFECT_BEFORE_KEY,
-            text: "Nothing is written before the effect is sent: if the replica dies after the effect, its claim \
-                   looks as if nothing had been done.",
+            text: "No idempotency key is written before the effect is sent: if the replica dies after sending it, the \
+                   slot looks as if nothing had been done, and runs again.",
             broken: true,
             commands: &[("complete", sql::COMPLETE_WITHOUT_KEY)],
         },

@@ -13,7 +13,7 @@ pub struct ClaimStatement {
     pub action: ClaimAction,
 }
 
-/// The replica that claims or rescues a slot.
+/// The replica that claims a slot or takes over an expired claim.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Claimer {
     /// Lets the replica recognize its own claim in the row if the reply is lost.
@@ -23,7 +23,8 @@ pub struct Claimer {
     pub lease_ms: u64,
 }
 
-/// The operations on a slot's row. A field `version` is the version of this replica's claim, unless stated otherwise.
+/// The operations on a slot's row. Unless stated otherwise, `version` is the row version that this replica's claim
+/// wrote.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum ClaimAction {
     /// Read the slot's row. Create it first if it is missing.
@@ -31,14 +32,14 @@ pub enum ClaimAction {
     /// Claim a slot that is due.
     Claim {
         by: Claimer,
-        /// The version that `Look` returned. `None`: claim the slot without checking.
+        /// The row version that `Look` read, which must be unchanged. `None` skips this check.
         version: Option<u64>,
     },
     /// Take over a claim whose heartbeat is overdue. If its effect may have been sent, mark the slot as doubtful
     /// instead.
     Rescue {
         by: Claimer,
-        /// The version that `Look` returned.
+        /// The row version that `Look` read, which must be unchanged.
         version: u64,
     },
     /// Send a heartbeat.
@@ -51,12 +52,12 @@ pub enum ClaimAction {
     Release { version: u64 },
 }
 
-/// What `Complete` checks before it ends a slot.
+/// The condition under which `Complete` may set a slot's final state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum CompletionCheck {
-    /// Check the version, and that the idempotency key is written.
+    /// The row's version must be unchanged, and the idempotency key must have been written.
     Key,
-    /// Check only the version. For the variant that writes no idempotency key.
+    /// The row's version must be unchanged. Used by the broken variant that writes no idempotency key.
     Claim,
     Nothing,
 }
@@ -65,7 +66,7 @@ pub enum CompletionCheck {
 pub enum FinalState {
     /// The effect was accepted.
     Done,
-    /// It is unknown whether the effect reached the sink.
+    /// The effect may or may not have been applied, so the slot never runs again.
     Doubtful,
 }
 
@@ -102,9 +103,9 @@ impl SlotState {
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct ClaimTables {
-    /// Table `slot_claims`.
+    /// The rows of the table `slot_claims`, by the name of the slot's lock.
     pub slots: BTreeMap<LockName, ClaimRow>,
-    /// Table `lock_epochs`.
+    /// The rows of the table `lock_epochs`: the current epoch of each lock.
     pub epochs: BTreeMap<LockName, u64>,
 }
 
@@ -119,7 +120,7 @@ pub struct ClaimRow {
     pub owner: Option<AttemptId>,
     pub heartbeat_at: Option<At>,
     pub lease_ms: u64,
-    /// All final states that the slot was given. More than one is an error.
+    /// Every final state that was written to this row. More than one means that the slot was wrongly completed twice.
     pub ended: Vec<FinalState>,
 }
 
@@ -181,7 +182,8 @@ pub(super) fn number(param: &Param) -> Option<u64> {
     }
 }
 
-/// Converts to a `bigint` parameter. A version grows by one per claim, so it never reaches the limit.
+/// Converts a row version or lease to a `bigint` parameter, saturating at `i64::MAX`. A version grows by one per claim,
+/// so it never gets that large.
 fn int(n: u64) -> Param {
     Param::Int(i64::try_from(n).unwrap_or(i64::MAX))
 }

@@ -1,4 +1,4 @@
-//! The rules of `pg-claim`, and the defects of its variants.
+//! Tests that `pg-claim` behaves correctly, and that each broken variant shows its defect.
 
 use crate::strategy::pg_claim::{ClaimAction, ClaimTables, FinalState, PgClaim, SlotState};
 use crate::strategy::testing::*;
@@ -25,7 +25,7 @@ fn enter(driver: &mut FakeDriver<PgClaim>) {
     driver.entered();
 }
 
-/// Enter, work, write the key and send the effect.
+/// Drives an attempt through its work and the write of the idempotency key, until it sends the effect.
 fn send_effect(driver: &mut FakeDriver<PgClaim>) {
     enter(driver);
     driver.work_ended(WorkEnd::Done);
@@ -88,7 +88,7 @@ fn dead_claim_is_rescued_only_after_a_second_look() {
     assert_eq!(short(&driver.at(2000).tick()), ["send look"]);
     assert_eq!(short(&driver.reply(slot_row("claimed", 1, Some("x"), true))), ["send rescue"]);
     assert_eq!(short(&driver.reply(rescued(2, "claimed"))), ["enter until 4950"]);
-    // By the second read, the holder has sent a heartbeat, or another replica has taken over the claim.
+    // No takeover happens if the second read shows a fresh heartbeat, from the holder or from a new owner.
     for second in [slot_row("claimed", 1, Some("x"), false), slot_row("claimed", 2, Some("y"), false)] {
         let mut driver = new_driver(None);
         driver.due();

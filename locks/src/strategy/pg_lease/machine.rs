@@ -1,4 +1,5 @@
-//! `pg-lease` as a [`LeaseStrategy`]: which statement is sent for each step, and how its reply is read.
+//! Implements [`LeaseStrategy`] for `pg-lease`: the statements that acquire, renew and release the lock, and how their
+//! replies are parsed.
 
 use super::sql::*;
 use super::statements::{LeaseAction, LeaseStatement};

@@ -43,7 +43,8 @@ pub const INFO: Info = Info {
         },
         Mutant {
             name: ZONE_LESS,
-            text: "The end of the lease is stored without a time zone: sessions in other zones read a wrong time.",
+            text: "The lease's expiry is stored without a time zone: database sessions in other time zones read a \
+                   wrong time.",
             broken: true,
             commands: &[
                 ("acquire", sql::ACQUIRE_ZONE_LESS),
@@ -53,7 +54,8 @@ pub const INFO: Info = Info {
         },
         Mutant {
             name: NO_OWNER_CHECK,
-            text: "Renewal and release do not check the owner: a late holder releases or extends another replica's lock.",
+            text: "Renewal and release do not check the owner: a replica whose lease has expired releases or extends \
+                   another replica's lock.",
             broken: true,
             commands: &[("renew", sql::RENEW_ANY), ("release", sql::RELEASE_ANY)],
         },
@@ -66,8 +68,8 @@ pub const INFO: Info = Info {
         },
         Mutant {
             name: TIMEOUT_AS_GRANTED,
-            text: "An acquire with no reply is treated as successful: the replica enters without knowing whether it \
-                   holds the lock.",
+            text: "A lock request that gets no reply is treated as successful: the replica starts its work without \
+                   knowing whether it holds the lock.",
             broken: true,
             commands: &[],
         },

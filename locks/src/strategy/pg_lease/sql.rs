@@ -1,13 +1,13 @@
 //! The SQL of `pg-lease` and its variants. A row whose token is null is free. A row whose `expires_at` has passed is
 //! expired.
 
-/// Takes the lock if it is free or has expired. The statement may have to wait for another replica's transaction. The
-/// `where` clause then sees the row as that transaction left it, and the epoch is raised in place.
+/// Takes the lock if it is free or has expired. The statement may block on another replica's transaction. It then
+/// checks the row, and increments the epoch, as that transaction left them.
 ///
-/// The update reads the clock again instead of using the times in `excluded`, because those were computed before the
-/// wait and would shorten the lease. An insert cannot do this: if another replica inserts the same name at the same
-/// time and rolls back, the lease is shorter by the wait. That is safe, because no replica trusts the lease for longer
-/// than the row says.
+/// The update reads the clock again, because the times in `excluded` were computed before blocking and would shorten
+/// the lease. The insert cannot read the clock again: if it blocks on a concurrent insert that rolls back, the stored
+/// lease is shorter by the time spent blocked. That is safe, because the holder measures its lease from when it sent
+/// the statement, which is even earlier.
 macro_rules! acquire {
     (now: $now:literal, or: $or:literal) => {
         concat!(
@@ -45,8 +45,9 @@ macro_rules! acquire {
 }
 
 /// Extends the lease, but only before it has expired: after that, another replica may take the lock at any time. If the
-/// statement waits for a row that was locked but not changed, Postgres uses the time from before the wait. This is
-/// safe, because the holder counts its lease from the start of the call, which is even earlier.
+/// statement blocks on a transaction that leaves the row unchanged, Postgres uses the time from before it blocked, so
+/// the lease ends early. This is safe, because the holder measures its lease from when it sent the statement, which is
+/// even earlier.
 macro_rules! renew {
     (now: $now:literal, lease: $lease:literal, mine: $mine:literal) => {
         concat!(

@@ -12,7 +12,8 @@ pub struct LeaseStatement {
     pub lock: LockName,
     /// The holder's token, or `None` if the statement does not check the owner.
     pub token: Option<Token>,
-    /// `Some`: the statement uses the replica's wall clock, which is this many milliseconds ahead of the store's.
+    /// If set, the statement uses the replica's clock instead of the database's. The value is how many milliseconds the
+    /// replica's clock is ahead.
     pub replica_clock: Option<i64>,
 }
 
@@ -22,7 +23,7 @@ pub enum LeaseAction {
     Acquire {
         owner: AttemptId,
         lease_ms: u64,
-        /// Whether to also take a lock that already has the same token.
+        /// Whether to also succeed if the lock is already held under the same token.
         re_entrant: bool,
     },
     /// Extend the lease to `lease_ms` from now.
@@ -34,9 +35,9 @@ pub enum LeaseAction {
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct LeaseTables {
-    /// Table `locks`.
+    /// The rows of the table `locks`, by lock name.
     pub locks: BTreeMap<LockName, LeaseRow>,
-    /// Table `lock_epochs`.
+    /// The rows of the table `lock_epochs`: the current epoch of each lock.
     pub epochs: BTreeMap<LockName, u64>,
 }
 

@@ -1,5 +1,6 @@
-//! Lock acquisition for `pg-row-lock`. The replica mints an epoch if a guard needs one, and creates the lock's row in a
-//! separate transaction. It then runs `BEGIN` and `SELECT ... FOR UPDATE`, and publishes the epoch.
+//! Lock acquisition for `pg-row-lock`. The replica generates an epoch (fencing token) if effects are fenced, and
+//! creates the lock's row in a separate transaction. It then runs `BEGIN` and `SELECT ... FOR UPDATE`, and stores the
+//! epoch as the lock's current one.
 //!
 //! If a statement fails, the transaction is rolled back. If a statement has no answer, its connection is closed.
 
@@ -75,7 +76,7 @@ fn failure(reply: &Reply) -> Option<AttemptEnd> {
 }
 
 impl PgRowLock {
-    /// Starts acquiring the lock. First mints an epoch and creates the lock's row, if those steps are still needed.
+    /// Starts acquiring the lock. First generates an epoch and creates the lock's row, if those steps are still needed.
     pub(super) fn begin_acquisition(&mut self, attempt: &mut RowLockAttempt, has_epoch: bool, out: &mut Outputs) {
         let next = if self.needs_epochs && !has_epoch {
             Acquisition::Minting(self.send(attempt, RowLockAction::Epoch(EpochStatement::Mint), out))
@@ -145,8 +146,8 @@ impl PgRowLock {
                 _ => cancelled.or(failure(reply)).or(Some((Outcome::Skipped, "no epoch"))),
             },
             Acquisition::Ensuring(_) => {
-                // Above READ COMMITTED, a serialization failure (40001) here means that another replica has just
-                // created the row.
+                // `Busy` is not a failure here. At isolation levels above READ COMMITTED, it is the serialization error
+                // (40001) which shows that another replica has just created the row.
                 let failure = failure(reply).filter(|_| *reply != Reply::Busy);
                 self.row_exists = failure.is_none();
                 let end = cancelled.or(failure);
@@ -226,7 +227,7 @@ impl PgRowLock {
         }
     }
 
-    /// Publish the epoch if there is one. Otherwise enter the critical section at once.
+    /// If the attempt has an epoch, stores it as the lock's current one. Otherwise enters the critical section at once.
     fn publish_or_enter(&mut self, attempt: &mut RowLockAttempt, now: At, out: &mut Outputs) -> Option<AttemptEnd> {
         let Some(epoch) = attempt.epoch else { return self.enter(attempt, now, out) };
         let publish = EpochStatement::Publish { lock: attempt.lock.clone(), epoch };

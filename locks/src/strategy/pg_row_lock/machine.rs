@@ -1,8 +1,8 @@
-//! The state machine of `pg-row-lock`, from the grant on: enter, work, send the effect, end the transaction.
-//! `acquisition` handles the steps before the grant.
+//! The state machine of `pg-row-lock` once the lock is held: enter, work, send the effect, end the transaction. The
+//! module `acquisition` handles the earlier steps.
 //!
-//! With the sink `ledger`, the effect is written in the lock's own transaction, and counts only once the commit is
-//! answered.
+//! If the effect goes to the Postgres table `ledger`, it is written in the lock's own transaction, and counts only once
+//! Postgres confirms the commit.
 
 use super::acquisition::Acquisition;
 use super::sql::{ACQUIRE, ACQUIRE_WAITING, BEGIN, BEGIN_REPEATABLE, COMMIT, CONFIRM, ENSURE, ROLLBACK};
@@ -26,7 +26,7 @@ pub struct PgRowLock {
     pub(super) settings: LeaseSettings,
     pub(super) mutant: Option<&'static str>,
     pub(super) needs_epochs: bool,
-    /// The lock's session if the effect is written inside the lock's transaction, and `None` otherwise.
+    /// The connection on which to write the effect, if it belongs in the lock's transaction. Otherwise `None`.
     effect_session: Option<Session>,
     host: String,
     /// A counter that generates command ids. It holds the id of the latest command.
@@ -48,9 +48,9 @@ pub(super) enum Phase {
         /// Whether the transaction contains the effect. The commit then decides whether the effect counts.
         commits_effect: bool,
     },
-    /// Waiting for the sink's reply to the effect. The reply determines the attempt's outcome.
+    /// Waiting to learn whether the effect was accepted, which determines the attempt's outcome.
     Settling {
-        /// Whether the transaction is still open. If so, the sink's reply decides between commit and rollback.
+        /// Whether the transaction is still open. If so, it is committed only if the effect is accepted.
         is_transaction_open: bool,
     },
 }
@@ -233,7 +233,7 @@ impl PgRowLock {
                 attempt.answer = Some(answer.clone());
                 let is_in_transaction = self.effect_session.is_some();
                 if *answer == EffectAnswer::Unknown && is_in_transaction && !attempt.has_lost_session {
-                    // Closing the connection undoes the effect if it was written.
+                    // It is unknown whether the effect was written. Closing the connection rolls it back if it was.
                     out.push(Output::Discard { session: SESSION });
                     attempt.has_lost_session = true;
                 }
@@ -328,8 +328,8 @@ impl PgRowLock {
         None
     }
 
-    /// Send a statement. An unanswered statement is never sent again: its connection is closed instead. `retry` is set
-    /// when the whole acquisition is being retried.
+    /// Sends a statement. An unanswered statement is never sent again: its connection is closed instead. The statement
+    /// is marked as a retry if the whole acquisition is being retried.
     pub(super) fn send(&mut self, attempt: &RowLockAttempt, action: RowLockAction, out: &mut Outputs) -> CommandId {
         self.commands = self.commands.wrapping_add(1);
         let command = CommandId(self.commands);

@@ -25,7 +25,7 @@ pub use statements::{OpenTransaction, RowLockAction, RowLockStatement, RowLockTa
 /// How long a transaction may be idle before Postgres ends it, as a multiple of the lease.
 pub const BOUND: u64 = 3;
 
-/// [`BOUND`] in milliseconds, within the range that Postgres accepts.
+/// Returns the idle-transaction timeout: [`BOUND`] times `lease_ms`, capped at the maximum that Postgres accepts.
 pub fn idle_limit_ms(lease_ms: u64) -> u64 {
     lease_ms.saturating_mul(BOUND).min(i32::MAX as u64)
 }
@@ -49,7 +49,8 @@ const COMMANDS: Commands = &[
 pub const INFO: Info = Info {
     name: "pg-row-lock",
     text: "A row locked FOR UPDATE in a transaction that stays open during the work. The lock ends with the \
-           transaction: by a commit, a closed connection, a restart of Postgres, or three leases without a statement.",
+           transaction: on a commit, a closed connection or a restart of Postgres, or after being idle for three times \
+           the lease.",
     mutants: &[
         Mutant {
             name: NO_ROW,
@@ -67,14 +68,14 @@ pub const INFO: Info = Info {
         },
         Mutant {
             name: NO_BOUND,
-            text: "Idle transactions have no limit: a holder that is cut off keeps the lock for hours.",
+            text: "Idle transactions have no timeout: a holder that is cut off from Postgres keeps the lock for hours.",
             broken: true,
             commands: &[],
         },
         Mutant {
             name: UNHANDLED_ERROR,
-            text: "The database reports a lost race as an error, and that error ends the scheduler's loop: no later \
-                   slot runs.",
+            text: "Postgres returns an error when another replica gets the lock first. That error is not handled and \
+                   stops the scheduler: no later slot runs.",
             broken: true,
             commands: &[],
         },

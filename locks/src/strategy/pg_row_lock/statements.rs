@@ -40,7 +40,7 @@ pub enum RowLockAction {
     Undo,
     /// End a transaction that did not get the lock.
     Rollback,
-    /// An epoch statement, which runs in a separate session outside the lock's transaction.
+    /// A statement that generates or stores an epoch. It runs on a separate connection, outside the lock's transaction.
     Epoch(EpochStatement),
 }
 

@@ -1,4 +1,4 @@
-//! The rules of `pg-row-lock`, and the defects of its variants.
+//! Tests that `pg-row-lock` behaves correctly, and that each broken variant shows its defect.
 
 use crate::ids::SinkName;
 use crate::strategy::pg_row_lock::{PgRowLock, RowLockTables};
@@ -144,7 +144,7 @@ fn with_the_ledger_the_commit_decides_about_the_effect() {
         assert_eq!(driver.last_command().text, "commit");
         assert_eq!(short(&driver.reply(reply)), end);
     }
-    // The session is lost at gate `release`: the commit runs on a new connection and commits nothing.
+    // The connection is lost just before the commit, so the commit runs on a new connection and commits nothing.
     let mut driver = new_driver(with_ledger, None);
     send_effect(&mut driver);
     driver.answered(EffectAnswer::Accepted);

@@ -20,7 +20,7 @@ pub enum JobAction {
     AcquireChosen(Slot),
     Confirm,
     Commit,
-    /// Makes the slot due again.
+    /// Rolls back the transaction, so that the locked slot is due again.
     Undo,
     /// Ends a transaction that got no slot.
     Rollback,
@@ -42,7 +42,7 @@ pub struct Transaction {
 }
 
 impl JobTable {
-    /// A replica that has locked a row.
+    /// Returns a replica whose open transaction has locked a row, if there is one.
     pub fn holder(&self, now: At) -> Option<&str> {
         self.open.iter().find(|(_, open)| open.locked.is_some() && open.ends > now).map(|(name, _)| name.as_str())
     }
@@ -84,7 +84,7 @@ impl Action for JobAction {
         table.open.retain(|_, open| open.ends > now);
         match table.open.get_mut(replica) {
             Some(open) => open.ends = now.plus(open.idle_ms),
-            // Postgres has closed the connection.
+            // The transaction is gone because Postgres closed the connection, so no reply arrives.
             None if self.needs_same_connection() => return Reply::Unknown,
             None => {}
         }

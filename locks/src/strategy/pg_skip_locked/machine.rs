@@ -1,4 +1,4 @@
-//! `pg-skip-locked` as a [`Recipe`].
+//! The [`Recipe`] of `pg-skip-locked`: which statement follows each reply.
 
 use super::*;
 use crate::ids::At;
@@ -55,7 +55,7 @@ impl Recipe for JobRecipe {
     }
 
     fn next(&mut self, action: &JobAction, answer: &Answer) -> Next<JobAction> {
-        // `Busy` after the insert means that another replica has just inserted the row.
+        // A `Busy` reply to the insert is not a failure: another replica has just inserted the same row.
         if !matches!(answer.reply, Reply::Rows { .. } | Reply::Busy) {
             return Next::after_error(answer.reply);
         }

@@ -53,12 +53,13 @@ returning slot";
 pub const INFO: Info = Info {
     name: "pg-skip-locked",
     text: "A table as a queue: each replica takes the oldest due row with FOR UPDATE SKIP LOCKED, and commits it as \
-           done after the work. If the transaction ends in another way, the slot is due again.",
+           done after the work. If the transaction is not committed, the slot is due again.",
     mutants: &[
         Mutant {
             name: LIMIT_IN_SUBQUERY,
-            text: "The subquery is compared with IN instead of =. With an unlucky plan, which this variant forces, \
-                   LIMIT 1 runs once per row: all due slots are marked as done, and only one runs.",
+            text: "The update selects its row with IN (subquery) instead of = (subquery). This variant forces a query \
+                   plan that repeats the LIMIT 1 subquery for each row: all due slots are marked as done, but only one \
+                   runs.",
             broken: true,
             commands: &[("acquire", ACQUIRE_IN)],
         },

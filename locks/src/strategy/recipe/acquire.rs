@@ -1,5 +1,5 @@
-//! The first part of an attempt: run the recipe's commands, get an epoch if a guard needs one, and enter the critical
-//! section.
+//! The first part of an attempt: acquire the lock, get an epoch (fencing token) if effects are fenced, and enter the
+//! critical section.
 //!
 //! If the store provides no epoch, the replica takes one from a Postgres sequence after the grant, and then checks that
 //! it still holds the lock. So each epoch is taken under the lock, and a later grant always has a higher epoch.

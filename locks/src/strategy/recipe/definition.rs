@@ -1,4 +1,5 @@
-//! The traits that a recipe implements, and the values that it exchanges with the state machine.
+//! The traits that describe a lock as a series of store commands (a recipe), and the values that they exchange with the
+//! shared state machine.
 
 use std::fmt::Debug;
 use std::hash::Hash;
@@ -21,7 +22,7 @@ pub struct Request {
 
 /// One command of a recipe. The lock, slot and token in the command come from the [`Request`].
 pub trait Action: Clone + Eq + Hash + Debug + Send + 'static {
-    /// The model of the store, for a single schedule. See [`Op::Store`].
+    /// The simulated state of the store, for the lock of one scheduled job. See [`Op::Store`].
     type Store: Clone + Eq + Hash + Debug + Default;
 
     fn wire(&self, request: &Request) -> Wire;
@@ -33,7 +34,7 @@ pub trait Action: Clone + Eq + Hash + Debug + Send + 'static {
         0
     }
 
-    /// See [`Op::needs_same_connection`].
+    /// Whether the command must not be sent on a new connection. See [`Op::needs_same_connection`].
     fn needs_same_connection(&self) -> bool {
         false
     }
@@ -95,12 +96,12 @@ pub enum Next<A> {
         since: At,
         /// The grant's epoch, if the store provides one, such as an etcd revision.
         epoch: Option<u64>,
-        /// The slot that a queue handed out.
+        /// For a queue, the slot that it handed out. This may differ from the slot that started the attempt.
         slot: Option<Slot>,
     },
-    /// Try again later, or skip the slot for this reason if no time is left.
+    /// The lock is busy: try again later. If no time is left, skip the slot and report this string as the reason.
     Busy(&'static str),
-    /// Skip the slot for this reason.
+    /// The acquisition failed: skip the slot and report this string as the reason.
     Failed(&'static str),
 }
 
@@ -122,9 +123,9 @@ impl<A> Next<A> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Ending {
     NotGranted,
-    /// The attempt held the lock, but no effect is known to have been accepted.
+    /// The attempt held the lock, but has no confirmation that its effect was accepted.
     Unfinished,
-    /// The sink has accepted an effect for the slot.
+    /// The job's effect was accepted, so the slot must not run again.
     Done,
 }
 
@@ -135,8 +136,8 @@ pub enum Renewal {
     TryAgain,
 }
 
-/// The strategy-specific commands that the shared state machine runs. If the recipe's [`Info`] has no lease, the lock
-/// ends with the connection of the session [`LOCK`].
+/// The strategy-specific commands that the shared state machine runs. If [`Info`] declares no lease, the lock is
+/// released when the connection [`LOCK`] closes.
 pub trait Recipe: Clone + Eq + Hash + Debug + Send + 'static {
     type Action: Action;
     const INFO: &'static Info;
@@ -148,7 +149,7 @@ pub trait Recipe: Clone + Eq + Hash + Debug + Send + 'static {
 
     fn sessions(&self) -> Vec<SessionSpec>;
 
-    /// Chooses the token of an attempt.
+    /// Chooses the token that identifies the lock's owner. The default is `fresh`, which is unique to the attempt.
     fn token(&mut self, fresh: Token) -> Token {
         fresh
     }
@@ -164,7 +165,7 @@ pub trait Recipe: Clone + Eq + Hash + Debug + Send + 'static {
     /// How long a grant or a renewal is valid.
     fn valid_ms(&self) -> u64;
 
-    /// The command that extends the grant, and fails if the grant is over.
+    /// The command that renews the lock. It must fail if the lock was lost.
     fn renew(&self) -> Self::Action;
 
     /// Reads the reply to [`Recipe::renew`] or [`Recipe::between_slots`].
@@ -184,8 +185,8 @@ pub trait Recipe: Clone + Eq + Hash + Debug + Send + 'static {
         None
     }
 
-    /// The command that releases a lock kept between slots, such as a leader's Lease. `is_working` is true if the
-    /// handler was told to stop but still runs.
+    /// The command that releases a lock kept between attempts, such as a Kubernetes leader's Lease. `is_working` is
+    /// true if the job handler was told to stop but still runs.
     fn resign(&self, _is_working: bool) -> Option<Self::Action> {
         None
     }
@@ -195,7 +196,8 @@ pub trait Recipe: Clone + Eq + Hash + Debug + Send + 'static {
         false
     }
 
-    /// See [`Strategy::set_wall_clock`](crate::strategy::Strategy::set_wall_clock).
+    /// Gives the recipe the wall-clock time. See
+    /// [`Strategy::set_wall_clock`](crate::strategy::Strategy::set_wall_clock).
     fn set_wall_clock(&mut self, _wall_us: i64) {}
 }
 

@@ -1,5 +1,5 @@
-//! The second part of an attempt, after entering the critical section: renew the grant, release it, and wait for the
-//! sink's answer.
+//! The second part of an attempt, from the critical section on: renew the lock, release it, and wait for the answer to
+//! the job's effect.
 
 use super::machine::{Attempt, Outputs, Phase};
 use super::{Ending, LOCK, Recipe, RecipeCommand, RecipeMachine, Renewal, took_effect};
@@ -100,7 +100,8 @@ impl<R: Recipe> RecipeMachine<R> {
 
     fn release(&mut self, attempt: &mut Attempt, out: &mut Outputs<R>) {
         let ending = match attempt.answer {
-            // A rejection by `unique-slot` means that the slot is already done, so a queue must not retry it.
+            // The guard `unique-slot` rejects an effect only if the slot is already done, so a queue must not retry the
+            // slot.
             Some(EffectAnswer::Accepted | EffectAnswer::Rejected(Guard::UniqueSlot)) => Ending::Done,
             _ if attempt.held_since.is_some() => Ending::Unfinished,
             _ => Ending::NotGranted,
@@ -123,7 +124,7 @@ impl<R: Recipe> RecipeMachine<R> {
                 _ => attempt.phase = Phase::Settling,
             }
         } else {
-            // Closing the connection releases a lock that is bound to it.
+            // The release failed, so close the connection: that frees a lock that is bound to it.
             if !attempt.has_lost_session {
                 out.push(Output::Discard { session: LOCK });
             }

@@ -21,13 +21,13 @@ pub struct RecipeMachine<R: Recipe> {
     pub(super) settings: LeaseSettings,
     /// The session that holds the lock, if the effect is written through that same session. Otherwise `None`.
     pub(super) effect_session: Option<Session>,
-    /// The id of the latest command.
+    /// The id of the latest command. Incremented for each command sent.
     commands: u32,
     pub(super) in_flight: Option<Command<R>>,
     /// When the next try, renewal or release is due.
     pub(super) timer: Option<At>,
     attempt: Option<Attempt>,
-    /// The latest attempt's request, kept for recipes that also send commands between slots.
+    /// The latest attempt's lock request. Commands sent between attempts, such as a leader's renewals, reuse it.
     previous: Option<Request>,
 }
 
@@ -37,28 +37,28 @@ pub(super) struct Attempt {
     pub jitter: u16,
     /// The number of retries of the current operation: acquire, renew or release.
     pub tries: u16,
-    /// When to stop retrying. This applies to the acquisition at first, and is reset for the release.
+    /// When to stop retrying the acquisition. Once the release begins, when to stop retrying the release.
     pub give_up_at: At,
     /// When the grant or its latest renewal was requested. `None` before the grant.
     pub held_since: Option<At>,
     pub epoch: Option<u64>,
     pub is_cancelled: bool,
-    /// Whether the lock was bound to a connection that is closed now.
+    /// Whether the lock was lost because its connection closed.
     pub has_lost_session: bool,
     pub answer: Option<EffectAnswer>,
-    /// `None` until the outcome is known.
+    /// The attempt's outcome and its reason, once they are known.
     pub end: Option<AttemptEnd>,
     pub phase: Phase,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Phase {
-    /// The attempt waits for the reply to a command that was sent before the attempt began.
+    /// The attempt cannot send its first command yet, because an earlier command still awaits its reply.
     Starting,
     Acquiring,
     Publishing,
     Inside(CriticalSection),
-    /// The release waits for the reply to a renewal.
+    /// A renewal is in flight. The lock is released once its reply arrives.
     AwaitingRenewal,
     /// The effect was sent on the lock's connection. The release must wait for its reply.
     AwaitingEffect,
@@ -267,7 +267,7 @@ impl<R: Recipe> RecipeMachine<R> {
         self.push(RecipeCommand::Epoch(statement), Some(attempt), out);
     }
 
-    /// Sends a command. Commands that belong to no attempt do not stop at gates.
+    /// Sends a command. Only commands that belong to an attempt stop at gates (breakpoints).
     pub(super) fn push(&mut self, op: Command<R>, attempt: Option<&Attempt>, out: &mut Outputs<R>) {
         let (to, session, blocks_ms) = Self::route(&op);
         self.commands = self.commands.wrapping_add(1);
@@ -284,7 +284,7 @@ impl<R: Recipe> RecipeMachine<R> {
         });
     }
 
-    /// The store and session of a command, and how long it may block there.
+    /// Returns the store and connection to send a command on, and how long the command may block, in milliseconds.
     fn route(command: &Command<R>) -> (Endpoint, Session, u64) {
         match command {
             RecipeCommand::Lock(_, action) => (R::INFO.uses[0], action.session(), action.blocks_ms()),

@@ -22,8 +22,9 @@ pub(super) use definition::{LOCK, found, int, lock_session, nothing, text, took_
 #[cfg(feature = "strategies")]
 pub use machine::RecipeMachine;
 
-/// Builds a transition table. `granted` and `busy` are the strategy's labels for getting and not getting the lock. A
-/// first argument `session` or `lease` adds the transitions for that kind of lock.
+/// Builds a strategy's table of state transitions. `granted` labels the transition that gets the lock, and `busy` the
+/// one that starts waiting. An optional first argument adds the transitions of a lock that is bound to a connection
+/// (`session`) or that expires (`lease`).
 macro_rules! transitions {
     (session, $granted:literal, $busy:literal) => {
         $crate::strategy::recipe::transitions!(

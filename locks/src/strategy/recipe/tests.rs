@@ -6,7 +6,7 @@ use crate::strategy::testing::*;
 
 type Store<S> = <<S as Strategy>::Op as Op>::Store;
 
-/// Answers the strategy's commands from the store's model until it sends no more. Returns the strategy's last outputs.
+/// Answers the strategy's commands from the simulated store until the strategy stops sending. Returns its last outputs.
 fn serve<S: Strategy>(driver: &mut FakeDriver<S>, store: &mut Store<S>) -> Vec<String> {
     let mut out = Vec::new();
     while driver.strategy.awaits_reply() {

@@ -1,4 +1,4 @@
-//! The commands of `redis-queue`, and their effect on a model of one schedule's keys.
+//! The commands of `redis-queue`, and how they change a model of one job's Redis keys.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -7,8 +7,8 @@ use crate::ids::{At, Slot, Token};
 use crate::strategy::recipe::{Action, Request, int, text};
 use crate::strategy::{Language, Param, Reply, Wire};
 
-/// The worker age at which the script `REAP_BY_AGE` always treats a worker as dead. The script tests `age > 1` in whole
-/// seconds.
+/// The script `REAP_BY_AGE` treats every worker as dead once it has been registered this long. The script tests `age >
+/// 1` in whole seconds.
 const REAPED_AFTER_MS: u64 = 2000;
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

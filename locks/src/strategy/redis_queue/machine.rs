@@ -1,4 +1,4 @@
-//! `redis-queue` as a [`Recipe`].
+//! The [`Recipe`] of `redis-queue`: which command follows each reply.
 
 use super::*;
 use crate::ids::At;
@@ -15,7 +15,7 @@ const LONGEST_WAIT_MS: u64 = 250;
 pub struct QueueRecipe {
     mutant: Option<&'static str>,
     lease_ms: u64,
-    /// When the latest heartbeat before the grant was sent.
+    /// When the worker sent its last heartbeat before it got a slot. The lease counts from this time.
     alive_since: At,
     /// Whether an `acquire` has timed out and may still reach Redis. The worker then stays registered, so that other
     /// workers can requeue a slot that it receives late.

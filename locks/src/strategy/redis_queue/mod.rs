@@ -22,7 +22,8 @@ const REAPS_LIVE: &str = "reaps-live";
 const UNLOCKS_AT_END: &str = "unlocks-at-end";
 const KEEPS_CONNECTION: &str = "keeps-connection";
 
-/// The name of one of a schedule's keys. The braces are a hash tag, which keeps these keys on one Redis Cluster node.
+/// Builds the name of a Redis key for the job `schedule`. The braces are a hash tag, which keeps all keys of a job on
+/// one Redis Cluster node.
 pub fn key(schedule: &str, part: &str) -> String {
     format!("{{{schedule}}}:{part}")
 }
@@ -100,14 +101,15 @@ pub const INFO: Info = Info {
     mutants: &[
         Mutant {
             name: LATEST_ONLY,
-            text: "A new slot replaces the slots that still wait, as in a concurrency group of GitHub Actions.",
+            text: "A new slot replaces all slots still waiting in the queue, like a concurrency group in GitHub \
+                   Actions.",
             broken: false,
             commands: &[("ensure", ENSURE_LATEST)],
         },
         Mutant {
             name: BRPOP,
-            text: "The worker pops the slot instead of moving it: if the worker dies, the slot is lost, and its unique \
-                   key prevents it from being queued again.",
+            text: "The worker pops the slot instead of moving it to its own list: if the worker dies, the slot is \
+                   lost, and its deduplication key prevents it from being queued again.",
             broken: true,
             commands: &[("acquire", POP)],
         },
@@ -119,14 +121,15 @@ pub const INFO: Info = Info {
         },
         Mutant {
             name: UNLOCKS_AT_END,
-            text: "The unique key is deleted when the slot is done: a late timer queues the slot again.",
+            text: "The deduplication key is deleted when the slot is done: a replica whose timer fires late queues the \
+                   slot again.",
             broken: true,
             commands: &[("complete", COMPLETE_AND_UNLOCK)],
         },
         Mutant {
             name: KEEPS_CONNECTION,
-            text: "A worker stops waiting, but leaves its BLMOVE on the connection: the next slot goes to a worker \
-                   that no longer listens.",
+            text: "A worker times out, but leaves its blocking BLMOVE running in Redis: the next slot goes to that \
+                   worker, which no longer reads the reply.",
             broken: true,
             commands: &[("acquire", ACQUIRE_WAITING)],
         },

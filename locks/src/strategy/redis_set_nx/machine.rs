@@ -1,4 +1,5 @@
-//! `redis-set-nx` as a [`LeaseStrategy`]: which command is sent for each step, and how its reply is read.
+//! Implements [`LeaseStrategy`] for `redis-set-nx`: the commands that acquire, renew and release the lock, and how
+//! their replies are parsed.
 
 use super::*;
 use crate::ids::Token;
@@ -90,7 +91,7 @@ impl LeaseStrategy for SetNxCommands {
 
     fn read_acquire_reply(&self, reply: &Reply) -> AcquireReply {
         match reply {
-            // The first command of this variant is a GET: nil means that the lock is free.
+            // The variant `look-then-take` starts with a GET: nil means that the lock is free.
             Reply::Redis(Param::Null) if self.is(LOOK_THEN_TAKE) => AcquireReply::Granted(None),
             Reply::Redis(_) if self.is(LOOK_THEN_TAKE) => AcquireReply::NotGranted("busy"),
             reply => read_acquire_reply(reply),

@@ -42,8 +42,8 @@ const fn broken(name: &'static str, text: &'static str, commands: Commands) -> M
 
 pub const INFO: Info = Info {
     name: "redis-set-nx",
-    text: "One key on one Redis node: SET NX PX with a random token. The token is compared before the key is deleted \
-           or extended.",
+    text: "The lock is one key on one Redis node, set by SET NX PX with a random token. A replica deletes or extends \
+           the key only if the token still matches.",
     mutants: &[
         Mutant {
             name: WAIT_1,
@@ -53,7 +53,7 @@ pub const INFO: Info = Info {
         },
         broken(
             PLAIN_DEL,
-            "The release is a plain DEL: a late holder releases another replica's lock.",
+            "The release is a plain DEL: a replica whose lease has expired releases another replica's lock.",
             &[("release", redis_keys::DELETE)],
         ),
         broken(
@@ -70,7 +70,7 @@ pub const INFO: Info = Info {
         ),
         broken(
             WHOLE_SECONDS,
-            "The lease is rounded down to whole seconds: half a second becomes zero.",
+            "The lease is rounded down to whole seconds: half a second becomes zero, which Redis refuses.",
             &[("acquire", redis_keys::SET_SECONDS)],
         ),
         broken(
@@ -85,7 +85,11 @@ pub const INFO: Info = Info {
              both hold the lock.",
             &[("acquire", redis_keys::SET_OR_SAME)],
         ),
-        broken(INSISTS, "A release that is answered with \"not yours\" is repeated for ever.", &[]),
+        broken(
+            INSISTS,
+            "If a release fails because the replica no longer owns the lock, the replica retries it for ever.",
+            &[],
+        ),
         broken(
             LATE_COUNT,
             "The lease is counted from the reply instead of from the request: a replica starts its work after the \

@@ -1,5 +1,5 @@
-//! Tests the parts of `redis-set-nx` that other lease strategies lack: minting epochs, confirming grants, and its
-//! broken variants. The tests in `lease` cover the shared state machine.
+//! Tests the parts of `redis-set-nx` that other lease strategies lack: generating epochs, waiting for replication, and
+//! its broken variants. The tests in `lease` cover the shared state machine.
 
 use crate::strategy::redis_keys::{KeyLockCommand, KeyLockModel};
 use crate::strategy::redis_set_nx::RedisSetNx;
@@ -94,7 +94,8 @@ fn overtake(driver: &mut FakeDriver<RedisSetNx>) {
     driver.next_tick();
 }
 
-/// The retry finds the lock busy. The set-up allows no waiting, so the attempt ends.
+/// An attempt retries after another replica published a newer epoch. The retry finds the lock busy, and the attempt
+/// ends because the set-up allows no waiting.
 #[test]
 fn overtaken_attempt_does_not_wait_for_a_busy_lock() {
     let mut driver = guarded();
@@ -104,8 +105,8 @@ fn overtaken_attempt_does_not_wait_for_a_busy_lock() {
     assert_eq!(short(&driver.reply(nil())), ["skipped: busy"]);
 }
 
-/// `publish` is a compare-and-set against the epoch that was current at minting time. A late `publish` therefore
-/// changes nothing.
+/// `publish` stores the new epoch only if the stored epoch is unchanged since the new one was generated. A delayed
+/// `publish` therefore cannot overwrite a later holder's epoch.
 #[test]
 fn publish_names_the_epoch_that_it_may_replace() {
     let mut driver = guarded();

@@ -1,5 +1,5 @@
-//! Implements `redlock` as a [`LeaseStrategy`]. Defines the command for each step, the quorum, the node timeout and the
-//! margin for clock drift.
+//! Implements [`LeaseStrategy`] for `redlock`: the commands that acquire, renew and release the lock, the quorum, the
+//! node timeout and the margin for clock drift.
 
 use super::*;
 use crate::strategy::epochs::EpochStatement;

@@ -33,12 +33,13 @@ const COMMANDS: Commands = &[
 
 pub const INFO: Info = Info {
     name: "redlock",
-    text: "One key on five Redis nodes at once. A replica holds the lock if three nodes granted it and enough of the \
-           lease is left.",
+    text: "The lock is the same key on five Redis nodes. A replica holds the lock if three nodes granted it and enough \
+           of the lease is left.",
     mutants: &[
         Mutant {
             name: DELAYED_RESTART,
-            text: "After a restart, a node stays offline longer than the lease, so that it never grants a held lock.",
+            text: "After a restart, a Redis node stays offline for longer than the lease, so that it cannot grant a \
+                   lock that it has forgotten but that is still held.",
             broken: false,
             commands: &[],
         },
@@ -64,7 +65,7 @@ pub const INFO: Info = Info {
         },
         Mutant {
             name: PLAIN_DEL,
-            text: "The release is a plain DEL: a late holder releases another replica's lock.",
+            text: "The release is a plain DEL: a replica whose lease has expired releases another replica's lock.",
             broken: true,
             commands: &[("release", redis_keys::DELETE)],
         },

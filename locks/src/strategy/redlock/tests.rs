@@ -46,7 +46,7 @@ fn all_nodes_are_asked_at_once_and_drift_and_margin_are_subtracted() {
     let mut driver = new_driver(None);
     assert_eq!(short(&driver.due()), ["send acquire"; 5]);
     driver.at(1080);
-    // Request time (1000) + lease (3000) - clock drift (30 + 2) - margin (50).
+    // The deadline 3918 is the send time (1000) + lease (3000) - clock drift (30 + 2) - safety margin (50).
     assert_eq!(short(&driver.answer_all([ok(), ok(), ok(), ok(), ok()])), ["enter until 3918"]);
 }
 

@@ -1,4 +1,4 @@
-//! `zookeeper` as a [`Recipe`].
+//! The [`Recipe`] of `zookeeper`: which request follows each reply.
 
 use super::*;
 use crate::ids::At;
@@ -21,7 +21,7 @@ pub struct NodeRecipe {
     session_ms: u64,
     /// The name of the attempt's node. Empty until it is created.
     node: String,
-    /// The id of the transaction that created the node.
+    /// The id of the ZooKeeper transaction that created the attempt's node. It serves as the epoch.
     zxid: u64,
     /// The name of the preceding node, which the attempt watches.
     before: String,

@@ -46,20 +46,22 @@ pub const INFO: Info = Info {
     mutants: &[
         Mutant {
             name: CREATES_AGAIN,
-            text: "After a lost reply, the replica creates a second node, and is then blocked by its own first node.",
+            text: "If the reply to creating its ZooKeeper node is lost, the replica creates a second node, and then \
+                   waits behind its own first node.",
             broken: true,
             commands: &[],
         },
         Mutant {
             name: OLD_NODE,
-            text: "After its session has expired, a waiter keeps using the number of its deleted node, and enters \
-                   ahead of the real holder.",
+            text: "After its ZooKeeper session has expired, a waiting replica keeps the queue position of its deleted \
+                   node, and starts work while another replica holds the lock.",
             broken: true,
             commands: &[],
         },
         Mutant {
             name: WATCHES_ALL,
-            text: "All waiters watch the whole folder: every release wakes all of them, a thundering herd.",
+            text: "All waiting replicas watch the lock's parent node: every release wakes all of them, a thundering \
+                   herd.",
             broken: true,
             commands: &[("wait", WAIT_FOR_ANY)],
         },
