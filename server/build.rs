@@ -56,7 +56,8 @@ fn page_folder() -> Result<PathBuf, Box<dyn Error>> {
     }
     instruct_cargo("rerun-if-env-changed", "AEGIS_PAGE");
     if let Some(built) = env::var_os("AEGIS_PAGE") {
-        // No `rerun-if-changed` here: it would recompile the library. The compiler tracks embedded files itself.
+        // Do not emit `rerun-if-changed` for this folder: each change to the page would recompile the server library.
+        // The compiler already tracks the embedded files.
         return Ok(built.into());
     }
     let root = PathBuf::from(variable("CARGO_MANIFEST_DIR")?).join("..");

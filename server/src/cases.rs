@@ -16,7 +16,7 @@ use crate::output;
 
 static FILES: Dir = include_dir!("$CARGO_MANIFEST_DIR/scenarios");
 
-/// The suffix of a scenario that runs the broken variant.
+/// The file name suffix of a scenario that runs a deliberately broken variant of a strategy.
 const WRONG: &str = "-wrong";
 
 #[derive(Clone, Debug, ClapArgs)]
@@ -57,13 +57,15 @@ pub fn scenarios() -> Result<Vec<Scenario>, String> {
     if problems.is_empty() { Ok(scenarios) } else { Err(problems) }
 }
 
-/// A broken variant, and the cases that detect it.
+/// A deliberately broken variant of a strategy, and the test scenarios that detect it.
 pub struct Caught<'a> {
-    /// The variant's name: `strategy/mutant`, or an entry of `BROKEN_PARTS` for a defect outside the strategies.
+    /// The variant's name, in the form `<strategy>/<mutant>`. For a defect outside the lock strategies, a name from
+    /// `BROKEN_PARTS`.
     pub variant: String,
     /// How the variant differs from the correct strategy.
     pub text: &'static str,
-    /// The cases that detect this variant. Each case is represented by its scenario for the correct strategy.
+    /// The scenarios that detect this variant. Of each pair `NAME.toml` and `NAME-wrong.toml`, only the first is
+    /// listed.
     pub by: Vec<&'a Scenario>,
 }
 
@@ -84,7 +86,7 @@ pub fn caught(scenarios: &[Scenario]) -> Vec<Caught<'_>> {
     .collect()
 }
 
-/// The names of the variants that a scenario runs.
+/// The names under which a scenario may select a broken variant: its `mutant`, if any, and its `strategy`.
 fn broken(scenario: &Scenario) -> Vec<String> {
     let strategy = scenario.setup.strategy.to_string();
     scenario.setup.mutant.iter().cloned().chain([strategy]).collect()

@@ -45,7 +45,7 @@ enum Command {
     /// Internal: the parent process of every store and replica. Started by the lab.
     #[command(hide = true)]
     Warden,
-    /// Internal: one replica. Reads control lines from standard input and writes event lines to standard output.
+    /// Internal: run one scheduler replica. Reads commands from standard input and writes events to standard output.
     #[command(hide = true)]
     Replica,
     /// Internal: the protocol check of an adapter.
@@ -98,7 +98,7 @@ mod tests {
 
     const MANUAL: &str = include_str!("../../docs/command-line.md");
 
-    /// The first `columns` columns of the table below a heading, without backticks.
+    /// Parses the manual's table under `heading`. Returns the first `columns` cells of each row, without backticks.
     fn table(heading: &str, columns: usize) -> BTreeSet<Vec<String>> {
         let section = MANUAL.split("\n## ").find_map(|section| section.strip_prefix(heading)?.strip_prefix('\n'));
         let section = section.unwrap_or_else(|| panic!("no section {heading:?}"));
@@ -112,7 +112,7 @@ mod tests {
         let name = arg.get_long().map_or_else(|| arg.get_id().as_str().to_uppercase(), |long| format!("--{long}"));
         let default =
             arg.get_default_values().iter().map(|value| value.to_string_lossy()).collect::<Vec<_>>().join(",");
-        // Flags have `false` as their default.
+        // Clap reports `false` as the default of a flag, but the manual leaves that column empty.
         let default = if arg.get_action().takes_values() { default } else { String::new() };
         vec![name, default, arg.get_env().map_or(String::new(), |name| name.to_string_lossy().into_owned())]
     }

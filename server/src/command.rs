@@ -14,7 +14,7 @@ use crate::{output, shutdown, text};
 
 /// Exit code: everything is as expected.
 pub const GOOD: u8 = 0;
-/// Exit code: something differs from what was expected.
+/// Exit code: the command ran, but a result did not meet its expectation.
 pub const DIFFERS: u8 = 1;
 /// Exit code: wrong usage, or an invalid input file.
 pub const BAD: u8 = 2;

@@ -40,7 +40,8 @@ pub struct DataDir {
     has_store_user: bool,
 }
 
-/// The user's data folder. For root it is `/var/lib/aegis`, because the store user cannot enter root's home.
+/// The default data folder. For root it is `/var/lib/aegis`, because the stores then run as an unprivileged user, who
+/// cannot enter root's home.
 pub fn default_data_dir() -> PathBuf {
     if nix::unistd::geteuid().is_root() {
         return PathBuf::from("/var/lib/aegis");
@@ -55,7 +56,7 @@ impl DataDir {
         let root = chosen.map_or_else(default_data_dir, Path::to_owned);
         let root = std::path::absolute(&root).map_err(|error| LabError::DataDir { path: root, error })?;
         let dir = DataDir { root, has_store_user: user.is_some() };
-        // Check access before creating anything. The created folders are checked again below.
+        // Check that the stores' OS user can reach the path, both before and after creating the folders.
         check_reachable(&dir.root, user)?;
         for folder in [dir.root.clone(), dir.labs(), dir.templates()] {
             dir.make(&folder)?;
@@ -95,7 +96,8 @@ impl DataDir {
         version.trim().parse().ok()
     }
 
-    /// Create a folder that only the current user, and the store user if there is one, can enter.
+    /// Create a folder that only the current user can enter. If stores run as another user, everyone may enter and read
+    /// it.
     pub(crate) fn make(&self, path: &Path) -> Result<(), LabError> {
         use std::os::unix::fs::DirBuilderExt;
         let mode = if self.has_store_user { 0o755 } else { 0o700 };
@@ -185,11 +187,11 @@ impl LabFolder {
     }
 }
 
-/// Kill the processes of a crashed lab, and return their number:
+/// Kill the processes that a crashed lab left behind, and return how many were killed. A process is killed if:
 ///
-/// - processes that a file in the folder lists, if pid and start time still match
-/// - processes with their working directory in the folder that run a listed program or one of `programs`. This finds
-///   Postgres backends, which are not listed.
+/// - the folder's `processes` file lists it, with the same pid and start time, or
+/// - its working directory is in the folder, and it runs a program from that file or from `programs`. This finds
+///   Postgres backends, which the file does not list.
 pub(crate) async fn kill_left_over(folder: &Path, programs: Vec<PathBuf>) -> usize {
     let folder = folder.to_owned();
     tokio::task::spawn_blocking(move || kill_left_over_now(&folder, programs)).await.unwrap_or(0)

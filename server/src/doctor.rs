@@ -22,7 +22,7 @@ use crate::stores::coordinators::programs::Installed;
 use crate::stores::programs::{Postgres, find_redis};
 use crate::stores::user::store_user;
 
-/// The options of `aegis serve` that can be checked.
+/// The options of `aegis serve` that `aegis doctor` checks.
 #[derive(Clone, Debug, ClapArgs)]
 pub struct Args {
     /// Address that the lab will listen on.
@@ -51,9 +51,9 @@ struct Finding {
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum State {
     Good,
-    /// The lab starts, but some features do not work.
+    /// The lab can start, but some features will not work.
     Lacking,
-    /// The lab does not start.
+    /// A problem that prevents the lab from starting.
     Problem,
 }
 
@@ -148,7 +148,7 @@ async fn check(args: &Args) -> Vec<Finding> {
         "store user",
         match &user {
             Ok(None) => Ok("the current user".to_owned()),
-            Ok(Some(user)) => Ok(format!("{} (the lab runs as root, but Postgres cannot)", user.name)),
+            Ok(Some(user)) => Ok(format!("{} (because Postgres refuses to run as root)", user.name)),
             Err(error) => Err(error.to_string()),
         },
     );
@@ -165,8 +165,10 @@ async fn check(args: &Args) -> Vec<Finding> {
     let port = match TcpListener::bind((args.host, args.port)) {
         Ok(_) => Ok(format!("{} on {} is free", args.port, args.host)),
         Err(error) => Err(format!(
-            "{} on {} cannot be used: {error}. Choose another port with --port, or stop the program that uses it",
-            args.port, args.host
+            "{port} on {host} cannot be used: {error}. Choose another port with --port, or stop the program that \
+             uses it",
+            port = args.port,
+            host = args.host
         )),
     };
     all.add("port", port);
@@ -175,7 +177,7 @@ async fn check(args: &Args) -> Vec<Finding> {
         .map(|_| "127.0.0.1 has free ports for the connections of replicas".to_owned());
     all.add("loopback", with_message(links));
     let site = Site::find(args.site_root.as_deref());
-    // The lab starts even if the page's files are missing, because scenarios run without pages.
+    // Missing web page files are not fatal, because scenarios can run without a browser.
     all.0.push(match site.problem() {
         None => Finding::new("page", Ok(site.to_string())),
         Some(text) => Finding { what: "page", state: State::Lacking, text },

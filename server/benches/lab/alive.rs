@@ -12,7 +12,7 @@ use crate::visit::Visit;
 const TIMES: usize = 7;
 const LIMIT: Duration = Duration::from_millis(300);
 
-/// A script that records when the first frame showing the map has rendered. Only the hydrated page draws the map.
+/// A script that records when the cluster diagram is first rendered. Only the hydrated page draws that diagram.
 const NOTE: &str = "
     const alive = new MessageChannel();
     alive.port1.onmessage = () => { window.alive = performance.now(); };
@@ -21,7 +21,7 @@ const NOTE: &str = "
     };
     requestAnimationFrame(look);";
 
-/// Measures page loads of a session that is already running. The `arena` module measures session start-up.
+/// Measures page loads while the live run is already going. The `arena` benchmark measures starting a run's stores.
 pub async fn measure(visit: &Visit) -> Result<Figure, Failure> {
     let (chrome, lab) = (&visit.chrome, format!("{}/lab", visit.serve.url));
     chrome.before_each_page(NOTE).await;

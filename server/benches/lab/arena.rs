@@ -1,4 +1,4 @@
-//! How long it takes to create an arena: a Postgres and five Redis nodes.
+//! Measures how long it takes to set up the stores of one run (an arena): a Postgres and five Redis nodes.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -13,7 +13,7 @@ use crate::table::Figure;
 const ARENAS: usize = 10;
 const LIMIT: Duration = Duration::from_millis(500);
 
-/// Measures how long creating an arena takes. Returns the last arena too, so that other benchmarks can reuse it.
+/// Times the set-up of a run's stores repeatedly. Also returns the last [`Arena`], for other benchmarks to reuse.
 pub async fn measure(lab: &Lab) -> Result<(Figure, Arena), Failure> {
     let mut made = Many::default();
     let arena = loop {

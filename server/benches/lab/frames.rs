@@ -1,5 +1,5 @@
-//! How smoothly the busiest page is drawn, with nine replicas, five Redis nodes and about 200 events a second. The
-//! frames are read from Chromium's trace.
+//! Measures how smoothly the browser draws the busiest page: nine replicas, five Redis nodes and about 200 events a
+//! second. Frame timings are read from Chromium's trace.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -52,7 +52,7 @@ pub async fn measure(visit: &Visit) -> Result<Figure, Failure> {
     })
 }
 
-/// The trace events of the page's process. That is the process with the most drawn frames.
+/// Keeps only the trace events of the process that renders the page, taken to be the one that drew the most frames.
 fn of_page(events: Vec<&Value>) -> Vec<&Value> {
     let mut by_process: BTreeMap<u64, usize> = BTreeMap::new();
     for event in events.iter().filter(|event| event["name"] == "DrawFrame") {
@@ -63,7 +63,7 @@ fn of_page(events: Vec<&Value>) -> Vec<&Value> {
 }
 
 struct Frames {
-    /// The time from each frame to the next frame that was not missed.
+    /// The intervals between animation frames, skipping missed frames. A missed frame thus makes an interval longer.
     kept: Many,
     drawn: usize,
     missed: usize,
@@ -94,7 +94,7 @@ fn frames(events: &[&Value]) -> Frames {
     Frames { kept, drawn: drawn.len(), missed: begun.len() - moments.len() }
 }
 
-/// The time that the page's main thread needed for each frame: script, style, layout and paint, until the commit.
+/// The main thread's time per animation frame: script, style, layout and paint, up to the commit to the compositor.
 fn own(events: &[&Value]) -> Many {
     let (mut begun, mut own) = (BTreeMap::new(), Many::default());
     for event in events.iter().filter(|event| event["name"] == "SendBeginMainFrameToCommit") {

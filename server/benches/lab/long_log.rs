@@ -12,14 +12,15 @@ use crate::visit::Visit;
 
 const OPEN_LIMIT: Duration = Duration::from_secs(2);
 const STALL_LIMIT: Duration = Duration::from_millis(100);
-/// How long the session may take to write and store 50,000 events.
+/// How long the live run may take to write and store 50,000 events.
 const WRITTEN: Duration = Duration::from_secs(150);
-/// How long scrubbing may take. Each of its 236 inputs waits for two frames, so it takes at least 8 seconds.
+/// The timeout for scrubbing through the timeline. The script makes 236 key presses and clicks and waits two animation
+/// frames after each, so it takes at least 8 seconds.
 const SCRUBBED: Duration = Duration::from_secs(60);
 /// How many times the log is opened.
 const TIMES: usize = 3;
 
-/// A script that records when the first frame showing an event has rendered.
+/// A script that records when the browser has first rendered an event of the opened run.
 const NOTE: &str = "
     const opened = new MessageChannel();
     opened.port1.onmessage = () => { window.opened = performance.now(); };
@@ -62,7 +63,7 @@ pub async fn measure(visit: &Visit) -> Result<Vec<Figure>, Failure> {
     let mut opened = Many::default();
     for _ in 0..TIMES {
         visit.chrome.client.goto("about:blank").await?;
-        // Open an early event, because only that makes the page load the whole log.
+        // Open the run at an early event, because otherwise the page does not load the whole log.
         visit.chrome.client.goto(&format!("{}/runs/{}?at=100", visit.serve.url, visit.run)).await?;
         visit.chrome.until("the run opens", "return window.opened > 0").await;
         let ms = visit.chrome.script("return window.opened").await;

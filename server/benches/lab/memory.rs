@@ -1,4 +1,4 @@
-//! The resident memory of the server and of its replicas, after a session has run for a while.
+//! Measures the resident memory of the server and the replica processes after a live run has been going for a while.
 
 use std::fs;
 use std::process::Command;

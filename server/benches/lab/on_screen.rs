@@ -17,9 +17,9 @@ const WATCHED: Duration = Duration::from_secs(25);
 const COMPARED: usize = 60;
 const LIMIT: Duration = Duration::from_millis(100);
 
-/// A script that records when each new event number has been rendered. To detect the end of a frame, it posts a message
-/// during the frame, which the browser delivers after rendering. Its animation callbacks run after the page's
-/// callbacks, because they are requested later.
+/// A script that records when the page has rendered each new event. To detect the end of an animation frame, it posts a
+/// message during the frame, which the browser delivers after rendering. The script requests its animation callbacks
+/// after the page does, so they run after the page's.
 const WATCH: &str = "
     const number = document.querySelector('#tab-log .n'), rendered = new MessageChannel();
     const shown = window.shown = [];
@@ -79,8 +79,8 @@ struct PageClock {
 }
 
 impl PageClock {
-    /// Estimates the clock offset by reading the page's clock repeatedly. Each reading happens between request and
-    /// reply, so the fastest round trip gives the best estimate.
+    /// Estimates the clock offset by reading the page's clock repeatedly. The page reads its clock at an unknown point
+    /// of each round trip, so the shortest round trip gives the smallest error.
     async fn compare(visit: &Visit) -> Result<PageClock, Failure> {
         let mut best: Option<PageClock> = None;
         for _ in 0..COMPARED {

@@ -1,4 +1,5 @@
-//! Starts `aegis serve` on a free port. Dropping [`Serve`] kills the process, and its warden then ends everything else.
+//! Starts `aegis serve` on a free port. Dropping [`Serve`] kills the server, and its process supervisor then ends all
+//! stores and replicas.
 
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;

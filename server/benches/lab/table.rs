@@ -11,7 +11,7 @@ use tokio::time::timeout;
 use crate::Failure;
 use crate::figures::milliseconds;
 
-/// A row of the table.
+/// One benchmark result, printed as a row of the results table.
 pub struct Figure {
     pub what: String,
     /// The value with its unit.
@@ -91,8 +91,8 @@ pub struct Contention {
     /// The kind of contender: `replicas`, or `bare` for baseline clients.
     pub who: &'static str,
     pub contenders: usize,
-    /// Finished attempts per second, also those that found the lock busy. `None` for a single contender, which pauses
-    /// between its attempts.
+    /// Finished lock attempts per second, including those that found the lock busy. `None` for a single contender,
+    /// whose pauses between attempts would distort the rate.
     pub attempts_per_second: Option<f64>,
     /// Median time for acquire and release, of the attempts that got the lock.
     pub median: Duration,

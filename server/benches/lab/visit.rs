@@ -1,5 +1,5 @@
-//! A live session in a real browser: starts a lab, and opens `/lab` in headless Chromium. Three replicas run under
-//! `pg-lease`, and their three schedules fire every second, which is the highest rate.
+//! Starts a lab and opens its interactive page, `/lab`, in headless Chromium. Three replicas use the `pg-lease`
+//! strategy, and three cron jobs fire every second, which is the highest possible rate.
 
 use std::path::Path;
 use std::time::Duration;
@@ -20,7 +20,7 @@ const SHOWS_EVENTS: &str = "return document.querySelector('#tab-log .n')?.textCo
 pub struct Visit {
     pub serve: Serve,
     pub chrome: Chrome,
-    /// The run id of the session.
+    /// The id of the live run that the page shows.
     pub run: String,
 }
 
@@ -31,7 +31,7 @@ impl Visit {
         Ok(visit)
     }
 
-    /// Opens the busiest possible session: nine replicas under `redlock`. The browser traces the given categories.
+    /// Opens the busiest possible live run: nine replicas that use `redlock`. Chromium traces the given `categories`.
     pub async fn busiest(data: &Path, categories: &str) -> Result<Visit, Failure> {
         let visit = Visit::begin(data, Chrome::traced(1440, 900, categories).await).await?;
         visit.act(r#"{"set":{"strategy":"redlock","every_s":5}}"#).await?;
@@ -70,7 +70,7 @@ impl Visit {
         }
     }
 
-    /// The events after number `after` that match a JavaScript condition.
+    /// Fetches the logged events that have a sequence number above `after` and match the JavaScript `condition`.
     pub async fn events(&self, after: u64, condition: &str) -> Result<Vec<Event>, Failure> {
         let script = format!(
             "const done = arguments[arguments.length - 1], found = [];
@@ -93,8 +93,8 @@ impl Visit {
         self.chrome.script(shown).await.as_u64().ok_or_else(|| "the page shows no event number".into())
     }
 
-    /// Waits until the log reaches its maximum length and is stored. Returns the number of events. Meanwhile, a
-    /// subscription to the event stream keeps the session alive without rendering anything.
+    /// Waits until the run's event log reaches its maximum length and is stored. Returns the number of events.
+    /// Meanwhile, a subscription to the event stream keeps the run alive without rendering anything.
     pub async fn until_stored(&self, limit: Duration) -> Result<u64, Failure> {
         self.chrome.client.goto(&format!("{}/runs", self.serve.url)).await?;
         let script = format!(

@@ -77,7 +77,8 @@ pub struct Adapter {
 impl Adapter {
     pub fn start(program: &Program) -> Result<Adapter, Failure> {
         let failed = |error| Failure::Start(program.command.clone(), error);
-        // Adopt the adapter's orphans, so that they are paused and killed together with this process.
+        // Become the parent of any orphaned descendants of the adapter, so that pausing or killing this process tree
+        // reaches them too.
         processes::become_subreaper().map_err(failed)?;
         let mut command = Command::new(&program.command);
         command.args(&program.args).current_dir(&program.folder).env_clear().envs(program.env.iter().cloned());

@@ -12,14 +12,14 @@ use crate::error::LabError;
 pub struct Demand {
     /// The minimum number of connections that the run needs.
     pub required: usize,
-    /// The number of connections in use when every replica sends an effect at the same time.
+    /// The number of connections in use when all replicas write their jobs' results at the same time.
     pub peak: usize,
 }
 
-/// The connections to a shared Postgres that runs can reserve. Clones share the same budget.
+/// The connections to a shared Postgres that runs can reserve. Clones draw from the same supply.
 ///
-/// A semaphore would not work here, because it serves waiters in order. A large run waiting for a live session to end
-/// would block all small runs.
+/// A semaphore would not work here, because it serves waiters in order: one run that waits for many connections would
+/// block all runs that need only a few, possibly until an interactive run ends.
 #[derive(Clone, Debug)]
 pub struct ConnectionBudget {
     capacity: usize,
@@ -40,7 +40,7 @@ impl ConnectionBudget {
     }
 }
 
-/// One run's part of the budget. Dropping it releases the connections.
+/// The Postgres connections that one run has reserved. Dropping the reservation frees them for other runs.
 #[derive(Debug)]
 pub struct Reservation {
     budget: ConnectionBudget,
@@ -49,15 +49,15 @@ pub struct Reservation {
 }
 
 impl Reservation {
-    /// Waits until the reservation covers the demand. A run whose peak exceeds the budget gets the whole budget. Fails
-    /// at once if the required connections can never fit. Cancelling the future reserves nothing.
+    /// Waits until `demand.peak` connections are reserved, or all connections if there are fewer in total. Fails at
+    /// once if `demand.required` exceeds that total. Cancelling the future reserves nothing.
     pub async fn grow_to(&self, demand: Demand) -> Result<(), LabError> {
         let capacity = self.budget.capacity;
         if demand.required > capacity {
             return Err(LabError::Config(format!(
-                "this run needs {} connections to the shared Postgres, which has only {capacity} for runs. Use fewer \
-                 replicas, or raise max_connections of that Postgres and start the lab again",
-                demand.required
+                "this run needs {required} connections to the shared Postgres, which has only {capacity} for runs. Use \
+                 fewer replicas, or raise max_connections of that Postgres and start the lab again",
+                required = demand.required
             )));
         }
         let mut changes = self.budget.free.subscribe();

@@ -1,5 +1,5 @@
-//! Private stores of one arena: a Postgres copied from the template, five Redis nodes, etcd and ZooKeeper. Each store
-//! is started on demand.
+//! The private stores of one run: Postgres (copied from a template cluster), five Redis nodes, etcd and ZooKeeper. Each
+//! store is started on demand.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

@@ -1,6 +1,6 @@
 //! An arena is the isolated environment of one run: a Postgres, five Redis nodes and replica processes. If the lab uses
 //! shared stores, an arena has a database and a key prefix there instead. Closing or dropping an arena ends its
-//! processes and removes its folder. An arena does not know about links, scripts or event logs: runs add those.
+//! processes and removes its folder. Proxies, fault scripts and event logs belong to the run, not to the arena.
 //!
 //! | module | responsibility |
 //! |---|---|
@@ -49,7 +49,7 @@ use store::Store;
 /// How long the lab itself may take to connect to Postgres.
 const CONNECT_LIMIT: Duration = Duration::from_secs(10);
 
-/// What a lab needs to create arenas.
+/// The settings for creating arenas, the isolated environments of runs.
 #[derive(Clone, Debug)]
 pub struct ArenaConfig {
     pub warden: Warden,
@@ -110,8 +110,7 @@ impl Arena {
         &self.folder
     }
 
-    /// Returns the store's real address, to which its TCP proxy (link) forwards. `None` for the bank, which is not a
-    /// store.
+    /// Returns the store's real address, to which its TCP proxy forwards. `None` for the bank, which is not a store.
     pub fn upstream(&self, endpoint: Endpoint) -> Option<Upstream> {
         match &*self.stores {
             Stores::Embedded(own) => own.upstream(endpoint),
@@ -182,8 +181,8 @@ impl Arena {
     pub async fn connect_redis_reader(&self, node: u8) -> Result<MultiplexedConnection, LabError> {
         let to = self.redis_client(node)?.get_connection_info().clone();
         let (user, password) = match &*self.stores {
-            // The password need not be secret. Only the lab can reach these sockets, and clients that connect through
-            // its proxies can log in as the default user anyway.
+            // The user name doubles as the password, which need not be secret: only the lab can reach these sockets,
+            // and clients of its proxies can log in as Redis's default user anyway.
             Stores::Embedded(_) => (reader::READER_ROLE, reader::READER_ROLE),
             Stores::Shared(shared) => shared.reader(),
         };
@@ -315,8 +314,8 @@ async fn end(replicas: replica::Replicas, stores: Arc<Stores>, folder: PathBuf) 
     replicas.kill().await;
     match &*stores {
         Stores::Embedded(own) => own.close().await,
-        // Keep the folder: it contains the name of the database that could not be dropped. The lab tries again when it
-        // closes.
+        // The clean-up failed. Keep the folder, because it records which database is still to be dropped. The lab tries
+        // again when it shuts down.
         Stores::Shared(shared) if !shared.close().await => return,
         Stores::Shared(_) => {}
     }
@@ -331,7 +330,7 @@ impl Drop for Arena {
         if *self.closed.get_mut() {
             return;
         }
-        // No tokio runtime means that the server is exiting. The warden then kills the arena's processes.
+        // Without a tokio runtime, the server is exiting, and the process supervisor kills the remaining processes.
         if let Ok(runtime) = tokio::runtime::Handle::try_current() {
             runtime.spawn(end(self.replicas.clone(), self.stores.clone(), self.folder.clone()));
         }

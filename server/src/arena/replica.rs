@@ -1,4 +1,4 @@
-//! The processes of replicas. The arena starts and ends them. The run talks to them through their pipes.
+//! The replica processes of one run. The arena starts and ends them, and the run communicates with them through pipes.
 
 use std::path::Path;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -14,9 +14,9 @@ use crate::warden::{Io, Process, Spawn};
 #[derive(Debug)]
 pub struct ReplicaProcess {
     pub process: Process,
-    /// The replica reads control lines from here.
+    /// The pipe on which the replica receives commands, one per line.
     pub stdin: pipe::Sender,
-    /// The replica writes event lines here.
+    /// The pipe on which the replica reports events, one per line.
     pub stdout: pipe::Receiver,
 }
 

@@ -33,11 +33,11 @@ const REDIS_URLS: &str = "AEGIS_REDIS_URLS";
 
 /// Time limit for creating or dropping a database.
 const DATABASE_LIMIT: Duration = Duration::from_secs(30);
-/// Connections that runs cannot reserve: ten for the control plane, which may use the same Postgres, and the rest for
-/// the spare arena and for replicas that reconnect.
+/// Postgres connections that runs cannot reserve. Ten are for the lab's own database, which may be on the same server.
+/// The rest are for the database that is prepared ahead of the next run, and for replicas that reconnect.
 const SPARE_CONNECTIONS: usize = 16;
-/// The file in an arena's folder that names the arena's database and role. After a crash, the next lab reads this file
-/// to drop both.
+/// The file that records the name of a run's database and role in the shared Postgres. After a crash, the next lab
+/// reads this file to drop both.
 const NOTE: &str = "shared";
 /// Prefix for names of databases and roles.
 const PREFIX: &str = "aegis_arena_";
@@ -131,8 +131,8 @@ impl SharedConfig {
     /// Drops everything that an arena has created in the stores.
     async fn drop_all(&self, name: &str) -> Result<(), LabError> {
         let mut admin = connect(&self.postgres).await?;
-        // `with (force)` ends sessions of replicas. The role must be dropped last, because it has rights in the
-        // database.
+        // `with (force)` disconnects replicas that are still connected. The roles must be dropped last, because they
+        // have privileges in the database.
         for sql in [
             format!("drop database if exists {name}_bank with (force)"),
             format!("drop database if exists {name} with (force)"),

@@ -1,8 +1,8 @@
-//! The additional Postgres clusters that a failover needs: a standby, and a store for the bank.
+//! The additional Postgres clusters that a failover needs: a standby, and a separate cluster for the bank service.
 //!
-//! After a promotion, the standby's data takes the primary's folder and socket, so that no client needs a new address.
-//! The old primary's data becomes the bank's own store: the bank represents another company, and must not forget what
-//! it has accepted.
+//! After a promotion, the standby's data moves to the primary's folder and is served on the primary's socket, so no
+//! client needs a new address. The bank keeps using the old primary's data: it represents another company, and must not
+//! lose accepted payments in the failover.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -67,8 +67,8 @@ impl Standby {
         self.standby.get_or_try_init(|| self.run(cluster, sockets)).await.map(drop)
     }
 
-    /// Moves the promoted standby's data to the primary's folder. The standby and the primary must both be stopped.
-    /// Returns the connection options for the bank's store.
+    /// Moves the promoted standby's data to the primary's folder. Both servers must be stopped. The old primary's data
+    /// becomes a separate Postgres for the bank. Returns the connection options for that Postgres.
     pub async fn replace(&self, primary: &Store) -> Result<PgConnectOptions, LabError> {
         let standby = self.standby.get().ok_or(LabError::NotRunning)?;
         for (store, cluster) in [(primary, &self.primary), (&standby.store, &standby.cluster)] {

@@ -1,6 +1,6 @@
-//! Reads the current epoch of a lock from the arena's database, for guard `current-epoch`. The row stays locked until
-//! the bank has committed. Otherwise a newer grant could be given between the check and the commit, and a stale effect
-//! would be accepted.
+//! Reads a lock's current epoch (fencing token) from the lock database, for the bank's `current-epoch` check. The row
+//! stays locked until the bank has committed. Otherwise the lock could change hands between the check and the commit,
+//! and the bank would accept a payment from the former holder.
 
 use locks::ids::LockName;
 use sqlx::postgres::PgConnectOptions;
@@ -10,10 +10,10 @@ use super::connections::{BorrowedConnection, Connections};
 #[derive(Debug)]
 pub(super) struct Epochs(Connections);
 
-/// The epoch of a lock. Its row is locked, so the epoch cannot change until `unlock` is called.
+/// A lock's epoch (fencing token). Its database row is locked, so the epoch cannot change until `unlock` is called.
 #[derive(Debug)]
 pub(super) struct LockedEpoch<'a> {
-    /// `None` if the lock has no epoch.
+    /// `None` if no epoch (fencing token) is stored for the lock.
     pub(super) epoch: Option<u64>,
     connection: BorrowedConnection<'a>,
 }
@@ -24,7 +24,7 @@ impl Epochs {
         Epochs(Connections::new(arena.application_name("bank").options([("lock_timeout", "1s")])))
     }
 
-    /// Reads the epoch of a lock and locks its row.
+    /// Reads the epoch (fencing token) of `lock`, and takes a Postgres row lock so that the epoch cannot change.
     pub(super) async fn lock(&self, lock: &LockName) -> sqlx::Result<LockedEpoch<'_>> {
         let mut connection = self.0.get().await?;
         sqlx::query("begin").execute(&mut *connection).await?;

@@ -19,11 +19,11 @@ use super::settler::Settler;
 use crate::protocol::bank::{SETTLEMENTS_PATH, Settlement, SettlementRecord};
 
 const MAX_BODY_BYTES: usize = 16 << 10;
-/// Maximum number of settlements handled at the same time. Each may need two connections to Postgres.
+/// The maximum number of payment requests handled at the same time. Each may need two connections to Postgres.
 const MAX_CONCURRENT: usize = 16;
-/// How long a request waits for its settlement before the client gets an error. The settlement keeps running.
+/// How long the HTTP handler waits for a payment to finish before it returns an error. The payment keeps running.
 const ANSWER_LIMIT: Duration = Duration::from_secs(8);
-/// The maximum number of settlements that one `GET` request returns.
+/// The maximum number of payment records that one `GET` request returns.
 const MAX_LISTED: u32 = 1000;
 
 #[derive(Clone)]
@@ -33,7 +33,7 @@ struct AppState {
     permits: Arc<Semaphore>,
 }
 
-/// The bank's routes. Each settlement runs as a task in `tasks`.
+/// The bank's HTTP routes. Each payment request runs as a task in `tasks`.
 pub(super) fn router(settler: Arc<Settler>, tasks: TaskTracker) -> Router {
     Router::new()
         .route(SETTLEMENTS_PATH, get(list).post(settle))
@@ -78,7 +78,7 @@ async fn healthz(State(state): State<AppState>) -> Result<&'static str, ServiceE
     Ok("ok\n")
 }
 
-/// An error that leaves the client unsure whether the bank accepted its effect.
+/// An error that leaves the client unsure whether the bank accepted the payment.
 enum ServiceError {
     Bank(BankError),
     Timeout,

@@ -61,7 +61,7 @@ async fn serve_connection(stream: ClientStream, router: Router, closing: Cancell
     let mut connection = pin!(connection);
     let ended = match closing.run_until_cancelled(&mut connection).await {
         Some(ended) => ended,
-        // The bank is closing. Keep polling: the stream yields the buffered bytes and then EOF.
+        // The bank is shutting down. Finish the requests that have arrived: the stream yields them, and then EOF.
         None => connection.await,
     };
     if let Err(error) = ended {
@@ -77,7 +77,7 @@ struct ClientStream {
 }
 
 impl ClientStream {
-    /// Reads the bytes in the kernel's buffer without waiting. No bytes means the end of the stream.
+    /// Reads what the kernel has already received, without waiting. If there is nothing, the caller sees EOF.
     fn read_rest(&self, buffer: &mut ReadBuf<'_>) {
         // Asks the kernel directly, because tokio learns about new bytes with a delay.
         let read = recv(self.stream.as_raw_fd(), buffer.initialize_unfilled(), MsgFlags::MSG_DONTWAIT);

@@ -1,6 +1,6 @@
 //! The bank: an external HTTP service with its own database. It receives the side effects of scheduled jobs, and knows
-//! nothing about lock strategies. It checks only what its guards demand and must never deduplicate or repair anything
-//! else.
+//! nothing about lock strategies. It applies only the checks that are enabled (guards), and must never deduplicate or
+//! repair anything on its own.
 //!
 //! | file | responsibility |
 //! |---|---|
@@ -39,18 +39,18 @@ use settler::Settler;
 /// How long [`Bank::close`] waits for pending settlements. Only an unresponsive database makes them take this long.
 const CLOSE_LIMIT: Duration = Duration::from_secs(10);
 
-/// A settlement whose outcome, accepted or rejected, the bank has committed.
+/// A payment request whose outcome, accepted or rejected, the bank has committed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Settled {
-    /// The time of the commit, in microseconds of the machine's monotonic clock. With the `current-epoch` guard, any
-    /// grant with a newer epoch is confirmed only after this time.
+    /// The time of the commit, in microseconds of the machine's monotonic clock. If the `current-epoch` check is
+    /// enabled, the lock cannot pass to a new holder between that check and this time.
     pub at_us: u64,
     pub attempt: AttemptId,
     pub lock: LockName,
     pub slot: Slot,
     pub epoch: Option<u64>,
     pub answer: EffectAnswer,
-    /// Number of accepted effects of the slot, including this one if it was accepted.
+    /// How many payments have been accepted for this job occurrence, including this one if it was accepted.
     pub nth: u32,
 }
 
@@ -77,8 +77,8 @@ pub struct Bank {
 }
 
 impl Bank {
-    /// Starts a bank. Its guards read epochs from the `arena` database. The bank's own database is created on the same
-    /// server if it is missing. Each committed settlement is sent to `settled`.
+    /// Starts a bank. `arena` is the run's database, from which the bank reads the locks' epochs. The bank's own
+    /// database is created on the same server if it is missing. Each committed payment request is sent to `settled`.
     pub async fn start(
         arena: PgConnectOptions,
         guards: &[Guard],
@@ -98,7 +98,7 @@ impl Bank {
         self.address
     }
 
-    /// Changes the guards. Settlements that are already being handled keep the old ones.
+    /// Changes which checks the bank applies to payments. Payments already in progress keep the old checks.
     pub fn set_guards(&self, guards: &[Guard]) {
         self.settler.set_guards(guards);
     }
@@ -108,7 +108,7 @@ impl Bank {
         self.settler.connections.move_to(database_of(server));
     }
 
-    /// Deletes all settlements.
+    /// Deletes all payment records.
     pub async fn clear(&self) -> Result<(), BankError> {
         self.settler.clear().await
     }

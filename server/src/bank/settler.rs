@@ -15,9 +15,10 @@ use super::{BankError, Settled, tables};
 use crate::clock::now_us;
 use crate::protocol::bank::{BankReply, Settlement, SettlementRecord};
 
-/// How long the `current-epoch` guard waits for the arena's database before it rejects the settlement.
+/// How long the bank waits to read a lock's current epoch (fencing token) before it rejects the payment.
 const GUARD_LIMIT: Duration = Duration::from_secs(2);
-/// The timeout for each operation on the bank's database, except commits. The replicas' timeout is a little longer.
+/// The timeout for each operation on the bank's database, except commits. Replicas wait a little longer than this for
+/// the bank's reply.
 const STORE_LIMIT: Duration = Duration::from_secs(3);
 /// The timeout for a commit, and separately for checking its outcome if the reply is lost. The timeout is long, because
 /// a paused database completes the commit on resume and the bank must still report the settlement.
@@ -60,8 +61,8 @@ impl Settler {
         let guards = self.guards();
         let (mut connection, seen) = match read.await {
             Ok(read) => read,
-            // The bank's own database is unavailable, so the epoch is not checked. Guards fail closed: reject the
-            // settlement, although the rejection cannot be recorded.
+            // The bank's database is unavailable, so the fencing check cannot run. Fail closed: reject the payment,
+            // even though the rejection cannot be recorded.
             Err(error) if guards.contains(&Guard::CurrentEpoch) => {
                 tracing::warn!(%error, attempt = %settlement.attempt, "rejected a settlement without recording it");
                 return Ok(BankReply::GuardUnreachable { guard_unreachable: Guard::CurrentEpoch });
@@ -80,7 +81,8 @@ impl Settler {
         };
         let committed = self.commit(connection, id).await;
         let at_us = now_us();
-        // Report before unlocking the epoch, so that every newer grant has a later timestamp.
+        // Report the payment while the epoch's row is still locked. No other replica can acquire the lock before then,
+        // so the payment's timestamp precedes that of the next grant.
         if committed.is_ok() {
             let Settlement { attempt, lock, slot, epoch, .. } = settlement.clone();
             // Ignore a failed send: the receiver may be gone.
@@ -94,8 +96,8 @@ impl Settler {
         })
     }
 
-    /// Checks the settlement against the guards. If a guard read the current epoch, also returns the lock on that row.
-    /// The caller fills in the reply's `nth`.
+    /// Decides whether the enabled checks (`guards`) accept the payment. If a check read the lock's current epoch, also
+    /// returns the row lock on that epoch. The caller must fill in the reply's payment count, `nth`.
     async fn check(
         &self,
         settlement: &Settlement,

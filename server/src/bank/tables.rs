@@ -1,6 +1,6 @@
-//! The bank's own database: every settlement that arrived, and for each slot and each lock the values that guards
-//! check. Reading a slot's state locks the slot's row and then the lock's row, so two settlements of one slot are
-//! handled one after the other.
+//! The bank's own database. It records every payment request (settlement), and the state that the duplicate and fencing
+//! checks need for each job occurrence (slot) and each lock. Reading that state locks the slot's row and then the
+//! lock's row, so two payments for one slot are handled one after the other.
 
 use std::time::Duration;
 
@@ -19,7 +19,7 @@ pub static MIGRATIONS: Migrator = sqlx::migrate!("../migrations/bank");
 
 const PREPARE_LIMIT: Duration = Duration::from_secs(20);
 
-/// The bank's database is named after the arena's database, and is on the same server.
+/// Returns the connection options for the bank's database: the run's database name plus `_bank`, on the same server.
 pub fn database_of(arena: &PgConnectOptions) -> PgConnectOptions {
     let name = format!("{}_bank", arena.get_database().unwrap_or("aegis"));
     arena.clone().database(&name).application_name("bank")
@@ -60,7 +60,7 @@ pub(super) async fn delete_all(connection: &mut PgConnection) -> Result<(), Bank
     Ok(())
 }
 
-/// Reads the values that guards check, and locks their rows until the transaction ends.
+/// Reads the state that the duplicate and fencing checks need, and locks its rows until the transaction ends.
 pub(super) async fn read_seen(connection: &mut PgConnection, slot: &Slot, lock: &str) -> sqlx::Result<Seen> {
     let effects: i32 = sqlx::query_scalar(
         "insert into slots (schedule, fire_ms) values ($1, $2)
@@ -86,7 +86,8 @@ pub(super) async fn read_seen(connection: &mut PgConnection, slot: &Slot, lock: 
     })
 }
 
-/// Records a settlement and its result. Returns its id and the slot's number of accepted effects.
+/// Records a payment request and its result. Returns the record's id, and how many payments have been accepted for the
+/// same job occurrence.
 pub(super) async fn record(
     connection: &mut PgConnection,
     settlement: &Settlement,

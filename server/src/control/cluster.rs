@@ -41,7 +41,7 @@ datestyle = 'iso, mdy'
 /// How long a shutdown with its checkpoint may take. After that the cluster is killed, and recovers at the next start.
 const SHUTDOWN_LIMIT: Duration = Duration::from_secs(10);
 
-/// The parts of the lab that the private Postgres needs.
+/// What is needed to start the lab's own Postgres, which stores learners and finished runs.
 pub(crate) struct EmbeddedConfig<'a> {
     pub(crate) warden: &'a Warden,
     pub(crate) user: Option<&'a User>,

@@ -1,5 +1,5 @@
-//! Stores homework drafts, submissions and grading results. When a submission fails a test schedule, the event log is
-//! stored as a run.
+//! Stores homework drafts, submissions and grading results. When a submission fails a test case, the event log of that
+//! test is stored as a run.
 
 use chrono::{DateTime, Utc};
 use locks::homework::Graded;
@@ -23,7 +23,7 @@ pub struct Submission {
     pub id: i64,
     pub exercise: String,
     pub text: String,
-    /// The grading result. It refers to its event log by run id.
+    /// The grading result. It contains only the id of the run that has the event log, not the log itself.
     pub graded: Graded,
     pub submitted_at: DateTime<Utc>,
 }
@@ -38,7 +38,7 @@ pub struct Standing {
     /// The number of the best passing submission, counting from 1. The best one has the lowest score, and the earliest
     /// submission wins a tie.
     pub best: Option<i64>,
-    /// The number of test schedules that the best submission passed.
+    /// The number of test cases (interleavings) that the best submission passed.
     pub schedules: Option<i32>,
     /// The score of the best submission. `None` if the exercise has no scores.
     pub score: Option<i32>,

@@ -1,4 +1,4 @@
-//! Exports and imports the homework part of a progress file.
+//! Exports a learner's homework to a progress file, and imports it from one.
 
 use std::collections::BTreeMap;
 

@@ -15,7 +15,7 @@ impl Control {
         Ok(())
     }
 
-    /// All progress values of a learner with their keys.
+    /// Returns a learner's saved progress as key-value pairs, sorted by key.
     pub async fn progress(&self, learner: &str) -> Result<Vec<(String, Value)>, LabError> {
         Ok(sqlx::query_as("select key, value from progress where learner = $1 order by key")
             .bind(learner)

@@ -1,4 +1,4 @@
-//! Stores learners' predictions for cells of the matrix, and the measured results.
+//! Stores the failure matrix (which lock strategy survives which fault): learners' predictions and measured results.
 
 use chrono::{DateTime, Utc};
 use serde_json::Value;
@@ -12,26 +12,27 @@ use crate::error::LabError;
 pub struct Prediction {
     pub fault: String,
     pub strategy: String,
-    /// The guard's name, or `none`.
+    /// The name of the guard (the receiver's check against duplicate or stale writes), or `none`.
     pub guard: String,
     /// The prediction: does the strategy survive the fault?
     pub covered: bool,
     pub said_at: DateTime<Utc>,
 }
 
-/// The measured result of a matrix cell, or of one strategy in a strategy comparison (race).
+/// The measured result of one lock strategy, either in the failure matrix or in a comparison of strategies.
 #[derive(Clone, Debug, PartialEq, FromRow)]
 pub struct MeasuredRow {
-    /// For a matrix cell, the fault's name. For a strategy comparison, the id of the run that supplied the scenario.
+    /// What the strategy was tested against. In the failure matrix: a fault's name. In a comparison of strategies: the
+    /// id of the run whose scenario was repeated.
     pub script: String,
     pub strategy: String,
-    /// The guard's name, or `none`.
+    /// The name of the guard that was combined with the strategy, or `none`.
     pub guard: String,
-    /// The name of a [`Coverage`](locks::matrix::Coverage), in kebab-case.
+    /// Whether the strategy survived the fault: a [`Coverage`](locks::matrix::Coverage) variant, in kebab-case.
     pub coverage: String,
     /// Why the result is inconclusive.
     pub why: Option<String>,
-    /// [`Figures`](locks::matrix::Figures) as JSON.
+    /// The run's metrics ([`Figures`](locks::matrix::Figures)), as JSON.
     pub figures: Option<Value>,
     /// The id of the stored run.
     pub run: Option<String>,

@@ -9,7 +9,7 @@ use sqlx::FromRow;
 use super::Control;
 use crate::error::LabError;
 
-/// A log is stored in parts of about this size.
+/// An event log is stored in chunks of about this size.
 const PART_BYTES: usize = 1 << 20;
 
 /// A finished run without its event log.
@@ -19,14 +19,14 @@ pub struct StoredRun {
     pub id: String,
     /// The learner who started the run.
     pub owner: Option<String>,
-    /// The scenario's name, or `live`.
+    /// The scenario's name, or `live` for an interactive run.
     pub name: String,
     pub title: String,
     /// The lesson step, exercise or matrix cell that the run belongs to.
     pub tag: Option<String>,
     /// SHA-256 of the scenario, hexadecimal.
     pub script: String,
-    /// All strategies and guards of the run in order, for example `none, then pg-lease`.
+    /// The lock strategies and guards that the run used, in the order of use. Example: `none, then pg-lease`.
     pub strategy: String,
     pub started_at: DateTime<Utc>,
     pub ended_at: DateTime<Utc>,
@@ -34,7 +34,7 @@ pub struct StoredRun {
     pub reason: String,
     /// The [`Verdict`](locks::judge::Verdict) as JSON.
     pub verdict: Value,
-    /// The version of the judge that computed the verdict.
+    /// The version of the log checker (judge) that computed the verdict.
     pub judge: i32,
     /// The [`Setup`](locks::setup::Setup) at the end of the run, as JSON.
     pub setup: Value,
@@ -106,8 +106,8 @@ impl Control {
         .await?)
     }
 
-    /// The runs of a learner, newest first. `limit` applies to each kind of run separately, so that matrix runs cannot
-    /// push lab runs out of the list.
+    /// The runs of a learner, newest first. `limit` applies to each kind of run separately, so that the many runs of
+    /// the failure matrix cannot push other runs out of the list.
     pub async fn list_runs(&self, owner: &str, limit: u32) -> Result<Vec<StoredRun>, LabError> {
         Ok(sqlx::query_as(
             "select * from ( \
@@ -122,7 +122,8 @@ impl Control {
         .await?)
     }
 
-    /// Returns the ids of a learner's runs whose verdict is from a judge version older than `judge`, newest first.
+    /// Returns the ids of a learner's runs that were last checked by a log checker older than version `judge`, newest
+    /// first.
     pub async fn outdated_runs(&self, owner: &str, judge: i32) -> Result<Vec<String>, LabError> {
         Ok(sqlx::query_scalar("select id from runs where owner = $1 and judge < $2 order by started_at desc, id")
             .bind(owner)
@@ -131,8 +132,8 @@ impl Control {
             .await?)
     }
 
-    /// Stores a verdict recomputed by a newer judge version. Pass `None` if that version cannot read the log: the old
-    /// verdict then stays, but the run no longer counts as outdated.
+    /// Stores the verdict that version `judge` of the log checker has recomputed. Pass `None` if that version cannot
+    /// read the log: the old verdict then stays, but the run no longer counts as outdated.
     pub async fn judge_run(&self, id: &str, verdict: Option<&Value>, judge: i32) -> Result<(), LabError> {
         let judged =
             sqlx::query("update runs set verdict = coalesce($2, verdict), judge = $3 where id = $1 and judge < $3");

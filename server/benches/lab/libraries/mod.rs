@@ -42,7 +42,7 @@ pub async fn measure(data: PathBuf) -> Result<Vec<Figure>, Failure> {
 async fn measure_all(arena: &Arena) -> Result<Vec<Figure>, Failure> {
     let mut figures = Vec::new();
     for name in LIBRARIES {
-        // ZooKeeper is optional.
+        // The `kazoo` library needs ZooKeeper, which is optional. Skip it if ZooKeeper cannot start.
         if name != "kazoo" || arena.start_coordinator(Endpoint::ZooKeeper).await.is_ok() {
             figures.extend(measure_one(arena, name).await?);
         }

@@ -1,5 +1,6 @@
-//! Sends the recorded commands of a strategy without its state machine, driver, gates and events. It uses the same
-//! client libraries as a replica, prepared statements, and one connection per session.
+//! The benchmark's baseline client: replays the recorded commands of a lock strategy, without the replica's state
+//! machine, driver, breakpoints and events. It uses the same client libraries as a replica, prepared statements, and
+//! one connection per store session.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -53,7 +54,8 @@ impl Bare {
         self.recorded = recorded.clone();
     }
 
-    /// Makes one attempt at a slot. If a quorum lock is busy, releases the nodes that did grant it.
+    /// Tries once to acquire and release the lock for the job due at `fire_ms`. If a quorum lock is busy, releases it
+    /// on the nodes that did grant it.
     pub async fn attempt(&mut self, fire_ms: i64) -> Result<Sample, Failure> {
         let (recorded, mut commands) = (self.recorded.clone(), 0);
         let (mut acquired, began) = (true, Instant::now());
@@ -95,7 +97,7 @@ impl Bare {
             let key = (command.to, command.session.clone());
             return ask(sessions.get_mut(&key).ok_or("no such session")?, command, params).await;
         }
-        // Each command of a concurrent step goes to a different node.
+        // Each command of the batch goes to a different node, so no connection is needed twice.
         let asked = sessions.iter_mut().filter_map(|(key, session)| {
             let (command, params) =
                 commands.iter().find(|(command, _)| (command.to, &command.session) == (key.0, &key.1))?;

@@ -1,6 +1,6 @@
-//! Measures the overhead that a replica adds to its strategy's commands. Rounds alternate between real replicas and
-//! "bare" clients, which send the same acquire and release commands directly. One contender shows the overhead alone.
-//! Several contenders show the behaviour under contention.
+//! Measures the overhead that a replica adds to the store commands of a lock strategy. Rounds alternate between real
+//! replicas and baseline ("bare") clients, which send the same commands directly. A single contender measures the
+//! overhead alone. Several contenders measure the behaviour under contention.
 
 mod bare;
 mod recorded;
@@ -38,7 +38,7 @@ const QUORUM_LIMIT: f64 = 1.3;
 pub(crate) struct Sample {
     /// How long it took to acquire the lock. `None` if it was busy.
     acquired: Option<Duration>,
-    /// The total time of the commands sent after the acquisition.
+    /// The total time of the store commands sent after the lock was acquired, such as the release.
     rest: Duration,
     commands: usize,
 }
@@ -117,7 +117,7 @@ fn ratio(ours: &Many, bare: &Many) -> f64 {
     ours.median().as_secs_f64() / bare.median().as_secs_f64()
 }
 
-/// The samples accumulated over several rounds.
+/// The lock latencies and counters, accumulated over several benchmark rounds.
 #[derive(Default)]
 struct Rounds {
     whole: Many,
@@ -163,14 +163,14 @@ struct Race<'a> {
     bare: Vec<Bare>,
     /// The commands of the first attempt. They also create the rows that later attempts reuse.
     first: Recorded,
-    /// The commands of every attempt after the first.
+    /// The commands of the second attempt, which baseline clients replay once the lock's rows exist.
     recorded: Recorded,
     fire_ms: i64,
 }
 
 impl<'a> Race<'a> {
     async fn start(arena: &'a Arena, strategy: &'static str) -> Result<Race<'a>, Failure> {
-        // Drop the receiver: the benchmark ignores the links' traffic reports.
+        // Drop the receiver: the benchmark ignores the proxies' traffic reports.
         let (passed, _) = mpsc::unbounded_channel();
         let upstream = |endpoint| arena.upstream(endpoint).or_else(|| arena.upstream(Endpoint::Postgres));
         let none = arena.upstream(Endpoint::Postgres).ok_or("the arena has no Postgres")?;

@@ -1,5 +1,5 @@
-//! The commands of one attempt, recorded from the events of a replica. Every implementation of the strategy has to send
-//! them.
+//! Records the store commands of one lock attempt from a replica's events. They are the benchmark's baseline, because
+//! any implementation of the lock strategy has to send them.
 
 use locks::event::{Kind, Line, Param, StoreCommand};
 
@@ -21,7 +21,7 @@ pub(crate) struct Recorded {
 }
 
 impl Recorded {
-    /// Reads the commands from the events of one attempt. `None` if it did not get the lock.
+    /// Extracts the store commands from the events of one attempt. `None` if the attempt did not get the lock.
     pub fn of(lines: &[Line], fire_ms: i64) -> Option<Recorded> {
         let mut recorded = Recorded { fire_ms, ..Recorded::default() };
         let (mut granted, mut answered) = (false, true);
@@ -56,8 +56,8 @@ impl Recorded {
         self.acquiring.iter().any(|step| step.len() > 1)
     }
 
-    /// Rewrites a recorded parameter for another contender and slot. Also renames the lock, so that baseline clients do
-    /// not compete with replicas.
+    /// Adapts a recorded command parameter to another client and another fire time. Also renames the lock, so that
+    /// baseline clients do not compete with replicas.
     pub fn param(&self, param: &Param, contender: &str, fire_ms: i64) -> Param {
         let Param::Text(text) = param else {
             return if *param == Param::Int(self.fire_ms) { Param::Int(fire_ms) } else { param.clone() };

@@ -1,5 +1,5 @@
-//! Controls a replica process for benchmarks. The replica has no timers or gates, and its handler returns at once. Its
-//! events are read only after an attempt ends, so that reading does not slow it down.
+//! Controls a replica process for benchmarks. The replica has no timers or breakpoints, and its job handler returns at
+//! once. Its events are read only after a lock attempt ends, so that reading does not slow the attempt down.
 
 use std::time::Duration;
 
@@ -20,7 +20,8 @@ use crate::Failure;
 
 /// How long the replica may take to write its next event.
 const SILENCE: Duration = Duration::from_secs(10);
-/// How long to wait before reading the events of a sole contender. An attempt takes much less time.
+/// With a single contender, wait this long before reading its events, so that reading cannot slow down its lock
+/// attempt. An attempt takes much less time.
 const ALONE: Duration = Duration::from_millis(8);
 
 pub(crate) struct Replica {
@@ -58,7 +59,7 @@ impl Replica {
         Ok(replica)
     }
 
-    /// Makes one attempt and records its commands.
+    /// Makes one lock attempt and records the store commands that it sends.
     pub async fn record(&mut self, slot: Slot) -> Result<Recorded, Failure> {
         let fire_ms = slot.fire_ms;
         self.fire(&slot).await?;
@@ -66,7 +67,7 @@ impl Replica {
         Recorded::of(&lines, fire_ms).ok_or_else(|| format!("{} was not granted its lock", self.strategy).into())
     }
 
-    /// Gives all replicas the same slot at the same time, and returns their attempts.
+    /// Triggers the same job on all replicas at once, and returns the measurements of their lock attempts.
     pub async fn all(replicas: &mut [Replica], slot: &Slot) -> Result<Vec<Sample>, Failure> {
         for replica in replicas.iter_mut() {
             replica.fire(slot).await?;
@@ -101,7 +102,7 @@ impl Replica {
         Ok(serde_json::from_str(&line)?)
     }
 
-    /// Reads the events of the current attempt. The reply to the `audit` command is the last event.
+    /// Reads the events of the current lock attempt, up to the reply to its final command, `audit`.
     async fn attempt(&mut self) -> Result<Vec<Line>, Failure> {
         let mut lines = Vec::new();
         loop {

@@ -1,5 +1,6 @@
-//! The protocol check: starts two processes of an adapter and sends them every kind of request, without faults. The
-//! check runs as the hidden command `aegis adapter-check` under the warden, which kills leftover processes.
+//! Checks that a lock adapter follows the protocol. Starts it twice, as clients A and B, and sends every kind of
+//! request, without faults. The check runs as the hidden command `aegis adapter-check` under the process supervisor,
+//! which kills leftover processes.
 
 mod client;
 
@@ -65,7 +66,7 @@ impl Report {
 
         let first = a.acquire(LONG_MS, 0).await?;
         if first.success != Some(true) {
-            return Err(a.mistake("A did not get the lock, although it was free.", GRANTED));
+            return Err(a.mistake("Client A did not get the lock, although it was free.", GRANTED));
         }
         self.passed.push("A acquires the free lock".to_owned());
         self.problems.extend(unknown_field(&a));
@@ -76,15 +77,15 @@ impl Report {
         self.check_busy(&mut b).await?;
 
         let renewed = a.renew(LONG_MS).await?;
-        let mistake = a.mistake("A could not renew its own lock.", r#"{"held":true} or {"unsupported":true}"#);
+        let mistake = a.mistake("Client A could not renew its own lock.", r#"{"held":true} or {"unsupported":true}"#);
         self.expect(renewed.success == Some(true) || renewed.is_unsupported, "A answers renew", mistake);
         let released = a.release().await?;
-        let mistake = a.mistake("A could not release its own lock.", r#"{"released":true}"#);
+        let mistake = a.mistake("Client A could not release its own lock.", r#"{"released":true}"#);
         self.expect(released.success != Some(false) && !released.is_error, "A releases the lock", mistake);
 
         let second = b.acquire(LONG_MS, 0).await?;
         if second.success != Some(true) {
-            return Err(b.mistake("B did not get the lock after A had released it.", GRANTED));
+            return Err(b.mistake("Client B did not get the lock after client A had released it.", GRANTED));
         }
         self.passed.push("B acquires the released lock".to_owned());
         if let Some(fence) = first.fence {
@@ -94,7 +95,7 @@ impl Report {
             );
             self.expect(second.fence > first.fence, "the fence grows", mistake);
         }
-        // If the Redis key has the same value for every holder, the key cannot identify the holder. Ignore it.
+        // A Redis key that has the same value for both clients cannot identify the lock holder, so ignore the key.
         if self.stored_token(for_reading).await == first_token {
             self.profile.key = None;
         }
@@ -131,19 +132,20 @@ impl Report {
 
     async fn check_busy(&mut self, b: &mut Client) -> Result<(), String> {
         let granted = b.acquire(LONG_MS, 0).await?.success;
-        let mistake = b.mistake("B's acquire was not refused, although A held the lock.", REFUSED);
+        let mistake = b.mistake("Client B's acquire was not refused, although client A held the lock.", REFUSED);
         self.expect(granted == Some(false), "B is refused while A holds the lock", mistake);
         if granted == Some(true) {
             return b.release().await.map(drop);
         }
         let began = Instant::now();
         if b.acquire(LONG_MS, SHORT_MS).await?.success == Some(true) {
-            self.problems.push(b.mistake("B got the lock by waiting, although A still held it.", REFUSED));
+            self.problems
+                .push(b.mistake("Client B got the lock by waiting, although client A still held it.", REFUSED));
             return b.release().await.map(drop);
         }
         if began.elapsed() < Duration::from_millis(SHORT_MS / 3) {
             return Err(b.mistake(
-                "B gave up at once on a busy lock. The adapter must retry until wait_ms has passed.",
+                "Client B gave up at once on a busy lock. The adapter must retry until wait_ms has passed.",
                 &format!("{REFUSED} after about {SHORT_MS} ms"),
             ));
         }
@@ -157,7 +159,7 @@ impl Report {
         }
         let short = a.acquire(SHORT_MS, 0).await?;
         if short.success != Some(true) {
-            return Err(a.mistake("A did not get the free lock a second time.", GRANTED));
+            return Err(a.mistake("Client A could not acquire the lock again, although it was free.", GRANTED));
         }
         if short.lease_ms > Some(2 * SHORT_MS) {
             // Skip the expiry test: the library's shortest lease is too long to wait for.
@@ -165,17 +167,18 @@ impl Report {
         }
         self.check_renewal(a, b, Duration::from_millis(short.lease_ms.unwrap_or(SHORT_MS))).await?;
         let has_expired = b.acquire(LONG_MS, 4 * SHORT_MS).await?.success == Some(true);
-        let text = "A's lease of one second did not expire. If the lock has no lease, add \"lease_ms\":null to the \
-            answer to acquire.";
+        let text = "Client A's lease of one second did not expire. If the lock has no lease, add \"lease_ms\":null \
+            to the answer to acquire.";
         self.expect(has_expired, "B takes over an expired lease", b.mistake(text, GRANTED));
         if has_expired && a.renew(SHORT_MS).await?.success == Some(true) {
-            let text = "A renewed the lock while B held it. Renew only if the store still has your own token.";
+            let text = "Client A renewed the lock while B held it. Renew only if the store still has your own token.";
             self.problems.push(a.mistake(text, r#"{"held":false}"#));
         }
         a.release().await?;
         if has_expired {
             let is_kept = a.acquire(LONG_MS, 0).await?.success != Some(true);
-            let text = "A's late release freed B's lock. Release only if the store still has your own token.";
+            let text = "After client A's lease had expired, its late release freed B's lock. Release only if \
+                the store still has your own token.";
             self.expect(is_kept, "A's late release leaves B's lock alone", a.mistake(text, REFUSED));
             b.release().await?;
         }
@@ -193,7 +196,8 @@ impl Report {
             if b.acquire(LONG_MS, 0).await?.success == Some(true) {
                 // Report a problem only if the renewed lease is still valid. On a busy machine, it may have expired.
                 if asked.elapsed() < lease {
-                    let text = "B got the lock right after A had renewed it. Renew must extend the lease in the store.";
+                    let text = "Client B got the lock right after client A had renewed it. Renew must extend the \
+                        lease in the store.";
                     self.problems.push(b.mistake(text, REFUSED));
                 }
                 return b.release().await.map(drop);
@@ -233,7 +237,7 @@ fn unknown_field(client: &Client) -> Option<String> {
     ))
 }
 
-/// Reads the client's answer to `hello`.
+/// Builds the lock's [`Profile`] from the adapter's answer to the `hello` request.
 fn profile(client: &Client) -> Result<Profile, String> {
     let hello: Value = serde_json::from_str(&client.received).unwrap_or_default();
     let uses: Vec<Endpoint> = serde_json::from_value(hello["uses"].clone()).unwrap_or_default();

@@ -27,7 +27,7 @@ pub(super) async fn postgres(admin: &mut PgConnection) -> Result<Option<String>,
             Some(format!("this is Postgres {version}, but the lab needs {oldest} or newer; use a newer server"))
         }
         false => Some(
-            "this user may not create databases and roles, which every run needs; as a superuser, run: \
+            "this Postgres user may not create databases and roles, which every run needs; as a superuser, run: \
              alter role ... createdb createrole"
                 .to_owned(),
         ),
@@ -51,7 +51,7 @@ pub(super) async fn free_connections(admin: &mut PgConnection) -> Result<usize, 
 /// Why the lab cannot use this node. `None` if it can.
 pub(super) async fn redis(node: &mut MultiplexedConnection) -> Result<Option<String>, LabError> {
     let info: String = redis::cmd("INFO").arg("server").query_async(node).await?;
-    // Valkey reports here which version of Redis it is compatible with.
+    // Valkey also reports `redis_version`: the version of Redis that it is compatible with.
     let version = info.lines().find_map(|line| line.strip_prefix("redis_version:")).unwrap_or_default().trim();
     let (major, minor) = OLDEST_REDIS;
     let is_old = version_in(version).is_some_and(|found| found < OLDEST_REDIS);
@@ -65,8 +65,8 @@ pub(super) async fn redis(node: &mut MultiplexedConnection) -> Result<Option<Str
 /// A recommended change to a Redis node's settings, including the command that applies it.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct SettingAdvice {
-    /// Whether the lab needs this setting to observe locks in Redis. Until such a setting is changed, the lab refuses
-    /// to run Redis strategies.
+    /// Whether the lab needs the recommended change to observe locks in Redis. If so, the lab refuses to run Redis
+    /// strategies until the change is made.
     pub(super) is_needed: bool,
     pub(super) text: String,
 }
