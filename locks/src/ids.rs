@@ -56,7 +56,7 @@ impl FromStr for Slot {
     fn from_str(text: &str) -> Result<Self, BadName> {
         text.rsplit_once('@')
             .and_then(|(schedule, ms)| Some(Slot { schedule: schedule.to_owned(), fire_ms: ms.parse().ok()? }))
-            .ok_or_else(|| BadName { text: text.to_owned(), wanted: "a slot of the form `schedule@milliseconds`" })
+            .ok_or_else(|| BadName { text: text.to_owned(), wanted: "a slot id of the form `schedule@milliseconds`" })
     }
 }
 as_text!(Slot);
@@ -83,7 +83,8 @@ impl fmt::Display for AttemptId {
 impl FromStr for AttemptId {
     type Err = BadName;
     fn from_str(text: &str) -> Result<Self, BadName> {
-        let bad = || BadName { text: text.to_owned(), wanted: "an attempt of the form `replica.incarnation.number`" };
+        let bad =
+            || BadName { text: text.to_owned(), wanted: "an attempt id of the form `replica.incarnation.number`" };
         let mut parts = text.rsplitn(3, '.');
         let n = parts.next().and_then(|p| p.parse().ok()).ok_or_else(bad)?;
         let incarnation = parts.next().and_then(|p| p.parse().ok()).ok_or_else(bad)?;
@@ -93,7 +94,7 @@ impl FromStr for AttemptId {
 }
 as_text!(AttemptId);
 
-/// The lock's name in the store: the schedule's name, or `schedule@ms` if the lock is for one slot only.
+/// The lock's name in the store: the job schedule's name, or `schedule@fire_ms` if the lock is for one firing only.
 pub type LockName = String;
 
 /// Proves that an attempt owns a lock: 160 random bits in hexadecimal, new for each acquisition.
@@ -121,15 +122,15 @@ impl fmt::Display for Token {
     }
 }
 
-/// A command's sequence number, from 1. A replica counts commands per schedule, so the number is unique only within one
-/// schedule of one process.
+/// A command's sequence number, from 1. Each replica process counts separately for each scheduled job, so the number is
+/// not globally unique.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize, BorshSerialize, BorshDeserialize,
 )]
 #[serde(transparent)]
 pub struct CommandId(pub u32);
 
-/// A store or the bank, or the replication link of a store.
+/// A network destination: a store, the bank service, or the replication connection of a store.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize, BorshSerialize, BorshDeserialize,
 )]
@@ -138,13 +139,13 @@ pub enum Endpoint {
     Postgres,
     /// Nodes are numbered from 1 to [`Endpoint::REDIS_NODES`].
     Redis(u8),
-    /// The replication link from this node to its replica.
+    /// The replication connection from this Redis node to its standby.
     RedisReplica(u8),
-    /// An HTTP service with its own store.
+    /// The simulated bank: an HTTP service that receives the job's payments.
     Bank,
     Etcd,
     ZooKeeper,
-    /// The replication link from Postgres to its standby.
+    /// The replication connection from Postgres to its standby.
     PostgresReplica,
 }
 
@@ -158,7 +159,7 @@ impl Endpoint {
         Self::COORDINATORS.contains(&self)
     }
 
-    /// The primary store of this replication link. `None` if this endpoint is not a replication link.
+    /// The primary store that this replication connection copies from. `None` for all other endpoints.
     pub fn primary(self) -> Option<Endpoint> {
         match self {
             Endpoint::RedisReplica(node) => Some(Endpoint::Redis(node)),
@@ -167,7 +168,7 @@ impl Endpoint {
         }
     }
 
-    /// The endpoints that replicas can reach in every run. See also [`Endpoint::COORDINATORS`].
+    /// The endpoints that replicas can reach in every run: Postgres, the Redis nodes and the bank.
     pub fn of_replicas() -> impl Iterator<Item = Endpoint> {
         [Endpoint::Postgres].into_iter().chain((1..=Self::REDIS_NODES).map(Endpoint::Redis)).chain([Endpoint::Bank])
     }
@@ -211,7 +212,7 @@ impl FromStr for Endpoint {
 }
 as_text!(Endpoint);
 
-/// The receiver of effects.
+/// Selects the receiver of a job's side effects (its payments).
 #[derive(
     Clone,
     Copy,
@@ -229,10 +230,10 @@ as_text!(Endpoint);
 )]
 #[serde(rename_all = "snake_case")]
 pub enum SinkName {
-    /// An HTTP service with its own store.
+    /// The simulated bank: an HTTP service with its own store.
     #[default]
     Bank,
-    /// A table in the arena's Postgres.
+    /// A table in the run's Postgres database.
     Ledger,
 }
 
@@ -293,17 +294,18 @@ pub enum Gate {
 }
 
 impl Gate {
-    /// The commands that have a gate.
+    /// The store commands that can have a breakpoint before they are sent.
     pub const COMMANDS: [&'static str; 16] = [
         "acquire", "renew", "release", "mint", "publish", "complete", "rescue", "look", "key", "ensure", "begin",
         "rollback", "expire", "confirm", "reap", "wait",
     ];
-    /// Auxiliary commands at which a replica waits only if the set-up lists their gates. As a result, an attempt's
-    /// first stop is right before it requests the lock, whatever the strategy.
+    /// Auxiliary commands whose breakpoints are off unless the set-up lists them. An attempt therefore first stops
+    /// right before it requests the lock, whatever the strategy.
     pub const USUALLY_OPEN: [&'static str; 8] =
         ["renew", "mint", "look", "ensure", "begin", "rollback", "reap", "wait"];
 
-    /// Whether this gate, named in a script, matches the gate that a replica reached. `send` matches any command.
+    /// Whether this breakpoint, named in a scenario, matches the one that a replica reached. A plain `send` matches any
+    /// command.
     pub fn covers(&self, reached: &Gate) -> bool {
         self == reached || matches!((self, reached), (Gate::Send(None), Gate::Send(_)))
     }

@@ -1,5 +1,5 @@
-//! The result of one cell of the failure matrix: the numbers from its run, and whether the lock covers the failure. The
-//! command line and the pages share this module. It runs nothing.
+//! The result of testing one lock against one failure (a cell of the failure matrix): the measured numbers, and whether
+//! the lock withstands the failure. The command line and the web UI share these types. This module runs nothing.
 
 use std::fmt;
 
@@ -7,14 +7,14 @@ use serde::{Deserialize, Serialize};
 
 use crate::judge::{Finding, Verdict};
 
-/// Whether a lock, together with its guard, covers a failure.
+/// Whether a lock, together with the receiver's check on writes (the guard), withstands a failure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Coverage {
-    /// Every slot had exactly one effect.
+    /// Every scheduled firing of the job took effect exactly once.
     Covered,
-    /// A slot had a duplicate effect, a stale effect, or none. Without a guard, overlapping critical sections also
-    /// count as not covered.
+    /// A firing of the job took effect twice, never, or under an outdated grant. Without a guard, overlapping critical
+    /// sections also lead to this result.
     NotCovered,
     /// The failure cannot happen to this strategy.
     NotApplicable,
@@ -44,9 +44,9 @@ impl fmt::Display for Coverage {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Limit {
-    /// A fault that lasts longer than this breaks the lock.
+    /// The lock withstands a fault that lasts up to this many lease durations.
     UpToLeases(u64),
-    /// No other replica gets the lock before this time has passed.
+    /// Another replica can take over the lock only after this many lease durations.
     AfterLeases(u64),
 }
 
@@ -67,7 +67,7 @@ pub struct Figures {
     pub overlaps: usize,
     /// The highest number of accepted effects for a single slot.
     pub effects_per_slot: u32,
-    /// The number of effects that the sink accepted after a replica had received a newer grant.
+    /// The number of stale writes: those that were accepted although a replica had already received a newer grant.
     pub stale_effects: usize,
     /// The longest time from a fault on the holder until another replica got the lock. `None` if nobody took over.
     pub takeover_ms: Option<u64>,
@@ -109,8 +109,8 @@ impl Figures {
         }
     }
 
-    /// Without a guard, an overlap alone means *not covered*. A guard makes overlaps harmless, so only the accepted
-    /// effects count then.
+    /// Decides whether the lock withstood the failure. Overlapping critical sections count against it only if no guard
+    /// checks the writes. With a guard, only the accepted writes matter.
     pub fn coverage(&self, is_guarded: bool) -> Coverage {
         let has_harm = self.effects_per_slot > 1 || self.stale_effects > 0 || self.missed_slots > 0;
         if has_harm || (!is_guarded && self.overlaps > 0) {

@@ -12,7 +12,7 @@ use serde_json::{Map, Number, Value};
 
 /// Packs a value as base64, for event streams and for data that is embedded in a page.
 pub fn pack_text<T: BorshSerialize + ?Sized>(value: &T) -> String {
-    // Writing into memory fails only for collections with more than 2^32 members.
+    // Ignoring the error is safe: serialising to memory fails only for collections with more than 2^32 members.
     BASE64_STANDARD.encode(borsh::to_vec(value).unwrap_or_default())
 }
 
@@ -22,7 +22,7 @@ pub fn unpack_text<T: BorshDeserialize>(text: &str) -> Result<T> {
     borsh::from_slice(&bytes)
 }
 
-/// Packs fields that contain a JSON value.
+/// Borsh encoding for fields that contain a JSON value.
 pub mod value {
     use super::*;
 
@@ -77,7 +77,7 @@ pub mod value {
     }
 }
 
-/// Packs fields that contain a JSON object.
+/// Borsh encoding for fields that contain a JSON object.
 pub mod fields {
     use super::*;
 
@@ -98,7 +98,7 @@ pub mod fields {
     }
 }
 
-/// Packs fields that contain an optional JSON object.
+/// Borsh encoding for fields that contain an optional JSON object.
 pub mod maybe_fields {
     use super::*;
 

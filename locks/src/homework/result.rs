@@ -1,6 +1,6 @@
 //! The result of grading: passed, failed, an error in the learner's code, or an internal error.
 //!
-//! A pass does not claim that the submission is correct. It only reports how many test schedules found no violation.
+//! A pass does not claim that the submission is correct. It only reports how many test cases found no violation.
 
 use serde::{Deserialize, Serialize};
 
@@ -10,46 +10,48 @@ use crate::event::Event;
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "result", rename_all = "snake_case")]
 pub enum Graded {
-    /// No rule was broken.
+    /// The submission passed every check.
     Passed {
-        /// The number of schedules that were checked.
+        /// The number of test cases that were checked.
         schedules: u32,
-        /// The submission's score, such as its number of moves. Lower is better. `None` if the exercise is unscored.
+        /// The submission's score, such as the number of moves in a puzzle solution. Lower is better. `None` if the
+        /// exercise is unscored.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         score: Option<u32>,
         /// Details for the learner, such as the number of explored states.
         #[serde(rename = "said", default, skip_serializing_if = "Option::is_none")]
         details: Option<String>,
     },
-    /// A rule was broken.
+    /// The submission broke a rule of the exercise.
     Failed(Box<Failure>),
     /// The submission is invalid or fails to run.
     YourError(Mistake),
-    /// The lab failed. The submission does not count.
+    /// Grading failed because of an internal error. The submission does not count.
     LabFailed { why: String },
 }
 
-/// Describes the first test schedule that the submission failed.
+/// Describes the first test case (a schedule of concurrent steps) that the submission failed.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Failure {
-    /// The failed schedule's stable name, such as `3`, `5-2` or `seed-17`.
+    /// The failed test case's stable name, such as `3`, `5-2` or `seed-17`.
     pub schedule: String,
-    /// What happens in the schedule, in one line.
+    /// What happens in the test case, in one line.
     pub title: String,
-    /// A stable key for the mistake, such as `freed another's`.
+    /// A stable identifier for the kind of mistake, such as `freed another's` for releasing someone else's lock.
     pub reason: String,
     /// An explanation of the mistake, for the learner.
     pub why: String,
     pub expected: String,
     pub observed: String,
-    /// The schedule as a scenario file, or its steps in words.
+    /// The test case as a scenario file, or its steps in words.
     pub steps: String,
-    /// The failed schedule's event log. Empty if the exercise logs no events, or if the log moved to [`Failure::run`].
+    /// The failed test case's event log. Empty if the exercise logs no events, or if the log is stored as the run
+    /// [`Failure::run`].
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub evidence: Vec<Event>,
     /// The `seq` of the event that broke the rule, or 0 if there is no such event.
     pub at: u64,
-    /// The id of the run that contains the event log.
+    /// The id of the stored run that contains the failed test case's event log.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub run: Option<String>,
 }
@@ -65,7 +67,7 @@ pub struct Mistake {
     /// The column of the error, from 1.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub column: Option<u32>,
-    /// The test schedule that was running when the error occurred.
+    /// The name of the test case that was running when the error occurred.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub schedule: Option<String>,
     /// Describes the operation that was still running when grading timed out.

@@ -10,7 +10,7 @@ pub struct SqlExercise {
     pub exercise: &'static Exercise,
     pub environment: Environment,
     pub tables: Tables,
-    /// Builds all test schedules: hand-written ones first, then random ones.
+    /// Builds all test cases: hand-written ones first, then random ones.
     pub schedules: fn() -> Vec<Schedule>,
     pub reason: fn(&BrokenRule) -> Reason,
 }
@@ -19,11 +19,11 @@ pub struct SqlExercise {
 pub struct Tables {
     /// SQL that creates the tables and grants privileges to the learner's role.
     pub schema: &'static str,
-    /// Empties all tables, before each schedule.
+    /// SQL that empties all tables before each test case.
     pub clear: &'static str,
     /// SQL that selects the initial rows for the grader's model, as one `jsonb` value per row.
     pub read: &'static str,
-    /// The statement that moves every expiry time earlier by `$1` milliseconds.
+    /// SQL that simulates the passing of time: it moves every expiry time earlier by `$1` milliseconds.
     pub elapse: &'static str,
     /// Describes the privileges of the learner's database role. The exercise's text must contain this phrase.
     pub rights: &'static str,
@@ -31,11 +31,12 @@ pub struct Tables {
     pub keys: &'static [(&'static str, &'static str)],
 }
 
-/// The gate that pauses the learner's statement after it reads a row, and before it locks or writes one.
+/// The name of the breakpoint that pauses the learner's statement after it reads a row, and before it locks or writes
+/// one.
 pub const LOOK: &str = "look";
 
-/// Installs the gate [`LOOK`] on a table, as a row-level security policy that can block a statement at each row that it
-/// reads.
+/// Enables the breakpoint [`LOOK`] on a table. It is a row-level security policy that can block a statement at each row
+/// that the statement reads.
 pub fn install_look_gate(table: &str) -> Step {
     Step::Sql(format!("alter table {table} enable row level security"))
 }

@@ -1,5 +1,5 @@
 //! Counts the accepted effects of each slot. Duplicates are judged separately from overlaps, because a lock does not
-//! prevent them.
+//! stop two replicas from running one slot in turn.
 //!
 //! If one effect of a slot is in the judged period, all effects of that slot are counted. A second effect is a
 //! duplicate even if the first one predates the period.

@@ -3,8 +3,8 @@
 //! Events can arrive seconds late, for example from a paused replica. Facts are therefore keyed by attempt, process or
 //! slot, and do not depend on arrival order.
 //!
-//! Pages hold the facts of thousands of attempts, so the facts must be small. Only commands that acquire, change or end
-//! a grant are kept. A reply is reduced to whether its command took effect.
+//! The browser holds the facts of thousands of attempts, so the facts must be small. Only commands that acquire, change
+//! or end a grant are kept. A reply is reduced to whether its command took effect.
 
 use std::collections::BTreeMap;
 use std::ops::Deref;
@@ -31,14 +31,14 @@ pub(super) struct Command {
     /// The store to which the command was sent.
     pub to: Option<Endpoint>,
     pub sent: Option<Moment>,
-    /// When the link passed the command on to the store.
+    /// When the network proxy forwarded the command to the store.
     pub passed: Option<Moment>,
     pub answered: Option<Moment>,
     /// Whether the store reported that the command took effect.
     pub took_effect: bool,
     /// Whether the command timed out. It may or may not have taken effect.
     pub is_unanswered: bool,
-    /// Whether the command carries the random token of its acquisition. The store compares this token first.
+    /// Whether the command carries the lock's random owner token. The store then acts only if the token matches.
     has_token: bool,
     /// Whether the command ends the sender's own transaction. Such a command reports no affected rows, and cannot
     /// release another attempt's lock.
@@ -62,7 +62,7 @@ impl Command {
         ENDS_GRANT.contains(&self.name.as_str())
     }
 
-    /// Estimates when the store executed the command. Uses the time at which the link forwarded it, or else the
+    /// Estimates when the store executed the command. Uses the time at which the proxy forwarded it, or else the
     /// interval between request and reply.
     pub fn executed(&self) -> Option<Moment> {
         self.passed.or_else(|| {
@@ -78,18 +78,20 @@ pub(super) struct AttemptFacts {
     attempt: Attempt,
     /// Time of the attempt's earliest event, in microseconds.
     pub began_us: u64,
-    /// Whether the latest acquire command timed out, and no later `look` command confirmed the grant.
+    /// Whether the latest acquire command timed out, and no later read of the lock (`look`) confirmed the grant.
     pub is_grant_unconfirmed: bool,
     /// Whether the attempt's lock is bound to its own transaction, session or lease, which no other attempt can end.
     pub is_in_transaction: bool,
     pub has_sent_effect: bool,
-    /// Whether an outdated timer started the attempt, for a slot that the catalog no longer has.
+    /// Whether the attempt is for a slot that a schedule change had removed. The replica's timer was not updated yet.
     pub is_slot_removed: bool,
-    /// Whether the sink's answer to the attempt's effect is known.
+    /// Whether it is known that the receiver accepted or rejected the attempt's write.
     pub is_effect_settled: bool,
-    /// The number of gates at which the attempt waits. There can be two, because a renewal waits at its own gate.
+    /// The number of breakpoints at which the attempt waits. There can be two, because a lease renewal stops
+    /// independently of the work.
     pub gates: u32,
-    /// Boxed, because a map reserves room for unused entries, and pages keep many copies of the facts.
+    /// The attempt's lock commands. Boxed to save memory: a map reserves room for unused entries, and the browser keeps
+    /// many copies of these facts.
     pub commands: BTreeMap<CommandId, Box<Command>>,
 }
 
@@ -134,9 +136,9 @@ impl AttemptFacts {
 
 #[derive(Clone, Debug, Default, PartialEq, BorshSerialize, BorshDeserialize)]
 pub(super) struct FiredSlot {
-    /// The latest time at which the slot was fired, in microseconds.
+    /// When the `fire` action last triggered the slot, in microseconds.
     pub at_us: u64,
-    /// The number of replicas that got the slot. Each makes one attempt.
+    /// The number of replicas that were told to run the slot. Each makes one attempt.
     pub replicas: u32,
 }
 
@@ -154,8 +156,8 @@ pub(super) struct Facts {
     pub processes: Processes,
     pub accepted: Vec<SettledEffect>,
     pub faults: Faults,
-    /// The slots that the `fire` action triggered. Also includes slots that were due when a queue gave the replica a
-    /// different slot.
+    /// The slots that must get an effect: those that the `fire` action triggered, and those that were due when a job
+    /// queue gave the replica a different slot.
     pub fired: BTreeMap<Slot, FiredSlot>,
     /// When the user reset the run.
     pub resets_us: Vec<u64>,
@@ -163,8 +165,8 @@ pub(super) struct Facts {
 }
 
 impl Facts {
-    /// Whether a message delayed by a fault may still arrive. Faulty links and paused processes delay messages.
-    /// Delivery is assumed within `within_us` after the fault ends.
+    /// Whether a network fault or a paused process may still be delaying a message. Delayed messages are assumed to
+    /// arrive within `within_us` after the fault ends.
     pub fn can_still_arrive(&self, within_us: u64) -> bool {
         let may_deliver =
             |span: &FaultSpan| span.ended.is_none_or(|ended| ended.at_us.saturating_add(within_us) > self.now_us);
@@ -241,7 +243,8 @@ impl Facts {
                 }
             }
             Kind::Answered { attempt: Some(attempt), command, name, reply, .. } => {
-                // After a timeout, the replica queries the lock with a `look` command. The reply confirms the grant.
+                // After an acquire times out, the replica reads the lock with `look`. That reply settles whether the
+                // lock was granted.
                 if name == "look" && matches!(reply, Reply::Rows { .. }) {
                     self.attempt_mut(attempt, at).is_grant_unconfirmed = false;
                 }
@@ -318,8 +321,8 @@ fn took_effect(reply: &Reply) -> bool {
     match reply {
         Reply::Rows { affected, .. } => *affected > 0,
         Reply::Redis(answer) => !matches!(answer, Param::Null | Param::Int(0) | Param::Bool(false)),
-        // For an adapter, count only releases. A library may wait inside `acquire`, so that command's time says little
-        // about when the lock was granted.
+        // For a user-supplied lock, count only releases. Its library may block inside `acquire`, so that command's time
+        // says little about when the lock was granted.
         Reply::Adapter { line, .. } => crate::strategy::own::protocol::success("release", line) == Some(true),
         Reply::Busy | Reply::Refused { .. } | Reply::NotSent | Reply::Unknown => false,
     }

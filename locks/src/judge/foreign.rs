@@ -1,5 +1,5 @@
 //! Finds foreign releases: a release, renewal or expiry that took effect while another attempt held the lock. Commands
-//! are timed by when the link forwarded them, not by when they were sent.
+//! are timed by when the proxy forwarded them, not by when they were sent.
 //!
 //! Each store is judged separately, because a command affects only one store. A command from that store's latest holder
 //! is never foreign. Neither is a command with a token, because the store rejects a token that does not match.
@@ -75,7 +75,7 @@ fn acquisitions<'a>(view: &View<'a>) -> Acquisitions<'a> {
 /// Report `command` as foreign if another attempt held the lock when the store executed it.
 fn judge(id: &AttemptId, lock: &str, command: &Command, acquisitions: &[Acquisition]) -> Option<Finding> {
     let executed = command.executed()?;
-    // The holder is the attempt that acquired the lock last before the command ran.
+    // The holder is the last attempt that acquired the lock before the command ran.
     let before = acquisitions.partition_point(|acquisition| acquisition.at.may_be_before(&executed));
     let last = acquisitions[..before].last()?;
     let held = acquisitions[..before].iter().rev().find(|acquisition| acquisition.certain)?;

@@ -1,7 +1,7 @@
 //! The job that a lock protects. Strategies may use different lock names for the same job, so conflicts are detected by
 //! job and not by lock name.
 
-/// A schedule, or one slot of it.
+/// The work that a lock protects: all firings of a schedule, or a single firing (slot).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Job<'a> {
     pub schedule: &'a str,
@@ -19,8 +19,8 @@ impl<'a> Job<'a> {
         }
     }
 
-    /// Whether the holders of these two jobs must exclude each other. A whole schedule collides with each of its slots,
-    /// and a slot only with itself and its schedule.
+    /// Whether these two jobs must not run at the same time. They must not if they belong to the same schedule, unless
+    /// they are two different slots of it.
     pub fn collides(self, other: Job) -> bool {
         let same_slot = self.fire_ms.is_none() || other.fire_ms.is_none() || self.fire_ms == other.fire_ms;
         self.schedule == other.schedule && same_slot

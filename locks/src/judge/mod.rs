@@ -46,14 +46,14 @@ use overlap::OpenSections;
 /// verdicts of earlier versions are computed again.
 pub const VERSION: i32 = 2;
 
-/// Collects a log and judges it. A clone is a checkpoint, from which judging can continue.
+/// Computes a verdict from a run's events, which are pushed one by one. Clone it to keep a checkpoint.
 #[derive(Clone, Debug, Default, PartialEq, BorshSerialize, BorshDeserialize)]
 pub struct Judge {
     facts: Facts,
 }
 
 impl Judge {
-    /// Take the next event, in order of arrival.
+    /// Adds an event. Events must be pushed in order of arrival.
     pub fn push(&mut self, event: &Event) {
         self.facts.apply(event);
     }
@@ -92,12 +92,12 @@ impl Judge {
         self.facts.attempts.len()
     }
 
-    /// The accepted effects of the whole run, in order of arrival.
+    /// The job's writes (effects) that the receiver accepted during the whole run, in order of arrival.
     pub fn accepted_effects(&self) -> &[SettledEffect] {
         &self.facts.accepted
     }
 
-    /// Stale effects of the whole run. Later changes of the set-up do not matter.
+    /// Finds the writes that were accepted under an outdated grant, in the whole run and across all set-up changes.
     pub fn stale_effects(&self) -> Vec<Finding> {
         stale::find(&View::new(&self.facts, 0, 0))
     }
@@ -110,9 +110,11 @@ struct View<'a> {
     began_us: u64,
     /// Violations that ended before this time are ignored.
     done_us: u64,
-    /// All confirmed grants by schedule, in time order. Includes grants from before the judged period.
+    /// All confirmed grants, keyed by the job schedule's name and in time order. Includes grants from before the judged
+    /// period.
     grants: BTreeMap<&'a str, Vec<GrantOf<'a>>>,
-    /// All confirmed grants by lock, because epochs are per lock. Each grant is paired with the highest epoch so far.
+    /// All confirmed grants, keyed by lock, because each lock counts its own epochs. Each grant is paired with the
+    /// lock's highest epoch up to that grant.
     epochs: BTreeMap<&'a str, Vec<(Option<u64>, GrantOf<'a>)>>,
 }
 
@@ -167,7 +169,7 @@ impl<'a> View<'a> {
         found
     }
 
-    /// All grants since `since_us` of `lock` and of other locks for the same job, in time order.
+    /// The grants since `since_us`, in time order, of every lock that protects the same job as `lock`.
     fn grants(&self, lock: &'a str, since_us: u64) -> impl Iterator<Item = &GrantOf<'a>> {
         let job = Job::of_lock(lock);
         let of_schedule = self.grants.get(job.schedule).map_or(&[][..], |of_schedule| &of_schedule[..]);
@@ -176,12 +178,12 @@ impl<'a> View<'a> {
     }
 }
 
-/// Name two attempts by their replicas. Uses the full attempt ids if both belong to the same replica.
+/// Returns display names for two attempts: their replicas' names, or the full attempt ids if the replica is the same.
 fn names(a: &AttemptId, b: &AttemptId) -> (String, String) {
     if a.replica == b.replica { (a.to_string(), b.to_string()) } else { (a.replica.clone(), b.replica.clone()) }
 }
 
-/// What the judge found.
+/// The violations and measurements that the judge derived from a run's log.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 pub struct Verdict {
     /// Whether the run is still in progress, so the verdict may change.
@@ -190,11 +192,12 @@ pub struct Verdict {
     pub overlaps: Vec<Finding>,
     /// The number of accepted effects of each slot. Slots without any have no entry.
     pub effects_per_slot: BTreeMap<Slot, u32>,
-    /// Effects that the sink accepted after the store had confirmed a newer grant.
+    /// Writes that the receiver accepted although the store had already confirmed a newer grant.
     pub stale_effects: Vec<Finding>,
-    /// Releases, renewals or expiries that took effect on another attempt's grant.
+    /// Cases in which an attempt released, renewed or expired a lock that another attempt held.
     pub foreign_releases: Vec<Finding>,
-    /// Time from each fault on a holder to the next grant to another replica, in milliseconds. `None`: no such grant.
+    /// For each fault on a lock holder, the milliseconds until another replica got the lock. `None` if nobody took
+    /// over.
     pub takeover_ms: Vec<Option<u64>>,
     /// Slots that were fired but have no accepted effect, and will not get one.
     pub missed_slots: Vec<Slot>,

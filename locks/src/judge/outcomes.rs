@@ -1,4 +1,4 @@
-//! Outcomes of attempts, and slots without an accepted effect.
+//! Computes each attempt's outcome, and finds the slots (scheduled firings) whose job never took effect.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -25,7 +25,7 @@ pub(super) fn by_replica(view: &View) -> BTreeMap<String, Vec<Outcome>> {
     outcomes.collect()
 }
 
-/// The attempts at one slot.
+/// A summary of all replicas' attempts to run one slot.
 #[derive(Default)]
 struct SlotAttempts {
     /// Time of the slot's earliest event.
@@ -69,12 +69,13 @@ pub(super) fn slots_without_effect(view: &View) -> (Vec<Slot>, Vec<Slot>) {
         }
     }
     let accepted: BTreeSet<&Slot> = facts.accepted.iter().map(|effect| &effect.slot).collect();
-    // A replica whose clock is ahead starts a slot before it is due. The other replicas will start it later.
+    // A replica whose clock is ahead starts a slot early. The slot is not missed before it is really due, because the
+    // other replicas may still run it.
     let wall_ms = facts.wall_ms().unwrap_or(i64::MAX);
     let is_missed = |slot: &Slot, attempts: &SlotAttempts| {
         let is_over = attempts.total > 0 && attempts.open == 0;
-        // Skip the grace period once all replicas that `fire` targeted have finished: no other replica will start the
-        // slot. The period might also never end, because the judge's clock advances only with events.
+        // A slot is missed at once if all replicas that were told to run it have finished, because no other replica
+        // will start it. Waiting for the grace period could take forever, because time advances only with events here.
         let fired = facts.fired.get(slot);
         let are_all_done =
             fired.is_some_and(|fired| attempts.total >= fired.replicas) && !attempts.has_unsettled_effect;
@@ -90,7 +91,7 @@ pub(super) fn slots_without_effect(view: &View) -> (Vec<Slot>, Vec<Slot>) {
         if accepted.contains(slot) || facts.resets_us.iter().any(interrupted) {
             continue;
         }
-        // List pending slots even if they began before the judged period.
+        // List slots that may still get an effect even if they began before the judged period.
         if facts.ended.is_none() && !is_missed(slot, &attempts) {
             open.push(slot.clone());
         } else if began_us >= Some(view.began_us) && done_us >= view.done_us {

@@ -25,8 +25,8 @@ struct Section<'a> {
 /// How long a critical section is assumed to last if its end is not logged yet.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum OpenSections {
-    /// The section lasts until the replica's latest event. If the replica is paused or waits at a gate, it lasts until
-    /// the end of the log.
+    /// The section lasts until the replica's latest event. If the replica is paused or waits at a breakpoint, it lasts
+    /// until the end of the log.
     UntilLastReport,
     /// The section lasts up to and including the latest time in the log.
     UntilNow,
@@ -43,8 +43,8 @@ pub(super) fn find(view: &View, open: OpenSections) -> Vec<Finding> {
     let mut found = Vec::new();
     for (_, mut sections) in by_schedule {
         sections.sort_by_key(|section| (section.start.at_us, section.start.seq));
-        // Group unfinished critical sections by slot. A slot's lock conflicts only with the same slot or the whole
-        // schedule, so the other groups need no comparison.
+        // Group the open critical sections by slot, to save comparisons. A slot's lock conflicts only with locks for
+        // the same slot or for the whole schedule.
         let mut inside: BTreeMap<Option<i64>, Vec<&Section>> = BTreeMap::new();
         for section in &sections {
             if found.len() >= MAX_OVERLAPS {
@@ -84,8 +84,8 @@ fn end(view: &View, id: &AttemptId, attempt: &AttemptFacts, start: Moment, open:
         let end_us = facts.now_us.saturating_add(1);
         return (end_us, end_us);
     }
-    // A replica that is paused or waits at a gate is certainly still in its critical section. For other replicas this
-    // is certain only up to their latest event, because a `left` event may be in flight.
+    // A replica that is paused or waits at a breakpoint is certainly still in its critical section. For other replicas
+    // this is certain only up to their latest event, because a `left` event may be in flight.
     let is_held_up = attempt.gates > 0 || process.is_some_and(|process| process.is_stopped);
     let last_event_us = process.map_or(start.at_us, |process| process.last_event_us);
     let certain = if is_held_up { facts.now_us } else { last_event_us };

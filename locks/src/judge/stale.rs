@@ -1,5 +1,5 @@
-//! Finds stale effects. An effect is stale if the sink accepted it after a replica had received a newer grant for the
-//! same job.
+//! Finds stale effects. An effect (a job's write) is stale if its receiver accepted it after a replica had received a
+//! newer grant for the same job.
 //!
 //! Of two grants of one lock, the newer has the higher epoch. Without epochs, the later grant is newer. Two independent
 //! locks of different strategies can also protect one job. If both are held at once, that is an overlap, and neither
@@ -39,8 +39,8 @@ fn first_newer<'v>(view: &'v View, effect: &'v SettledEffect) -> Option<&'v Gran
     })
 }
 
-/// Whether `later` supersedes the grant of the effect's sender. Returns `false` if both grants have epochs of the same
-/// lock, because [`first_newer`] has already compared those epochs.
+/// Whether `later` supersedes the grant under which `effect` was sent. Returns `false` if both grants are for the same
+/// lock and have epochs, because [`first_newer`] handles that case.
 fn replaces(later: &GrantOf, sender: &AttemptFacts, grant: &Grant, effect: &SettledEffect, epoch: Option<u64>) -> bool {
     let at_one_store = grant.nodes.iter().any(|node| later.grant.nodes.contains(node));
     let is_same_lock =
@@ -55,16 +55,14 @@ fn finding(effect: &SettledEffect, newer: &GrantOf) -> Finding {
     let granted = newer.grant.at;
     let certain = granted.is_before(&effect.at);
     let (late, holder) = names(&effect.attempt, newer.id);
-    // Epochs of different locks cannot be compared.
+    // Mention the epochs only if both belong to the same lock, because others cannot be compared.
     let comparable = effect.lock == newer.lock;
     let with_epoch =
         |epoch: Option<u64>| epoch.filter(|_| comparable).map_or(String::new(), |epoch| format!(" with epoch {epoch}"));
+    let (with_old_epoch, with_new_epoch) = (with_epoch(effect.epoch), with_epoch(newer.grant.epoch));
+    let (receiver, lock) = (effect.sink, newer.lock);
     let text = format!(
-        "the {} accepted {late}'s effect{} after {holder} had been granted {}{}",
-        effect.sink,
-        with_epoch(effect.epoch),
-        newer.lock,
-        with_epoch(newer.grant.epoch),
+        "the {receiver} accepted {late}'s effect{with_old_epoch} after {holder} had been granted {lock}{with_new_epoch}"
     );
     let events = vec![granted.seq, effect.at.seq];
     Finding { events, certain, from_us: granted.at_us, until_us: effect.at.until_us, text }

@@ -1,4 +1,5 @@
-//! Tracks attempts from the events that replicas report. An attempt is one replica's try to run one slot.
+//! Tracks attempts from the events that replicas report. In an attempt, one replica tries to run one scheduled firing
+//! (slot) of a job.
 
 use borsh::{BorshDeserialize, BorshSerialize};
 

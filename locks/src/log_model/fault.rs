@@ -1,4 +1,4 @@
-//! Faults of a run, past and present.
+//! Tracks when each injected fault begins and ends.
 
 use borsh::{BorshDeserialize, BorshSerialize};
 
@@ -15,7 +15,7 @@ pub struct FaultSpan {
     pub ended: Option<Moment>,
 }
 
-/// All faults, in order of arrival.
+/// All faults of a run, in the order in which the log reported them.
 #[derive(Clone, Debug, Default, PartialEq, BorshSerialize, BorshDeserialize)]
 pub struct Faults {
     spans: Vec<FaultSpan>,

@@ -6,7 +6,7 @@
 //! - [`Attempt`]: slot, lock, grant, critical section and outcome of one attempt.
 //! - [`Processes`]: the processes of all replicas.
 //! - [`Faults`]: past and present faults.
-//! - [`LockReading`] and [`SettledEffect`]: what a store reports about a lock, and a sink about an effect.
+//! - [`LockReading`] and [`SettledEffect`]: a lock's state in its store, and whether a job's write was accepted.
 
 mod attempt;
 mod fault;
@@ -48,8 +48,8 @@ impl Moment {
     }
 }
 
-/// Returns the parameter's text if it is a random lock token (40 hex digits). One broken variant uses the host name as
-/// its token. That token is ignored, because it does not identify an acquisition.
+/// Returns the parameter's text if it is a random lock token (40 hex digits). A deliberately broken strategy uses the
+/// host name as its token. That gives `None`, because a host name does not identify an acquisition.
 pub fn token_in(param: &Param) -> Option<&str> {
     match param {
         Param::Text(text) if text.len() == 40 && text.bytes().all(|byte| byte.is_ascii_hexdigit()) => Some(text),

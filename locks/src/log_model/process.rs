@@ -1,4 +1,4 @@
-//! The processes of replicas.
+//! Tracks when each replica's process starts, pauses and exits.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! Types for the events that stores and sinks report.
+//! What the log says about the state of a lock, and about the writes that a receiver accepted or rejected.
 
 use borsh::{BorshDeserialize, BorshSerialize};
 
@@ -43,7 +43,7 @@ impl LockReading {
     }
 }
 
-/// An effect that a sink accepted or rejected.
+/// A job's write (effect) that its receiver accepted or rejected.
 #[derive(Clone, Debug, PartialEq, BorshSerialize, BorshDeserialize)]
 pub struct SettledEffect {
     pub sink: SinkName,

@@ -23,14 +23,14 @@ pub enum LockState {
     /// No replica holds the lock, and the last holder released it.
     #[default]
     Free,
-    /// The store has a replica's token (for Redlock: on three nodes).
+    /// The store holds a replica's owner token. For Redlock, at least three of the five nodes do.
     Held,
     /// The last lease expired, and no replica has taken the lock since.
     Expired,
 }
 
 impl LockState {
-    /// The name that pages show.
+    /// The state's name in the web UI.
     pub fn name(self) -> &'static str {
         match self {
             LockState::Free => "Free",

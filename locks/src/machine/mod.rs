@@ -1,5 +1,5 @@
-//! The two state machines that pages show: the lock as the store sees it, and the task as the replica sees it. Each has
-//! a table of its legal transitions.
+//! The two state machines that the web UI draws: the lock as the store sees it, and the task as the replica sees it.
+//! Each has a table of its legal transitions.
 
 mod lock;
 mod task;

@@ -18,14 +18,15 @@ pub enum LockChange {
     None,
 }
 
-#[diagnostic::on_unimplemented(note = "add the strategy's commands to locks/src/model/command.rs")]
+#[diagnostic::on_unimplemented(note = "implement `ModelCommand` for this type in locks/src/model/command.rs")]
 pub trait ModelCommand: Op {
-    /// The session that the lock is bound to, if any. Commands in that session cannot change another replica's lock.
+    /// The connection that the lock is bound to, if any. Commands on that connection cannot change another replica's
+    /// lock.
     const LOCK_SESSION: Option<Session> = None;
-    /// Whether an effect in the lock's session counts only after a commit (see [`ModelCommand::commits`]).
+    /// Whether the job's write is part of the lock's transaction, so that it counts only after a commit.
     const HAS_TRANSACTION: bool = false;
 
-    /// The lock's current epoch in the store. The sink's guards compare effects against it.
+    /// The lock's current epoch (fencing token) in the store. A guard compares the epoch of each write against it.
     fn epoch(store: &Self::Store, lock: &str) -> Option<u64>;
 
     /// Runs the command on the modelled store. `standby` holds the data of the Redis standby, if there is one.
@@ -76,7 +77,8 @@ pub trait ModelCommand: Op {
     /// Tells the modelled store that `host` has closed its [`ModelCommand::LOCK_SESSION`] connection.
     fn close_connection(_store: &mut Self::Store, _host: &str) {}
 
-    /// Whether the host's lock session holds a lock or an open transaction, and has not reached its idle limit.
+    /// Whether the lock connection of `host` holds a lock or an open transaction, and has not been closed for being
+    /// idle.
     fn has_session(_store: &Self::Store, _host: &str, _now: At) -> bool {
         false
     }
@@ -146,7 +148,8 @@ impl ModelCommand for ClaimStatement {
         store.epochs.get(lock).copied()
     }
 
-    /// Taking over a dead replica's claim counts as a grant, unless the takeover marks the slot as `doubtful`.
+    /// Taking over a dead replica's claim counts as a grant, unless it only marks the slot as `doubtful` (the job may
+    /// already have run).
     fn lock_change(&self, reply: &Reply) -> LockChange {
         let doubtful = Param::Text(SlotState::Ended(FinalState::Doubtful).name().to_owned());
         match (&self.action, reply) {
@@ -180,7 +183,7 @@ impl ModelCommand for RowLockStatement {
         }
     }
 
-    /// Postgres closes the connection of a transaction that was idle for too long.
+    /// A statement of a transaction is lost if Postgres has closed the connection, for example after an idle timeout.
     fn can_arrive(&self, store: &RowLockTables, now: At) -> bool {
         match self.action {
             RowLockAction::Ensure | RowLockAction::Begin { .. } | RowLockAction::Epoch(_) => true,

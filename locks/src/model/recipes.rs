@@ -12,7 +12,7 @@ use crate::strategy::redis_queue::QueueAction;
 use crate::strategy::zookeeper::NodeAction;
 use crate::strategy::{Reply, Session};
 
-#[diagnostic::on_unimplemented(note = "add the recipe's commands to locks/src/model/recipes.rs")]
+#[diagnostic::on_unimplemented(note = "implement `ModelAction` for this type in locks/src/model/recipes.rs")]
 pub trait ModelAction: Action {
     const LOCK_SESSION: Option<Session> = None;
     /// The command that commits the lock's transaction, if there is one.

@@ -1,14 +1,13 @@
-//! The lab as a model: two replicas that run a real strategy, the model of its stores, a sink with the real guards, and
-//! messages in flight. Both replicas get the same slot.
+//! The lab as a model: two replicas that run a real strategy, the model of its stores, a receiver that checks their
+//! writes with the real guards, and messages in flight. Both replicas compete for the same run of one job.
 //!
 //! Every step may also happen late or never. A pause is time that passes without steps of a replica. A crash is a pause
 //! that never ends, and a lost message is a message that never arrives. With [`Bounds::no_pauses`], a replica takes
 //! each step without delay. A crash then cannot be an endless pause, so the model has a separate step for it.
 //!
 //! Mutual exclusion depends only on the Redis nodes that both replicas reach. The other nodes are simplified: an
-//! unreachable node refuses every command, and a node that only one replica reaches replies at once. This loses no
-//! behaviour. The shared nodes already cover late replies. A missing reply is a missing vote, which only weakens the
-//! grant.
+//! unreachable node refuses every command, and a node that only one replica reaches replies at once. This hides no
+//! violation: the shared nodes already cover late replies, and a lost reply only costs the replica a vote.
 
 use super::command::{LockChange, ModelCommand};
 use super::world::{CLOSE, GUARDS, LOCK, Message, MessageId, NAMES, Position, World};
@@ -78,7 +77,7 @@ impl Bounds {
 /// A fault of one Redis node.
 #[derive(Clone, Copy)]
 pub enum Fault {
-    /// The node loses its memory, and does not answer for `away_ms`.
+    /// The node loses all its keys, and does not answer for `away_ms`.
     Forgets { node: u8, away_ms: u64 },
     /// The node's clock jumps ahead.
     Jumps { node: u8, by_ms: u64 },
@@ -127,7 +126,8 @@ where
         }
     }
 
-    /// Send an input to a replica's strategy, and perform its outputs up to the next gate.
+    /// Feeds an input to the strategy of replica `r`, and performs the resulting outputs. Entering the critical section
+    /// and sending the effect are left to later steps.
     pub fn feed(&self, world: &mut World<S>, r: usize, input: Input) {
         let now = world.now;
         for output in world.replicas[r].strategy.on(now, input) {
@@ -196,7 +196,8 @@ where
         }
     }
 
-    /// Moves replica `r` into its critical section, and records any violation. Its deadline must not have passed.
+    /// Moves replica `r` into its critical section, and records any violation. The caller must have checked the grant's
+    /// deadline.
     pub fn enter(&self, world: &mut World<S>, r: usize) {
         world.observed.sections_overlapped |= world.inside() > 0;
         let has_votes = world.observed.votes_for(r, world.now) >= self.quorum();
@@ -231,7 +232,8 @@ where
         reply
     }
 
-    /// Delivers an effect to every sink. Each sink applies its guard as the real bank does.
+    /// Delivers the job's write (effect) to every modelled receiver. Each accepts or rejects it by its own guard, with
+    /// the same code as the real bank service.
     fn settle(&self, world: &mut World<S>, id: MessageId, epoch: Option<u64>) {
         let current_epoch = S::Op::epoch(&world.store, LOCK);
         let stale = match epoch {
@@ -246,8 +248,8 @@ where
                 sink.stale += u32::from(stale);
             }
         }
-        // Deliver the sink's answer at once. Delaying it would add no new behaviour, because the effect itself can be
-        // delayed.
+        // Deliver the receiver's reply at once. A late reply would add no new behaviour, because the request can
+        // already be late.
         if std::mem::take(&mut world.replicas[id.replica].effect_open) {
             let answer = EffectAnswer::Accepted;
             self.feed(world, id.replica, Input::EffectAnswered { attempt: self.attempt(id.replica), answer });

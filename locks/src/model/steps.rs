@@ -1,7 +1,7 @@
 //! The steps of the model: which ones are possible in a state, and what each one does.
 //!
 //! If several counterexamples are equally short, the order of the step list decides which one is found. Replicas act
-//! before time passes. Slots, effects and timeouts are listed last, in that order.
+//! before time passes. Starting an attempt, sending an effect and timing out are listed last, in that order.
 
 use super::command::ModelCommand;
 use super::rules::{Fault, Rules};
@@ -134,7 +134,7 @@ where
             steps.push(Step::Time);
         }
         for (r, replica) in alive() {
-            // The slot always fires on A first, at time 0. Starting with B would only mirror the same states.
+            // A always starts its attempt first, at time 0. Starting with B would only mirror the same states.
             if !replica.fired && (r == 0 || world.replicas[0].fired) {
                 steps.push(Step::Fire(r));
             }

@@ -1,4 +1,5 @@
-//! The state that the model checker explores: clock, store, replicas, messages and sinks.
+//! The state that the model checker explores: clock, store, replicas, messages in flight, and the services that receive
+//! the job's writes (sinks).
 
 use crate::action::Direction;
 use crate::guard::Guard;
@@ -21,7 +22,7 @@ pub struct World<S: Strategy> {
     pub standby: Option<<S::Op as Op>::Store>,
     pub replicas: Vec<Replica<S>>,
     pub in_flight: BTreeMap<MessageId, Message<S::Op>>,
-    /// One sink for each entry of [`GUARDS`]. Every effect is sent to all of them.
+    /// One simulated receiver of the job's writes for each entry of [`GUARDS`]. Every write is sent to all of them.
     pub sinks: [Sink; GUARDS.len()],
     pub observed: Observations,
     pub deaths: u8,
@@ -30,7 +31,7 @@ pub struct World<S: Strategy> {
     pub away: Option<(Endpoint, At)>,
 }
 
-/// A replica: its strategy's state machine, and what its driver keeps track of.
+/// A replica in the model: the state machine of its lock strategy, and the progress of its attempt.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Replica<S> {
     pub strategy: S,
@@ -40,7 +41,7 @@ pub struct Replica<S> {
     /// Whether the replica is in its critical section.
     pub inside: bool,
     pub position: Position,
-    /// The slot that a queue handed out instead of the one that was due.
+    /// The slot that the replica took from a job queue, if it got that slot instead of the one that was due.
     pub taken: Option<Slot>,
     /// The id, send time and deadline of each pending command.
     pub unanswered: Vec<(CommandId, At, At)>,
@@ -49,7 +50,8 @@ pub struct Replica<S> {
     pub outcome: Option<Outcome>,
 }
 
-/// Where an attempt is: at a gate, or working.
+/// An attempt's progress in the model: about to enter the critical section, working, about to send its effect, or none
+/// of these.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Position {
     Nowhere,
@@ -58,7 +60,7 @@ pub enum Position {
     AtEffect { epoch: Option<u64>, within: Option<Session> },
 }
 
-/// Identifies a message. Each replica has at most one message of a kind in flight.
+/// Identifies a message in flight. Two messages in flight never have the same id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct MessageId {
     pub replica: usize,
@@ -67,7 +69,7 @@ pub struct MessageId {
     pub command: Option<CommandId>,
 }
 
-/// The placeholder command id in the [`MessageId`] of a connection close. Real command ids start at 1.
+/// The command id in the [`MessageId`] of a [`Message::Close`]. It cannot clash, because real command ids start at 1.
 pub const CLOSE: CommandId = CommandId(0);
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -89,23 +91,23 @@ pub enum Message<O> {
     Effect {
         epoch: Option<u64>,
     },
-    /// A session's connection was closed.
+    /// Tells the store that the replica has closed this connection.
     Close {
         session: Session,
     },
 }
 
-/// The guard of each modelled sink. A sink's reply affects only an attempt's outcome, so one search can test all guards
-/// at once.
+/// The guards (checks on incoming writes) to test, each on its own modelled receiver. A rejected write changes only the
+/// attempt's outcome, so one search can test all guards at once.
 pub const GUARDS: [Option<Guard>; 4] = [None, Some(Guard::MaxSeen), Some(Guard::CurrentEpoch), Some(Guard::UniqueSlot)];
 
-/// The effects that a sink has accepted for the model's only slot.
+/// A modelled receiver of the job's writes (effects). Counts those that it accepted for the model's only slot.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Sink {
     pub effects: u32,
     pub highest_epoch: Option<u64>,
-    /// Effects that were accepted after a newer grant. A grant is newer if its epoch is higher, or, without epochs, if
-    /// it was given later.
+    /// The number of effects that were accepted although a newer grant existed. Grants are ordered by epoch, or by time
+    /// if they have no epochs.
     pub stale: u32,
 }
 
@@ -122,11 +124,11 @@ pub struct Observations {
     pub newest_epoch: Option<u64>,
     /// Whether the lock was granted while another grant was valid.
     pub grants_overlapped: bool,
-    /// Whether the lock was granted while the other replica still held more votes than a quorum needs.
+    /// Whether the lock was granted while the other replica still held it on more nodes than a quorum needs.
     pub wide_grants_overlapped: bool,
     /// Whether two replicas were ever in their critical sections at the same time.
     pub sections_overlapped: bool,
-    /// Whether a replica entered when its grant was no longer valid.
+    /// Whether a replica entered its critical section when its grant was no longer valid.
     pub entered_without_lock: bool,
     /// Whether a release or renewal changed another replica's grant.
     pub foreign_change: bool,
@@ -144,13 +146,13 @@ impl Observations {
 /// A step of the model. The numbers are indexes into [`World::replicas`].
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Step {
-    /// The clock moves on by one moment.
+    /// The clock advances by `Bounds::moment_ms`.
     Time,
-    /// The slot fires on a replica.
+    /// The job becomes due on this replica, which starts an attempt.
     Fire(usize),
     Tick(usize),
     Enter(usize),
-    /// The handler ends its work.
+    /// The replica's job handler finishes its work.
     Finish(usize),
     SendEffect(usize),
     Arrive(MessageId),

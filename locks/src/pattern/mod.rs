@@ -11,7 +11,8 @@ use serde_json::{Map, Value};
 
 use crate::event::Event;
 
-/// Matches events of one kind. If a field is a table, only the keys named in the pattern are compared.
+/// Matches events of one kind by their fields. In a field with nested keys, only the keys that the pattern names are
+/// compared.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 pub struct EventPattern {
     /// The kind of event, as the log writes it.

@@ -113,7 +113,8 @@ fn check_missed(bound: Bound, missed: &[Slot], events: &[Event]) -> Checked {
     }
 }
 
-/// Every takeover must be within the bound. Without any takeover the expectation fails, because nothing was tested.
+/// Checks that every lock takeover took a time within `bound`. Fails if there was no takeover, because nothing was
+/// tested then.
 fn check_takeovers(bound: Bound, takeovers: &[Option<u64>]) -> Checked {
     let shown = |ms: &Option<u64>| ms.map_or_else(|| "none".to_owned(), |ms| format!("{ms} ms"));
     Checked {
@@ -151,8 +152,8 @@ fn check_outcomes(
     }
 }
 
-/// Sorts the replica's attempts by slot and picks the one at index `at`. Returns the `seq` of its `finished` event, or
-/// of `slot_due` if the attempt never finished.
+/// Returns the `seq` of the last event of the replica's attempt number `at`, counted from 0 in slot order. That event
+/// is `finished`, or `slot_due` if the attempt never finished.
 fn last_event_of_attempt(replica: &str, at: usize, events: &[Event]) -> Option<u64> {
     let mut attempts: BTreeMap<(i64, &Slot, &AttemptId), u64> = BTreeMap::new();
     for event in events {
@@ -237,7 +238,7 @@ fn nearest(expected: &ExpectEvent, events: &[Event]) -> String {
             format!("; nearest is event {} ({}): {what}", event.seq, event.source)
         }
         None if expected.event.replica.is_none() && expected.event.fields.is_empty() => String::new(),
-        None => format!("; the log has no other event `{}`", expected.event.kind),
+        None => format!("; the log has no other event of kind `{}`", expected.event.kind),
     }
 }
 
@@ -475,6 +476,6 @@ mod tests {
         let checked = check_events(&expected("B", "lost"), &events);
         assert!(checked.observed.starts_with("0; nearest is event 1 (replica B.1): {"), "{}", checked.observed);
         let none = check_events(&expected("B", "lost"), &[]);
-        assert_eq!(none.observed, "0; the log has no other event `finished`");
+        assert_eq!(none.observed, "0; the log has no other event of kind `finished`");
     }
 }

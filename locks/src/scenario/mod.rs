@@ -32,7 +32,7 @@ pub const FORMAT: &str = include_str!("../../../docs/scenarios.md");
 /// The maximum size of a scenario file. It is enough for a thousand long steps.
 pub const MAX_BYTES: usize = 512 * 1024;
 
-/// The default of a step's `limit_ms`.
+/// The default timeout of a scenario step (`limit_ms`), in milliseconds.
 pub const LIMIT_MS: u64 = 5000;
 
 /// A scenario, read and validated.
@@ -41,8 +41,8 @@ pub struct Scenario {
     /// Lower-case letters, digits and `-`, as in a file name.
     pub name: String,
     pub title: String,
-    /// Whether the scenario was saved from a live session. It then repeats the session's actions and has no
-    /// expectations.
+    /// Whether the scenario is a recording of a user's actions in the live lab. Such a scenario replays those actions
+    /// and has no expectations.
     #[serde(default)]
     pub timed: bool,
     pub setup: Setup,
@@ -54,11 +54,11 @@ pub struct Scenario {
     pub homework: Option<Homework>,
 }
 
-/// A learner's submitted code, and the exercise and test schedule to run it against.
+/// A learner's submitted code, and the exercise and test case to run it against.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Homework {
     pub exercise: String,
-    /// The name of the test schedule (an interleaving of steps), such as `3`, `5-2` or `seed-17`.
+    /// The name of the test case (an interleaving of steps), such as `3`, `5-2` or `seed-17`.
     pub schedule: String,
     pub answer: String,
 }
@@ -95,15 +95,15 @@ pub struct Step {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Expect {
     pub overlaps: Option<Bound>,
-    /// The largest number of accepted effects of any slot.
+    /// The allowed range for the largest number of accepted effects that any one slot has.
     pub effects_per_slot: Option<Bound>,
     pub stale_effects: Option<Bound>,
     pub foreign_releases: Option<Bound>,
-    /// The number of slots without an accepted effect.
+    /// The allowed range for the number of slots without an accepted effect.
     pub missed_slots: Option<Bound>,
     /// The allowed range for the duration of each takeover.
     pub takeover_ms: Option<Bound>,
-    /// The outcomes of each replica, ordered by slot.
+    /// The expected outcomes of each replica's attempts, ordered by slot.
     pub outcomes: BTreeMap<String, Vec<Outcome>>,
     pub event: Vec<ExpectEvent>,
 }
@@ -132,7 +132,7 @@ pub struct ExpectEvent {
     #[serde(flatten)]
     pub event: EventPattern,
     pub count: Bound,
-    /// All matching events must happen within this time.
+    /// The maximum time between the first and the last matching event.
     pub within_ms: Option<u64>,
     pub at_once: Option<AtOnce>,
 }

@@ -15,12 +15,12 @@ pub struct Problem {
     /// The 1-based column in characters, or 0 if the input has no positions.
     pub column: usize,
     pub what: String,
-    /// What is allowed instead; may be empty.
+    /// Describes the valid input, as a hint for the user. May be empty.
     pub allowed: String,
 }
 
 impl Problem {
-    /// Formats the problem like a compiler's error: `file:line:column: what`. A second line has what is allowed.
+    /// Formats the problem like a compiler error: `file:line:column: what`. A second line describes the valid input.
     pub fn render(&self, file: &str) -> String {
         let mut text = match self.line {
             0 => self.what.clone(),

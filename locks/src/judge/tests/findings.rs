@@ -1,4 +1,4 @@
-//! Tests of all findings except overlaps.
+//! Tests that the judge detects each kind of violation. Overlaps are tested in `sections`.
 
 use std::collections::BTreeMap;
 
@@ -113,12 +113,12 @@ fn release_of_a_key_taken_after_the_node_forgot_it_is_not_foreign() {
 
 #[test]
 fn release_is_judged_by_the_time_when_the_link_passed_it_on() {
-    // A sends its release before B gets the lock, but the link delivers the release only afterwards.
+    // A sends its release before B gets the lock, but the proxy delivers the release only afterwards.
     let mut log = Log::default();
     log.granted(10, "A.1.1", Some(1), Some(100)).granted(200, "B.1.1", Some(2), Some(400));
     log.command("release", "A.1.1", [150, 302], Some(300), 1);
     assert_eq!(log.verdict().foreign_releases.len(), 1);
-    // The link passed the release on before B's grant, when A still held the lock.
+    // The proxy forwarded the release before B's grant, when A still held the lock.
     let mut log = Log::default();
     log.granted(10, "A.1.1", Some(1), Some(100)).granted(200, "B.1.1", Some(2), Some(400));
     log.command("release", "A.1.1", [90, 302], Some(95), 1);

@@ -42,7 +42,8 @@ impl Play {
         play.log
     }
 
-    /// The next step of a replica: begin an attempt, ask for the lock, enter and send the effect, or release.
+    /// Performs the replica's next step: begin an attempt, request the lock, enter the critical section and send the
+    /// effect, or release the lock.
     fn step(&mut self, replica: u8, is_useful: bool) {
         let (ms, slot) = (self.ms, 1);
         let Some(mut one) = self.tries.remove(&replica) else {

@@ -40,7 +40,7 @@ fn schedule_lock_overlaps_with_all_slots_at_once() {
     assert_eq!(log.verdict().overlaps.len(), 5, "B overlaps with all three of A, and C with B and with A at slot 3");
 }
 
-/// A has a lease for the schedule, and B a claim for the slot. A's effect is accepted after both grants.
+/// A locks the whole schedule, and B only one slot of it. A's effect is accepted after both grants.
 fn two_locks(trusted_ms: u64) -> Log {
     let mut log = Log::default();
     log.due(1, "A.1.1", 1).due(1, "B.1.1", 1).of_lock(SLOT_1);
@@ -71,7 +71,7 @@ fn grant_of_another_lock_does_not_replace_a_held_one() {
 
 #[test]
 fn grant_without_an_epoch_replaces_one_with_an_epoch() {
-    // The guard was removed while A held the lock, so B's grant has no epoch.
+    // Fencing was turned off while A held the lock, so B's grant has no epoch.
     let mut log = Log::default();
     log.granted(10, "A.1.1", Some(7), Some(900)).granted(20, "B.1.1", None, Some(900));
     log.accepted(30, "A.1.1", 1, Some(7));

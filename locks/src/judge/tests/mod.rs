@@ -16,7 +16,7 @@ use crate::event::{
 };
 use crate::ids::{CommandId, Endpoint, SinkName, Token};
 
-/// Builds a log. Times are in milliseconds, and the lock is `s`.
+/// A builder for event logs. Times are in milliseconds, and the default lock name is `s`.
 #[derive(Default)]
 struct Log {
     events: Vec<Event>,
@@ -78,7 +78,7 @@ impl Log {
         self
     }
 
-    /// Set the store of the latest event, which is a grant.
+    /// Sets the store that issued the grant. The latest event must be a grant.
     fn at(&mut self, store: Endpoint) -> &mut Self {
         let Kind::Granted { nodes, .. } = &mut self.events.last_mut().unwrap().kind else { unreachable!() };
         *nodes = vec![store];
@@ -120,7 +120,7 @@ impl Log {
         self.add(ms, Source::Runner, Kind::FaultBegan { fault: 1, what })
     }
 
-    /// Logs a command sent at `ms[0]` and its reply at `ms[1]`. `passed` is when the link forwarded the command, if
+    /// Logs a command sent at `ms[0]` and its reply at `ms[1]`. `passed` is when the proxy forwarded the command, if
     /// known.
     fn command(&mut self, name: &str, attempt: &str, ms: [u64; 2], passed: Option<u64>, affected: u64) -> &mut Self {
         self.command_to(Endpoint::Postgres, name, attempt, ms, passed, affected)
@@ -135,7 +135,7 @@ impl Log {
         passed: Option<u64>,
         affected: u64,
     ) -> &mut Self {
-        // The release of a row lock is a commit.
+        // A row lock is released by a commit, so the log names that command `release`.
         let (name, text) = if name == "commit" { ("release", name) } else { (name, "") };
         let (attempt_id, lock, name) = (id(attempt), "s".to_owned(), name.to_owned());
         let command = CommandId(self.events.len() as u32);

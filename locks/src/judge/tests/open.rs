@@ -1,4 +1,4 @@
-//! Tests of slots that may still get an effect while the run goes on.
+//! Tests that a slot does not count as missed while its job may still take effect.
 
 use super::*;
 use crate::guard::Guard;

@@ -1,4 +1,4 @@
-//! Tests of overlaps.
+//! Tests that the judge detects overlapping critical sections.
 
 use super::*;
 
@@ -125,7 +125,7 @@ fn order_of_arrival_does_not_matter() {
     log.left(40, "B.1.1").finished(41, "B.1.1", 1, Outcome::Executed).ended(50);
     let expected = log.verdict();
     assert_eq!(expected.overlaps.len() + expected.stale_effects.len() + expected.foreign_releases.len(), 3);
-    // A was stopped: all its events arrive after the others.
+    // Simulate a paused A: all its events arrive after those of the other sources.
     let last = log.events.pop().unwrap();
     log.events.sort_by_key(|event| event.replica() == Some("A"));
     log.events.push(last);

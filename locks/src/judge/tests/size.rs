@@ -1,4 +1,4 @@
-//! Tests with long logs.
+//! Tests that the judge stays fast on long logs.
 
 use std::time::Duration;
 
@@ -6,7 +6,8 @@ use nix::time::{ClockId, clock_gettime};
 
 use super::*;
 
-/// Nine replicas without a lock: 36 overlaps for each slot.
+/// Builds a log in which nine replicas run every slot at once, without a lock. That gives 36 overlapping pairs per
+/// slot.
 fn crowd(events: usize) -> Log {
     let mut log = Log::default();
     let mut n: u32 = 0;

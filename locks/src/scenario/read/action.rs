@@ -32,7 +32,7 @@ pub(super) fn action(node: &Node, problems: &mut Problems) -> Option<Action> {
                     "a step can have only one action, but this one has `{}` as well as `{}`",
                     extra.key, entry.key
                 );
-                problems.add(&extra.span, what, "one action in each step: begin another `[[step]]`");
+                problems.add(&extra.span, what, "one action per step; put the other action in a new `[[step]]`");
             }
         }
     }

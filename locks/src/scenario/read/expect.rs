@@ -79,13 +79,17 @@ fn outcomes(node: &Node, replica: &str, problems: &mut Problems) -> Vec<Outcome>
         }
         _ => {
             let what = format!("`outcomes.{replica}` must be a list, not {}", node.kind());
-            problems.add(&node.span, what, "outcomes by slot, such as `[\"executed\", \"skipped\"]`");
+            problems.add(
+                &node.span,
+                what,
+                "a list with one outcome per attempt, such as `[\"executed\", \"skipped\"]`",
+            );
             Vec::new()
         }
     }
 }
 
-/// One `[[expect.event]]`. Without `min` and `max` it expects at least one event.
+/// Parses one `[[expect.event]]` table. Without `min` and `max`, the table expects at least one matching event.
 fn event(node: &Node, problems: &mut Problems) -> Option<ExpectEvent> {
     let mut table = Table::of(node, "`expect.event`", problems)?;
     let number = |node: &Node, name, problems: &mut Problems| number(node, name, 0..=1_000_000, problems);
@@ -102,7 +106,7 @@ fn event(node: &Node, problems: &mut Problems) -> Option<ExpectEvent> {
     Some(ExpectEvent { event: event?, count: count?, within_ms, at_once: at_once? })
 }
 
-/// Reads `at_once = { ms, by, count }` for events of this kind.
+/// Parses `at_once = { ms, by, count }`, which limits how many events of `kind` fall into one time window.
 fn at_once(node: &Node, kind: Option<&str>, problems: &mut Problems) -> Option<AtOnce> {
     let mut table = Table::of(node, "`at_once`", problems)?;
     let ms = table.need("ms", problems).and_then(|node| number(node, "ms", 1..=DAY_MS, problems));

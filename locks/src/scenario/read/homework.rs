@@ -1,4 +1,4 @@
-//! Parses `[homework]`, which names an exercise and a test schedule and contains the learner's submitted code. Homework
+//! Parses `[homework]`, which names an exercise and a test case and contains the learner's submitted code. Homework
 //! scenarios allow different actions than lab scenarios.
 
 use super::node::{Node, Table};
@@ -38,12 +38,12 @@ pub(super) fn check_step(action: &Action, is_homework: bool, node: &Node, proble
             | Action::Redis { .. }
     );
     if is_homework && !is_allowed {
-        let allowed = "`session`, `wait` for `ms` or `blocked`, `elapse`, `sql`, `redis`";
+        let allowed = "the actions `session`, `elapse`, `sql`, `redis`, and `wait` with `ms` or `blocked`";
         problems.add(&key(), format!("`{}` is not allowed in a homework scenario", action.name()), allowed);
     }
     if !is_homework && !action.is_for_a_lab() {
         let what =
             format!("`{}` is only allowed in a homework scenario, and this file has no `[homework]`", action.name());
-        problems.add(&key(), what, "`[homework]` with `exercise`, `schedule` and `answer`");
+        problems.add(&key(), what, "a `[homework]` table with the keys `exercise`, `schedule` and `answer`");
     }
 }

@@ -47,7 +47,7 @@ impl Scenario {
             for (span, name) in syntax::single_brackets(text) {
                 lists.add(
                     &span,
-                    format!("`[{name}]` is a single table, but the file has several"),
+                    format!("a repeated `[{name}]` header must have double brackets"),
                     format!("`[[{name}]]`"),
                 );
             }
@@ -127,13 +127,17 @@ fn scenario(root: &Node, problems: &mut Problems) -> Option<Scenario> {
         homework::check_step(&step.action, homework_node.is_some(), node, problems);
     }
     if step_nodes.is_empty() && !setup.cron {
-        problems.add(&span, "this scenario has no steps", "steps, or `cron = true` with `gated = false`");
+        problems.add(
+            &span,
+            "this scenario has no steps",
+            "at least one `[[step]]`, or `cron = true` and `gated = false` to start jobs by timer",
+        );
     }
     let script = check_script(&setup, step_nodes, &steps, problems);
     if let Some(entry) = expect_entry {
         if setup.gated == Gated::No || timed {
-            let what = "`[expect]` needs a gated run, because runs without gates are not deterministic";
-            problems.add(&entry.span, what, "`gated = true` in `[setup]`, and no `timed`");
+            let what = "`[expect]` needs a run with breakpoints, because other runs are not deterministic";
+            problems.add(&entry.span, what, "`gated = true` in `[setup]`, in a file without `timed = true`");
         }
         let named = expect.outcomes.keys().chain(expect.event.iter().filter_map(|event| event.event.replica.as_ref()));
         for name in named {
@@ -163,7 +167,7 @@ fn name(node: &Node, problems: &mut Problems) -> Option<String> {
         } else {
             format!(", such as `{suggestion}`")
         };
-        let allowed = format!("lower-case letters, digits and `-`, 64 at most{suggestion}");
+        let allowed = format!("a name of up to 64 lower-case letters, digits and `-`{suggestion}");
         problems.add(&node.span, format!("`name` is {name:?}"), allowed);
     }
     is_valid.then_some(name)

@@ -58,7 +58,7 @@ impl Node {
         Node { span: table.span(), value: of_table(table.get_ref()) }
     }
 
-    /// JSON has no positions: every span is empty.
+    /// Converts a JSON value. Every span is empty, because parsed JSON has no source positions.
     pub(crate) fn of_json(json: &Json) -> Node {
         let value = match json {
             Json::Null => Value::Null,
@@ -150,7 +150,7 @@ fn of_table(table: &DeTable<'_>) -> Value {
 fn of_value(value: &DeValue<'_>) -> Value {
     match value {
         DeValue::String(text) => Value::Text(text.to_string()),
-        // A number that needs more than 128 bits is out of range anyway.
+        // Saturate an integer that needs more than 128 bits: the later range check rejects it anyway.
         DeValue::Integer(int) => Value::Int(i128::from_str_radix(int.as_str(), int.radix()).unwrap_or(i128::MAX)),
         DeValue::Float(float) => Value::Float(float.as_str().parse().unwrap_or(f64::NAN)),
         DeValue::Boolean(flag) => Value::Bool(*flag),

@@ -46,7 +46,7 @@ pub(super) fn place_of(key: &str) -> Option<&'static str> {
     match () {
         () if is_in(&SETUP) => Some("below `[setup]`"),
         () if is_in(&EXPECT) => Some("below `[expect]`"),
-        () if is_in(&["schedule"]) => Some("as a table `[[schedule]]`, or in a step"),
+        () if is_in(&["schedule"]) => Some("as its own `[[schedule]]` table, or as the action of a step"),
         () if is_in(&TOP) => Some("at the top of the file, before the first table header"),
         () if super::action::is_action(key) => Some("in a step, below a `[[step]]` line"),
         () => None,
@@ -66,7 +66,7 @@ mod tests {
     use crate::scenario::Scenario;
     use crate::scenario::read::hints::list;
 
-    /// Compares each key list with the allowed keys that the parser names in its "unknown key" error.
+    /// Checks that this module's key lists match the keys that the parser lists as allowed in its "unknown key" error.
     #[test]
     fn every_key_has_its_place() {
         for (text, keys) in [("\"?\" = 1", &TOP[..]), ("[setup]\n\"?\" = 1", &SETUP), ("[expect]\n\"?\" = 1", &EXPECT)]

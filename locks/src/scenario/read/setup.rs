@@ -14,9 +14,9 @@ const SINKS: &[(&str, SinkName)] = &[("bank", SinkName::Bank), ("ledger", SinkNa
 const CLOCKS: &[(&str, Clock)] = &[("store", Clock::Store), ("replica", Clock::Replica)];
 const ISOLATIONS: &[(&str, &str)] =
     &[("read committed", "read committed"), ("repeatable read", "repeatable read"), ("serializable", "serializable")];
-/// Gates at which replicas stop only if the `gated` setting lists them.
+/// Store commands before which replicas stop at a breakpoint only if the `gated` setting lists them.
 const FURTHER_GATES: [&str; 9] = ["renew", "release", "mint", "look", "ensure", "begin", "rollback", "reap", "wait"];
-/// Reserved values of the `mutant` setting. These defects are not implemented.
+/// Values of the `mutant` setting (deliberate defects) that are reserved but not implemented yet.
 const PLANNED_PARTS: [&str; 1] = ["session/pooled"];
 /// The values of Redis' `maxmemory-policy`.
 const POLICIES: [&str; 8] = [
@@ -90,7 +90,11 @@ pub(crate) fn set(node: &Node, problems: &mut Problems) -> Option<SetupChange> {
     }
     table.done(problems);
     if matches!(&node.value, Value::Table(entries) if entries.is_empty()) {
-        problems.add(&node.span, "`set` changes nothing", "set-up values, such as `set = { lease_ms = 2000 }`");
+        problems.add(
+            &node.span,
+            "`set` changes nothing",
+            "at least one setting to change, such as `set = { lease_ms = 2000 }`",
+        );
     }
     Some(change)
 }
@@ -129,7 +133,7 @@ fn cron(node: &Node, problems: &mut Problems) -> Option<bool> {
     );
     problems.add(
         &node.span,
-        "`cron` in `[setup]` turns timers on or off; an expression belongs in `[[schedule]]`",
+        "`cron` in `[setup]` must be `true` or `false`; a cron expression belongs in `[[schedule]]`",
         allowed,
     );
     None
@@ -152,7 +156,7 @@ fn interval_s(expression: &str) -> Option<u64> {
     (1..=MAX_EVERY_S).contains(&seconds).then_some(seconds)
 }
 
-/// Parses `gated`, which is a boolean or a list of extra gates at which replicas stop.
+/// Parses `gated`, which turns breakpoints on or off, or lists extra commands to stop at.
 fn gated(node: &Node, problems: &mut Problems) -> Option<Gated> {
     match &node.value {
         Value::Bool(true) => Some(Gated::Yes(Vec::new())),
@@ -164,15 +168,14 @@ fn gated(node: &Node, problems: &mut Problems) -> Option<Gated> {
         })
         .map(Gated::Yes),
         _ => {
-            let what =
-                format!("`gated` must be `true`, `false` or a list of extra gates to stop at, not {}", node.kind());
+            let what = format!("`gated` must be `true`, `false` or a list of commands to stop at, not {}", node.kind());
             problems.add(&node.span, what, format!("`true`, `false`, a list of {}", list(FURTHER_GATES)));
             None
         }
     }
 }
 
-/// Reads `mutant`: deliberate defects outside the lock strategies.
+/// Parses the `mutant` setting, which turns on deliberate defects in code other than the lock strategies.
 fn broken_parts(node: &Node, problems: &mut Problems) -> Option<Vec<String>> {
     let known = || BROKEN_PARTS.iter().map(|part| part.name);
     one_or_list(node, "mutant", problems, |node, problems| {
@@ -184,7 +187,7 @@ fn broken_parts(node: &Node, problems: &mut Problems) -> Option<Vec<String>> {
             true => format!("`{name}` is not supported yet"),
             false => format!("no mutant is called {name:?}{}", hint(&name, known().chain(PLANNED_PARTS))),
         };
-        let of_strategy = "write a strategy's mutant as `strategy = \"strategy/mutant\"`";
+        let of_strategy = "for a broken lock variant, write `strategy = \"NAME/VARIANT\"`";
         problems.add(&node.span, what, format!("{}; {of_strategy}", list(known())));
         None
     })
@@ -264,7 +267,7 @@ pub(super) fn check_together(setup: &Setup, node: &Node, problems: &mut Problems
     }
     for (name, own) in &setup.replica {
         if own.lease_ms.is_some_and(|lease_ms| setup.margin_ms >= lease_ms) {
-            let what = format!("`margin_ms` {} is not below the lease of `{name}`", setup.margin_ms);
+            let what = format!("`margin_ms` ({}) must be less than the lease of replica `{name}`", setup.margin_ms);
             problems.add(&at(name), what, "a margin below the lease");
         }
     }
@@ -276,7 +279,7 @@ pub(super) fn check_together(setup: &Setup, node: &Node, problems: &mut Problems
         problems.add(
             &at("cron"),
             "timers (`cron = true`) cannot be used in a gated run",
-            "`gated = false`, or `cron = false` and action `fire`",
+            "`gated = false` to turn breakpoints off, or `cron = false` with `fire` steps to start the jobs",
         );
     }
 }

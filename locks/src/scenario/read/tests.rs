@@ -109,9 +109,9 @@ fn wrong_keys_and_values_name_what_is_allowed() {
     assert_snapshot!(file("name = \"Bad Name\"\n"), @r#"
     bad.toml:1:1: a scenario needs `title`
     bad.toml:1:1: this scenario has no steps
-        allowed: steps, or `cron = true` with `gated = false`
+        allowed: at least one `[[step]]`, or `cron = true` and `gated = false` to start jobs by timer
     bad.toml:1:8: `name` is "Bad Name"
-        allowed: lower-case letters, digits and `-`, 64 at most, such as `bad-name`
+        allowed: a name of up to 64 lower-case letters, digits and `-`, such as `bad-name`
     "#);
     assert_snapshot!(script("strateg = \"none\"", &[FIRE]), @r#"
     bad.toml:4:1: `setup` has no key `strateg`, did you mean `strategy`?
@@ -153,7 +153,7 @@ fn wrong_keys_and_values_name_what_is_allowed() {
     "#);
     assert_snapshot!(script("cron = true", &[FIRE]), @r#"
     bad.toml:4:1: timers (`cron = true`) cannot be used in a gated run
-        allowed: `gated = false`, or `cron = false` and action `fire`
+        allowed: `gated = false` to turn breakpoints off, or `cron = false` with `fire` steps to start the jobs
     "#);
     assert_snapshot!(script("replicas = [\"A\", \"A\", \"b c\"]", &[FIRE]), @r#"
     bad.toml:4:18: `replicas` names A twice
@@ -166,12 +166,12 @@ fn wrong_keys_and_values_name_what_is_allowed() {
     "#);
     assert_snapshot!(script("mutant = [\"session/pooled\", \"binder/proces-start\"]", &[FIRE]), @r#"
     bad.toml:4:11: `session/pooled` is not supported yet
-        allowed: `binder/process-start`, `binder/local-time`; write a strategy's mutant as `strategy = "strategy/mutant"`
+        allowed: `binder/process-start`, `binder/local-time`; for a broken lock variant, write `strategy = "NAME/VARIANT"`
     bad.toml:4:29: no mutant is called "binder/proces-start", did you mean `binder/process-start`?
-        allowed: `binder/process-start`, `binder/local-time`; write a strategy's mutant as `strategy = "strategy/mutant"`
+        allowed: `binder/process-start`, `binder/local-time`; for a broken lock variant, write `strategy = "NAME/VARIANT"`
     "#);
     assert_snapshot!(script("[setup.replica.C]\nlease_ms = 10", &[FIRE]), @r#"
-    bad.toml:4:16: `margin_ms` 50 is not below the lease of `C`
+    bad.toml:4:16: `margin_ms` (50) must be less than the lease of replica `C`
         allowed: a margin below the lease
     bad.toml:4:16: no replica is called `C`
         allowed: `A`, `B`
@@ -212,7 +212,7 @@ fn malformed_steps_are_refused() {
     let steps = |these: &[&str]| steps(these).replace(&actions, "every action");
     assert_snapshot!(script("", &[]), @r#"
     bad.toml:1:1: this scenario has no steps
-        allowed: steps, or `cron = true` with `gated = false`
+        allowed: at least one `[[step]]`, or `cron = true` and `gated = false` to start jobs by timer
     "#);
     assert_snapshot!(steps(&[""]), @r#"
     bad.toml:7:1: this step has no action
@@ -220,7 +220,7 @@ fn malformed_steps_are_refused() {
     "#);
     assert_snapshot!(steps(&["pause = \"A\"\nresume = \"A\""]), @r#"
     bad.toml:9:1: a step can have only one action, but this one has `resume` as well as `pause`
-        allowed: one action in each step: begin another `[[step]]`
+        allowed: one action per step; put the other action in a new `[[step]]`
     "#);
     assert_snapshot!(steps(&["puase = \"A\""]), @r#"
     bad.toml:8:1: no action is called `puase`, did you mean `pause`?
@@ -280,7 +280,7 @@ fn malformed_steps_are_refused() {
     "#);
     assert_snapshot!(steps(&["set = {}"]), @r#"
     bad.toml:8:7: `set` changes nothing
-        allowed: set-up values, such as `set = { lease_ms = 2000 }`
+        allowed: at least one setting to change, such as `set = { lease_ms = 2000 }`
     "#);
     assert_snapshot!(steps(&["set = { replicas = [\"A\"], lease_ms = 40 }"]), @r#"
     bad.toml:8:9: `replicas` cannot change during a run
@@ -354,7 +354,8 @@ fn impossible_steps_are_refused() {
     "#);
 }
 
-/// An invalid step leaves the simulated state unknown. That must not cause follow-up errors in later steps.
+/// After an invalid step, the parser no longer knows the run's state. It must not report follow-up errors for later
+/// steps.
 #[test]
 fn one_mistake_is_one_problem() {
     assert_snapshot!(steps(&["pause = \"a\"", "resume = \"A\"", "kill = \"b\""]), @r#"
@@ -393,7 +394,7 @@ fn wrong_expectations_name_what_is_allowed() {
     bad.toml:6:28: no replica is called `C`
         allowed: `A`, `B`
     bad.toml:6:46: `outcomes.B` must be a list, not text
-        allowed: outcomes by slot, such as `["executed", "skipped"]`
+        allowed: a list with one outcome per attempt, such as `["executed", "skipped"]`
     "#);
     assert_snapshot!(expect("[[expect.event]]\nreplica = \"A\""), @r#"bad.toml:6:1: `expect.event` needs `kind`"#);
     assert_snapshot!(expect("[[expect.event]]\nkind = \"entered\"\nreplica = \"Z\"\nminimum = 1"), @r#"
@@ -404,8 +405,8 @@ fn wrong_expectations_name_what_is_allowed() {
     "#);
     assert_snapshot!(
         file("name = \"bad\"\ntitle = \"Bad\"\ntimed = true\n[[step]]\npause = \"A\"\n[expect]\noverlaps = 0\n"), @r#"
-    bad.toml:6:2: `[expect]` needs a gated run, because runs without gates are not deterministic
-        allowed: `gated = true` in `[setup]`, and no `timed`
+    bad.toml:6:2: `[expect]` needs a run with breakpoints, because other runs are not deterministic
+        allowed: `gated = true` in `[setup]`, in a file without `timed = true`
     "#);
 }
 
@@ -479,7 +480,8 @@ fn a_file_has_steps_of_homework_or_of_the_lab() {
     for step in &OF_HOMEWORK[..4] {
         let problems = steps(&[step]);
         let expected = "bad.toml:8:1: `session` is only allowed in a homework scenario, and this file has no \
-                        `[homework]`\n    allowed: `[homework]` with `exercise`, `schedule` and `answer`";
+                        `[homework]`\n    allowed: a `[homework]` table with the keys \
+                        `exercise`, `schedule` and `answer`";
         assert_eq!(problems.trim(), expected);
     }
     let read = |head: &str, step| {
@@ -492,7 +494,7 @@ fn a_file_has_steps_of_homework_or_of_the_lab() {
         allowed: `release`, `lease`, `claim`, `fence`, `renew`, `rescue`, `pay`
     bad.toml:6:12: `schedule` must be text, not a number
     bad.toml:12:1: `pause` is not allowed in a homework scenario
-        allowed: `session`, `wait` for `ms` or `blocked`, `elapse`, `sql`, `redis`
+        allowed: the actions `session`, `elapse`, `sql`, `redis`, and `wait` with `ms` or `blocked`
     "#);
 }
 
@@ -517,7 +519,7 @@ fn json_is_read_like_files() {
     assert_snapshot!(read(json!({"set": {"strategy": "none", "guard": "unique-slot"}})), @r#"set = { strategy = "none", guard = "unique-slot" }"#);
     assert_snapshot!(read(json!({"fire": {"schedule": "settle-invoices"}})), @r#"fire = { schedule = "settle-invoices" }"#);
     assert_snapshot!(read(json!({"fire": {"schedule": "a b"}})), @r#""a b" is not a valid name for a schedule (allowed: 1 to 30 letters, digits, `-` and `_`, such as `nightly-backup`)"#);
-    assert_snapshot!(read(json!({"pause": "A", "kill": "B"})), @r#"a step can have only one action, but this one has `pause` as well as `kill` (allowed: one action in each step: begin another `[[step]]`)"#);
+    assert_snapshot!(read(json!({"pause": "A", "kill": "B"})), @r#"a step can have only one action, but this one has `pause` as well as `kill` (allowed: one action per step; put the other action in a new `[[step]]`)"#);
     assert_snapshot!(read(json!("pause")), @r#"a step must be a table with one action, not text (allowed: a table such as `{ pause = "A" }`)"#);
     assert_snapshot!(read(json!({"elapse": {"ms": 3}})), @"elapse = { ms = 3 }");
     assert_snapshot!(read(json!({"pause": null})), @r#"`pause` must be a replica's name, not null (allowed: a name, or a list of names)"#);
