@@ -155,7 +155,7 @@ fn killed_holder_still_holds_the_lock_in_the_store() {
     assert_eq!((c.process, c.believes.value.as_str(), c.first), (Process::Dead, "nothing", Joint::Differs));
     assert_eq!(c.store.value, "holds epoch 2");
     let (stage, now) = at_end(&log);
-    assert_eq!(caption(&stage, SETTLE, now).what, "C is gone; the store still holds its lock.");
+    assert_eq!(caption(&stage, SETTLE, now).what, "C is dead, but the store still lists it as the holder.");
 }
 
 #[test]

@@ -17,8 +17,8 @@ pub const EXERCISE: Exercise = Exercise {
     model: include_str!("model.toml"),
     text: include_str!("text.md"),
     hints: [
-        "In each use case, how much damage does a job cause if it runs twice?",
-        "Which fault does the use case mention, and which lock strategy tolerates that fault?",
+        "In each story, how much damage does a job cause if it runs twice?",
+        "Which fault does the story mention, and which lock strategy tolerates that fault?",
         "Which requirement rules out a lock strategy: the takeover time, the load on the store, or the cost of a \
          duplicate?",
     ],

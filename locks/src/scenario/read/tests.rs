@@ -158,7 +158,7 @@ fn wrong_keys_and_values_name_what_is_allowed() {
     assert_snapshot!(script("replicas = [\"A\", \"A\", \"b c\"]", &[FIRE]), @r#"
     bad.toml:4:18: `replicas` names A twice
     bad.toml:4:23: `replicas`: "b c" is not a replica's name
-        allowed: a letter, then letters, digits, `-` and `_`, 20 at most
+        allowed: up to 20 letters, digits, `-` and `_`, starting with a letter
     "#);
     assert_snapshot!(script("replicas = []", &[FIRE]), @r#"
     bad.toml:4:12: `replicas` is empty
@@ -329,11 +329,11 @@ fn impossible_steps_are_refused() {
         allowed: `A`
     "#);
     assert_snapshot!(steps(&["advance = { replica = \"A\", until = \"send:renew\" }"]), @r#"
-    bad.toml:8:36: gate `send:renew` is open in this set-up, so no replica stops there
+    bad.toml:8:36: gate `send:renew` is a disabled breakpoint in this set-up, so no replica stops there
         allowed: `gated = ["renew"]` in `[setup]`
     "#);
     assert_snapshot!(script("", &["wait = { lock = \"free\" }"]), @r#"
-    bad.toml:6:10: `lock` means the lock of the latest `fire`, but nothing was fired yet
+    bad.toml:6:10: this step checks the lock of the most recently fired slot, but no slot was fired yet
         allowed: `fire` first
     "#);
     assert_snapshot!(script("", &[advance]), @r#"
@@ -342,11 +342,11 @@ fn impossible_steps_are_refused() {
     "#);
     assert_snapshot!(script("gated = false", &[FIRE, advance]), @r#"
     bad.toml:8:1: this run has no gates
-        allowed: `gated = true` in `[setup]`, or `wait`
+        allowed: set `gated = true` in `[setup]`, or use `wait` instead of `advance`
     "#);
     assert_snapshot!(script("", &["fire = { schedule = \"send-digests\", again = true }"]), @r#"
     bad.toml:6:37: `send-digests` cannot be fired again, because it was never fired
-        allowed: `fire` it once without `again` first
+        allowed: `fire` the schedule without `again` first
     "#);
     assert_snapshot!(steps(&["set = { cron = true }"]), @r#"
     bad.toml:8:9: timers (`cron = true`) cannot be used in a gated run
@@ -371,7 +371,7 @@ fn one_mistake_is_one_problem() {
     let advance = "advance = { replica = \"A\" }";
     assert_snapshot!(script("gated = false", &[FIRE, advance, advance]), @r#"
     bad.toml:8:1: this run has no gates
-        allowed: `gated = true` in `[setup]`, or `wait`
+        allowed: set `gated = true` in `[setup]`, or use `wait` instead of `advance`
     "#);
 }
 
@@ -428,7 +428,7 @@ fn actions_on_stores_check_their_stores() {
     "#);
     assert_snapshot!(steps(&["postgres = \"kill\"", "postgres = \"pause\""]), @"bad.toml:10:1: postgres is killed");
     assert_snapshot!(steps(&["cut = { replica = \"A\", endpoint = \"redis-1/replica\" }"]), @r#"
-    bad.toml:8:19: a replication link does not take the key `replica`
+    bad.toml:8:19: remove the key `replica`: this endpoint is the link between a store and its standby
         allowed: `{ endpoint = "redis-1/replica" }` alone
     "#);
     for good in [

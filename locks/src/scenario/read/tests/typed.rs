@@ -63,7 +63,7 @@ fn text_with_only_one_meaning_is_corrected() {
 #[test]
 fn a_cron_expression_is_refused_with_its_interval() {
     assert_snapshot!(script("cron = \"*/5 * * * *\"", &[FIRE]), @"
-    bad.toml:4:8: `cron` in `[setup]` turns timers on or off; an expression belongs in `[[schedule]]`
+    bad.toml:4:8: `cron` in `[setup]` must be `true` or `false`; a cron expression belongs in `[[schedule]]`
         allowed: `cron = true`, `every_s = 300` and `gated = false` to start slots by timer; or remove `cron` and start slots with `fire` steps
     ");
     for (cron, every_s) in
@@ -78,9 +78,9 @@ fn a_cron_expression_is_refused_with_its_interval() {
 fn lists_in_single_brackets_are_refused() {
     let typed = format!("name = \"x\"\ntitle = \"X\"\n[step]\n{FIRE}\n\n[step] # again\npause = \"A\"\n");
     assert_snapshot!(file(&typed), @"
-    bad.toml:3:1: `[step]` is a single table, but the file has several
+    bad.toml:3:1: a repeated `[step]` header must have double brackets
         allowed: `[[step]]`
-    bad.toml:6:1: `[step]` is a single table, but the file has several
+    bad.toml:6:1: a repeated `[step]` header must have double brackets
         allowed: `[[step]]`
     ");
     assert_snapshot!(file(&PLAIN.replace("[setup]", "[[setup]]")), @"
