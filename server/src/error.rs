@@ -1,5 +1,5 @@
-//! The error type of the lab's own parts: configuration, stores, the warden, the control plane. Nothing here is caused
-//! by a learner's input.
+//! Errors of the lab's infrastructure: configuration, stores, the process supervisor and the control plane. Nothing
+//! here is caused by a learner's input.
 
 use std::io;
 use std::path::PathBuf;
@@ -20,7 +20,7 @@ pub enum LabError {
     /// Another process has kept a folder locked for longer than the time limit.
     #[error("{path} is in use by another lab. Stop that lab, or choose another folder with --data-dir")]
     Busy { path: PathBuf },
-    /// Another process has the control plane's folder open.
+    /// Another process has locked the data folder of the lab's own database.
     #[error(
         "another `aegis serve` is using {path}. Stop it, or start this one with another folder (--data-dir) or with a \
          database of its own (DATABASE_URL)"
@@ -29,7 +29,7 @@ pub enum LabError {
     /// The configured stores do not support the operation. For example, a shared store cannot be killed.
     #[error("not applicable here: {0}")]
     NotApplicable(&'static str),
-    /// A fault was requested for a process that is not running.
+    /// A fault cannot be injected, because its target process is not running.
     #[error("the process is not running")]
     NotRunning,
     /// The warden, the parent process of all stores and replicas, died.

@@ -37,7 +37,7 @@ pub(super) async fn grade(lab: &Lab, text: &str, progress: &Progress) -> Graded 
         Outcome::Held | Outcome::Failed if stale_effects(&verdict) == 0 => {}
         Outcome::Held | Outcome::Failed => {
             return Graded::LabFailed {
-                why: "the guard current-epoch accepted a stale effect. This is a bug in the lab, not in your answer"
+                why: "the guard `current-epoch` accepted a stale write. This is a bug in the lab, not in your answer"
                     .to_owned(),
             };
         }
@@ -47,14 +47,14 @@ pub(super) async fn grade(lab: &Lab, text: &str, progress: &Progress) -> Graded 
     if !reason.is_right {
         return Graded::Failed(Box::new(Failure {
             schedule: "3".to_owned(),
-            title: "your moves of part 1, under the guard current-epoch".to_owned(),
+            title: "your moves from part 1, repeated with the guard `current-epoch` enabled".to_owned(),
             reason: "another reason".to_owned(),
             why: format!(
                 "The guard prevented the stale effect, but your answer `{}` is not the reason: {}",
                 reason.name, reason.explanation
             ),
-            expected: "The reason why the bank rejects A's effect.".to_owned(),
-            observed: format!("`{}`. The run shows what the bank answered to A.", reason.name),
+            expected: "Your answer names the reason why the bank rejects replica A's payment.".to_owned(),
+            observed: format!("You answered `{}`. Open the run to see the bank's reply to replica A.", reason.name),
             steps: guarded.to_toml(),
             at: last_rejected_effect(&events),
             evidence: cloned(&events),
@@ -77,11 +77,11 @@ async fn play(lab: &Lab, scenario: &Scenario, part: &str, progress: &Progress) -
     progress.track(part.trim_start_matches("part"), &scenario.title, played).await
 }
 
-/// The scenario of part 1 with the guard `current-epoch`.
+/// Returns the learner's scenario from part 1, with the fencing check `current-epoch` enabled.
 fn behind_guard(answer: &Answer) -> Scenario {
     let mut scenario = answer.parts[0].0.clone();
     scenario.name = "homework-break-part3".to_owned();
-    scenario.title = "Break it: behind the guard current-epoch".to_owned();
+    scenario.title = "Break it: part 1 again, with the guard current-epoch enabled".to_owned();
     scenario.setup.guard = vec![Guard::CurrentEpoch];
     scenario.expect = locks::scenario::Expect::default();
     scenario
@@ -96,7 +96,7 @@ fn missed_goal(part: &Part, scenario: &Scenario, finished: Finished) -> Option<G
             title: format!("your moves, under {}", part.strategy),
             reason: reason.to_owned(),
             why: why.to_owned(),
-            expected: "The bank accepts two effects for the slot, and one of them is stale: it arrives after another \
+            expected: "The bank accepts two effects (payments) for the slot. One is stale: it arrives after another \
                  replica got the lock."
                 .to_owned(),
             observed,
@@ -110,8 +110,8 @@ fn missed_goal(part: &Part, scenario: &Scenario, finished: Finished) -> Option<G
         Outcome::Held => None,
         Outcome::Failed => {
             let reason = match verdict.most_effects() {
-                0 | 1 => ("one effect", "The slot had at most one effect."),
-                _ => ("nothing stale", "The slot had two effects, and neither was stale."),
+                0 | 1 => ("one effect", "The job's effect (a payment) was accepted at most once."),
+                _ => ("nothing stale", "The bank accepted two payments for the slot, but neither was stale."),
             };
             Some(failed(reason, observed(&verdict)))
         }
@@ -127,14 +127,14 @@ fn missed_goal(part: &Part, scenario: &Scenario, finished: Finished) -> Option<G
     }
 }
 
-/// The number of effects that the log proves to be stale.
+/// Counts the job's effects (payments) that provably arrived after another replica had acquired the lock.
 fn stale_effects(verdict: &Verdict) -> usize {
     verdict.stale_effects.iter().filter(|found| found.certain).count()
 }
 
 fn observed(verdict: &Verdict) -> String {
     format!(
-        "{} accepted effects of the slot, {} of them stale; outcomes: {}.",
+        "Payments that the bank accepted for the slot: {}, of which {} stale. Outcomes by replica: {}.",
         verdict.most_effects(),
         stale_effects(verdict),
         outcomes(verdict)
@@ -149,7 +149,7 @@ fn outcomes(verdict: &Verdict) -> String {
     by_replica.collect::<Vec<_>>().join("; ")
 }
 
-/// Returns the sequence number of the last event in which the sink rejected an effect, or 0 if there is none.
+/// Returns the sequence number of the last event in which the bank rejected a payment, or 0 if there is none.
 fn last_rejected_effect(events: &[Arc<Event>]) -> u64 {
     let is_rejected =
         |event: &&Arc<Event>| matches!(&event.kind, Kind::EffectSettled { answer: EffectAnswer::Rejected(_), .. });
@@ -160,7 +160,7 @@ fn cloned(events: &[Arc<Event>]) -> Vec<Event> {
     events.iter().map(|event| (**event).clone()).collect()
 }
 
-/// Why a run has no verdict.
+/// Explains why a run ended without a pass or fail result.
 fn cause(outcome: &Outcome) -> String {
     match outcome {
         Outcome::LabFailed(why)

@@ -28,7 +28,7 @@ struct Violation {
     why: &'static str,
     expected: String,
     observed: String,
-    /// The event that shows the violation, or 0 if there was no run.
+    /// The sequence number of the event that shows the violation, or 0 if no scenario was run.
     at: u64,
 }
 
@@ -80,7 +80,7 @@ async fn play_story(
             Outcome::Inconclusive(what) | Outcome::NotApplicable(what) => {
                 let violation = Violation {
                     reason: "nobody came",
-                    why: "A replica did not reach the point at which the scenario waits for it.",
+                    why: "The scenario could not continue, because a replica never reached an expected state.",
                     expected: "The scenario runs to its end.".to_owned(),
                     observed: format!("{what}."),
                     at: last_event(&finished.events),
@@ -122,19 +122,19 @@ fn missing_store(story: &Story, choice: &Choice) -> Option<Violation> {
     let uses = |postgres: bool| info.uses.iter().any(|endpoint| (*endpoint == Endpoint::Postgres) == postgres);
     if !story.has_postgres && uses(true) {
         let observed = format!("`{}` keeps its lock in Postgres.", info.name);
-        return violation("Postgres is not available in this story.", "A lock in Redis.", observed);
+        return violation("This story's system has no Postgres.", "A lock in Redis.", observed);
     }
     if let Some(guard) = choice.guard.filter(|guard| !story.has_postgres && guard.needs_epoch()) {
-        let observed = format!("Guard `{guard}` compares epochs, which are generated in Postgres.");
+        let observed = format!("Guard `{guard}` needs epochs (fencing tokens), which only Postgres generates.");
         return violation(
-            "Postgres is not available in this story.",
-            "A guard that needs no epochs, or no guard.",
+            "This story's system has no Postgres.",
+            "You choose either no guard, or one that works without epochs.",
             observed,
         );
     }
     if !story.has_redis && uses(false) {
         let observed = format!("`{}` keeps its lock in Redis.", info.name);
-        return violation("Redis is not available in this story.", "A lock in Postgres.", observed);
+        return violation("This story's system has no Redis.", "A lock in Postgres.", observed);
     }
     None
 }
@@ -162,8 +162,8 @@ fn broken_limit(story: &Story, finished: &Finished) -> Option<Violation> {
     }
     if story.forbids_duplicates && verdict.most_effects() > 1 {
         let observed = format!("{} accepted effects of one slot.", verdict.most_effects());
-        let why = "A slot had more than one effect.";
-        return violation("two effects", why, "Each slot has one effect.", observed, end);
+        let why = "The job took effect more than once for the same slot.";
+        return violation("two effects", why, "The job takes effect once per slot.", observed, end);
     }
     if story.needs_concurrent_slots && !verdict.missed_slots.is_empty() {
         let expected = "Three replicas work on three slots at a time: all 60 slots are done within 2 s.";
@@ -171,15 +171,15 @@ fn broken_limit(story: &Story, finished: &Finished) -> Option<Violation> {
             "While A worked on its slot, B could not start the next slot: 60 slots of 50 ms take at least 3 s.";
         return violation(
             "too slow",
-            "Slots run one after the other, but this story needs them to run in parallel.",
+            "Your lock lets only one job run at a time, but the jobs must run in parallel.",
             expected,
             observed.to_owned(),
             end,
         );
     }
     if story.needs_every_slot && !verdict.missed_slots.is_empty() {
-        let observed = "One of the slots has no accepted effect.".to_owned();
-        return violation("missed", "A slot was missed.", "Each slot has an effect.", observed, end);
+        let observed = "The job never took effect for one of the slots.".to_owned();
+        return violation("missed", "A slot was missed.", "The job takes effect for every slot.", observed, end);
     }
     if let Some(max_ms) = story.max_takeover_ms {
         let limit = format!("Another replica gets the lock within {max_ms} ms.");
@@ -187,7 +187,7 @@ fn broken_limit(story: &Story, finished: &Finished) -> Option<Violation> {
             let observed = match takeover {
                 Some(ms) if *ms <= max_ms => continue,
                 Some(ms) => format!("The takeover took {ms} ms."),
-                None => "B did not get the lock while it waited.".to_owned(),
+                None => "Replica B waited for the lock, but never got it.".to_owned(),
             };
             return violation("takeover", "The takeover took too long.", &limit, observed, end);
         }

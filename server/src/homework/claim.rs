@@ -1,7 +1,7 @@
 //! Judges submissions to exercise `claim`.
 //!
-//! The model knows all slots, and which slots are claimed in open transactions. A claim must take exactly one slot, the
-//! earliest that is due and free, without waiting.
+//! The model tracks all slots (scheduled job runs), and which ones are claimed in open transactions. The learner's
+//! statement must claim exactly one slot, the earliest that is due and free, without waiting.
 
 use std::collections::BTreeMap;
 
@@ -27,7 +27,7 @@ struct Slot {
 /// A claim as `(slot id, replica, token)`.
 type Claim = (i64, String, String);
 
-/// The slots that a claim may take.
+/// The slots that the learner's statement is allowed to claim.
 #[derive(Clone, Debug, Default)]
 struct Available {
     /// The ids of the earliest due, unclaimed slots. There are several if they fire at the same time, and none if no
@@ -131,10 +131,10 @@ impl Model {
         let available = available.unwrap_or_else(|| self.available(answer.sent_us, answer.answered_us));
         let ids = available.earliest.iter().map(i64::to_string).collect::<Vec<_>>().join(" or ");
         let expected = match available.earliest.is_empty() {
-            true => "no row: no slot is free".to_owned(),
-            false => format!("one row: the id {ids}"),
+            true => "the statement returns no row, because no due slot is free".to_owned(),
+            false => format!("the statement returns one row, with the id {ids}"),
         };
-        // The token identifies all slots that this statement claimed.
+        // Find the slots that this statement claimed by the token that it wrote into their rows.
         let has_token = |change: &&Change| {
             change.new.as_ref().is_some_and(|row| row.get("token").map(plain_text).as_ref() == Some(token))
         };

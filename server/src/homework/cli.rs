@@ -18,7 +18,7 @@ use crate::protocol::adapter::Program;
 use crate::run::export::Export;
 use crate::{output, own, text};
 
-/// The lock name given to the learner's adapter in exercise `own-lock`.
+/// The name under which the learner's lock is registered in exercise `own-lock`.
 const LOCK_NAME: &str = "mine";
 
 /// The maximum number of bytes read from a submitted file. No exercise allows a longer submission.
@@ -27,18 +27,19 @@ const MAX_FILE_BYTES: u64 = 64 * 1024;
 /// Options of `aegis grade`.
 #[derive(Clone, Debug, ClapArgs)]
 pub struct Args {
-    /// Print the exercises.
+    /// List all exercises.
     #[arg(long)]
     list: bool,
     /// The exercise, by name or number.
     #[arg(required_unless_present = "list")]
     exercise: Option<String>,
-    /// The file with the answer; `-` reads standard input. For own-lock, the program: `-- python3 my_lock.py`.
+    /// The file with the answer; `-` reads standard input. For exercise `own-lock`, give the command that runs your
+    /// lock instead: `-- python3 my_lock.py`.
     #[arg(required_unless_present = "list")]
     file: Option<PathBuf>,
-    /// The arguments of the program, for own-lock.
+    /// The arguments of your lock's command (exercise `own-lock` only).
     arguments: Vec<String>,
-    /// Print one JSON object.
+    /// Print the result as one JSON object.
     #[arg(long)]
     json: bool,
     #[command(flatten)]
@@ -104,7 +105,8 @@ async fn grade(request: Request, lab: Arc<Lab>, shutdown: CancellationToken) -> 
     status
 }
 
-/// Grades an adapter for exercise `own-lock`. A failure shows a link to the failed run instead of a list of steps.
+/// Grades the learner's lock program for exercise `own-lock`. A failure shows a link to the failed run instead of a
+/// list of steps.
 async fn grade_program(lab: &Lab, program: &Program) -> Graded {
     let mut graded = super::own_lock::grade_program(lab, LOCK_NAME, program, &super::Progress::default()).await;
     if let Graded::Failed(failure) = &mut graded
@@ -175,7 +177,7 @@ fn text(exercise: &Exercise, graded: &Graded) -> String {
             let running = running.map_or(String::new(), |what| format!("\nstill running: {what}"));
             format!("error in your code{place}: {}{code}{schedule}{running}", mistake.message)
         }
-        Graded::LabFailed { why } => format!("the lab failed, so your answer was not graded; try again: {why}"),
+        Graded::LabFailed { why } => format!("the lab failed: {why}\nYour answer was not graded. Try again."),
     }
 }
 

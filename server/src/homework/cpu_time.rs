@@ -57,7 +57,7 @@ pub fn starvation(pid: u32, before: Option<CpuTime>) -> Option<String> {
 pub fn grader_delay(passed: Duration, scheduled: Duration) -> Option<String> {
     let late = passed.saturating_sub(scheduled);
     (late > MAX_LATE)
-        .then(|| format!("the machine is too busy: the grader fell {} ms behind its schedule", late.as_millis()))
+        .then(|| format!("the machine is too busy: the grader ran a test step {} ms late", late.as_millis()))
 }
 
 #[cfg(test)]

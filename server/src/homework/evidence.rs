@@ -24,7 +24,7 @@ use crate::run::runner::script_hash;
 /// The maximum length of a logged value, in characters. Longer values are truncated.
 const MAX_CHARS: usize = 4096;
 
-/// The name of the grader's own sessions in the log.
+/// The name of the grader's own database sessions in the event log.
 pub const GRADER: &str = "grader";
 
 /// An event log under construction.
@@ -92,11 +92,11 @@ impl Evidence {
             name: scenario.name.clone(),
             title: scenario.title.clone(),
             tag: Some(format!("homework/{}/{}", exercise.slug, schedule.name)),
-            // `finish` computes the script hash later, because only stored logs need it.
+            // The scenario's hash. `finish` computes it later, because only stored logs need it.
             script: String::new(),
             wall_ms: chrono::Utc::now().timestamp_millis(),
             setup: Box::new(scenario.setup.clone()),
-            // Name the catalog entry after the lock, because the UI groups a lock's commands by that name.
+            // Name the cron job after the lock, because the UI groups a lock's commands by the job's name.
             catalog: vec![OfCatalog {
                 handler: exercise.title.to_owned(),
                 ..OfCatalog::new(environment.lock, "*/5 * * * * *")

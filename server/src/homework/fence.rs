@@ -1,7 +1,7 @@
 //! Judges submissions to exercise `fence`.
 //!
-//! The model knows the committed epoch of each lock. A write must be accepted if and only if it carries that epoch, and
-//! a takeover must wait for a write that is not committed yet.
+//! The model tracks the committed epoch (fencing token) of each lock. A write must be accepted if and only if it
+//! carries that epoch, and a takeover must wait for a write that is not committed yet.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,7 @@ use super::sql::row_in_words;
 use super::stop::Violation;
 use locks::homework::schedule::{Arg, Session, Step, learner};
 
-/// A row of the ledger.
+/// A row of the table `ledger`, which the learner's statement writes to.
 #[derive(Clone, Debug, PartialEq)]
 struct Entry {
     id: String,
@@ -64,8 +64,8 @@ impl Judge for Model {
             {
                 return Err(Violation::new(
                     "slipped",
-                    "B's takeover waits until A's write is committed or rolled back",
-                    "B's takeover did not wait for A's write, which was already checked but not committed yet",
+                    "replica B cannot take over the lock until A's write is committed or rolled back",
+                    "replica B took over the lock after A's write passed the epoch check, but before it committed",
                 ));
             }
             _ => {}
@@ -122,7 +122,11 @@ impl Model {
             let entry = match (&change.old, &change.new) {
                 (None, Some(row)) => entry(row),
                 _ => {
-                    return Err(Violation::new("changed", "entries are only added", "an entry was changed or deleted"));
+                    return Err(Violation::new(
+                        "changed",
+                        "the ledger is append-only",
+                        "your statement changed or deleted a ledger entry",
+                    ));
                 }
             };
             match self.unconfirmed.iter().position(|expected| *expected == entry) {

@@ -13,8 +13,8 @@ use locks::homework::schedule::{
 use locks::scenario::Scenario;
 use serde_json::{Map, Value};
 
-/// The replicas and test schedules that an exercise defines. A scenario file may use only these replicas and these
-/// schedules' steps.
+/// The replicas and test schedules that an exercise defines. A scenario file may use only the replicas and steps that
+/// appear here.
 pub struct Known<'a> {
     pub environment: &'a Environment,
     pub schedules: &'a [Schedule],
@@ -49,7 +49,7 @@ pub(super) fn check_order(step: &Step, waiting: &mut BTreeSet<Session>) -> Resul
     };
     match (reads, waiting.contains(&by)) {
         (true, false) => Err(format!("{} has no unanswered statement", by.replica)),
-        (false, true) => Err(format!("the answer to the previous statement of {} has not been read yet", by.replica)),
+        (false, true) => Err(format!("replica {} must first read the reply to its previous statement", by.replica)),
         (true, true) => {
             waiting.remove(&by);
             Ok(())
@@ -69,7 +69,7 @@ impl Known<'_> {
     }
 
     fn step(&self, action: &Action, waiting: &BTreeSet<Session>) -> Result<Step, String> {
-        let not_known = "only statements from the exercise's built-in schedules are allowed here";
+        let not_known = "the statement must be copied from one of the exercise's built-in schedules";
         let step = match action {
             Action::Session(fields) => self.session(fields.iter().map(|(k, v)| (k.clone(), v.clone())).collect())?,
             Action::Wait(Wait::Ms(ms)) => Step::Wait(*ms),
@@ -111,8 +111,13 @@ impl Known<'_> {
         if let Some(set) = fields.get("set").and_then(Value::as_object) {
             return self.setting(by, set);
         }
-        let learner_only =
-            |step: Step| if is_own { Err("this step cannot have `own = true`".to_owned()) } else { Ok(step) };
+        let learner_only = |step: Step| {
+            if is_own {
+                Err("remove `own = true`: only the learner's session can run this step".to_owned())
+            } else {
+                Ok(step)
+            }
+        };
         match text("do").unwrap_or_default() {
             "begin" => Ok(Step::Begin(by)),
             "commit" => Ok(Step::Commit(by)),
@@ -133,7 +138,7 @@ impl Known<'_> {
 
     fn setting(&self, by: Session, set: &Map<String, Value>) -> Result<Step, String> {
         let [(name, value)] = &set.iter().collect::<Vec<_>>()[..] else {
-            return Err("a step must change exactly one setting".to_owned());
+            return Err("`set` must contain exactly one Postgres setting".to_owned());
         };
         let known = self.all().find_map(|step| match step {
             Step::Set(_, known, _) if known == name => Some(*known),
@@ -163,7 +168,7 @@ impl Known<'_> {
         let (like, with) = (like.unwrap_or_default(), with.and_then(Value::as_array).map_or(&[][..], Vec::as_slice));
         let args = like.iter().zip(with).map(|(like, value)| arg(like, value));
         let args: Option<Vec<Arg>> = if like.len() == with.len() { args.collect() } else { None };
-        args.ok_or_else(|| format!("`with` must be a list of the exercise's {} parameters", like.len()))
+        args.ok_or_else(|| format!("`with` must list the submission's {} parameters, in order", like.len()))
     }
 }
 

@@ -18,7 +18,7 @@ const TOTAL_LIMIT: Duration = Duration::from_secs(90);
 /// machine was too busy.
 const SLOW_PERCENT: u64 = 70;
 
-/// Measures how long the learner's code ran, in all schedules together.
+/// A stopwatch for the total running time of the learner's code across all test schedules, in microseconds.
 #[derive(Clone, Debug, Default)]
 pub struct Watch(Arc<AtomicU64>);
 
@@ -83,7 +83,7 @@ fn timed_out(ran_us: u64) -> Graded {
     }
     Graded::YourError(Mistake {
         message: format!("your code is too slow: all test schedules together took more than {limit} s"),
-        still_running: Some("your code, which was slow in many schedules".to_owned()),
+        still_running: Some("your code had not finished all test schedules".to_owned()),
         ..Mistake::default()
     })
 }

@@ -18,7 +18,7 @@ use crate::run::log::new_run_id;
 
 const SCHEDULE: &str = "settle-invoices";
 const TICK_US: u64 = 1_000_000;
-/// The time between the logged events of two search steps that happen in the same simulated clock tick.
+/// Spaces out the log timestamps of state transitions that happen within the same simulated clock tick.
 const MOVE_US: u64 = 40_000;
 
 pub(super) fn grade(text: &str) -> Graded {
@@ -26,9 +26,12 @@ pub(super) fn grade(text: &str) -> Graded {
     if let (Graded::Failed(failure), Ok(table)) = (&mut graded, Table::read(text))
         && let search::Outcome::Violation(_, trace) = search(&table)
     {
-        let title = format!("Keep it, or let go: {}, as the search found it; one tick is one second", failure.title);
+        let title = format!(
+            "Keep it, or let go: {} (a simulated counterexample, as the search found it; 1 tick = 1 s)",
+            failure.title
+        );
         failure.evidence = Log::of(&table, &trace, title, &failure.schedule, &failure.why);
-        // The violation is the second to last event. The last event ends the run.
+        // Point at the violation, which is the second to last event. Sequence numbers start at 1.
         failure.at = failure.evidence.len() as u64 - 1;
     }
     graded

@@ -102,12 +102,13 @@ impl Model {
         let is_expired =
             !elsewhere && !overlapped && expiry.is_none_or(|(_, latest)| latest + ROUNDED_US <= answer.sent_us);
         let state = match expiry {
-            _ if elsewhere => "is being taken in an open transaction".to_owned(),
-            None => "was never taken".to_owned(),
-            Some(_) if is_live => "is live".to_owned(),
-            Some(_) => "has expired".to_owned(),
+            _ if elsewhere => format!("another open transaction is acquiring the lease of {lock}"),
+            None => format!("the lease of {lock} was never acquired"),
+            Some(_) if is_live => format!("the lease of {lock} is still valid"),
+            Some(_) => format!("the lease of {lock} has expired"),
         };
-        let granted = format!("one row with the columns token and epoch, in this order (the lease of {lock} {state})");
+        let granted =
+            format!("the statement returns one row with the columns token and epoch, in this order ({state})");
         match answer.rows.as_slice() {
             [] if is_expired => {
                 let rule = if expiry.is_none() { "no row" } else { "expired" };
@@ -125,12 +126,16 @@ impl Model {
                     let has_written = self.open.contains_key(&by) || !self.changes.is_empty();
                     let rule = if has_written { "taken" } else { "answer" };
                     let observed = format!("a row for {holder}: token {returned}, epoch {epoch}");
-                    return Err(Violation::new(rule, format!("no row: the lease of {lock} {state}"), observed));
+                    return Err(Violation::new(
+                        rule,
+                        format!("the statement returns no row, because {state}"),
+                        observed,
+                    ));
                 }
                 if returned != token {
                     return Err(Violation::new("answer", granted, format!("the token {returned}, not {token}")));
                 }
-                // The first epoch of a lock may be any number.
+                // Epochs must increase. A lock's first grant has no earlier epoch, so it may use any number.
                 let newest = self.epochs.get(lock).copied().max(own.map(|grant| grant.epoch));
                 if let Some(newest) = newest.filter(|newest| epoch <= *newest) {
                     let expected = format!("an epoch above {newest}");
@@ -175,7 +180,7 @@ impl Model {
             let (earliest, latest) = grant.expires_us;
             if !(earliest..=latest).contains(&expires_us) {
                 let off = if expires_us < earliest { expires_us - earliest } else { expires_us - latest };
-                let expected = "expires_at is the time of the statement plus the lease";
+                let expected = "expires_at must be the time of the statement plus the lease duration";
                 let observed = format!("expires_at is {} ms off", off as f64 / 1000.0);
                 return Err(Violation::new("length", expected, observed));
             }
@@ -191,7 +196,7 @@ impl Model {
             let name = text(row, "name");
             let rule = if self.unconfirmed.iter().any(|grant| grant.lock == name) { "written" } else { "other" };
             let observed = format!("the row of {name} was changed");
-            return Err(Violation::new(rule, "a row changes only when its lease is acquired", observed));
+            return Err(Violation::new(rule, "a lock's row must change only when the lock is acquired", observed));
         }
         match self.unconfirmed.first() {
             Some(grant) => {

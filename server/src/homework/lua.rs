@@ -15,10 +15,10 @@ use super::stop::Stop;
 use crate::error::LabError;
 use crate::lab::Lab;
 
-/// A Lua exercise and the model that judges its submissions.
+/// A Lua exercise and the reference model that submissions are checked against.
 pub struct Task {
     pub lua: &'static LuaExercise,
-    /// Creates a model in its initial state.
+    /// Creates a fresh reference model for one test schedule.
     pub model: fn() -> Box<dyn Judge>,
 }
 

@@ -81,7 +81,7 @@ const LUA_TASKS: [lua::Task; 2] = [
     lua::Task { lua: &locks::homework::renew::LUA, model: || Box::<renew::Model>::default() },
 ];
 
-/// The grader's per-lab state: the submission queue, and the programs and template that all sandboxes share.
+/// The grader's shared state: the submission queue, the Postgres and Redis binaries, and the Postgres template cluster.
 pub struct Homework {
     grading: Semaphore,
     queue: Semaphore,
@@ -150,7 +150,7 @@ fn sql_task(exercise: &Exercise) -> Option<&'static sql::Task> {
 
 fn lua_task(exercise: &Exercise) -> Result<&'static lua::Task, LabError> {
     let task = LUA_TASKS.iter().find(|task| task.lua.exercise.slug == exercise.slug);
-    task.ok_or_else(|| LabError::Lab(format!("the exercise {} does not run on a store", exercise.slug)))
+    task.ok_or_else(|| LabError::Lab(format!("the exercise {} is neither a SQL nor a Lua exercise", exercise.slug)))
 }
 
 async fn grade_in_sandbox(
@@ -181,7 +181,7 @@ impl Homework {
 fn decode<'a>(exercise: &Exercise, submission: &'a [u8]) -> Result<&'a str, Mistake> {
     let refused = |message: String| Err(Mistake { message, ..Mistake::default() });
     let max = exercise.language.max_bytes();
-    // Some editors write a byte order mark.
+    // Strip the byte order mark that some editors write.
     let submission = submission.strip_prefix(b"\xef\xbb\xbf").unwrap_or(submission);
     if submission.len() > max {
         return refused(format!("the answer is too long: {} bytes, and at most {max} are allowed", submission.len()));

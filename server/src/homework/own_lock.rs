@@ -46,7 +46,7 @@ pub(super) async fn grade_program(lab: &Lab, name: &str, program: &Program, prog
     };
     let permits = Semaphore::new(CONCURRENT_RUNS);
     let plays = FAULTS.into_iter().filter_map(faults::find).zip(1..).map(|(fault, number): (_, u32)| {
-        // Both store restart faults get the same number, because the exercise page lists them as one test.
+        // The two faults that restart a store share a test number, because the exercise page lists them as one test.
         let (lock, permits, number) = (&lock, &permits, number.min(RESTART_ROW));
         async move {
             let _permit = permits.acquire().await;
@@ -75,8 +75,8 @@ fn failed_check(problems: &[String]) -> Failure {
     }
 }
 
-/// Runs one fault against the lock. Returns the number of passed scenarios: 1, or 0 if the fault applies only to
-/// another store.
+/// Tests the learner's lock under one injected fault. Returns the number of passed scenarios: 1, or 0 if the fault
+/// applies only to another store.
 async fn play(lab: &Lab, lock: &Arc<OwnLock>, fault: &'static faults::Fault, number: u32) -> Result<u32, Box<Graded>> {
     let lab_failed = |why: String| Box::new(Graded::LabFailed { why });
     let cell = Cell { own: Some(lock.clone()), ..Cell::new(fault, lock.strategy(), None) };
@@ -102,7 +102,8 @@ fn failure(fault: &faults::Fault, number: u32, TrialResult { figures, scenario, 
         title: fault.title.to_owned(),
         reason: fault.name.to_owned(),
         why: figures.advice.map(|advice| advice.cost).unwrap_or_default(),
-        expected: "One replica works at a time, and each slot has one effect.".to_owned(),
+        expected: "Only one replica runs the job at a time, and each scheduled run takes effect exactly once."
+            .to_owned(),
         observed: observed.join(" "),
         steps: scenario.to_toml(),
         evidence: events.iter().map(|event| (**event).clone()).collect(),

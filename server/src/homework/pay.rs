@@ -20,7 +20,7 @@ pub struct Model {
     pending: BTreeMap<Session, Attempt>,
     /// The invoices that each open transaction has paid.
     transactions: BTreeMap<Session, BTreeSet<String>>,
-    /// Invoices whose payment was committed, but not yet compared with `changed`.
+    /// Invoices whose payment was committed. `check_changes` has yet to verify that their rows were updated.
     committed: BTreeSet<String>,
     /// Invoices whose rows the learner's statement changed.
     changed: BTreeSet<String>,
@@ -29,7 +29,8 @@ pub struct Model {
 #[derive(Default)]
 struct Attempt {
     invoice: String,
-    /// Whether an open transaction was paying the invoice when the statement was sent.
+    /// Whether the statement may return no row, because an open transaction was already paying the invoice when the
+    /// statement was sent.
     may_skip: bool,
 }
 

@@ -21,7 +21,7 @@ use super::stop::{Stop, Violation};
 /// The timeout for a learner's script. On timeout Redis is killed, because it cannot abort a script that has written
 /// data.
 const SCRIPT_LIMIT: Duration = Duration::from_secs(2);
-/// How long a server may take to exit after it closed its connections.
+/// How long to wait for Redis to exit after a connection error. An exit within this time counts as a crash.
 const END_LIMIT: Duration = Duration::from_millis(500);
 
 /// Maps each Redis key to its value and expiry. The expiry is in Unix milliseconds, or `None` if the key never expires.
@@ -42,7 +42,7 @@ pub struct Observation {
     pub ended_ms: i64,
 }
 
-/// Decides whether each step of a schedule followed the exercise's rules.
+/// Decides whether each step of a test schedule followed the exercise's rules.
 pub trait Judge: Send {
     /// Checks one step against the exercise's rules. Called after each step, in order.
     fn check(&mut self, step: &Step, seen: &Observation) -> Result<(), Violation>;
@@ -85,7 +85,7 @@ impl Scripts {
 
 /// An unfinished call of the learner's code: the submission has several scripts, and some have yet to run.
 struct Pending {
-    /// The key, followed by the values of `ARGV`.
+    /// The scripts' arguments: `KEYS[1]`, followed by the values of `ARGV`.
     args: Vec<Vec<u8>>,
     /// The index of the next script.
     next: usize,
@@ -295,7 +295,8 @@ impl Play<'_> {
         all.arg("*");
         let mut keys = Keys::new();
         let mut names = self.query::<Vec<Vec<u8>>>(all).await?;
-        // Also read the keys that have disappeared, because Redis counts a key as expired only when it is accessed.
+        // Also read the keys that have disappeared. Redis expires keys lazily, so this access updates its count of
+        // expired keys.
         names.extend(self.keys.keys().filter(|name| !names.contains(name)).cloned().collect::<Vec<_>>());
         if !names.is_empty() {
             let mut read = redis::pipe();

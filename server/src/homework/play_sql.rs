@@ -27,7 +27,7 @@ use super::stop::{Stop, Violation};
 const DEADLINE: Duration = Duration::from_secs(3);
 /// How often Postgres is asked whether a session waits for a lock. Postgres sends no notification for this.
 const POLL_INTERVAL: Duration = Duration::from_millis(2);
-/// The statement timeout of the sandbox's sessions. This constant is only logged, and does not set the timeout.
+/// A copy of the sandbox's `statement_timeout`, for the event log. Changing this constant does not change the timeout.
 const STATEMENT_LIMIT_MS: u64 = 2000;
 
 /// SQLSTATE `insufficient_privilege`.
@@ -46,9 +46,9 @@ pub type RowMap = Map<String, Value>;
 #[derive(Clone, Debug)]
 pub struct Change {
     pub table: String,
-    /// The row before the change. `None`: it was inserted.
+    /// The row before the change, or `None` for an insert.
     pub old: Option<RowMap>,
-    /// The row after the change. `None`: it was deleted.
+    /// The row after the change, or `None` for a delete.
     pub new: Option<RowMap>,
 }
 
@@ -70,13 +70,14 @@ pub struct Observation {
     pub answer: Option<Answer>,
     /// Changes that were committed during the step.
     pub changes: Vec<Change>,
-    /// Whether a [`Step::Settle`] found its session blocked on a lock.
+    /// Whether the pending statement is blocked on a Postgres lock. Only set by [`Step::Settle`].
     pub is_blocked: bool,
-    /// The rows of the exercise's main table, if the grader may have changed them.
+    /// A snapshot of the exercise's main table. Only taken at the start, and after steps in which the grader itself may
+    /// have changed the table.
     pub state: Option<Vec<RowMap>>,
 }
 
-/// Decides whether each step of a schedule followed the exercise's rules.
+/// Decides whether each step of a test schedule followed the exercise's rules.
 pub trait Judge: Send {
     /// Checks one step against the exercise's rules. Called after each step, in order.
     fn check(&mut self, step: &Step, seen: &Observation) -> Result<(), Violation>;
@@ -90,9 +91,10 @@ struct Open {
     sent_us: Option<i64>,
     /// The processor time of the session's backend when the current statement was sent.
     cpu_time: Option<CpuTime>,
-    /// The value of [`Play::waited`] when the current statement was sent.
+    /// The value of [`Play::waited`] when the current statement was sent. Used to tell planned sleeps from delays
+    /// caused by a busy machine.
     waited: Duration,
-    /// Whether the grader has arranged for the pending statement to pause midway, at the sandbox's SQL gate.
+    /// Whether the grader has arranged for the pending statement to pause midway, by blocking on an advisory lock.
     is_gated: bool,
 }
 
@@ -104,7 +106,7 @@ struct Play<'a> {
     sessions: BTreeMap<Session, Open>,
     /// The last logged version of each row, keyed by table and row key.
     logged: BTreeMap<(String, String), RowMap>,
-    /// The total time spent in the schedule's own wait steps.
+    /// The total time slept in the test schedule's `Wait` steps.
     waited: Duration,
 }
 
@@ -198,7 +200,7 @@ impl Play<'_> {
         Ok(seen)
     }
 
-    /// Returns the session, and opens it on first use.
+    /// Returns the Postgres connection for `session`, and opens it on first use.
     async fn open(&mut self, session: Session) -> Result<&mut Open, Stop> {
         if !self.sessions.contains_key(&session) {
             let opened = if session.is_grader { self.sandbox.grader().await } else { self.sandbox.learner().await };
@@ -266,7 +268,7 @@ impl Play<'_> {
         (open.cpu_time, open.waited) = (CpuTime::of(open.wire.pid()), waited);
         open.wire.send(submission, &bound).await;
         if gate.is_some() {
-            // Wait until the statement either blocks at the gate or completes without reaching it.
+            // Wait until the statement either blocks at its breakpoint or completes without reaching it.
             self.settle(session).await?;
         }
         Ok(())
@@ -320,7 +322,7 @@ impl Play<'_> {
                 Err(self.lab_timeout(&error, session, passed).unwrap_or_else(|| self.mistake(error, session)))
             }
             Response::Copy => {
-                Err(Stop::Mistake(mistake("COPY reads from or writes to the client, which is not supported here")))
+                Err(Stop::Mistake(mistake("the grader does not support COPY FROM STDIN or COPY TO STDOUT")))
             }
             Response::TooLong => Err(Stop::Mistake(mistake("your statement returned more than 1 MB"))),
             Response::Closed => Err(Stop::Crashed),
@@ -353,7 +355,7 @@ impl Play<'_> {
         if let Some(why) = starvation(pid, cpu_time) {
             return Stop::Lab(why);
         }
-        // If the backend does not end, its whole cluster is killed.
+        // If the backend survives this, closing the sandbox kills the whole Postgres cluster.
         let ended = self.sandbox.terminate(pid).await;
         let how = if ended { "its session was ended" } else { "its whole server was killed" };
         Stop::Mistake(Mistake {
@@ -388,7 +390,7 @@ impl Play<'_> {
             if open.wire.is_closed() || open.wire.in_transaction() != open.in_transaction {
                 return Err(Stop::Mistake(Mistake {
                     message: format!(
-                        "your statement began or ended a transaction, in the session of {}",
+                        "your statement must not begin or end a transaction, but did so when replica {} ran it",
                         session.replica
                     ),
                     ..Mistake::default()
@@ -493,7 +495,7 @@ fn time_zone(name: &str) -> String {
     // A POSIX time zone states the end of daylight saving time in local time, which is still one hour ahead.
     let end = Utc::now() + chrono::Duration::minutes(i64::from(in_min) + 60);
     let begin = end - chrono::Duration::days(90);
-    // `Jn` counts the days of a year without February 29.
+    // The POSIX date format `Jn` is the day of the year, not counting February 29.
     let day = |at: DateTime<Utc>| {
         let is_after_leap_day = at.date_naive().leap_year() && at.ordinal() > 59;
         at.ordinal() - u32::from(is_after_leap_day)

@@ -21,7 +21,7 @@ impl Progress {
         self.state().is_reducing = true;
     }
 
-    /// Lists a schedule as running until `play` ends, and then counts it as done.
+    /// Lists a test schedule as running until the future `play` completes, and then counts it as done.
     pub(super) async fn track<T>(&self, name: &str, title: &str, play: impl Future<Output = T>) -> T {
         self.state().running.push(RunningSchedule { name: name.to_owned(), title: title.to_owned() });
         let result = play.await;

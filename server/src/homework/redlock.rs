@@ -19,9 +19,10 @@ use crate::run::runner::{Finished, Outcome, run};
 
 /// The maximum number of times that a scenario is run to get the expected result.
 const MAX_TRIES: usize = 3;
-/// The lease in the scenarios.
+/// The lease duration in this exercise's scenarios.
 const LEASE_MS: u64 = 1500;
-/// Caps the learner's node timeout in real runs. A longer timeout would only make the run slower.
+/// Caps the per-node request timeout that the learner chose, for runs on real Redis nodes. A longer timeout would only
+/// make the run slower.
 const MAX_NODE_TIMEOUT_MS: u64 = 5000;
 
 pub(super) async fn grade(lab: &Lab, text: &str, progress: &Progress) -> Graded {
@@ -54,7 +55,7 @@ async fn with_run(lab: &Lab, failure: Failure, answer: &Answer) -> Failure {
     let (file, strategy, is_shown): (_, _, &(dyn Fn(&Verdict) -> bool + Sync)) = match failure.schedule.as_str() {
         "one node dead" => (NODE_DEAD, "redlock", &is_slot_missed),
         "slow nodes" => (NODES_SLOW, "redlock", &is_slot_missed),
-        // This broken variant ignores the elapsed time, just as the submission does.
+        // Demonstrate the bug with a Redlock variant that, like the submission, ignores how long acquiring took.
         "validity" | "acquired" if trusts_expired_keys() => (PAUSED_ASKING, "redlock/elapsed-unchecked", &has_overlap),
         _ => return failure,
     };
@@ -119,8 +120,8 @@ async fn check_against_pause(lab: &Lab, answer: &Answer) -> Result<String, Box<F
             title: scenario.title.clone(),
             reason: "grant without validity".to_owned(),
             why: "The lock counts as acquired although its lease has expired.".to_owned(),
-            expected: "Not acquired: the keys have expired, and another replica got the lock.".to_owned(),
-            observed: format!("Acquired: {numbers} while acquiring it, with a lease of {LEASE_MS} ms."),
+            expected: "Acquiring fails, because the keys have expired and another replica got the lock.".to_owned(),
+            observed: format!("Your answer accepts the lock despite a lease of only {LEASE_MS} ms: {numbers}."),
             steps: scenario.to_toml(),
             at: finished.events.last().map_or(0, |event| event.seq),
             evidence: finished.events.iter().map(Arc::as_ref).cloned().collect(),

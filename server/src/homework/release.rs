@@ -46,8 +46,8 @@ impl Model {
         let is_own = self.keys.get(key).is_some_and(|(value, _)| value == token);
         if is_own && !seen.keys.contains_key(key) {
             if seen.has_expired {
-                let observed = "the key was not deleted, but got a short expiry";
-                return Err(Violation::new("not freed", "the key is gone, and the script returns 1", observed));
+                let observed = "the script set a short expiry on the key instead of deleting it";
+                return Err(Violation::new("not freed", "the script deletes the lock's key and returns 1", observed));
             }
             self.keys.remove(key);
             *freed = true;
@@ -61,7 +61,7 @@ impl Model {
         if self.keys.get(&key).is_some_and(|(value, _)| *value == token) {
             return Err(Violation::new(
                 "not freed",
-                "the key is gone, and the script returns 1",
+                "the script deletes the lock's key and returns 1",
                 self.describe(seen, &key),
             ));
         }
@@ -79,12 +79,16 @@ impl Model {
             let observed = || self.describe(seen, name);
             let unchanged = format!("{} still holds {}", escape(name), escape(value));
             match seen.keys.get(name) {
-                // The key expired instead of being deleted. Report this as a changed lease (`lease`), not as a deleted
-                // lock (`freed`), so that the result does not depend on how soon the grader read the keys.
+                // The key expired instead of being deleted. An earlier read would have found a shortened expiry, so
+                // report the same rule (`lease`). The result then does not depend on timing.
                 None if seen.has_expired => return Err(Violation::new("lease", unchanged, "the key expired")),
                 None => return Err(Violation::new("freed", unchanged, observed())),
                 Some((now, _)) if now != value && is_own => {
-                    return Err(Violation::new("not freed", "the key is gone, and the script returns 1", observed()));
+                    return Err(Violation::new(
+                        "not freed",
+                        "the script deletes the lock's key and returns 1",
+                        observed(),
+                    ));
                 }
                 Some((now, _)) if now != value => return Err(Violation::new("freed", unchanged, observed())),
                 // A release may shorten its own lease, but not extend it: if the replica crashed now, the others would

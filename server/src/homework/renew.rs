@@ -13,14 +13,15 @@ const ROUNDING_MS: i64 = 5;
 #[derive(Default)]
 pub struct Model {
     keys: Keys,
-    /// When the schedule's first step began, in Unix milliseconds.
+    /// When the test schedule's first step began, in Unix milliseconds.
     began_ms: Option<i64>,
 }
 
 impl Judge for Model {
     fn check(&mut self, step: &Step, seen: &Observation) -> Result<(), Violation> {
         let before = std::mem::replace(&mut self.keys, seen.keys.clone());
-        // Add the time since the first step to the tolerance, so that a slow machine gets the same result.
+        // Expiry times may differ by as much real time as the test has taken so far. Tolerate that, so that a slow
+        // machine gets the same result.
         let tolerance_ms = seen.ended_ms - *self.began_ms.get_or_insert(seen.began_ms) + ROUNDING_MS;
         let Step::Submit(_, args) = step else { return Ok(()) };
         let [key, token, Arg::Int(lease_ms), Arg::Int(sent_ms)] = args.as_slice() else { return Ok(()) };

@@ -18,7 +18,7 @@ use crate::lab::Lab;
 use crate::run::export::judged;
 use crate::run::runner::{Finished, Outcome, not_started, run_cancellable};
 
-/// Runs any scenario. Homework scenarios run in a sandbox, and all others run in an arena.
+/// Runs any scenario. Homework scenarios run in a grading sandbox, and all others on the lab's regular stores.
 pub fn run_scenario<'a>(
     lab: &'a Lab,
     scenario: &'a Scenario,

@@ -12,13 +12,13 @@ use super::stop::Violation;
 
 #[derive(Default)]
 pub struct Model {
-    /// The committed slots, by id.
+    /// The committed rows of the table `slot`, by id.
     slots: BTreeMap<String, RowMap>,
     /// The parameters of each session's pending statement.
     pending: BTreeMap<Session, Vec<Arg>>,
     /// The slots that each open transaction has updated.
     locked: BTreeMap<Session, BTreeSet<String>>,
-    /// Slots that a committed statement returned as rescued, and that were not yet compared with `changed`.
+    /// Slots that a committed statement reported as freed. `check_changes` has yet to verify their rows.
     rescued: BTreeSet<String>,
     /// The new versions of the rows that the learner's statement changed, by id.
     changed: BTreeMap<String, RowMap>,
@@ -65,7 +65,7 @@ impl Model {
             if !id.is_some_and(|id| returned.insert(id)) {
                 return Err(Violation::new(
                     "answer",
-                    "exactly one row for each rescued slot, with the slot's id",
+                    "the statement returns the id of each slot that it freed, one row per slot",
                     row_in_words(row),
                 ));
             }

@@ -15,7 +15,7 @@ use super::from_file::check_order;
 use super::graded::result_of;
 use super::stop::Stop;
 
-/// After this time, the shortest failing schedule found so far is reported.
+/// The time limit for shrinking a failing test schedule. After that, the shortest one found so far is reported.
 const REDUCE_LIMIT: Duration = Duration::from_secs(20);
 
 pub(super) type Played = (Result<(), Stop>, Evidence);

@@ -25,10 +25,10 @@ const MAX_TRIES: u32 = 5;
 /// timing.
 const MAX_SHORT_STEPS: usize = 12;
 
-/// A SQL exercise and the model that judges its submissions.
+/// A SQL exercise and the reference model that submissions are checked against.
 pub struct Task {
     pub sql: &'static SqlExercise,
-    /// Creates a model in its initial state.
+    /// Creates a fresh reference model for one test schedule.
     pub model: fn() -> Box<dyn Judge>,
 }
 
@@ -88,7 +88,8 @@ impl Player for SqlPlayer<'_> {
     }
 }
 
-/// Runs a test schedule, and retries if a slow statement may have spoiled the timing. See [`PROMPT`].
+/// Runs a test schedule, and retries if a statement took longer than [`PROMPT`] and so may have missed the moment under
+/// test.
 async fn play_promptly(sandbox: &mut Sandbox, task: &Task, text: &str, schedule: &Schedule, watch: &Watch) -> Played {
     let mut tries = 1;
     loop {
@@ -117,7 +118,7 @@ async fn blame_for_crash(lab: &Lab, workshop: &Workshop, task: &Task, schedule: 
     sandbox.close().await;
     Ok(match played {
         Ok(()) => Graded::YourError(Mistake {
-            message: "your statement ended its session or the whole server".to_owned(),
+            message: "your statement closed its connection or crashed Postgres".to_owned(),
             schedule: Some(schedule.name.clone()),
             ..Mistake::default()
         }),

@@ -7,7 +7,8 @@ use crate::error::LabError;
 /// A rule of the exercise that the submission broke.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Violation {
-    /// The exercise's own name for the rule. The rule and the schedule determine which explanation the learner reads.
+    /// The id of the broken rule. Together with the test schedule's name, it selects the explanation that the learner
+    /// sees.
     pub rule: &'static str,
     pub expected: String,
     pub observed: String,

@@ -24,7 +24,7 @@ pub async fn store_submission(
             let events: Vec<_> = failure.evidence.iter().cloned().map(Arc::new).collect();
             Some(run_store.save(Some(learner), &events).await?)
         }
-        // There is no event log to store: it is already stored, or the result has none.
+        // The failure carries no events to save. Keep the id of its already stored run, if any.
         Graded::Failed(failure) => failure.run.clone(),
         _ => None,
     };

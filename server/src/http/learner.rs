@@ -32,7 +32,8 @@ impl Learner {
 impl<S: Sync> FromRequestParts<S> for Learner {
     type Rejection = Infallible;
     async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Infallible> {
-        // `identify` inserts the learner. On routes without this middleware, every request has a new learner.
+        // The `identify` middleware stores the learner in the request's extensions. On routes without that middleware,
+        // every request gets a new learner id.
         Ok(parts.extensions.get().cloned().unwrap_or_else(Learner::new))
     }
 }

@@ -23,11 +23,11 @@ use crate::stores::{StoreError, memory};
 use crate::warden::Process;
 use crate::warden::limits::Limits;
 
-/// The name of the only database.
+/// The name of the sandbox's only database.
 const DATABASE: &str = "attempt";
 /// The Postgres role that runs the learner's statements.
 const LEARNER: &str = "hw_learner";
-/// The Postgres role that the grader uses to simulate a replica.
+/// The Postgres role that the grader uses to simulate a competing scheduler replica.
 const GRADER: &str = "hw_grader";
 
 /// The sandbox's Postgres settings: resource limits, and options that make it faster.
@@ -75,7 +75,7 @@ const QUERY_LIMIT: Duration = Duration::from_secs(5);
 /// How long the cluster may take to shut down.
 const QUIT_LIMIT: Duration = Duration::from_secs(1);
 
-/// Returns the recipe for the template cluster that sandboxes are copied from.
+/// Returns the configuration of the template cluster that sandboxes are copied from.
 fn recipe(version: (u32, u32)) -> Recipe {
     let notices = if version >= (14, 0) { NOTICES_CLOSED } else { "" };
     Recipe {
@@ -88,7 +88,7 @@ fn recipe(version: (u32, u32)) -> Recipe {
     }
 }
 
-/// SQL that creates the roles, the audit log, and the gate at which the grader can pause a statement.
+/// SQL that creates the roles, the audit log, and the breakpoint at which the grader can pause a statement.
 const FILL: &str = include_str!("sandbox.sql");
 
 /// Prepares the template. Each database consists of some 300 files that are copied for every submission, so the
@@ -102,7 +102,7 @@ async fn fill(cluster: &Cluster) -> Result<(), StoreError> {
     for sql in [only_one, "drop database template0", "drop database template1", FILL, "vacuum analyze"] {
         sqlx::raw_sql(sql).execute(&mut admin).await?;
     }
-    // The second checkpoint removes the WAL segments from before the first.
+    // Keep the template small: the second checkpoint removes the WAL segments written before the first.
     for _ in 0..2 {
         sqlx::raw_sql("checkpoint").execute(&mut admin).await?;
     }
@@ -120,7 +120,7 @@ pub struct Workshop {
 impl Workshop {
     /// Locates the Postgres binaries, and creates the template cluster if it is missing.
     pub async fn open(lab: &Lab) -> Result<Workshop, LabError> {
-        // Submissions never run in shared stores, so grading always needs a local Postgres installation.
+        // Submissions never run on an external database server, so grading always needs a local Postgres installation.
         let postgres = Postgres::find()?;
         let recipe = recipe(postgres.postgres.version);
         let (warden, user) = (lab.warden().clone(), lab.store_user().cloned());
@@ -184,7 +184,7 @@ impl Sandbox {
         Wire::open(&self.cluster.socket(), LEARNER, DATABASE, OPTIONS).await
     }
 
-    /// Opens a session in which the grader acts as a replica.
+    /// Opens a session with the grader's role, which simulates a competing scheduler replica.
     pub async fn grader(&self) -> Result<Wire, String> {
         Wire::open(&self.cluster.socket(), GRADER, DATABASE, OPTIONS).await
     }
@@ -206,7 +206,7 @@ impl Sandbox {
 impl Drop for Sandbox {
     fn drop(&mut self) {
         let Some(folder) = self.folder.take() else { return };
-        // No tokio runtime means that the lab is exiting. The warden then kills the cluster.
+        // No tokio runtime means that the lab is exiting. The process supervisor then kills the cluster.
         if let Ok(runtime) = tokio::runtime::Handle::try_current() {
             runtime.spawn(end(self.process.clone(), self.cluster.clone(), folder));
         }

@@ -26,7 +26,7 @@ const LEARNER: &str = "learner";
 /// The ACL rules of the Redis user that runs the learner's scripts.
 const RIGHTS: &str = "reset on nopass ~lock:* resetchannels -@all +eval +get +set +del +unlink +exists +getdel +getex \
                       +pttl +ttl +pexpire +expire +pexpireat +strlen +type +getrange";
-/// An extra ACL rule for a command that exists only in Redis 7 and later.
+/// The ACL rule that allows `PEXPIRETIME`, which exists only in Redis 7 and later.
 const RIGHT_SINCE_7: &str = "+pexpiretime";
 
 /// Emulates `PEXPIRETIME` before Redis 7. The script retries until it reads the TTL and the clock within the same
@@ -210,7 +210,7 @@ impl Sandbox {
 impl Drop for Sandbox {
     fn drop(&mut self) {
         let Some(folder) = self.folder.take() else { return };
-        // No tokio runtime means that the lab is exiting. The warden then kills Redis.
+        // No tokio runtime means that the lab is exiting. The process supervisor then kills Redis.
         if let Ok(runtime) = tokio::runtime::Handle::try_current() {
             runtime.spawn(end(self.process.clone(), folder));
         }

@@ -8,7 +8,7 @@ use std::path::Path;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::UnixStream;
 
-/// The maximum size of a response. The server closes the connection earlier, at 1 MB.
+/// The maximum size of a response. This is only a backstop, because Redis closes the connection at 1 MB.
 const MAX_BYTES: usize = 2 << 20;
 
 #[derive(Clone, Debug, PartialEq, Eq)]

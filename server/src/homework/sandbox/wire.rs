@@ -1,8 +1,8 @@
 //! The learner's connection to Postgres: a minimal client for the wire protocol.
 //!
-//! The usual clients buffer without limit, and react to messages that a statement makes the server send. This client
-//! does neither. It sends one statement at a time (Parse, Bind, Execute) with the type of each parameter, and reads the
-//! response separately, so that a blocked statement can be left waiting.
+//! General-purpose clients are unsafe for untrusted SQL: they buffer without limit, and act on any server message that
+//! a statement triggers. This client does neither. It sends one statement at a time (Parse, Bind, Execute) with the
+//! type of each parameter, and reads the response separately, so that a blocked statement can be left waiting.
 
 use std::path::Path;
 use std::time::Duration;

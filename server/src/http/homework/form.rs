@@ -49,7 +49,7 @@ fn check<'a>(bytes: &'a [u8], exercise: &Exercise) -> Result<&'a str, String> {
     if let Some(at) = text.find('\0') {
         return Err(format!("Byte {} is 0. Text must not contain NUL characters.", at + 1));
     }
-    // CRLF counts as one byte.
+    // Browsers send each newline as CRLF, so CRLF counts as one byte towards the size limit.
     let (length, max) = (text.len() - text.matches("\r\n").count(), exercise.language.max_bytes());
     if length > max {
         return Err(format!("The text is too long: {length} bytes. This exercise allows at most {max}."));
@@ -114,7 +114,7 @@ mod tests {
             assert!(why.contains(says), "{body}: {why}");
         }
         assert!(draft(&[0xff], release()).is_err());
-        // CRLF counts as one byte.
+        // Browsers send each newline as CRLF, so CRLF counts as one byte towards the size limit.
         assert!(read(format!("text={}&do=keep", "%0D%0A".repeat(4096)).as_bytes(), release()).is_ok());
     }
 }

@@ -41,7 +41,7 @@ use super::problem::ApiError;
 use crate::control::homework::{Standing as Row, Submission};
 use crate::error::LabError;
 
-/// The rate limit for submissions from one IP address: a burst, then one per interval.
+/// How many submissions one IP address may send in a burst. After that, it may send one every `SUBMISSION_MS`.
 const SUBMISSIONS: u32 = 12;
 const SUBMISSION_MS: u64 = 1500;
 /// The rate limit for drafts from one IP address.
@@ -51,7 +51,7 @@ const DRAFTS: u32 = 40;
 /// The maximum number of past submissions that an exercise page lists.
 const MAX_ATTEMPTS: u32 = 50;
 
-/// The header of requests that expect only the changed parts of the page.
+/// A request with this header gets only the changed HTML fragments, instead of a redirect to the whole page.
 const PARTS: &str = "x-parts";
 
 pub fn router() -> Router<App> {
@@ -249,7 +249,8 @@ fn to_standing(rows: Vec<Row>) -> Standing {
 
 /// Loads an exercise page with the learner's draft and latest submission.
 async fn load(app: &App, learner: &Learner, exercise: &'static Exercise) -> Result<ExercisePage, LabError> {
-    // Read the progress before the results. If grading ends in between, the page keeps polling and gets the result.
+    // Read the progress before the results. If grading ends between the two reads, the page still shows it as running,
+    // so the browser polls and gets the result.
     let grading = app.homework.progress(&learner.0, exercise);
     let control = app.homework.control().await?;
     let draft = control.draft(&learner.0, exercise.slug).await?;

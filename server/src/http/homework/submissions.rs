@@ -17,7 +17,7 @@ use crate::run::store::{RunStore, RunStoreError};
 
 pub struct Submissions {
     lab: Arc<Lab>,
-    /// The submission that is being graded, by learner.
+    /// The exercise and progress of each submission that is being graded, keyed by learner id.
     grading: Mutex<BTreeMap<String, (&'static Exercise, Progress)>>,
 }
 
@@ -28,12 +28,12 @@ pub enum HandInError {
          the draft."
     )]
     UnderWay(&'static str),
-    /// The control plane failed, so the draft could not be stored.
+    /// The draft could not be stored in the lab's database.
     #[error(transparent)]
     Lab(#[from] LabError),
 }
 
-/// A learner's entry in [`Submissions::grading`]. Removed when dropped.
+/// Removes a learner's entry from [`Submissions::grading`] when dropped.
 struct GradingGuard(Arc<Submissions>, String);
 
 impl Drop for GradingGuard {
