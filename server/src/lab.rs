@@ -50,10 +50,11 @@ pub struct LabConfig {
     /// URLs of five Redis nodes that all runs share, separated by commas. Requires --postgres-url.
     #[arg(long, value_name = "URLS", env = "AEGIS_REDIS_URLS", value_delimiter = ',', hide_env_values = true)]
     pub redis_urls: Vec<String>,
-    /// The `aegis` program to start the warden and replicas from. `None`: the running program. Tests set it.
+    /// The `aegis` executable that the process supervisor and the replicas run. Defaults to the current executable.
+    /// Tests override it.
     #[arg(skip)]
     pub aegis: Option<PathBuf>,
-    /// Do not prepare a spare arena in the background. For commands that need only one arena.
+    /// Do not prepare the next run's stores in the background. For commands that do only one run.
     #[arg(skip)]
     pub no_spare_arena: bool,
 }
@@ -65,7 +66,8 @@ pub struct Lab {
     folder: LabFolder,
     /// Number of the last subfolder that was handed out.
     last_folder: AtomicU32,
-    /// An arena whose files are copied in advance, so that the next run starts sooner. It has no processes.
+    /// The next run's stores, prepared in advance so that the run starts sooner. Their files are copied, but no process
+    /// is started yet.
     spare_arena: Mutex<Option<JoinHandle<Result<Arena, LabError>>>>,
     control: OnceCell<Control>,
     extensions: sync::Mutex<HashMap<TypeId, Arc<dyn Any + Send + Sync>>>,
@@ -85,8 +87,8 @@ pub fn check_environment() -> Result<(), LabError> {
 }
 
 impl Lab {
-    /// Finds the stores, cleans up after crashed labs, and starts the warden. The first call also creates the Postgres
-    /// template cluster, which takes a few seconds.
+    /// Finds the store programs, cleans up after crashed labs, and starts the process supervisor. The first call also
+    /// creates the Postgres template cluster, which takes a few seconds.
     pub async fn open(config: LabConfig) -> Result<Arc<Lab>, LabError> {
         let user = store_user()?;
         let shared = match (&config.postgres_url, config.redis_urls.as_slice()) {
@@ -145,7 +147,7 @@ impl Lab {
         Ok(Arc::new(lab))
     }
 
-    /// Returns an arena with Postgres and all Redis nodes running. `setups` holds the settings of the Redis nodes.
+    /// Starts the stores for one run: Postgres and all Redis nodes. `setups` holds the settings of the Redis nodes.
     pub async fn arena(&self, setups: &BTreeMap<String, NodeSetup>) -> Result<Arena, LabError> {
         self.arena_with_nodes(setups, (1..=Endpoint::REDIS_NODES).collect()).await
     }
@@ -171,7 +173,8 @@ impl Lab {
         .await
     }
 
-    /// Uses the spare arena if possible, and prepares a new spare in the background.
+    /// Returns a run's stores, not yet started. Takes the spare set if there is one, and prepares a new spare in the
+    /// background.
     async fn prepared_arena(&self) -> Result<Arena, LabError> {
         let spare = {
             let mut slot = self.spare_arena.lock().await;
@@ -184,14 +187,15 @@ impl Lab {
         if let Some(spare) = spare {
             match join(spare).await {
                 Ok(arena) => return Ok(arena),
-                // Only warn: the code below tries again with a new arena, and returns the error if that fails too.
+                // Only warn: the code below prepares the stores again, and returns the error if that fails too.
                 Err(error) => tracing::warn!(%error, "could not prepare spare stores for the next run"),
             }
         }
         join(self.spawn_arena()).await
     }
 
-    /// An empty reservation of Postgres connections for a new run. Runs with private stores never have to wait.
+    /// Creates a run's reservation of Postgres connections, initially for none. Reserving can block only if runs share
+    /// one Postgres, because only then are connections limited.
     pub(crate) fn new_reservation(&self) -> Reservation {
         match &self.arena_config.stores {
             StoreConfig::Shared(shared) => shared.budget().empty_reservation(),
@@ -199,8 +203,8 @@ impl Lab {
         }
     }
 
-    /// Prepares an arena in a separate task, for cancellation safety. If the caller is cancelled, the task still
-    /// finishes and drops the arena, so no arena is left half open.
+    /// Prepares a run's stores in a separate task. If the caller is cancelled, the task still finishes and drops them,
+    /// so nothing is left half prepared.
     fn spawn_arena(&self) -> JoinHandle<Result<Arena, LabError>> {
         let folder = self.new_folder();
         let config = self.arena_config.clone();
@@ -222,7 +226,9 @@ impl Lab {
     pub(crate) fn extension<T: Any + Default + Send + Sync>(&self) -> Arc<T> {
         let mut extensions = self.extensions.lock().unwrap_or_else(PoisonError::into_inner);
         let value = extensions.entry(TypeId::of::<T>()).or_insert_with(|| Arc::new(T::default())).clone();
-        value.downcast().unwrap_or_else(|_| unreachable!("each value is stored under its own type id"))
+        value
+            .downcast()
+            .unwrap_or_else(|_| unreachable!("an extension is always stored under the `TypeId` of its type"))
     }
 
     /// Returns the Postgres template cluster for `recipe`, creating it if needed.
@@ -234,7 +240,7 @@ impl Lab {
         template(recipe, &self.data_dir, &self.folder, launcher).await
     }
 
-    /// The control plane, started at the first call.
+    /// Returns the database of learners and stored runs (the control plane), and starts it at the first call.
     pub async fn control(&self) -> Result<&Control, LabError> {
         self.control
             .get_or_try_init(|| async {
@@ -262,7 +268,7 @@ impl Lab {
         self.arena_config.user.as_ref()
     }
 
-    /// Whether each arena starts its own Postgres and Redis. Faults can pause or kill a store only in that case.
+    /// Whether each run starts its own Postgres and Redis. Faults can pause or kill a store only in that case.
     pub fn has_private_stores(&self) -> bool {
         matches!(self.arena_config.stores, StoreConfig::Embedded(_))
     }
@@ -271,12 +277,12 @@ impl Lab {
         self.arena_config.warden.pid()
     }
 
-    /// Resolves when the warden has died. Every store and replica is gone then, and the lab cannot be used any more.
+    /// Resolves when the process supervisor has died. All stores and replicas die with it, so the lab is then unusable.
     pub async fn warden_died(&self) {
         self.arena_config.warden.gone().await;
     }
 
-    /// Stop everything that the lab started, and remove its folder. Close all arenas first.
+    /// Stops everything that the lab started, and removes its folder. The caller must close every [`Arena`] first.
     pub async fn close(&self) {
         self.finish_or_kill(async {
             if let Some(spare) = self.spare_arena.lock().await.take()
@@ -300,8 +306,8 @@ impl Lab {
         self.folder.remove();
     }
 
-    /// Wait for an orderly shutdown. If it takes too long, for example because the warden hangs, kill every process of
-    /// the lab and give the shutdown a moment to finish.
+    /// Waits for an orderly shutdown. If it takes too long, for example because the process supervisor hangs, kills
+    /// every process of the lab and gives the shutdown a moment to finish.
     pub async fn finish_or_kill(&self, shutdown: impl Future<Output = ()>) {
         let mut shutdown = std::pin::pin!(shutdown);
         if timeout(SHUTDOWN_LIMIT, &mut shutdown).await.is_ok() {

@@ -27,7 +27,7 @@ use crate::run::live::{DecisionSummary, LiveSession, OpenError};
 const PER_SECOND: u64 = 20;
 const BURST: u32 = 60;
 
-/// The longest `limit_ms` of an action. The action must end before the request times out.
+/// The longest timeout (`limit_ms`) that an action may ask for. The action must end before the HTTP request times out.
 const MAX_LIMIT_MS: u64 = 25_000;
 
 pub fn router() -> Router<App> {
@@ -127,9 +127,11 @@ pub(super) fn only_in_files(action: &Action) -> Option<&'static str> {
     match action {
         Action::Sql(_) | Action::Redis { .. } => Some("SQL and Redis commands are only allowed in scenario files."),
         Action::Advance(Advance { limit_ms, .. }) | Action::Chaos { limit_ms, .. } if *limit_ms > MAX_LIMIT_MS => {
-            Some("A live session waits at most 25 s. Use a `limit_ms` of 25000 or less.")
+            Some("An action in a live session may wait at most 25 s. Use a `limit_ms` of 25000 or less.")
         }
-        Action::Role(_) => Some("`role` is only allowed in scenario files. In a live session, name the replica."),
+        Action::Role(_) => {
+            Some("`role` is only allowed in scenario files. In a live session, select a replica by its name instead.")
+        }
         Action::Wait(_) => {
             Some("`wait` is only allowed in scenario files. A live session records the time between actions by itself.")
         }

@@ -39,7 +39,8 @@ use crate::matrix::board::{Board, BoardError};
 use crate::matrix::job::Job;
 use crate::matrix::queue::StartError;
 
-/// The rate limit for changes from one IP address. It is high, because learners predict a whole matrix row at once.
+/// The rate limit for requests from one IP address that change the matrix. It is high, because learners enter their
+/// predictions for a whole row in quick succession.
 const PER_SECOND: u64 = 20;
 const BURST: u32 = 60;
 

@@ -24,7 +24,7 @@ struct Route {
 pub struct Metrics {
     registry: Registry,
     requests: Family<Route, Counter>,
-    /// Open event streams.
+    /// The number of open event streams.
     pub streams: Gauge,
     /// Events sent on streams.
     pub events_sent: Counter,
@@ -53,7 +53,7 @@ pub async fn count(State(app): State<App>, request: Request, next: Next) -> Resp
     response
 }
 
-/// `GET /metrics`.
+/// Serves the metrics in the text format of Prometheus.
 pub async fn show(State(app): State<App>) -> Response {
     app.metrics.sessions.set(app.sessions.count() as i64);
     let mut text = String::new();

@@ -158,13 +158,13 @@ async fn limit_idle_body(request: Request) -> Request {
     request.map(|body| Body::new(TimeoutBody::new(BODY_IDLE_LIMIT, body)))
 }
 
-/// Check that the control plane responds, and report the number of live sessions.
+/// The health check: pings the lab's own database, and reports the number of live sessions.
 async fn health(State(app): State<App>) -> (StatusCode, String) {
     let sessions = app.sessions.count();
     match app.run_store.ping().await {
         Ok(()) => (StatusCode::OK, format!("ok\nlive sessions: {sessions}\n")),
         Err(error) => {
-            let text = format!("the control plane does not respond: {error}\nlive sessions: {sessions}\n");
+            let text = format!("the lab's database does not respond: {error}\nlive sessions: {sessions}\n");
             (StatusCode::SERVICE_UNAVAILABLE, text)
         }
     }

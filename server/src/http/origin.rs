@@ -59,7 +59,7 @@ pub fn listening_on(listen: IpAddr) -> Vec<IpAddr> {
     let addresses = interfaces.filter_map(|interface| {
         let address = interface.address?;
         let v4 = address.as_sockaddr_in().map(|address| IpAddr::from(address.ip()));
-        // A server on 0.0.0.0 has no IPv6 addresses.
+        // Skip IPv6 addresses if the server listens on 0.0.0.0, which accepts only IPv4.
         v4.or_else(|| address.as_sockaddr_in6().filter(|_| listen.is_ipv6()).map(|address| address.ip().into()))
     });
     addresses.filter(|address| !address.is_loopback() && !is_link_local(*address)).collect()

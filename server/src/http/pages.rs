@@ -24,7 +24,8 @@ use super::runs::{is_owner, named_events};
 use crate::run::decisions;
 use crate::run::live::OpenError;
 
-/// The lease of a step-by-step session. It is long, because learners think before each step.
+/// The lock's lease duration in a step-by-step session. It is long, so that it does not expire while the learner
+/// thinks.
 const STEPPING_LEASE_MS: u64 = 600_000;
 
 /// The store timeout of a step-by-step session. It is long, so that a slow store does not change the result.
@@ -80,12 +81,13 @@ async fn wait_in_line(State(app): State<App>, learner: Learner) -> Json<usize> {
 
 #[derive(Deserialize)]
 struct SessionForm {
-    /// Whether the session runs step by step, with every replica waiting at each gate.
+    /// Whether the session runs step by step: every replica stops at each breakpoint until the learner lets it
+    /// continue.
     gated: bool,
 }
 
-/// Switch between a session that runs continuously and one that the learner steps through. The new session keeps
-/// strategy, guard, handler, sink and schedules. The old session is saved as a run.
+/// Switches between a session that runs continuously and one that the learner steps through. The new session keeps the
+/// lock strategy, the cron schedules and the settings `guard`, `handler` and `sink`. The old session is saved as a run.
 async fn change_session(State(app): State<App>, learner: Learner, Form(form): Form<SessionForm>) -> Response {
     match set_gated(&app, &learner, form.gated).await {
         Ok(()) => Redirect::to("/lab").into_response(),
@@ -143,13 +145,14 @@ async fn moves(Query(query): Query<Moves>) -> Response {
     }
 }
 
-/// Replays a step-by-step session in a new live session. The learner's previous session is saved as a run.
+/// Starts a new live session and replays the learner's decisions that the form lists. The learner's previous session is
+/// saved as a run.
 async fn play_moves(State(app): State<App>, learner: Learner, Form(form): Form<Moves>) -> Response {
     let (setup, actions) = match form.read() {
         Ok(read) => read,
         Err(error) => return problem(error),
     };
-    // Use a separate task, so that the moves are played even if the client disconnects.
+    // Use a separate task, so that the replay finishes even if the client disconnects.
     let sessions = app.sessions.clone();
     let change = tokio::spawn(async move {
         let live = sessions.replace(&learner.0, setup).await?;

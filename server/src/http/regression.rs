@@ -35,7 +35,8 @@ async fn write(
     Query(params): Query<Params>,
 ) -> Result<Json<TestFile>, ApiError> {
     let events = named_events(&app, &id).await?;
-    let busy = |_| ApiError::Full("The lab is checking other tests. Try again in a minute.".to_owned());
+    let busy =
+        |_| ApiError::Full("The lab is busy verifying other regression tests. Try again in a minute.".to_owned());
     let permit = timeout(LIMIT, CHECKING.acquire()).await.map_err(busy)?;
     // Run the test in a separate task, so that it cleans up even if the request times out or the client disconnects.
     let cancel = app.shutdown.child_token();

@@ -30,8 +30,8 @@ use crate::text;
 
 /// The maximum number of events in one response.
 const PAGE: usize = 5_000;
-/// The largest file that can be imported, in bytes. Exported live runs are smaller: a session continues as a new run
-/// after 50,000 events.
+/// The largest file that can be imported, in bytes. Exports of live sessions stay below it, because a session starts a
+/// new event log after 50,000 events.
 const IMPORT_LIMIT: usize = 64 * 1024 * 1024;
 
 /// Limits the number of concurrent imports. Further requests wait for a permit.
@@ -59,7 +59,7 @@ async fn find_log(app: &App, id: &str) -> Result<Arc<Log>, ApiError> {
     }
 }
 
-/// The events of a live or stored run, with the run's name as its title.
+/// The events of a live or stored run. If the user has named the run, that name replaces the title in the events.
 pub(super) async fn named_events(app: &App, id: &str) -> Result<Vec<Arc<Event>>, ApiError> {
     Ok(app.run_store.named_events(id, &*find_log(app, id).await?).await?)
 }

@@ -23,7 +23,7 @@ const QUEUE_LIMIT: Duration = Duration::from_secs(60);
 const SEARCH_LIMIT: Duration = Duration::from_secs(10);
 /// The total time limit for the model check and for repeating its result on real stores.
 const TOTAL_LIMIT: Duration = Duration::from_secs(70);
-/// Limits the memory of a search. A state takes a few kilobytes.
+/// The most states that the model checker may explore. This bounds its memory: a state takes a few kilobytes.
 const MAX_STATES: usize = 30_000;
 
 static SEARCHES: Semaphore = Semaphore::const_new(2);

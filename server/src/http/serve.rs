@@ -1,5 +1,6 @@
-//! `aegis serve`: opens the lab and serves its pages until a signal arrives. Then it closes streams, sessions and
-//! stores in this order. The shutdown takes at most 30 seconds, even if the warden hangs, and leaves no process behind.
+//! `aegis serve`: opens the lab and serves its pages until a signal arrives. Then it closes event streams, live
+//! sessions and stores in this order. The shutdown takes at most 30 seconds, even if the process supervisor hangs, and
+//! leaves no process behind.
 
 use std::io;
 use std::net::{IpAddr, SocketAddr};
@@ -49,7 +50,8 @@ pub struct Args {
     /// Further host names that the lab accepts, separated by commas.
     #[arg(long, value_name = "NAMES", env = "AEGIS_ALLOWED_HOSTS", value_delimiter = ',', value_parser = origin::host_name)]
     pub allowed_hosts: Vec<String>,
-    /// How many labs may run at the same time; further visitors wait in a line (default: by cores and memory).
+    /// How many visitors may run a lab at the same time; the others wait in a queue (default: depends on cores and
+    /// memory).
     #[arg(long, value_name = "N", env = "AEGIS_LABS", value_parser = clap::value_parser!(u16).range(1..))]
     pub labs: Option<u16>,
     /// Start each lab with the schedules in this catalog file (create one with `aegis schedule`).
@@ -218,8 +220,8 @@ fn url(address: SocketAddr) -> String {
     }
 }
 
-/// Cancels `shutdown` on the first signal. Exits the process on a second signal or after `SHUTDOWN_LIMIT`, leaving the
-/// clean-up to the warden. Signals are handled on a dedicated thread, so they work even if all other threads are busy.
+/// Cancels `shutdown` on the first signal. Exits on a second signal or after `SHUTDOWN_LIMIT`, leaving the clean-up to
+/// the process supervisor. Signals are handled on a dedicated thread, so they work even if all other threads are busy.
 fn shut_down_on_signal(shutdown: CancellationToken) -> io::Result<()> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let mut signals = runtime.block_on(async { Shutdown::listen() })?;

@@ -74,9 +74,10 @@ async fn events(
         // This status tells an `EventSource` not to reconnect.
         return Ok(StatusCode::NO_CONTENT.into_response());
     }
-    // The client asks for events that this run does not have, and would wait for them forever.
+    // Reject a position beyond the end of the log, because the client would wait forever for those events.
     if after > log.newest() {
-        return Err(ApiError::Bad(format!("This run has only {} events, none after {after}.", log.newest())));
+        let count = log.newest();
+        return Err(ApiError::Bad(format!("This run has only {count} events, none after {after}.")));
     }
     let reader = Reader {
         log,
@@ -97,7 +98,7 @@ fn last_event(headers: &HeaderMap) -> Option<u64> {
     headers.get("last-event-id")?.to_str().ok()?.parse().ok()
 }
 
-/// The first message of a stream. It sets the reconnect delay, and the event number to reconnect with.
+/// The first message of an event stream. It tells the browser how soon to reconnect, and after which event to resume.
 fn first_message(after: u64) -> impl Stream<Item = Result<Message, Infallible>> {
     tokio_stream::once(Ok(Message::default().retry(RECONNECT_DELAY).id(after.to_string())))
 }
@@ -153,7 +154,7 @@ impl Streams {
     }
 }
 
-/// A permit to keep one event stream open. Released on drop.
+/// A permit to keep one event stream open. Dropping the permit releases it.
 struct Place {
     streams: Streams,
     learner: String,
@@ -162,7 +163,7 @@ struct Place {
     gauge: Gauge,
 }
 
-/// Waits until a newer stream evicts this one. Returns immediately if `place` is `None`.
+/// Waits until a newer stream evicts the stream that holds the permit `place`. Returns immediately without a permit.
 async fn replaced(place: Option<&Place>) {
     if let Some(place) = place {
         place.replaced.cancelled().await;
@@ -172,8 +173,8 @@ async fn replaced(place: Option<&Place>) {
 impl Drop for Place {
     fn drop(&mut self) {
         self.gauge.dec();
-        // Remove this stream from the list by cancelling its token and pruning cancelled tokens. An evicted stream has
-        // already been removed.
+        // Remove this stream from its browser's list: cancel its token, then drop all cancelled tokens. If the stream
+        // was evicted, it is no longer in the list.
         self.replaced.cancel();
         let mut all = self.streams.0.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(own) = all.get_mut(&self.learner) {
@@ -250,7 +251,7 @@ mod tests {
         let new = open(false).unwrap();
         assert!(first[0].replaced.is_cancelled() && !first[1].replaced.is_cancelled());
         assert!(streams.open("another", true, &gauge).is_some());
-        // Dropping the evicted stream frees no capacity, because its successor is still open.
+        // Dropping the evicted stream frees no capacity, because the stream that evicted it is still open.
         first.remove(0);
         assert!(open(true).is_none());
         drop(new);

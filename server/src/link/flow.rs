@@ -9,8 +9,7 @@ use locks::action::Direction;
 use super::delay::Jitter;
 use super::rules::Rules;
 
-/// Maximum number of queued bytes per direction. When it is reached the link stops reading, and TCP slows the sender
-/// down.
+/// Maximum number of queued bytes per direction. At this limit the proxy stops reading, and TCP slows the sender down.
 pub(super) const MAX_QUEUED: usize = 1 << 20;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -78,7 +77,8 @@ impl Flow {
         rules.may_read() && !self.has_ended && self.bytes_queued < MAX_QUEUED
     }
 
-    /// Whether to poll the socket for readability while the link is cut, to record when unread bytes first arrive.
+    /// Whether to poll the socket without reading it. The proxy does that during a partition, to record when the
+    /// blocked bytes first arrived.
     pub(super) fn should_watch(&self, rules: &Rules) -> bool {
         !rules.may_read() && !self.has_ended && self.waiting_since_us.is_none()
     }
@@ -121,7 +121,7 @@ impl Flow {
         }
     }
 
-    /// Dequeues `count` forwarded bytes. Returns how long the link delayed them, in microseconds.
+    /// Dequeues `count` forwarded bytes. Returns how long the proxy delayed them, in microseconds.
     pub(super) fn consume(&mut self, count: usize, now_us: u64) -> u64 {
         let Some(Queued { arrived_us, item: Item::Bytes { bytes, passed }, .. }) = self.queue.front_mut() else {
             return 0;

@@ -39,23 +39,25 @@ pub use rules::{Hold, Rules};
 pub use socket::Upstream;
 use thread::{NewLink, Upstreams};
 
-/// Reports that a link has forwarded the first byte of a message. A message begins with a connection's first byte, and
+/// Reports that a proxy has begun to forward a request or reply. A new one begins with a connection's first byte, and
 /// whenever the traffic changes direction.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Passed {
-    /// The replica that the link belongs to.
+    /// The replica whose traffic the proxy forwards.
     pub replica: String,
     pub endpoint: Endpoint,
-    /// The session that the connection belongs to. `None` until the link has parsed the session name from the traffic.
+    /// The name that the replica gave this connection, as in Postgres' `application_name`. `None` until the proxy has
+    /// seen the name in the traffic.
     pub session: Option<String>,
-    /// Number of the connection, from 1, unique among all links of an arena.
+    /// The connection's number, counted from 1 across all proxies of a run.
     pub connection: u64,
     pub direction: Direction,
-    /// The time just before the byte was written, in microseconds of the machine's monotonic clock.
+    /// The time just before the message's first byte was forwarded, in microseconds of the machine's monotonic clock.
     pub at_us: u64,
-    /// How long the link delayed the message, in microseconds.
+    /// How long the proxy delayed the message, in microseconds.
     pub kept_us: u64,
-    /// The decoded message. Set only on an adapter's connections, where every command and reply is reported.
+    /// The message as text. Set only for connections of a user-supplied lock's adapter, on which the proxy decodes
+    /// every command and reply.
     pub decoded: Option<Decoded>,
 }
 
@@ -63,9 +65,9 @@ pub struct Passed {
 pub enum LinkError {
     #[error("cannot start the thread that proxies the replicas' connections: {0}")]
     Start(#[source] io::Error),
-    #[error("cannot open a port for the link from {replica} to {endpoint}: {source}")]
+    #[error("cannot open a port for the proxy from {replica} to {endpoint}: {source}")]
     Bind { replica: String, endpoint: Endpoint, source: io::Error },
-    #[error("there is no link from {replica} to {endpoint}")]
+    #[error("there is no proxy from {replica} to {endpoint}")]
     Unknown { replica: String, endpoint: Endpoint },
     #[error("the thread that proxies the replicas' connections has ended")]
     Ended,
@@ -77,7 +79,7 @@ struct LinkId {
     endpoint: Endpoint,
 }
 
-/// Reports each message that a link has forwarded.
+/// Reports each message that a proxy has forwarded.
 #[derive(Clone)]
 struct Reporter {
     sender: mpsc::UnboundedSender<Passed>,
@@ -85,15 +87,15 @@ struct Reporter {
 }
 
 struct Link {
-    /// A second port with the same faults, for the replica's adapters. Opened on demand.
+    /// A second listening port, for the adapters of user-supplied locks. The same faults apply to it. Opened on demand.
     adapter_port: Option<u16>,
     port: u16,
     rules: watch::Sender<Rules>,
-    /// Number of connections that may still carry requests.
+    /// The number of connections on which the proxy may still have requests to forward.
     requesting: watch::Receiver<usize>,
 }
 
-/// The links of one arena. Cheap to clone. When the last clone is dropped, all ports and connections are closed.
+/// The TCP proxies of one run. Cheap to clone. When the last clone is dropped, all ports and connections are closed.
 #[derive(Clone)]
 pub struct Links {
     links: Arc<Mutex<BTreeMap<LinkId, Link>>>,
@@ -102,7 +104,8 @@ pub struct Links {
 }
 
 impl Links {
-    /// Starts the thread for links. `upstream` returns the address that links to an endpoint connect to.
+    /// Starts the thread that runs all proxies. `upstream` maps each endpoint to the address that its proxies forward
+    /// to.
     pub fn start(
         upstream: impl Fn(Endpoint) -> Upstream,
         passed: mpsc::UnboundedSender<Passed>,
@@ -114,8 +117,8 @@ impl Links {
         Ok(Links { links: Arc::default(), upstreams, new_links })
     }
 
-    /// Opens links from a replica to every endpoint and returns their ports on 127.0.0.1. Existing links are reused
-    /// with their faults, so a restarted replica gets the links of its predecessor.
+    /// Opens a replica's proxies, one per endpoint, and returns their ports on 127.0.0.1. Existing proxies are reused,
+    /// so their faults stay in force when a replica restarts.
     pub fn add(&self, replica: &str) -> Result<BTreeMap<Endpoint, u16>, LinkError> {
         let mut links = self.lock();
         let mut ports = BTreeMap::new();
@@ -135,7 +138,8 @@ impl Links {
         Ok(ports)
     }
 
-    /// Opens a second port for each of a replica's links to a store. The links decode the traffic on these ports.
+    /// Opens a second port on each of a replica's proxies to a store, for the adapters of user-supplied locks. Traffic
+    /// on these ports is decoded.
     pub fn add_adapter_ports(&self, replica: &str) -> Result<BTreeMap<Endpoint, u16>, LinkError> {
         let mut ports = BTreeMap::new();
         for (id, link) in
@@ -176,8 +180,8 @@ impl Links {
         Ok(port)
     }
 
-    /// Waits until the links have forwarded everything that a replica sent before it exited. Skips links with a `cut`
-    /// or `hold` fault. A `delay` fault prolongs the wait, so the caller should apply a timeout.
+    /// Waits until the proxies have forwarded everything that a replica sent before it exited. Skips proxies on which a
+    /// fault blocks requests. A `delay` fault prolongs the wait, so the caller should apply a timeout.
     pub async fn wait_until_delivered(&self, replica: &str) {
         let links: Vec<_> = {
             let links = self.lock();
@@ -185,7 +189,7 @@ impl Links {
             of_replica.map(|(_, link)| (link.rules.subscribe(), link.requesting.clone())).collect()
         };
         for (mut rules, mut requesting) in links {
-            // An error means that the link was closed, so there is nothing left to wait for.
+            // An error means that the proxy was closed, so there is nothing left to wait for.
             tokio::select! {
                 _ = requesting.wait_for(|count| *count == 0) => {}
                 _ = rules.wait_for(|rules| !rules.may_pass(Direction::Request)) => {}
@@ -193,7 +197,7 @@ impl Links {
         }
     }
 
-    /// Closes the links of a replica and resets its connections.
+    /// Closes the proxies of a replica and resets its connections.
     pub fn remove(&self, replica: &str) {
         self.lock().retain(|id, link| {
             let stays = id.replica != replica;
@@ -204,13 +208,14 @@ impl Links {
         });
     }
 
-    /// Cuts a link: it stops reading both sides, so bytes and FIN wait. New connections are accepted but get no answer.
+    /// Simulates a network partition: the proxy stops reading both sockets, so bytes and FIN wait in the kernel. New
+    /// connections are accepted but get no answer.
     pub fn cut(&self, replica: &str, endpoint: Endpoint) -> Result<(), LinkError> {
         self.change(replica, endpoint, |rules| rules.cut = true)
     }
 
-    /// Ends a cut and delivers the buffered bytes. If `drop` is set, resets the connections instead. Does nothing if
-    /// the link is not cut.
+    /// Ends the partition that [`Links::cut`] began, and delivers the buffered bytes. If `drop` is set, resets the
+    /// connections instead. Does nothing if there is no partition.
     pub fn heal(&self, replica: &str, endpoint: Endpoint, drop: bool) -> Result<(), LinkError> {
         self.change(replica, endpoint, |rules| {
             if std::mem::take(&mut rules.cut) && drop {
@@ -230,19 +235,19 @@ impl Links {
         self.change(replica, endpoint, |rules| rules.hold.set(direction, true))
     }
 
-    /// Ends the hold in `direction` and delivers the buffered bytes.
+    /// Undoes [`Links::hold`]: delivers the bytes buffered in `direction` and resumes forwarding.
     pub fn let_go(&self, replica: &str, endpoint: Endpoint, direction: Direction) -> Result<(), LinkError> {
         self.change(replica, endpoint, |rules| rules.hold.set(direction, false))
     }
 
-    /// Resets all connections to an endpoint, of every replica. Faults stay in force.
+    /// Resets every replica's connections to `endpoint`. Faults stay in force.
     pub fn reset(&self, endpoint: Endpoint) {
         for (_, link) in self.lock().iter().filter(|(id, _)| id.endpoint == endpoint) {
             link.rules.send_modify(|rules| rules.resets += 1);
         }
     }
 
-    /// Removes all faults from a link and resets its connections. Does nothing if there is no such link.
+    /// Removes all faults from a proxy and resets its connections. Does nothing if there is no such proxy.
     pub fn clear_faults(&self, replica: &str, endpoint: Endpoint) {
         let id = LinkId { replica: replica.to_owned(), endpoint };
         if let Some(link) = self.lock().get(&id) {
@@ -255,7 +260,7 @@ impl Links {
         self.upstreams.lock().unwrap_or_else(PoisonError::into_inner).insert(endpoint, upstream);
     }
 
-    /// The faults in force on a link. `None` if there is no such link.
+    /// The faults in force between `replica` and `endpoint`. `None` if there is no proxy between them.
     pub fn rules(&self, replica: &str, endpoint: Endpoint) -> Option<Rules> {
         let id = LinkId { replica: replica.to_owned(), endpoint };
         self.lock().get(&id).map(|link| link.rules.borrow().clone())
@@ -267,8 +272,8 @@ impl Links {
         self.rules(replica, endpoint).is_some_and(passes)
     }
 
-    /// Opens or reuses the replication link from a standby to its primary, and returns the link's port. The link
-    /// is registered under the primary's name, such as `redis-1`.
+    /// Opens or reuses the proxy through which a standby replicates from its primary, and returns the proxy's port. The
+    /// proxy is registered under the primary's name, such as `redis-1`.
     pub fn add_replication(&self, endpoint: Endpoint, primary: Upstream) -> Result<u16, LinkError> {
         let id = LinkId { replica: endpoint.primary().unwrap_or(endpoint).to_string(), endpoint };
         self.set_upstream(endpoint, primary);

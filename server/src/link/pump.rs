@@ -1,6 +1,6 @@
-//! Serves one connection: connects to the upstream and pumps bytes in both directions until the end. Each step reads
-//! the rules and acts on them under one read lock, without awaiting. Control calls take the write lock, so a change of
-//! the rules takes effect between two steps, never during one.
+//! Proxies one connection: connects to the upstream and forwards bytes in both directions until both have ended. Each
+//! round of forwarding holds a read lock on the fault rules and never awaits. Changing the rules takes the write lock,
+//! so a fault takes effect between two rounds, never during one.
 
 use std::cell::RefCell;
 use std::io;
@@ -30,14 +30,15 @@ const LAST_REPLY_LIMIT: Duration = Duration::from_secs(2);
 /// The sequence numbers that identify a connection, counted from 1.
 #[derive(Clone, Copy)]
 pub(super) struct ConnectionNumber {
-    /// The connection's number within its link. It seeds the jitter, so delays do not depend on how replicas
-    /// interleave.
+    /// The connection's number within its proxy. It seeds the jitter, so delays do not depend on the order in which
+    /// different replicas connect.
     pub(super) on_link: u64,
-    /// The connection's number across all links, as reported in `Passed`.
+    /// The connection's number across all proxies, as reported in `Passed`.
     pub(super) overall: u64,
 }
 
-/// A guard that counts a connection as one that may still carry requests. Dropping it decrements the link's counter.
+/// Counts a connection while the proxy may still have requests to forward on it. Dropping this value decrements the
+/// count.
 pub(super) struct RequestingConnection(Rc<watch::Sender<usize>>);
 
 impl RequestingConnection {
@@ -78,7 +79,7 @@ struct Connection {
     id: LinkId,
     reporter: Reporter,
     conversation: RefCell<Conversation>,
-    /// `None` unless the connection belongs to an adapter.
+    /// Decodes the traffic of a user-supplied lock's adapter. `None` on all other connections.
     decoder: Option<RefCell<Decoder>>,
     /// Notified when the replica's FIN has been passed on.
     replica_closed: Notify,
@@ -101,7 +102,7 @@ pub(super) async fn serve(
 ) {
     let accepted_at = rules.borrow().resets;
     let Ok(replica) = Socket::tcp(replica) else { return };
-    // While the link is cut, the replica gets no answer, not even a refusal.
+    // During a network partition, the replica gets no answer, not even a refused connection.
     let healed = rules.wait_for(|rules| !rules.cut || !rules.is_alive(accepted_at)).await;
     if !healed.is_ok_and(|rules| rules.is_alive(accepted_at)) {
         return replica.reset();
@@ -222,7 +223,7 @@ impl Connection {
                     Err(_) => return Ok(Step::Done),
                 },
                 Next::End(End::Fin) => {
-                    // Closing fails only if the target is already gone.
+                    // Ignore the error: shutting down the write side fails only if the peer is already gone.
                     target.finish().unwrap_or_default();
                     if direction == Direction::Request {
                         self.replica_closed.notify_one();
@@ -236,8 +237,8 @@ impl Connection {
         Ok(Step::Wait(wait))
     }
 
-    /// Completes `LAST_REPLY_LIMIT` plus the link's delay after the replica has closed its side. If a fault blocks
-    /// replies at that point, the timeout restarts when the fault ends.
+    /// Completes when the connection should be given up: the replica has closed its side, and `LAST_REPLY_LIMIT` plus
+    /// any injected delay has passed. If a fault then blocks replies, the timeout restarts when the fault ends.
     async fn abandoned(&self, mut rules: watch::Receiver<Rules>) {
         self.replica_closed.notified().await;
         let passes = |rules: &Rules| rules.may_pass(Direction::Reply);

@@ -1,6 +1,6 @@
-//! Finds out which session a connection belongs to, by parsing what the replica sends anyway: `application_name` in
-//! Postgres' startup message, `CLIENT SETNAME` on Redis, a header of each request to the bank. It changes no bytes, and
-//! gives up if a message is too long.
+//! Finds the name (session name) that a replica gives a connection, by parsing its traffic: `application_name` in
+//! Postgres' startup message, `CLIENT SETNAME` on Redis, a header of each HTTP request to the bank. The parser changes
+//! no bytes, and gives up if a message is too long.
 
 use locks::ids::Endpoint;
 
@@ -33,7 +33,7 @@ enum State {
 enum Parsed {
     /// More bytes are needed.
     Incomplete,
-    /// `length` bytes were parsed.
+    /// A complete message of `length` bytes, the session name if it contains one, and the parser's next state.
     Message { length: usize, session: Option<String>, next: State },
 }
 

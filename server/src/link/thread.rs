@@ -1,5 +1,5 @@
-//! The thread that all links run on. It has its own runtime, so that load from pages and grading does not add to the
-//! latencies that replicas measure. Control calls never wait for it.
+//! The thread that runs all proxies. It has its own runtime, so that load from pages and grading does not add to the
+//! latencies that replicas measure. Injecting a fault never waits for this thread.
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
@@ -21,17 +21,17 @@ use super::{LinkError, LinkId, Passed, Reporter};
 /// The address of each endpoint, for new connections.
 pub(super) type Upstreams = Arc<Mutex<BTreeMap<Endpoint, Upstream>>>;
 
-/// A link whose port is bound and that is ready to be served.
+/// A proxy whose port is bound, ready to accept connections.
 pub(super) struct NewLink {
     pub(super) id: LinkId,
     pub(super) listener: TcpListener,
     pub(super) is_for_adapters: bool,
     pub(super) rules: watch::Receiver<Rules>,
-    /// Number of connections that may still carry requests.
+    /// The number of connections on which the proxy may still have requests to forward.
     pub(super) requesting: watch::Sender<usize>,
 }
 
-/// Starts the thread. It ends and closes all sockets when the sender of `new_links` is dropped.
+/// Starts the proxy thread. The thread ends and closes all sockets when the sender of `new_links` is dropped.
 pub(super) fn start(
     mut new_links: mpsc::UnboundedReceiver<NewLink>,
     upstreams: Upstreams,
@@ -53,7 +53,7 @@ pub(super) fn start(
     Ok(())
 }
 
-/// Accepts connections until the link is closed.
+/// Accepts connections until the proxy is closed.
 async fn accept(link: NewLink, upstreams: Upstreams, reporter: Reporter, accepted: Rc<Cell<u64>>) {
     let NewLink { id, listener, mut rules, requesting, .. } = link;
     let requesting = Rc::new(requesting);
@@ -62,7 +62,7 @@ async fn accept(link: NewLink, upstreams: Upstreams, reporter: Reporter, accepte
         Err(error) => {
             return tracing::error!(
                 replica = %id.replica, endpoint = %id.endpoint, %error,
-                "cannot listen on the link's proxy port"
+                "cannot listen on the proxy's port"
             );
         }
     };
@@ -91,9 +91,9 @@ async fn accept(link: NewLink, upstreams: Upstreams, reporter: Reporter, accepte
                 Err(error) => {
                     tracing::warn!(
                         replica = %id.replica, endpoint = %id.endpoint, %error,
-                        "the link's proxy cannot accept a connection"
+                        "the proxy cannot accept a connection"
                     );
-                    // If the process has no free file descriptors, the next `accept` would fail at once too.
+                    // Back off: if the process has no free file descriptors, the next `accept` would fail at once too.
                     sleep(Duration::from_millis(20)).await;
                 }
             }

@@ -13,8 +13,8 @@ const TIMEOUT: &str = "Give each store command a timeout that is well below the 
     unresponsive connection blocks the library.";
 const EXPIRY: &str = "Use a lease or a session timeout, so that the store frees the lock of an unresponsive holder. \
     The holder must stop working before the lock expires.";
-const KEEP_TRYING: &str = "Make sure that the lock always expires, and keep trying until wait_ms has passed. With several \
-    nodes, count a failed node as one missing vote, not as a failed acquire.";
+const KEEP_TRYING: &str = "Make sure that the lock always expires, and retry the acquire until wait_ms has passed. \
+    With several nodes, count a failed node as one missing vote, not as a failed acquire.";
 const ATOMIC: &str = "Check and take the lock in one atomic command, such as SET NX or an UPDATE with a condition. Use a new \
     token for each acquisition.";
 const DEADLINE: &str = "Read the clock before you send the acquire or renew command. Stop working at that time plus the \
@@ -22,9 +22,9 @@ const DEADLINE: &str = "Read the clock before you send the acquire or renew comm
 const WATCH_SESSION: &str = "Stop working as soon as the connection to the store is lost or times out, before the \
     store expires the session. The adapter reports this as {\"lost\":true}.";
 const OWN_TOKEN: &str =
-    "Release only if the store still has your token, in one atomic command, and never reuse a token.";
-const IDEMPOTENT: &str = "A lock cannot know that the effect has already happened. Let the receiver accept one effect per \
-    slot, for example with a unique key (--guards unique-slot).";
+    "Release the lock only if it still holds your token: check and delete in one atomic command. Never reuse a token.";
+const IDEMPOTENT: &str = "A lock cannot know that a crashed holder has already done the job. Let the receiver accept \
+    only one write per scheduled time (slot), for example with a unique key (--guards unique-slot).";
 const RENEW: &str = "Renew the lease during the work (measure that with --renew), or use a lease that is longer than \
     the job's longest run time (--lease-ms, --work-ms).";
 const CANNOT_RENEW: &str = "Your adapter answered renew with {\"unsupported\":true}, so the lease was not renewed. \
@@ -33,7 +33,7 @@ const CANNOT_RENEW: &str = "Your adapter answered renew with {\"unsupported\":tr
 pub fn explain(fault: &str, figures: &Figures, profile: &Profile, events: &[Arc<Event>]) -> Advice {
     let hangs = events.iter().any(|event| matches!(event.kind, Kind::AdapterFailed { hangs: true, .. }));
     let is_only_missed = figures.missed_slots > 0 && figures.overlaps == 0;
-    let add_fence = if profile.has_fence { "" } else { "report a fence (a number that grows with each grant), and " };
+    let add_fence = if profile.has_fence { "" } else { "make your adapter report a fencing token (`fence`), and " };
     let remedy = match fault {
         _ if super::own::failed_without_fault(events) => REPAIR.to_owned(),
         _ if is_only_missed && !profile.has_lease => EXPIRY.to_owned(),
@@ -47,11 +47,11 @@ pub fn explain(fault: &str, figures: &Figures, profile: &Profile, events: &[Arc<
         "lost-reply-to-release" => OWN_TOKEN.to_owned(),
         "pause-past-lease" | "late-effect" => format!(
             "No check in the lock holder can prevent a late write. To prevent it, {add_fence}let the receiver reject \
-             writes with an outdated fence (--guards current-epoch). A unique key per slot at least prevents the \
-             duplicate."
+             writes with an outdated fencing token (--guards current-epoch). A unique key per scheduled time at least \
+             keeps the job from taking effect twice."
         ),
         _ => "The store lost the lock while its holder was working. Keep the lock in durable, synchronously replicated data, \
-              or let the receiver prevent duplicates with a unique key per slot.".to_owned(),
+              or let the receiver prevent duplicates with a unique key per scheduled time.".to_owned(),
     };
     Advice { cost: cost(figures), remedy }
 }
@@ -64,7 +64,7 @@ fn declines_renewal(event: &Kind) -> bool {
 fn cost(figures: &Figures) -> String {
     let costs = [
         (figures.overlaps > 0, "Two replicas worked on the job at the same time."),
-        (figures.effects_per_slot > 1, "The job's effect was duplicated: a payment would go out twice."),
+        (figures.effects_per_slot > 1, "The job took effect twice: a payment would go out twice."),
         (figures.stale_effects > 0, "A replica wrote after it had lost the lock, so it could overwrite newer data."),
         (figures.missed_slots > 0, "The job did not run at all."),
     ];

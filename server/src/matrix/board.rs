@@ -33,14 +33,14 @@ use crate::run::store::{RunStore, RunStoreError};
 
 /// The fault on which the matrix page compares the strategies by default.
 const DEFAULT_RACE: &str = "pause-past-lease";
-/// The maximum number of processed runs that are cached to speed up page reloads.
+/// The maximum number of runs that are cached, ready for display, to speed up page reloads.
 const MAX_CACHED: usize = 48;
 
 #[derive(Debug, thiserror::Error)]
 pub enum BoardError {
     #[error("There is no fault {name:?}. Choose from {}.", fault_names())]
     NoFault { name: String },
-    #[error("{fault} cannot happen to {strategy}: there is nothing to run.")]
+    #[error("The fault {fault} cannot happen to {strategy}, so there is nothing to run.")]
     NotApplicable { fault: &'static str, strategy: String },
     #[error("You have already seen the result of this cell, so you cannot predict it any more.")]
     AlreadyShown,
@@ -126,13 +126,14 @@ impl Board {
         faults::find(name).ok_or_else(|| BoardError::NoFault { name: name.to_owned() })
     }
 
-    /// The name and description of each column's strategy. Own locks come first, so that they are always in view.
+    /// The name and description of the strategy in each matrix column. User-supplied locks come first, so that they are
+    /// visible without scrolling.
     pub fn columns(&self) -> Vec<(String, Info)> {
         let own = own::all(&self.lab).into_iter().map(|lock| (lock.strategy().to_string(), lock.profile.info()));
         own.chain(strategy::ALL.iter().map(|info| (info.name.to_owned(), **info))).collect()
     }
 
-    /// The job that measures a cell.
+    /// Builds the queue job that measures the matrix cell `name`.
     pub fn job(&self, name: &CellName, guard: Option<Guard>) -> Result<Job, BoardError> {
         let fault = Board::fault(&name.fault)?;
         let applies =
@@ -221,7 +222,7 @@ impl Board {
         }
     }
 
-    /// Returns one result cell per strategy, for comparing the strategies on `script`.
+    /// Returns the rows of a strategy comparison: each strategy's result for `script`.
     fn race_lines(&self, data: &LearnerData, script: &Script, guard: Option<Guard>) -> Vec<Cell> {
         let applies = |info| match script {
             Script::Fault(fault) => fault.script(info).is_some(),
@@ -297,10 +298,10 @@ impl Board {
         let setup = scenario.map_or_else(String::new, |scenario| {
             let setup = scenario.setup;
             format!(
-                "lease {} ms, work {} ms, guard {}, same time scale",
-                words::grouped(setup.lease_ms),
-                words::grouped(setup.work_ms),
-                guard_name(place.guard)
+                "lease {lease} ms, work {work} ms, guard {guard}, shared time axis",
+                lease = words::grouped(setup.lease_ms),
+                work = words::grouped(setup.work_ms),
+                guard = guard_name(place.guard)
             )
         });
         Ok(Race::new(name.to_owned(), title, setup, &lines))
@@ -331,7 +332,7 @@ impl Board {
         }
     }
 
-    /// Ignores mutex poisoning: a panic cannot leave an entry half written.
+    /// Locks the run cache. Ignores mutex poisoning, because a panic cannot leave an entry half written.
     fn cache(&self) -> std::sync::MutexGuard<'_, VecDeque<(String, Arc<FinishedRun>)>> {
         self.cache.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -408,7 +409,8 @@ fn read_row(lab: &Lab, row: MeasuredRow) -> Result<((String, String, String), Me
     Ok(((row.script, row.strategy, row.guard), measured))
 }
 
-/// The fault's script for the first strategy that it applies to. The set-up is the same for all strategies.
+/// Returns the fault's scenario for the first strategy that it applies to. Any strategy will do for reading the lease
+/// and work durations, which are the same for all.
 fn any_scenario(fault: &Fault) -> Option<Scenario> {
     strategy::ALL.iter().find_map(|info| fault.script(info)?.ok())
 }

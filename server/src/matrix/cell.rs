@@ -27,19 +27,19 @@ pub struct Cell {
     /// The strategy to measure. It may be a mutant (a deliberately broken variant), which has no expected results.
     pub strategy: StrategyName,
     pub guard: Option<Guard>,
-    /// Set if the strategy is an own lock.
+    /// The user-supplied lock to measure. `None` for a built-in strategy.
     pub own: Option<Arc<OwnLock>>,
     pub timing: Timing,
 }
 
-/// The result of a cell.
+/// The measured result of one cell of the failure matrix.
 #[derive(Clone, Debug)]
 pub struct Measured {
     pub cell: Cell,
     pub coverage: Coverage,
     /// Why the result is inconclusive.
     pub why: Option<String>,
-    /// `None`: the fault cannot happen to the strategy, so nothing was run.
+    /// The run's measurements. `None` if the fault does not apply to the strategy, so nothing was run.
     pub figures: Option<Figures>,
     pub run: Option<Run>,
     /// A second run with a longer fault. It measures the timeout of a lock that has no lease.
@@ -54,9 +54,9 @@ pub type Run = (Scenario, Vec<Arc<Event>>);
 /// Why a cell could not be measured. The cause is the lab or a script, never a strategy.
 #[derive(Debug, thiserror::Error)]
 pub enum CellError {
-    #[error("the script {script} does not work with {strategy}: {why}")]
+    #[error("the scenario {script} cannot run with the strategy {strategy}: {why}")]
     Script {
-        /// The fault's name or, for a repeated run, the id of the original run.
+        /// Names the scenario that failed: a fault's name, or the id of the earlier run that was being repeated.
         script: String,
         strategy: StrategyName,
         why: String,
@@ -70,12 +70,13 @@ pub enum CellError {
 /// A scenario to be measured.
 #[derive(Clone, Debug)]
 pub struct Trial {
-    /// The fault's name or, for a repeated run, the id of the original run.
+    /// Where the scenario comes from: a fault's name, or the id of the earlier run that is being repeated.
     pub script: String,
     pub scenario: Scenario,
     /// Stored with the run, to identify the matrix cell or strategy comparison that it belongs to.
     pub tag: String,
-    /// The replica that the script disconnects from the sink on purpose.
+    /// The replica that the scenario deliberately cuts off from the receiver of the job's writes. Timeouts of its
+    /// writes are expected.
     pub disconnected: Option<&'static str>,
     /// Whether the lock has no lease and expires through another timeout. If the lock survives the fault, that timeout
     /// is measured too.
@@ -100,8 +101,8 @@ pub struct TrialResult {
 }
 
 impl Trial {
-    /// A hash of the scenarios, the judge's version and an own lock's program. A stored result with another
-    /// hash is outdated.
+    /// Hashes what the result depends on: the scenarios, the version of the code that judges runs, and the program of a
+    /// user-supplied lock. A stored result with another hash is outdated.
     pub fn hash(&self) -> String {
         let longer = self.longer.as_ref().map(|longer| format!("+{}", script_hash(longer)));
         let program =
@@ -219,13 +220,14 @@ impl Cell {
             app::matrix::place::guard_name(self.guard)
         )
     }
-    /// The tag of the cell's runs.
+    /// The tag that is stored with a run to identify its matrix cell: `matrix/<fault>/<strategy>/<guard>`.
     pub fn tag(&self) -> String {
         let guard = self.guard.map_or("none".to_owned(), |guard| guard.to_string());
         format!("matrix/{}/{}/{guard}", self.fault.name, self.strategy)
     }
 
-    /// The expected result. `None` for mutants, own locks, changed timings, and faults that do not apply.
+    /// The expected result. `None` for deliberately broken variants, user-supplied locks, non-default timings, and
+    /// faults that do not apply to the strategy.
     pub fn expected(&self) -> Option<&'static Expected> {
         if self.strategy.mutant.is_some() || !self.timing.is_default() {
             None
@@ -284,13 +286,13 @@ impl Cell {
 }
 
 impl Measured {
-    /// The time limit on this result, if the lock protects against the fault only for a limited time.
+    /// The measured timeout of a lock without a lease, if surviving the fault depends on that timeout.
     pub fn limit(&self) -> Option<Limit> {
         self.figures.as_ref().and_then(|figures| figures.limit)
     }
 
-    /// Whether the result contradicts the expected one. Always false for inconclusive or outdated results, and for
-    /// faults that cannot be injected into shared stores.
+    /// Whether the measured result contradicts the expected one. Always false if the result is inconclusive or
+    /// outdated, or if the lab could not inject the fault, for example because runs share their stores.
     pub fn differs(&self) -> bool {
         if self.coverage == Coverage::NotApplicable && self.why.is_some() {
             return false;

@@ -38,7 +38,8 @@ pub struct Args {
     /// Faults, separated by commas (default: all).
     #[arg(long, value_name = "NAMES", value_delimiter = ',')]
     faults: Vec<String>,
-    /// Guards at the sink, separated by commas: none, max-seen, current-epoch, unique-slot, or all.
+    /// How the receiver checks the job's writes, separated by commas: none, max-seen, current-epoch, unique-slot, or
+    /// all.
     #[arg(long, value_name = "NAMES", value_delimiter = ',', default_value = "none")]
     guards: Vec<String>,
     /// Exit with 1 unless these faults are covered. If own locks are given, only own locks must cover the faults. Other
@@ -48,7 +49,7 @@ pub struct Args {
     /// Also write the results to this file as a JUnit report.
     #[arg(long, value_name = "FILE")]
     junit: Option<PathBuf>,
-    /// Print one JSON object.
+    /// Print the results as one JSON object.
     #[arg(long, conflicts_with = "markdown")]
     json: bool,
     /// Print Markdown (the default).
@@ -68,7 +69,7 @@ pub struct Args {
     lab: LabConfig,
 }
 
-/// A cell's run mostly sleeps, so one core can handle several.
+/// How many matrix cells run in parallel per core. A run mostly sleeps, so one core can handle several.
 const CELLS_PER_CORE: usize = 4;
 
 pub fn main(args: Args) -> ExitCode {
@@ -238,7 +239,7 @@ async fn measure(args: Args, selection: Selection, lab: Arc<Lab>, cancel: Cancel
         if matrix.cells.iter().any(|measured| !matrix.explanation(measured).is_empty()) {
             output::line(match args.record {
                 Some(_) => "\nTo see a run, import its file on the lab's page /runs.",
-                None => "\nThe links work while `aegis serve` runs with the same data folder.",
+                None => "\nThe links in this report work while `aegis serve` runs with the same data folder.",
             });
         }
     }

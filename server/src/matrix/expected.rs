@@ -18,7 +18,8 @@ use serde::Deserialize;
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub struct Expected {
     without_guard: Coverage,
-    /// The result with the guard `max-seen`, if it differs from `without_guard`. Likewise for the next two fields.
+    /// The result if the receiver uses the guard `max-seen`. `None` means the same as `without_guard`, here and in the
+    /// next two fields.
     max_seen: Option<Coverage>,
     current_epoch: Option<Coverage>,
     unique_slot: Option<Coverage>,
@@ -31,7 +32,7 @@ pub struct Expected {
 }
 
 impl Expected {
-    /// The expected result with this guard, or without any guard.
+    /// The expected result if the receiver checks writes with `guard`. `None` gives the result of the lock alone.
     pub fn behind(&self, guard: Option<Guard>) -> Coverage {
         let own = match guard {
             None => None,
@@ -42,8 +43,8 @@ impl Expected {
         own.unwrap_or(self.without_guard)
     }
 
-    /// The time limit on the fault's coverage when the sink uses `guard`. Returns `None` if the coverage is unlimited
-    /// or the fault is not covered.
+    /// The timeout on which surviving the fault depends, if the receiver uses `guard`. `None` if there is no such
+    /// timeout, or if the strategy does not survive the fault.
     pub fn limit(&self, guard: Option<Guard>) -> Option<Limit> {
         let is_removed = guard.is_some_and(|guard| self.no_limit_behind.contains(&guard));
         self.limit.filter(|_| !is_removed && self.behind(guard) == Coverage::Covered)

@@ -13,7 +13,7 @@ pub enum LockLocation {
     /// The strategy has no lock.
     Nowhere,
     Postgres,
-    /// The lock is a claim on the slot's row in Postgres.
+    /// A replica takes the lock by claiming the Postgres row of one scheduled execution (slot).
     Claim,
     /// One Redis node.
     OneNode,
@@ -70,9 +70,10 @@ pub struct Fault {
     pub without_lock: bool,
     /// Whether the fault's script must run alone, because it starts many processes.
     pub heavy: bool,
-    /// The replica that the script disconnects from the sink on purpose.
+    /// The replica that the fault's script deliberately cuts off from the receiver of the job's writes.
     pub disconnected: Option<&'static str>,
-    /// The fault's scripts, each with the lock locations it supports. The first matching script is used.
+    /// The scenario scripts that inject the fault, each with the lock locations it supports. A strategy uses the first
+    /// script that supports its location.
     scripts: &'static [(&'static [LockLocation], &'static str)],
     /// A variant of the script in which the fault lasts several times the configured lease duration. Used to measure
     /// the timeout of locks that have no lease.
@@ -121,7 +122,7 @@ const ANY: &[LockLocation] = &[
     LockLocation::Etcd,
     LockLocation::ZooKeeper,
 ];
-/// Excludes leader election: a leader keeps its lock after a slot, so the other replicas never acquire it.
+/// All lock locations except `Leader`: a leader keeps its lock between jobs, so the other replicas never acquire it.
 const ANY_BUT_LEADER: &[LockLocation] = ANY.split_at(1).1;
 const COORDINATORS: &[LockLocation] = &[LockLocation::Etcd, LockLocation::Leader, LockLocation::ZooKeeper];
 

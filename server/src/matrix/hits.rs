@@ -1,5 +1,5 @@
-//! Finds out from the event log which replicas were hit by faults. A strategy comparison (race) runs one scenario under
-//! several strategies. Its results are comparable only if each fault hits the same role every time, such as the lock
+//! Finds out from the event log which replicas were hit by faults. This matters when one scenario runs under several
+//! strategies: the results are comparable only if each fault hits the same kind of replica every time, such as the lock
 //! holder.
 
 use std::collections::BTreeSet;
@@ -45,15 +45,16 @@ impl Hits {
 struct Reader {
     hits: Hits,
     roles: Roles,
-    /// The current strategy uses a lock.
+    /// Whether the current strategy uses a lock.
     has_lock: bool,
-    /// The action of the current step.
+    /// The action of the scenario step that is in progress.
     current: Option<Action>,
     /// All attempts that ever had the lock.
     holders: BTreeSet<AttemptId>,
-    /// All attempts, oldest first.
+    /// Every replica's attempts to run the job, oldest first.
     attempts: Vec<AttemptId>,
-    /// Lock holders that the current step is about to pause or kill. They move to `stopped` when the fault begins.
+    /// Lock holders that the current scenario step is about to pause or kill. Each moves to `stopped` when its fault
+    /// begins.
     targets: Vec<AttemptId>,
     /// Holders that were paused or killed, with the time at which their process had certainly stopped.
     stopped: Vec<(AttemptId, u64)>,
@@ -92,7 +93,8 @@ impl Reader {
                 let until_us =
                     self.stopped.iter().find(|(stopped, _)| stopped == attempt).map(|(_, until_us)| *until_us);
                 if self.targets.contains(attempt) || until_us.is_some_and(|until_us| event.at_us <= until_us) {
-                    let text = format!("{} released the lock just before the fault took effect", attempt.replica);
+                    let replica = &attempt.replica;
+                    let text = format!("{replica} released the lock just before the fault took effect");
                     self.hits.too_late.get_or_insert(text);
                 }
             }
@@ -121,7 +123,8 @@ impl Reader {
         }
     }
 
-    /// Record the replicas that did not get the lock during an `advance` step that required it.
+    /// Records in `kept_out` the replicas that the scenario tried to advance into the critical section, but that did
+    /// not get the lock.
     fn advanced(&mut self, names: &[String], until: &Gate) {
         if !matches!(until, Gate::Enter | Gate::Effect | Gate::Leave) {
             return;

@@ -50,7 +50,8 @@ pub struct Job {
 }
 
 impl Job {
-    /// The scenario to run, or `None` if the fault does not apply. `own` is set if the strategy is an own lock.
+    /// The scenario to run, or `None` if the fault does not apply to the strategy. `own` is the user-supplied lock, if
+    /// the strategy is not built in.
     pub fn trial(&self, own: Option<Arc<crate::own::OwnLock>>) -> Result<Option<Trial>, CellError> {
         match &self.script {
             Script::Fault(fault) => Cell { own, ..Cell::new(fault, self.strategy.clone(), self.guard) }.trial(),
@@ -96,8 +97,8 @@ pub fn refusal(scenario: &Scenario) -> Option<String> {
             || matches!(action, Action::Assert(Assert::Sql { .. } | Assert::Redis { .. }))
     };
     if actions().any(has_own_statements) {
-        let why = "This run sends its own statements to the stores, so it cannot be raced here. Save its scenario as a file \
-                   and run it with `aegis run FILE --strategy NAME`.";
+        let why = "This run contains SQL or Redis statements, so this page cannot repeat it with other strategies. \
+                   Save its scenario as a file and run it with `aegis run FILE --strategy NAME`.";
         return Some(why.to_owned());
     }
     let waits = actions().map(|action| match action {
@@ -108,25 +109,25 @@ pub fn refusal(scenario: &Scenario) -> Option<String> {
     let waits: u64 = waits.sum();
     if scenario.steps.len() > MAX_STEPS {
         let why = format!(
-            "This run has {} steps, but only runs of up to {MAX_STEPS} steps can be raced. Start a new run and do only \
-             what you want to compare.",
-            scenario.steps.len()
+            "This run has {steps} steps, but a strategy comparison allows at most {MAX_STEPS}. Start a new run and do \
+             only what you want to compare.",
+            steps = scenario.steps.len()
         );
         return Some(why);
     }
     if waits > MAX_MS {
         let why = format!(
-            "This run takes {} s, but only runs of up to {} s can be raced. Start a new run and do only what you \
-             want to compare.",
-            waits / 1000,
-            MAX_MS / 1000
+            "This run takes {seconds} s, but a strategy comparison allows at most {max_seconds} s. Start a new run and \
+             do only what you want to compare.",
+            seconds = waits / 1000,
+            max_seconds = MAX_MS / 1000
         );
         return Some(why);
     }
     if scenario.setup.replicas.len() > MAX_REPLICAS {
-        return Some(format!("This run has more than {MAX_REPLICAS} replicas. Race a run with fewer."));
+        return Some(format!("A strategy comparison allows at most {MAX_REPLICAS} replicas. Choose a run with fewer."));
     }
-    (actions().next().is_none()).then(|| "This run has no steps yet, so there is nothing to race.".to_owned())
+    (actions().next().is_none()).then(|| "This run has no steps yet, so there is nothing to compare.".to_owned())
 }
 
 #[cfg(test)]
@@ -173,6 +174,6 @@ mod tests {
         sql.steps.push(step(Action::Sql("select 1".to_owned())));
         assert!(refusal(&sql).unwrap().contains("statements"));
         let empty = Scenario { steps: Vec::new(), ..own };
-        assert!(refusal(&empty).unwrap().contains("nothing to race"));
+        assert!(refusal(&empty).unwrap().contains("nothing to compare"));
     }
 }

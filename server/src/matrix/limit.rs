@@ -21,7 +21,7 @@ pub fn held_for(events: &[Arc<Event>], lease_ms: u64) -> Option<u64> {
     Some(leases((next_us - first_us) / 1000, lease_ms))
 }
 
-/// Returns the takeover time as a `Limit`, if another replica needed more than one lease duration to get the lock.
+/// Returns how many lease durations another replica needed to take over the lock, or `None` if it needed at most one.
 pub fn taken_over_after(figures: &Figures, lease_ms: u64) -> Option<Limit> {
     let leases = leases(figures.takeover_ms?, lease_ms);
     (leases > 1).then_some(Limit::AfterLeases(leases))

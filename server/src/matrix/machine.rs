@@ -1,5 +1,5 @@
-//! Detects runs that prove nothing because the machine was too busy: a command or an effect timed out although no fault
-//! disturbed it. This says nothing about the lock.
+//! Detects runs that prove nothing about the lock because the machine was too busy: a store command or a job's write
+//! timed out although no fault disturbed it.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -8,22 +8,24 @@ use locks::action::Timeouts;
 use locks::event::{EffectAnswer, Event, Kind, Reply};
 use locks::matrix::Figures;
 
-/// Returns an explanation if machine load made the run inconclusive. `disconnected` names a replica that the script
-/// deliberately cuts off from the sink. That replica's unanswered effects are ignored.
+/// Returns an explanation if machine load made the run inconclusive. Timeouts of the job's writes are ignored for the
+/// replica `disconnected`, which the scenario deliberately cuts off from the receiver.
 pub fn too_busy(events: &[Arc<Event>], figures: &Figures, disconnected: Option<&str>) -> Option<String> {
     unanswered_effect(events, disconnected).or_else(|| {
-        // A command timeout matters only if a slot was missed. Otherwise a retry succeeded.
+        // A store command's timeout matters only if a scheduled job never ran. If every job ran, the timeout did no
+        // harm.
         (figures.missed_slots > 0).then(|| unanswered_command(events)).flatten()
     })
 }
 
-/// An effect that the sink did not answer, or rejected because the guard could not query the store.
+/// Describes the first write of a job that the receiver did not answer, or rejected because its fencing check could not
+/// reach the store.
 fn unanswered_effect(events: &[Arc<Event>], disconnected: Option<&str>) -> Option<String> {
     events.iter().find_map(|event| match &event.kind {
         Kind::EffectAnswered { attempt, answer: EffectAnswer::Unknown | EffectAnswer::GuardUnreachable(_), .. }
             if Some(attempt.replica.as_str()) != disconnected =>
         {
-            Some(format!("the sink did not answer {attempt} in time, although no fault was injected there"))
+            Some(format!("the write of attempt {attempt} timed out or failed, although no fault affected its receiver"))
         }
         _ => None,
     })
@@ -36,7 +38,7 @@ fn unanswered_command(events: &[Arc<Event>]) -> Option<String> {
         Kind::Answered { attempt: Some(attempt), reply: Reply::Unknown, .. }
             if !disturbed.contains(attempt.replica.as_str()) =>
         {
-            Some(format!("the store did not answer {attempt} in time, although no fault was injected there"))
+            Some(format!("a store command of attempt {attempt} timed out, although no fault affected it"))
         }
         _ => None,
     })

@@ -10,7 +10,8 @@ use locks::scenario::{Scenario, Step};
 use locks::strategy::Info;
 use locks::strategy::own::{INFO, Profile};
 
-/// Added to the timeout of each `advance`, so that a hanging adapter is detected before the step times out.
+/// Added to the timeout of each `advance` step of a scenario, so that a hanging lock adapter is reported as such before
+/// the step times out.
 const EXTRA_LIMIT_MS: u64 = 20_000;
 
 /// Returns the script that replaces a fault's usual one, if `info` describes a user-supplied lock.
@@ -25,17 +26,17 @@ pub(super) fn script(fault: &str, info: &Info) -> Option<&'static str> {
     }
 }
 
-/// Why the lab cannot measure an own lock with this scenario, or `None` if it can.
+/// Why the lab cannot measure a user-supplied lock with this scenario, or `None` if it can.
 pub(super) fn obstacle(scenario: &Scenario, profile: &Profile) -> Option<&'static str> {
     if scenario.setup.guard.iter().copied().any(Guard::needs_epoch) && !profile.has_fence {
         return Some("this guard needs fencing tokens, but the adapter reports no fence");
     }
     let shifts_a_clock = scenario.setup.replica.values().any(|replica| replica.clock_shift_ms.is_some());
-    shifts_a_clock.then_some("the lab cannot shift the clock of an adapter")
+    shifts_a_clock.then_some("this fault shifts a replica's clock, which the lab cannot do for a user-supplied lock")
 }
 
 pub(super) fn adapt(scenario: &mut Scenario) {
-    // Keep only the first schedule: the scripts fire no other, and each schedule needs one adapter process per replica.
+    // Keep only the first cron job. The scenarios run no other, and each job costs one adapter process per replica.
     scenario.setup.schedules = locks::catalog::defaults()[..1].to_vec();
     for mut step in std::mem::take(&mut scenario.steps) {
         if let Action::Advance(advance) = &mut step.action {
@@ -48,7 +49,8 @@ pub(super) fn adapt(scenario: &mut Scenario) {
                 | Action::Postgres(PostgresAction::Restart)
         );
         scenario.steps.push(step);
-        // Restart B to renew its connections. Otherwise B could fail on a dead connection and seem blocked by the lock.
+        // Restart replica B, so that it reconnects to the store. Otherwise B could fail on a dead connection, which
+        // would look as if the lock had kept it out.
         if breaks_connections {
             scenario.steps.extend(
                 [Action::Kill, Action::Start].map(|action| Step { span: 0..0, action: action(vec!["B".to_owned()]) }),
@@ -57,8 +59,8 @@ pub(super) fn adapt(scenario: &mut Scenario) {
     }
 }
 
-/// Whether an adapter failed before the first fault. The other replica may then have run the job alone, which must
-/// not count as surviving the fault.
+/// Whether a replica's lock adapter failed before the first fault. The other replica may then have run the job without
+/// competition, so the run must not count as surviving the fault.
 pub(super) fn failed_without_fault(events: &[Arc<Event>]) -> bool {
     let mut healthy = events.iter().take_while(|event| !matches!(event.kind, Kind::FaultBegan { .. }));
     healthy.any(|event| matches!(event.kind, Kind::AdapterFailed { .. }))

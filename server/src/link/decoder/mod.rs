@@ -1,4 +1,5 @@
-//! Reads the traffic between an adapter and a store, for the event log and for `hold` faults.
+//! Decodes the traffic between a user-supplied lock's adapter and a store. The event log shows the result, and `hold`
+//! faults use it to decide which messages to hold back.
 //!
 //! Many lock libraries connect inside `acquire`. If a `hold` fault blocked their handshake, they would never send the
 //! lock command. So on an adapter's connections, the fault blocks only requests that may write, and their replies.
@@ -23,7 +24,7 @@ pub struct Decoded {
     /// The sequence number of the request on its connection. A reply has the same number as its request.
     pub nth: u64,
     pub text: String,
-    /// Whether this is the request at which a `hold` fault stops the connection.
+    /// Whether this is the first request whose delivery or reply a `hold` fault blocks.
     pub is_held: bool,
 }
 
@@ -59,7 +60,8 @@ struct Request {
     may_write: bool,
 }
 
-/// Each method reads one protocol message. It returns `None` if more messages belong to the same request or reply.
+/// A store's wire protocol. Each method reads one protocol message, and returns `None` if the request or reply
+/// continues in further messages.
 trait Protocol {
     fn request(&mut self, input: &mut Cursor) -> Result<Option<Request>, Unreadable>;
     fn reply(&mut self, input: &mut Cursor) -> Result<Option<String>, Unreadable>;
@@ -68,7 +70,7 @@ trait Protocol {
 pub(super) struct Decoder {
     /// `None` after decoding has stopped because of an invalid or oversized message.
     protocol: Option<Box<dyn Protocol>>,
-    /// The unread bytes of requests, and of replies.
+    /// Bytes that are not decoded yet: index 0 for requests, index 1 for replies.
     unread: [Vec<u8>; 2],
     requests: u64,
     replies: u64,
@@ -86,12 +88,14 @@ impl Decoder {
         Decoder { protocol: Some(protocol), unread: Default::default(), requests: 0, replies: 0, last_write: 0 }
     }
 
-    /// Whether a request that may write is still unanswered. A `hold` fault applies only during that time.
+    /// Whether a request that may write to the store is still unanswered. A `hold` fault blocks this connection only
+    /// while that is true.
     pub(super) fn is_writing(&self) -> bool {
         self.last_write > self.replies
     }
 
-    /// Buffers `bytes` and returns the messages that are now complete. `has_hold` is true during a `hold` fault.
+    /// Buffers `bytes` and returns the messages that are now complete. `has_hold` says whether a fault is holding back
+    /// traffic on this proxy.
     pub(super) fn feed(&mut self, direction: Direction, bytes: &[u8], has_hold: bool) -> Vec<Decoded> {
         let side = usize::from(direction == Direction::Reply);
         let unread = [&std::mem::take(&mut self.unread[side]), bytes].concat();
@@ -131,7 +135,8 @@ impl Decoder {
         Decoded { nth: self.requests, text: shortened(&request.text, 1500), is_held }
     }
 
-    /// Numbers a reply. Returns `None` if no request is unanswered, for example for a notification.
+    /// Gives a reply the sequence number of its request. Returns `None` if no request awaits a reply, as with a
+    /// notification.
     fn count_reply(&mut self, text: &str) -> Option<Decoded> {
         (self.replies < self.requests).then(|| {
             self.replies += 1;

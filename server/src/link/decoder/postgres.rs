@@ -4,7 +4,8 @@ use std::collections::HashMap;
 
 use super::{Cursor, Protocol, Request, Unreadable, one_line};
 
-/// Bounds the memory for a client that never closes its statements or never sends `Sync`.
+/// The most statements that the decoder remembers. This bounds memory if a client never closes its statements or never
+/// sends `Sync`.
 const MAX_STATEMENTS: usize = 1000;
 
 #[derive(Default)]

@@ -6,7 +6,8 @@ use super::{Cursor, Protocol, Request, Unreadable, one_line};
 const NOTIFICATION: i64 = -1;
 const PING: i64 = -2;
 
-/// The first message in each direction is a handshake, which has no header.
+/// Decodes one ZooKeeper connection. Tracks whether each direction has sent its first message, because that is a
+/// handshake without a header.
 #[derive(Default)]
 pub(super) struct ZooKeeper {
     has_request: bool,
