@@ -22,8 +22,8 @@ use crate::lab::Lab;
 use crate::own;
 use crate::run::store::{RunStore, RunStoreError};
 
-/// A cell's run mostly sleeps, so one core can handle several. This is lower than in `aegis matrix`, to leave CPU time
-/// for serving pages.
+/// Concurrent matrix jobs per CPU core. A job mostly sleeps, so one core can handle several. The number is lower than
+/// in `aegis matrix`, to leave CPU time for serving pages.
 const JOBS_PER_CORE: usize = 2;
 /// The maximum number of unfinished jobs of one learner: enough for the whole matrix and one strategy comparison.
 const MAX_JOBS: usize = 500;
@@ -31,11 +31,11 @@ const MAX_JOBS: usize = 500;
 /// hit the lock holder.
 const MAX_ATTEMPTS: usize = 3;
 
-/// Identifies a job of a learner.
+/// Identifies one learner's job in the matrix queue.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Key {
     pub learner: String,
-    /// The fault's name or, for a repeated run, the id of the original run.
+    /// The name of the fault to test. If the job replays an earlier run, the id of that run.
     pub script: String,
     pub strategy: String,
     pub guard: Option<Guard>,
@@ -48,10 +48,10 @@ impl Key {
     }
 }
 
-/// Why jobs were refused.
+/// Why the queue refused to add jobs.
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
-    #[error("You already have {MAX_JOBS} unfinished cells. Wait for some of them, or cancel them.")]
+    #[error("You already have {MAX_JOBS} unfinished matrix cells. Wait until some finish, or cancel them.")]
     TooMany,
     #[error("the lab is shutting down")]
     Closed,
@@ -201,7 +201,7 @@ impl Shared {
                 Script::Fault(_) => trial.run(&self.lab, cancel).await,
                 Script::Run { .. } => run_race_line(&self.lab, &trial, cancel).await,
             },
-            // The fault does not apply to the strategy. `Board` never creates such a job.
+            // The fault does not apply to the strategy, so there is nothing to run. `Board` never queues such a job.
             Ok(None) => return Ok(()),
             Err(error) => Err(error),
         };
@@ -230,8 +230,8 @@ impl Shared {
     }
 }
 
-/// Repeats an earlier run's script with one strategy. The result is comparable only if the faults hit replicas in the
-/// same roles as before. Retries if the holder released the lock before the fault took effect.
+/// Replays an earlier run's script with one strategy. Results are comparable only if each fault hits the same kind of
+/// replica as before, such as the lock holder. Retries if the holder released the lock before the fault took effect.
 async fn run_race_line(lab: &Lab, trial: &Trial, cancel: &CancellationToken) -> Result<TrialResult, CellError> {
     let mut attempts = 1;
     loop {
@@ -258,5 +258,5 @@ fn stored_name(coverage: Coverage) -> String {
 pub fn coverage(name: &str) -> Result<Coverage, LabError> {
     let all = [Coverage::Covered, Coverage::NotCovered, Coverage::NotApplicable, Coverage::Inconclusive];
     let found = all.into_iter().find(|coverage| stored_name(*coverage) == name);
-    found.ok_or_else(|| LabError::Lab(format!("{name:?} is not a valid result of a cell")))
+    found.ok_or_else(|| LabError::Lab(format!("a stored matrix cell has the unknown result {name:?}")))
 }

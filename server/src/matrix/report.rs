@@ -23,8 +23,8 @@ pub struct Matrix {
     pub guards: Vec<Option<Guard>>,
     pub cells: Vec<Measured>,
     pub own_locks: Vec<Arc<OwnLock>>,
-    /// The faults given with `--require`. If there are user-supplied locks, only those must survive these faults.
-    /// Otherwise all strategies must.
+    /// The faults given with `--require`. Every user-supplied lock must survive them. If there is no such lock, every
+    /// strategy must.
     pub required: Vec<&'static str>,
     /// The URL prefix and suffix that turn a cell's file name into a link to its run.
     pub link: Option<(String, &'static str)>,
@@ -35,8 +35,8 @@ impl Matrix {
         self.required.contains(&measured.cell.fault.name) && (measured.cell.own.is_some() || self.own_locks.is_empty())
     }
 
-    /// Whether this cell fails `--require`: the lock did not survive a required fault, or was not tested with it. A
-    /// fault that cannot occur in this lock's store is excused only if it applies to another lock under `--require`.
+    /// Whether this matrix cell fails `--require`: the lock did not survive a required fault, or was not tested with
+    /// it. Exception: a fault that cannot occur in this lock's store is ignored if it applies to another required lock.
     pub fn misses_requirement(&self, measured: &Measured) -> bool {
         let mut row = self.cells.iter().filter(|other| other.cell.fault.name == measured.cell.fault.name);
         let applies_to_any = row.any(|other| self.is_required(other) && other.coverage != Coverage::NotApplicable);
@@ -50,7 +50,7 @@ impl Matrix {
         measured.filter(|lock| !self.required.is_empty() && !lock.problems.is_empty())
     }
 
-    /// Explains an own lock's result, as lines of text.
+    /// Explains the result of a user-supplied lock, as lines of text.
     pub fn explanation(&self, measured: &Measured) -> Vec<String> {
         let Some(figures) = &measured.figures else { return Vec::new() };
         let mut lines = figures.adapter_failures.clone();
@@ -59,8 +59,8 @@ impl Matrix {
         }
         if !lines.is_empty() && measured.coverage == Coverage::Covered {
             lines.push(
-                "The job was not harmed, but the replica with the failed adapter could not work. If the adapter \
-                 hangs, give its store commands a timeout."
+                "The job was not harmed, but a lock adapter failed, so its replica could not run the job. If the \
+                 adapter hangs, give its store commands a timeout."
                     .to_owned(),
             );
         }
@@ -138,7 +138,7 @@ impl Matrix {
                 let wanted = word(expected.behind(cell.guard), expected.limit(cell.guard));
                 writeln!(out, "- **{at}**: {}, expected {wanted} ({})", describe(measured), expected.why)?;
             } else if measured.outdated {
-                writeln!(out, "- {at}: outdated, because the script has changed. Measure this cell again")?;
+                writeln!(out, "- {at}: this result is outdated, because the fault script has changed. Run it again")?;
             } else if measured.coverage == Coverage::Inconclusive {
                 let why =
                     measured.why.as_deref().unwrap_or("the event log does not show which of two events came first");
@@ -222,7 +222,7 @@ pub fn describe(measured: &Measured) -> String {
     }
 }
 
-/// The cell's result as text, including its time limit.
+/// Formats a matrix cell's result. `limit` adds the number of lease durations up to or after which the result holds.
 fn word(coverage: Coverage, limit: Option<Limit>) -> String {
     limit.map_or_else(|| coverage.to_string(), |limit| format!("{coverage} {limit}"))
 }

@@ -1,10 +1,11 @@
-//! Adapts the matrix scripts to the lease, work and pause lengths of a user's job.
+//! Adapts the matrix's fault scripts to the lease, work and pause durations that the user has specified.
 
 use clap::value_parser;
 use locks::action::{Action, NodeAction};
 use locks::scenario::Scenario;
 
-/// The lease duration of the scripts that test lease expiry. Scripts with a longer lease assume that it never expires.
+/// The lease duration in the fault scripts that test lease expiry. A script with a longer lease assumes that the lease
+/// never expires.
 const SCRIPT_LEASE_MS: u64 = 3000;
 const MAX_MS: u64 = 600_000;
 /// The work must end at least this long before the lease expires, except in the script that tests long work.
@@ -15,13 +16,13 @@ pub struct Timing {
     /// The lease in milliseconds, from 1000 to 600000 (default: 3000).
     #[arg(long, value_name = "MS", value_parser = value_parser!(u64).range(1000..=MAX_MS))]
     pub lease_ms: Option<u64>,
-    /// How long the job works (default: 200, and 4/3 of the lease in work-longer-than-lease).
+    /// The job's duration in milliseconds (default: 200, or 4/3 of the lease for the fault work-longer-than-lease).
     #[arg(long, value_name = "MS", value_parser = value_parser!(u64).range(1..=MAX_MS))]
     pub work_ms: Option<u64>,
     /// The longest pause of a replica (default: longer than the lease).
     #[arg(long, value_name = "MS", value_parser = value_parser!(u64).range(1..=MAX_MS))]
     pub pause_ms: Option<u64>,
-    /// Renew the lease during the work under every fault.
+    /// Renew the lease while the job runs, in every fault scenario.
     #[arg(long)]
     pub renew: bool,
 }
@@ -37,8 +38,8 @@ impl Timing {
         let mut parts: Vec<_> =
             lengths.into_iter().filter_map(|(what, ms)| Some(format!("{what} of {} ms", ms?))).collect();
         parts.extend(self.renew.then(|| "renewal".to_owned()));
-        let caveat = "\"Covered\" applies only to these settings. If pauses and work are shorter than the lease, they \
-            do not test what happens when the lease expires.";
+        let caveat = "\"Covered\" applies only to these settings. If the pauses and the job are shorter than the \
+            lease, lease expiry is not tested.";
         (!parts.is_empty()).then(|| format!("Measured with {}. {caveat}", parts.join(", ")))
     }
 

@@ -28,7 +28,8 @@ pub fn is_todays(script: &str, strategy: &str, guard: &str, hash: Option<&str>) 
     today.is_some() && today.as_deref() == hash
 }
 
-/// Like [`is_todays`], for a user-supplied lock. Not cached, because the lock's author can edit it at any time.
+/// Whether `hash` matches the current script of a user-supplied lock's matrix cell. Unlike [`is_todays`], this is not
+/// cached, because the lock's author can edit the lock at any time.
 pub fn is_todays_of_own(script: &str, lock: Arc<OwnLock>, guard: &str, hash: Option<&str>) -> bool {
     let Some(fault) = faults::find(script) else { return true };
     let cell = Cell::new(fault, lock.strategy(), guard.parse().ok());

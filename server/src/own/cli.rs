@@ -18,7 +18,7 @@ use crate::protocol::adapter::Program;
 pub enum Command {
     /// Print an example adapter that you can copy and edit.
     Example {
-        /// An adapter of the gallery (default: a small lock in plain Python).
+        /// The name of an adapter from `aegis lock list` (default: a small lock in plain Python).
         name: Option<String>,
     },
     /// Check that an adapter follows the protocol: aegis lock check -- python3 my_lock.py
@@ -31,7 +31,7 @@ pub enum Command {
     },
     /// List the gallery: ready-made adapters for well-known lock libraries.
     List,
-    /// Download the libraries of gallery adapters with pip or npm.
+    /// Download the libraries that the ready-made adapters need, with pip or npm.
     Install {
         /// The adapters to install (default: all).
         names: Vec<String>,
@@ -92,8 +92,8 @@ async fn check(program: Program, lab: Arc<Lab>, cancel: CancellationToken) -> u8
     GOOD
 }
 
-/// Loads the own locks given on the command line. On failure, prints the error, closes the lab and returns the exit
-/// code.
+/// Loads the user-supplied locks given on the command line. On failure, prints the error, closes the lab and returns
+/// the exit code.
 pub async fn load_or_close(lab: &Lab, programs: &Programs, cancel: &CancellationToken) -> Result<(), u8> {
     let status = match cancel.run_until_cancelled(super::load_all(lab, programs)).await {
         _ if programs.is_empty() => return Ok(()),

@@ -65,7 +65,7 @@ pub fn find(name: &str) -> Result<&'static Entry, String> {
     ALL.iter().find(|entry| entry.name.eq_ignore_ascii_case(name)).ok_or_else(|| {
         let names: Vec<_> = ALL.iter().map(|entry| entry.name).collect();
         format!(
-            "the gallery has no adapter {name:?}; choose from {}, or name your own with --lock NAME='COMMAND'",
+            "no ready-made adapter is called {name:?}; choose from {}, or add your own with --lock NAME='COMMAND'",
             names.join(", ")
         )
     })

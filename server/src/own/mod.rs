@@ -39,7 +39,7 @@ impl OwnLock {
 pub enum OwnError {
     #[error("own/{name} cannot be measured. {mistake}")]
     Adapter { name: String, mistake: String },
-    #[error("own locks need the lab's private stores; start it without AEGIS_POSTGRES_URL and AEGIS_REDIS_URLS")]
+    #[error("user-supplied locks cannot run on shared stores; unset AEGIS_POSTGRES_URL and AEGIS_REDIS_URLS")]
     SharedStores,
     #[error(transparent)]
     Lab(#[from] LabError),

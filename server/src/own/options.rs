@@ -44,8 +44,8 @@ pub type Programs = BTreeMap<String, Program>;
 
 #[derive(Clone, Debug, Default, clap::Args)]
 pub struct LockOptions {
-    /// Offer your own lock as the strategy own/NAME, for example mine='python3 my_lock.py'. A name alone selects an
-    /// adapter of `aegis lock list`. May be repeated.
+    /// Add your own lock as the strategy own/NAME, for example mine='python3 my_lock.py'. Omit =COMMAND to select a
+    /// ready-made adapter from `aegis lock list`. May be repeated.
     #[arg(long, value_name = "NAME=COMMAND")]
     lock: Vec<String>,
     /// A TOML file with a table `locks` of names and commands. The commands run in the file's folder.
@@ -69,7 +69,7 @@ impl LockOptions {
             });
         }
         if all.len() > MAX_LOCKS {
-            return Err(format!("too many own locks: {} were given, but the limit is {MAX_LOCKS}", all.len()));
+            return Err(format!("{} user-supplied locks were given, but the limit is {MAX_LOCKS}", all.len()));
         }
         let mut programs = Programs::new();
         for (name, program) in all {
@@ -90,7 +90,7 @@ impl LockOptions {
 fn read_file(path: &Path) -> Result<Vec<(String, Program)>, String> {
     let file: SettingsFile = toml::from_str(&read_text(path, MAX_FILE_BYTES)?).map_err(|error| {
         format!(
-            "{}: {error}Write it like this, with straight quotes:\n[locks]\nmine = \"python3 my_lock.py\"",
+            "{}: {error}Write the file like this, with straight quotes:\n[locks]\nmine = \"python3 my_lock.py\"",
             path.display()
         )
     })?;

@@ -1,4 +1,5 @@
-//! Starts stores and links for the protocol check of an adapter, and runs the check in its own process.
+//! Checks that a lock adapter follows the protocol. Starts stores and proxies, and runs the check in a separate
+//! process.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -16,10 +16,10 @@ pub struct Settlement {
     /// The lock that protects this slot.
     pub lock: LockName,
     pub slot: Slot,
-    /// Epoch of the grant, if the strategy has epochs.
+    /// The fencing token of the lock acquisition, if the strategy issues one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub epoch: Option<u64>,
-    /// Token of the grant, if the strategy has tokens. It is informational: no guard checks it.
+    /// The lock's owner token, if the strategy uses one. It is informational: the bank does not check it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub token: Option<Token>,
 }
@@ -32,7 +32,7 @@ pub enum BankReply {
     Accepted {
         /// Always `true`. Rejections use the other variants.
         accepted: bool,
-        /// Number of accepted effects of this slot, including this one.
+        /// How many settlements the bank has accepted for this slot, including this one.
         nth: u32,
     },
     /// Status 409: a guard rejected the settlement.
@@ -74,7 +74,7 @@ pub struct SettlementRecord {
     pub id: i64,
     pub settlement: Settlement,
     pub answer: EffectAnswer,
-    /// Number of accepted effects of the slot after this settlement.
+    /// How many settlements the bank had accepted for the slot once it had processed this one.
     pub nth: u32,
 }
 

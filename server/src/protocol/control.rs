@@ -17,7 +17,7 @@ pub enum Control {
         incarnation: u32,
         /// The set-up of the run. The replica applies its own overrides.
         setup: Box<Setup>,
-        /// The ports of the replica's links on 127.0.0.1.
+        /// For each endpoint, the port of the replica's proxy on 127.0.0.1.
         ports: BTreeMap<Endpoint, u16>,
         postgres: PostgresLogin,
         redis: RedisLogin,
@@ -30,11 +30,11 @@ pub enum Control {
         /// The lock that the attempt competes for.
         lock: LockName,
     },
-    /// Lets an attempt pass the gate at which it waits. Ignored if the attempt does not wait at a gate.
+    /// Resumes an attempt that waits at a gate (breakpoint). Ignored if the attempt is not waiting.
     Pass {
         attempt: AttemptId,
-        /// The gate to pass, or `None` for the gate at which the attempt has waited longest. The message is ignored if
-        /// the attempt no longer waits at the given gate.
+        /// The breakpoint to pass, or `None` for the one at which the attempt has waited longest. The message is
+        /// ignored if the attempt no longer waits at the given breakpoint.
         gate: Option<Gate>,
     },
     /// Replaces the set-up. Attempts in progress keep the old set-up.
@@ -50,14 +50,15 @@ pub enum Control {
     CatchUp { schedules: Vec<String>, since_ms: i64 },
     /// Cancels all attempts under way.
     Cancel,
-    /// Makes running handlers finish immediately, as if their work were done. Used to replay the learner's moves.
+    /// Makes running handlers finish immediately, as if their work were done. Used to replay a learner's recorded
+    /// actions.
     EndWork,
     /// Sets the replica's wall clock.
     Clock {
         /// Offset from the machine's clock, in milliseconds.
         shift_ms: i64,
     },
-    /// Moves the replica's lease clock ahead.
+    /// Simulates elapsed time by advancing the clock that the replica uses for leases.
     Elapsed {
         /// Total offset from the machine's monotonic clock, in milliseconds.
         elapsed_ms: u64,
@@ -69,7 +70,7 @@ pub enum Control {
 /// The exit status of a replica that cannot work safely. The replica logs the reason as an event before it exits.
 pub const REFUSED: u8 = 3;
 
-/// How a replica logs in to Postgres through its link.
+/// How a replica logs in to Postgres through its proxy.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PostgresLogin {
     pub user: String,
@@ -81,7 +82,7 @@ pub struct PostgresLogin {
 /// The key prefix and credentials that a replica uses for Redis.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RedisLogin {
-    /// Prefix of every key of the arena.
+    /// The prefix of all keys that belong to this run.
     pub key_prefix: String,
     /// Credentials for the Redis nodes that require authentication.
     pub nodes: BTreeMap<Endpoint, RedisUser>,
@@ -90,7 +91,7 @@ pub struct RedisLogin {
 /// How to log in to one Redis node.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RedisUser {
-    /// `None` is the default user.
+    /// The Redis user name, or `None` for the default user.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub user: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]

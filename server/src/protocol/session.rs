@@ -1,5 +1,5 @@
-//! Names of the sessions that a replica keeps open. A link reads the name from the first bytes of a connection and
-//! reports it with every message.
+//! Names the sessions (dedicated connections) that a replica keeps open. The proxy reads the name from the first bytes
+//! of a connection and reports it with every message.
 
 use std::fmt;
 use std::str::FromStr;
@@ -12,7 +12,8 @@ pub const SESSION_HEADER: &str = "x-aegis-session";
 /// The reason that a replica logs when it closes a session and will not reopen it.
 pub const NOT_NEEDED: &str = "no longer needed";
 
-/// Identifies a session across all replicas. Prints as `A.1/settle-invoices/lock`: replica, incarnation, session.
+/// Identifies a connection across all replicas. Prints as `<replica>.<incarnation>/<session>`, for example
+/// `A.1/settle-invoices/lock`.
 ///
 /// It is sent as `application_name` in Postgres' startup message, by `CLIENT SETNAME` to Redis, and as
 /// [`SESSION_HEADER`] to the bank.

@@ -21,7 +21,7 @@ use crate::clock::now_us;
 const SESSION: &str = "audit";
 /// The command's name in the event log.
 const NAME: &str = "audit";
-/// The first command id of this session, far above the command ids of strategies.
+/// The first id for audit commands. It is large, so that these ids do not collide with those of strategy commands.
 const FIRST_COMMAND: u32 = 1_000_000_000;
 
 const INSERT: &str = "insert into audit (attempt, schedule, fire_at, replica, epoch, outcome)\n\

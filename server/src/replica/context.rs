@@ -1,4 +1,4 @@
-//! What all parts of a replica share: its name, event writer, clocks, random numbers and the ports of its links. All
+//! What all parts of a replica share: its name, event writer, clocks, random numbers and the ports of its proxies. All
 //! random numbers of a replica come from here, from one seeded source.
 
 use std::cell::{Cell, RefCell};
@@ -25,7 +25,7 @@ pub(super) struct Context {
     pub(super) postgres: PostgresLogin,
     redis: RedisLogin,
     pub(super) adapters: crate::protocol::adapter::Adapters,
-    /// Held while connecting to Postgres, so that the new socket can be distinguished from others.
+    /// Allows only one Postgres connect at a time, so that the caller can tell which of the process's sockets is new.
     pub(super) connecting: Mutex<()>,
     events: EventWriter,
     ports: BTreeMap<Endpoint, u16>,
@@ -69,9 +69,9 @@ impl Context {
         self.events.emit(kind)
     }
 
-    /// Buffers an event and returns its timestamp. If the event announces an action of the current task, use
-    /// [`Context::emit`] instead. If it announces another task's action, call [`Context::flush`] before yielding.
-    /// Events about the past may stay buffered until [`Context::flush_deadline`].
+    /// Buffers an event and returns its timestamp. An event that announces an action must be written before that
+    /// action: use [`Context::emit`] if the current task acts, or call [`Context::flush`] before yielding if another
+    /// task does. Other events may stay buffered until [`Context::flush_deadline`].
     pub(super) fn emit_buffered(&self, kind: Kind) -> u64 {
         self.events.emit_buffered(kind)
     }
@@ -92,7 +92,7 @@ impl Context {
         std::process::exit(i32::from(REFUSED))
     }
 
-    /// The port of the link to an endpoint.
+    /// The local port of the proxy for `endpoint`.
     pub(super) fn port(&self, endpoint: Endpoint) -> Option<u16> {
         self.ports.get(&endpoint).copied()
     }
@@ -102,7 +102,7 @@ impl Context {
         format!("{}{}{lock}", self.redis.key_prefix, Param::KEY)
     }
 
-    /// The prefix of the arena's keys in every shared store.
+    /// The prefix that separates this run's keys from those of other runs in a shared store.
     pub(super) fn key_prefix(&self) -> &str {
         &self.redis.key_prefix
     }
@@ -112,7 +112,7 @@ impl Context {
         self.redis.nodes.get(&node).cloned().unwrap_or_default()
     }
 
-    /// The full name of a session, as links report it.
+    /// Prefixes a session's name with the replica's name and incarnation. Proxies report this full name.
     pub(super) fn session_name(&self, session: &str) -> String {
         let name =
             SessionName { replica: self.name.clone(), incarnation: self.incarnation, session: session.to_owned() };

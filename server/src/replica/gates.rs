@@ -1,5 +1,5 @@
-//! Tracks attempts that wait at gates. A gate blocks one output and the rest of that output's batch, which preserves
-//! their order. Later batches from the strategy are not blocked.
+//! Tracks attempts that wait at gates (breakpoints). A strategy returns its outputs in batches. A gate blocks one
+//! output and the rest of its batch, which preserves their order. Later batches are not blocked.
 
 use std::collections::VecDeque;
 
@@ -10,13 +10,13 @@ use locks::strategy::Output;
 pub(super) struct Waiting<O> {
     pub(super) attempt: AttemptId,
     pub(super) gate: Gate,
-    /// The deadline at which the gate opens automatically.
+    /// The deadline at which the attempt resumes automatically.
     pub(super) until: Option<At>,
-    /// The blocked output, followed by the rest of its batch. Empty at gate `done`.
+    /// The blocked strategy output, followed by the rest of its batch. Empty at the final breakpoint, `done`.
     pub(super) outputs: VecDeque<Output<O>>,
 }
 
-/// The gates of one schedule.
+/// The breakpoints of one schedule, and the attempts that wait at them.
 pub(super) struct Gates<O> {
     closed: Gated,
     waiting: Vec<Waiting<O>>,
@@ -27,12 +27,12 @@ impl<O> Gates<O> {
         Gates { closed, waiting: Vec::new() }
     }
 
-    /// Whether an attempt must wait at this gate.
+    /// Whether the breakpoint `gate` is enabled, so that an attempt must wait there.
     pub(super) fn closed_at(&self, gate: &Gate, retry: bool) -> bool {
         self.closed.closed_at(gate, retry)
     }
 
-    /// Opens all gates permanently, and returns the entries that were waiting.
+    /// Disables all breakpoints permanently, and returns the entries that were waiting at them.
     pub(super) fn open_all(&mut self) -> Vec<Waiting<O>> {
         self.closed = Gated::No;
         std::mem::take(&mut self.waiting)
@@ -47,7 +47,7 @@ impl<O> Gates<O> {
     }
 
     /// Removes and returns the attempt's longest-waiting entry. If `gate` is given, considers only entries at that
-    /// gate.
+    /// breakpoint.
     pub(super) fn pass(&mut self, attempt: &AttemptId, gate: Option<&Gate>) -> Option<Waiting<O>> {
         self.take_first(|waiting| waiting.attempt == *attempt && gate.is_none_or(|gate| *gate == waiting.gate))
     }
@@ -57,7 +57,7 @@ impl<O> Gates<O> {
         self.take_first(|waiting| waiting.until.is_some_and(|until| until <= now))
     }
 
-    /// The earliest deadline at which a gate opens automatically.
+    /// The earliest deadline at which a waiting attempt resumes automatically.
     pub(super) fn next_timer(&self) -> Option<At> {
         self.waiting.iter().filter_map(|waiting| waiting.until).min()
     }

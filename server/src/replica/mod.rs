@@ -8,11 +8,11 @@
 //! |---|---|
 //! | `process` | handles control lines and keeps one driver per schedule |
 //! | `timers` | finds the slots that are due on the replica's wall clock |
-//! | `driver` | performs the outputs of a strategy, behind gates |
-//! | `gates` | keeps attempts that wait at gates |
-//! | `handler` | does the work |
-//! | `session` | pinned connections, one per session |
-//! | `effect` | sends effects to the sink |
+//! | `driver` | runs a strategy and performs its outputs |
+//! | `gates` | tracks attempts that wait at breakpoints |
+//! | `handler` | simulates the job's work |
+//! | `session` | dedicated connections to the stores and the bank |
+//! | `effect` | sends the job's side effects to their receiver |
 //! | `audit` | records outcomes in the audit table and reads the catalog |
 //! | `event_writer` | writes events to standard output |
 //! | `context` | name, clocks and random numbers |
@@ -77,7 +77,7 @@ fn end_on_panic() {
 }
 
 /// Reads control messages from standard input, and exits the process at EOF. Runs on its own thread, so that EOF is
-/// noticed even while the lock thread is blocked.
+/// noticed even while the replica's event loop is blocked.
 fn read(lines: &mpsc::UnboundedSender<Control>) {
     for line in std::io::stdin().lock().lines() {
         let control = line

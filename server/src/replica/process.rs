@@ -84,7 +84,7 @@ struct Process {
     setup: Rc<Setup>,
     audit: Audit,
     timers: Timers,
-    /// The time of the scripted clock. `None` if timers follow the real clock.
+    /// The simulated time that the scenario has set. `None` if timers follow the real clock.
     scripted_ms: Option<i64>,
     catalog: Vec<Schedule>,
     drivers: BTreeMap<String, DriverHandle>,
@@ -192,9 +192,9 @@ impl Process {
         for Slot { schedule, fire_ms } in unlisted {
             let from = DateTime::from_timestamp_millis(fire_ms).unwrap_or_default();
             self.report_problem(format!(
-                "{} missed too many slots of {schedule} to list them all. Slots from {} until now are not listed",
-                self.context.name,
-                from.format("%Y-%m-%d %H:%M:%S UTC")
+                "{replica} missed too many slots of {schedule} to list them all. Slots since {since} are not listed",
+                replica = self.context.name,
+                since = from.format("%Y-%m-%d %H:%M:%S UTC")
             ));
         }
     }
@@ -228,14 +228,15 @@ impl Process {
         }
     }
 
-    /// Loads the catalog in a background task, retrying until it succeeds. Sends the result on the `read` channel.
+    /// Loads the catalog of schedules in a background task, retrying until it succeeds. Sends the result on the `read`
+    /// channel.
     fn read_catalog(&self) {
         let (audit, read, context) = (self.audit.clone(), self.read.clone(), self.context.clone());
         tokio::task::spawn_local(async move {
             let catalog = loop {
                 match audit.catalog().await {
                     Ok(catalog) => break catalog,
-                    Err(error) => tracing::warn!("the catalog could not be read: {error}"),
+                    Err(error) => tracing::warn!("cannot read the schedules from Postgres, retrying: {error}"),
                 }
                 sleep(Duration::from_millis(PAUSE_MS + u64::from(context.random_jitter()) % PAUSE_MS)).await;
             };

@@ -9,7 +9,7 @@ use locks::catalog::{Misfire, Schedule};
 use locks::ids::Slot;
 use locks::setup::{LOCAL_TIME, PROCESS_START, Setup};
 
-/// Under the misfire rule `skip`, a slot still runs if its timer is at most this late.
+/// How late a timer may fire before its slot counts as missed under the misfire policy `skip`.
 const GRACE_MS: i64 = 1000;
 
 /// The maximum number of missed slots reported or run per schedule after a clock jump. A jump can be as long as a year.
@@ -24,13 +24,13 @@ pub(super) struct Timers {
     fired: BTreeMap<String, BTreeSet<i64>>,
     /// The wall clock at the last check.
     last_ms: i64,
-    /// Only for the broken variant `binder/process-start`: periods are counted from this time, in milliseconds since
-    /// the Unix epoch.
+    /// The time from which intervals are counted, in milliseconds since the Unix epoch. Set only in the deliberately
+    /// broken variant `binder/process-start`.
     counts_from_ms: Option<i64>,
     /// Set only for the broken variant `binder/local-time`: timers fire whenever the local time matches, even twice
     /// when daylight saving time ends.
     ignores_clock_changes: bool,
-    /// Maps a time zone to the zone whose rules are used instead.
+    /// Simulates outdated time zone data: maps a time zone to the zone whose rules the replica uses instead.
     zone_rules: BTreeMap<String, String>,
 }
 
@@ -38,7 +38,8 @@ struct Bound {
     schedule: String,
     timetable: Timetable,
     misfire: Misfire,
-    /// The offset from the fire times in the catalog. It is 0, except in the broken variant `binder/process-start`.
+    /// The offset added to the schedule's fire times. It is 0, except in the deliberately broken variant
+    /// `binder/process-start`.
     shift_ms: i64,
     /// The next fire time, in milliseconds since the Unix epoch. `None` if the schedule never fires again.
     next_ms: Option<i64>,
@@ -53,7 +54,8 @@ pub(super) struct Due {
     pub(super) backlog: Vec<Slot>,
     /// Missed slots that are not run.
     pub(super) missed: Vec<Slot>,
-    /// The first slot omitted from `missed`, for each schedule that missed more than `MAX_LISTED` slots.
+    /// `missed` lists at most `MAX_LISTED` slots per schedule. For each schedule that exceeds this, the first slot that
+    /// was left out.
     pub(super) unlisted: Vec<Slot>,
 }
 

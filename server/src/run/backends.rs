@@ -1,4 +1,4 @@
-//! Terminates Postgres backends as an administrator would: those of one replica, or all of the arena.
+//! Terminates Postgres backends as an administrator would: those of one replica, or all of a run.
 
 use std::time::Duration;
 
@@ -18,8 +18,8 @@ const OF_REPLICA: &str = "\
 select count(pg_terminate_backend(pid, 4000)) from pg_stat_activity
  where regexp_replace(split_part(application_name, '/', 1), '\\.[0-9]+$', '') = $1
    and application_name like '%/%' and datname = current_database()";
-/// Terminates all other backends of the arena's database and the bank's database. `$1` is the name suffix of the bank's
-/// database.
+/// Terminates all backends of the run's database and of the bank's database, except the caller's own. `$1` is the name
+/// suffix of the bank's database.
 const OF_ARENA: &str = "\
 select count(pg_terminate_backend(pid, 4000)) from pg_stat_activity
  where datname in (current_database(), current_database() || $1) and pid <> pg_backend_pid()";
@@ -29,7 +29,7 @@ pub async fn terminate_of(env: &Environment, name: &str) -> Result<i64, ActError
     terminate(env, OF_REPLICA, name).await
 }
 
-/// Terminates all Postgres backends of the arena and its bank, waits for them to exit, and returns how many there were.
+/// Terminates all Postgres backends of the run and its bank, waits for them to exit, and returns how many there were.
 pub async fn terminate_all(env: &Environment) -> Result<i64, ActError> {
     terminate(env, OF_ARENA, "_bank").await
 }

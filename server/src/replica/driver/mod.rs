@@ -50,7 +50,7 @@ pub(super) enum Message {
         /// The lock that the attempt would have competed for.
         lock: LockName,
     },
-    /// Lets an attempt pass the given gate. `None`: the gate at which the attempt has waited longest.
+    /// Resumes an attempt at the given breakpoint or, if `None`, at the one where it has waited longest.
     Pass(AttemptId, Option<Gate>),
     /// Cancels the current attempt.
     Cancel,
@@ -60,7 +60,7 @@ pub(super) enum Message {
     Elapsed,
     /// Stops the driver after the current attempt. A new driver handles later slots.
     Retire,
-    /// This driver's successor has received a slot. A finished attempt that still waits at gate `done` is let through.
+    /// A newer driver has received a slot, so this driver must release any attempt that waits at the breakpoint `done`.
     Replaced,
     /// Release all locks, then end.
     Shutdown,
@@ -98,8 +98,8 @@ struct Driver<S: Strategy> {
     /// The attempt whose blocking handler is due to run on this thread. The handler starts after the strategy has
     /// processed `Input::Entered`.
     blocking: Option<AttemptId>,
-    /// Time of the last tick. The next one is at least 1 ms later, even if the strategy asks for an earlier one, so the
-    /// driver cannot spin.
+    /// When the strategy last received a timer tick. The next tick is at least 1 ms later, even if the strategy asks
+    /// for an earlier one, so that the driver cannot busy-loop.
     last_tick: At,
     is_ending: bool,
     /// Whether commands were sent in this iteration of the driver's loop.
@@ -122,8 +122,8 @@ impl<S: Strategy> Driver<S> {
                     break;
                 }
             }
-            // Commands go out as soon as this task awaits, so flush their events first. Events about replies may stay
-            // buffered.
+            // A command must be logged before it is sent, which happens as soon as this task awaits. Events about
+            // replies may stay buffered.
             if std::mem::take(&mut self.has_sent)
                 || self.context.flush_deadline().is_some_and(|until| until <= Instant::now())
             {
@@ -136,7 +136,7 @@ impl<S: Strategy> Driver<S> {
                 biased;
                 Some(message) = self.inbox.recv() => self.handle(message),
                 () = sleep_until_lease_time(timer) => {
-                    // Replies that have already arrived take priority over the timer, even if they are late.
+                    // Handle replies that have already arrived before the timer tick, even if they came late.
                     yield_to_ready_tasks().await;
                     while let Ok(message) = self.inbox.try_recv() {
                         self.handle(message);
@@ -177,7 +177,7 @@ impl<S: Strategy> Driver<S> {
                     handler.end();
                 }
             }
-            // Timers are recomputed after every message.
+            // This message only wakes the loop, which recomputes its timers after every message.
             Message::Elapsed => {}
             Message::Retire => self.is_ending = true,
             Message::Replaced => self.pass_finished(),
@@ -220,7 +220,7 @@ impl<S: Strategy> Driver<S> {
                 self.perform(outputs.into(), None);
             } else if let Some(attempt) = self.blocking.take() {
                 self.context.flush();
-                // Blocks the lock thread on purpose: no message is handled and no lock is renewed during this time.
+                // Block the replica's event loop on purpose: no message is handled and no lock is renewed meanwhile.
                 std::thread::sleep(self.attempt.as_ref().map_or(Duration::ZERO, |attempt| attempt.work));
                 self.handler_ended(attempt, WorkEnd::Done);
             } else if self.attempt.is_none()
@@ -243,7 +243,8 @@ impl<S: Strategy> Driver<S> {
         let to = self.strategy.state();
         if from != to {
             let mut labels = S::info().transitions.iter().filter(|(f, _, t)| *f == from && *t == to);
-            // Use the label from the transition table if exactly one row matches. Otherwise use the input's name.
+            // Label the state change as in the strategy's transition table, if exactly one row matches. Otherwise label
+            // it with the input's name.
             let on = match (labels.next(), labels.next()) {
                 (Some((_, on, _)), None) => on,
                 _ => name,
@@ -260,7 +261,8 @@ impl<S: Strategy> Driver<S> {
         outputs
     }
 
-    /// Withdraws the attempt's outputs that wait at gates, as `Input::Cancel` requires.
+    /// Withdraws a cancelled attempt's outputs that still wait at breakpoints, as the contract of `Input::Cancel`
+    /// requires.
     fn take_back(&mut self, attempt: &AttemptId) {
         while let Some(waiting) =
             self.gates.take_first(|waiting| waiting.attempt == *attempt && waiting.gate != Gate::Done)
@@ -269,15 +271,15 @@ impl<S: Strategy> Driver<S> {
         }
     }
 
-    /// Drops an output that waits at a gate, and tells the strategy that it was not performed. A `Leave` output is
-    /// performed anyway.
+    /// Drops a strategy output that waits at a breakpoint, and tells the strategy that it was not performed.
+    /// `Output::Leave` (leave the critical section) is performed anyway.
     fn reject_output(&mut self, mut waiting: Waiting<S::Op>) {
         self.emit_passed(&waiting);
         match waiting.outputs.pop_front() {
             Some(Output::Send { command, op, .. }) => {
                 let not_sent = |command| Input::Reply { command, sent: now(), reply: Reply::NotSent };
                 self.inputs.push_back(not_sent(command));
-                // Also report the commands that would have passed the gate together with this one as not sent.
+                // Consecutive commands with the same name wait at one breakpoint, so report them all as not sent.
                 let name = op.wire().name;
                 let shares_gate = |output: &mut Output<S::Op>| outputs::command_name(output) == Some(name);
                 while let Some(Output::Send { command, .. }) = waiting.outputs.pop_front_if(shares_gate) {

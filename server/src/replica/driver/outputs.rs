@@ -1,4 +1,5 @@
-//! Performs the outputs of a strategy. Each output waits at its gate and is logged before it is performed.
+//! Performs a strategy's outputs, such as store commands. Each output can be held at a gate (breakpoint), and is logged
+//! before it is performed.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -18,10 +19,10 @@ use crate::replica::handler;
 use crate::replica::session::postgres::Call;
 use crate::replica::session::redis;
 
-/// What to do with an output.
+/// What the driver does with one output of the strategy.
 enum Decision {
     Perform,
-    /// Wait at a closed gate. If a deadline is given, the gate opens automatically at that time.
+    /// Wait at an enabled breakpoint. If a deadline is given, the attempt resumes automatically at that time.
     Wait(AttemptId, Gate, Option<At>),
     /// Drop the output, because the grant's deadline has passed. The strategy receives this input instead.
     Reject(Input),
@@ -32,8 +33,8 @@ fn has_passed(not_after: Option<At>) -> bool {
 }
 
 impl<S: Strategy> Driver<S> {
-    /// Performs outputs in order, up to the first closed gate. `passed` names the command that has just passed its
-    /// gate. Consecutive commands with that name do not stop at the gate, so Redlock's five commands are sent together.
+    /// Performs outputs in order, until one must wait at a breakpoint. `passed` names the command that was just let
+    /// through. Consecutive commands with that name do not wait, so Redlock's five commands are sent together.
     pub(super) fn perform(&mut self, mut outputs: VecDeque<Output<S::Op>>, mut passed: Option<&'static str>) {
         while let Some(output) = outputs.pop_front() {
             match self.decide(&output, passed) {
@@ -50,7 +51,7 @@ impl<S: Strategy> Driver<S> {
         }
     }
 
-    /// Parks an attempt at a gate and logs `GateReached`.
+    /// Parks an attempt at a breakpoint and logs `GateReached`.
     pub(super) fn wait(&mut self, waiting: Waiting<S::Op>) {
         let (text, params) = self.request_text(waiting.outputs.front());
         self.context.emit(Kind::GateReached {
@@ -83,7 +84,7 @@ impl<S: Strategy> Driver<S> {
         Some(Effect { attempt: attempt.clone(), lock, slot, epoch, token })
     }
 
-    /// Opens a gate: performs the output that waited there, then continues with the outputs queued behind it.
+    /// Resumes from a breakpoint: performs the output that waited there, then the outputs queued behind it.
     pub(super) fn pass_gate(&mut self, mut waiting: Waiting<S::Op>) {
         self.emit_passed(&waiting);
         if let Some(output) = waiting.outputs.pop_front() {
@@ -119,7 +120,8 @@ impl<S: Strategy> Driver<S> {
                 }
                 (attempt, Gate::Enter, false, None)
             }
-            // This is the last check of the grant: it is not checked again when the attempt passes gate `effect`.
+            // The last check for lease expiry before the side effect is sent. It is not repeated after a wait at the
+            // breakpoint `effect`.
             Output::Effect { attempt, not_after, .. } if has_passed(*not_after) => {
                 return Decision::Reject(Input::EffectRefused { attempt: attempt.clone() });
             }
@@ -245,7 +247,7 @@ impl<S: Strategy> Driver<S> {
             let took_us = now_us().saturating_sub(sent_us);
             let name = wire.name.to_owned();
             context.emit_buffered(Kind::Answered { attempt, lock, command, name, reply: reply.clone(), took_us });
-            // If the driver has ended, nothing else flushes this event.
+            // The driver normally flushes the `Answered` event. If the driver has ended, flush it here.
             if messages.send(Message::Replied { command, sent, reply }).is_err() {
                 context.flush();
             }

@@ -109,7 +109,7 @@ impl Visitor for Spec {
                 continue;
             }
             if own.sink == SinkName::Ledger {
-                // The effect may be sent within this session's transaction.
+                // Prepare the ledger statement too, because the job's write may run in this session's transaction.
                 prepare.push(LEDGER);
             }
             let settings = Settings { from_strategy, ..settings.clone() };

@@ -1,5 +1,5 @@
-//! Sink `ledger`: one statement on the arena's Postgres inserts the effect, and the database decides whether a guard
-//! rejects it. The function `settle` is defined in `migrations/arena`.
+//! Writes a job's side effect to the `ledger` table in the run's Postgres. One statement calls the function `settle`,
+//! which checks the guards and inserts the row. The function is defined in `migrations/arena`.
 
 use locks::event::{EffectAnswer, Param, Reply};
 use locks::guard::Guard;

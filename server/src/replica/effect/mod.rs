@@ -1,5 +1,5 @@
-//! Sends effects to the sink, each exactly once and exactly as logged. This module checks nothing: the driver has
-//! decided that the effect may be sent, and the sink decides whether to accept it.
+//! Sends each side effect of a job to its receiver (the sink), exactly once and exactly as logged. This module checks
+//! nothing: the driver has decided that the effect may be sent, and the receiver decides whether to accept it.
 
 mod ledger;
 
@@ -21,7 +21,7 @@ use super::session::{self, Session};
 use crate::protocol::bank::{SETTLEMENTS_PATH, Settlement};
 pub(super) use ledger::LEDGER;
 
-/// Sink sessions are named `<schedule>/bank` and `<schedule>/ledger`.
+/// The sessions that carry a job's side effects are named `<schedule>/bank` and `<schedule>/ledger`.
 const BANK_SESSION: &str = "bank";
 const LEDGER_SESSION: &str = "ledger";
 
@@ -33,7 +33,7 @@ pub(super) struct Effect {
     pub(super) token: Option<Token>,
 }
 
-/// The sink of one schedule.
+/// Sends one schedule's side effects to their receiver: the bank or the ledger table.
 pub(super) struct Sink {
     target: Target,
     timeout: Duration,

@@ -92,7 +92,8 @@ async fn serve(context: &Context, adapter: &mut Adapter, mut inbox: mpsc::Unboun
     }
 }
 
-/// Converts an adapter's Unix time to the lease clock. Ignores clock faults, because they do not affect adapters.
+/// Converts a Unix time reported by an adapter to the replica's lease clock. Ignores injected clock offsets, because
+/// adapters read the machine's real clock.
 fn on_lease_clock(wall_ms: u64) -> At {
     // Read the lease clock first. A pause between the two readings then cannot extend the lease.
     now().plus(wall_ms).minus(chrono::Utc::now().timestamp_millis().unsigned_abs())

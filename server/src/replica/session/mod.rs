@@ -1,5 +1,5 @@
-//! Sessions: one pinned connection each, never pooled. A session sends one call after the other and reconnects when the
-//! connection was lost or discarded. It never repeats a call. If a call was sent but not answered, its result is
+//! A session owns one dedicated connection, which is never pooled. It sends calls one at a time, and reconnects when
+//! the connection is lost or discarded. It never repeats a call. If a call was sent but not answered, its result is
 //! unknown, and the caller decides what to do.
 
 pub(super) mod adapter;
@@ -79,8 +79,7 @@ struct PendingCall<C: Client> {
     answer: Box<dyn FnOnce(C::Answer)>,
 }
 
-/// The timeout for each round trip of the initial connect. It is generous, because all replicas of an arena start at
-/// once.
+/// The timeout for each round trip of the initial connect. It is generous, because all replicas of a run start at once.
 const FIRST_LIMIT: Duration = Duration::from_secs(2);
 /// The initial reconnect backoff. It doubles after each failure, up to `MAX_PAUSE_MS`.
 const PAUSE_MS: u64 = 15;
@@ -158,7 +157,7 @@ struct SessionTask<C: Client> {
     opened: Option<oneshot::Sender<()>>,
     /// Number of the current connection, from 1.
     number: u64,
-    /// Number of the connection that carried the latest call. Shared with the handles.
+    /// The sequence number of the connection that carried the latest call. Shared with the `Session` handles.
     last_used: Rc<Cell<u64>>,
 }
 
@@ -259,8 +258,8 @@ impl<C: Client> SessionTask<C> {
     }
 }
 
-/// Drives `awaited` while the session is disconnected. Incoming calls are queued, and fail with `NOT_SENT` at their
-/// deadlines.
+/// Polls the future `awaited` while the session is disconnected. Incoming calls are queued, and fail with `NOT_SENT` at
+/// their deadlines.
 async fn queue_calls_during<C: Client, T>(
     inbox: &mut mpsc::UnboundedReceiver<Request<C>>,
     queue: &mut VecDeque<PendingCall<C>>,

@@ -1,5 +1,5 @@
 //! Sessions on Postgres. All statements are prepared when the session opens, so each call is exactly one request on the
-//! wire. A reply that a link holds back therefore always belongs to a command that Postgres has executed.
+//! wire. So if the proxy holds back a reply, Postgres has already executed the command, not merely prepared it.
 
 use std::collections::HashMap;
 use std::rc::Rc;
@@ -49,7 +49,8 @@ pub(in crate::replica) struct Settings {
 }
 
 impl Postgres {
-    /// Creates the client for the named session, without connecting. Returns `None` if there is no link to Postgres.
+    /// Creates the client for the named session, without connecting. Returns `None` if the replica has no proxy for
+    /// Postgres.
     pub(in crate::replica) fn new(
         context: &Rc<Context>,
         session: &str,
@@ -174,7 +175,7 @@ fn reply_from_error(error: sqlx::Error) -> Result<Reply, String> {
 /// Encodes the parameters with the types of the prepared statement.
 fn encode(statement: &PgStatement, params: &[Param]) -> Result<PgArguments, String> {
     let Some(Either::Left(types)) = statement.parameters() else {
-        return Err("the types of the parameters are unknown".to_owned());
+        return Err("Postgres did not report the parameter types of the prepared statement".to_owned());
     };
     if types.len() != params.len() {
         return Err(format!("got {} parameters for {} placeholders", params.len(), types.len()));

@@ -1,5 +1,5 @@
 //! Sessions on a Redis node, each with one pinned connection. On connecting, a session sends `CLIENT SETNAME` so that
-//! the link can identify it, then loads its scripts. Each call is one request on the wire, unless a `NOSCRIPT` error
+//! the proxy can identify it, then loads its scripts. Each call is one request on the wire, unless a `NOSCRIPT` error
 //! forces a resend. The session enforces timeouts itself, so the client library's timeouts are disabled.
 
 use std::rc::Rc;
@@ -34,7 +34,7 @@ pub(in crate::replica) struct Redis {
 }
 
 pub(in crate::replica) struct Call {
-    /// The language of `text`. Never SQL.
+    /// Whether `text` is a plain Redis command or a Lua script.
     pub(in crate::replica) language: Language,
     /// A space-separated Redis command, or the source of a Lua script.
     pub(in crate::replica) text: &'static str,
@@ -57,7 +57,8 @@ impl Drop for Conn {
 }
 
 impl Redis {
-    /// Creates the client for the named session, without connecting. Returns `None` if there is no link to the node.
+    /// Creates the client for the named session, without connecting. Returns `None` if the replica has no proxy for the
+    /// node.
     pub(in crate::replica) fn new(
         context: &Rc<Context>,
         endpoint: Endpoint,
@@ -99,9 +100,10 @@ impl Redis {
         };
         match found.get(1).filter(|policy| *policy != NO_EVICTION) {
             Some(policy) => self.context.refuse(format!(
-                "{} does not start: {} may evict keys (maxmemory-policy {policy}), which would lose locks. \
+                "{replica} does not start: {node} may evict keys (maxmemory-policy {policy}), which would lose locks. \
                  Set maxmemory-policy to {NO_EVICTION}",
-                self.context.name, self.endpoint
+                replica = self.context.name,
+                node = self.endpoint
             )),
             None => Ok(()),
         }

@@ -14,7 +14,7 @@ pub(super) async fn run(env: &Environment, names: &[String]) -> Result<(), ActEr
     }
     let most = if env.is_live() { Setup::MAX_LIVE_REPLICAS } else { Setup::MAX_REPLICAS };
     if existing.len() + names.len() > most {
-        return Err(ActError::TooMany { what: "there would be too many replicas", most });
+        return Err(ActError::TooMany { what: "the run would have too many replicas", most });
     }
     let mut larger = env.state().setup.clone();
     larger.replicas.extend_from_slice(names);

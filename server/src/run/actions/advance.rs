@@ -1,5 +1,5 @@
-//! `advance`: lets replicas pass the gate at which they wait. With `until`, they pass all gates before the named one.
-//! The step also ends if the attempt ends before that gate.
+//! `advance`: lets replicas pass the gate (breakpoint) at which they wait. With `until`, they continue until they reach
+//! the named gate or their attempt ends.
 
 use std::time::Duration;
 
@@ -17,12 +17,15 @@ use crate::run::environment::Environment;
 use crate::run::error::ActError;
 use crate::run::state::{AttemptState, ReplicaState, RunState};
 
-/// The time allowed for a replica to reach its next gate. Running a handler or waiting for a lock may take longer.
+/// The time allowed for a replica to reach its next breakpoint. Running a handler or waiting for a lock may take
+/// longer.
 const TIME_TO_GATE: Duration = Duration::from_millis(300);
 
 pub(super) async fn run(env: &Environment, advance: &Advance) -> Result<(), ActError> {
     if env.state().setup.gated == Gated::No {
-        return Err(ActError::BadValue("this run has no gates; set gated = true to step through it".to_owned()));
+        return Err(ActError::BadValue(
+            "this run has no gates (breakpoints); set gated = true to step through it".to_owned(),
+        ));
     }
     for name in &advance.replica {
         env.check_runs(name)?;
@@ -66,14 +69,14 @@ async fn pass_one_gate(env: &Environment, name: &str, deadline: Instant) -> Resu
     let waiting = waiting?;
     let number = waiting.number;
     pass(env, waiting)?;
-    // Wait until the log shows that the gate was passed. Otherwise the next step would still see the replica waiting
-    // there.
+    // Wait until the log shows that the replica has left the breakpoint. Otherwise the script's next step would still
+    // see the replica waiting there.
     let has_passed = |state: &RunState| (!is_waiting_at(state, name, number)).then_some(());
     Ok(env.state_watch.until(left(deadline), has_passed).await)
 }
 
-/// Lets one attempt pass gates until it waits at the named one or ends. Returns `None` if neither happens before the
-/// deadline.
+/// Resumes one attempt repeatedly, until it reaches the breakpoint `until` or ends. Returns `None` if neither happens
+/// before the deadline.
 async fn pass_gates_until(
     env: &Environment,
     name: &str,
@@ -104,10 +107,11 @@ async fn pass_gates_until(
             Some(outcome) if ended_before.as_ref() != Some(&waiting.attempt) => {
                 return check_end(name, until, outcome).map(Some);
             }
-            // The attempt had ended before this step, and `done` is its last gate.
+            // The attempt had already ended, so it has reached the requested final breakpoint, `done`.
             Some(_) if *until == Gate::Done => return Ok(Some(())),
             Some(outcome) if waiting.gate == Gate::Done && !has_next(env, name) => {
-                let text = format!("{name} cannot reach gate {until}: its attempt has ended ({})", outcome.name());
+                let outcome = outcome.name();
+                let text = format!("{name} cannot reach breakpoint {until}: its attempt has ended ({outcome})");
                 return Err(ActError::NoFurther(text));
             }
             Some(_) => moving = None,
@@ -116,7 +120,7 @@ async fn pass_gates_until(
     }
 }
 
-/// Picks the attempt to advance: the oldest one that has not reached the gate `until`. A replica can have several
+/// Picks the attempt to advance: the oldest one that has not reached the breakpoint `until`. A replica can have several
 /// attempts, for different schedules or set-ups.
 fn attempt_to_move(replica: &ReplicaState, until: &Gate) -> Option<AttemptId> {
     let is_there = |attempt: &AttemptState| attempt.at.iter().any(|(gate, _)| until.covers(gate));
@@ -159,17 +163,17 @@ fn check_time_for_work<T>(
     }
 }
 
-/// Whether the replica is running and still waits at the same gate. `number` identifies one arrival at a gate.
+/// Whether the replica is running and has not left the breakpoint. `number` identifies its arrival at that breakpoint.
 fn is_waiting_at(state: &RunState, name: &str, number: u64) -> bool {
     let Some(replica) = state.replicas.get(name).filter(|replica| replica.runs()) else { return false };
     replica.attempts.values().any(|attempt| attempt.at.iter().any(|(_, other)| *other == number))
 }
 
-/// Fails if the attempt lost its grant while advancing to gate `enter` or `effect`. Any other early end of the attempt
-/// is accepted.
+/// Fails if the attempt lost its lock on the way to the breakpoint `enter` or `effect`. Any other early end of the
+/// attempt is accepted.
 fn check_end(name: &str, until: &Gate, outcome: Outcome) -> Result<(), ActError> {
     if outcome == Outcome::Lost && matches!(until, Gate::Enter | Gate::Effect) {
-        return Err(ActError::Inconclusive(format!("{name} lost its grant before it reached gate {until}")));
+        return Err(ActError::Inconclusive(format!("{name} lost its lock before it reached breakpoint {until}")));
     }
     Ok(())
 }

@@ -1,4 +1,4 @@
-//! `cut`: blocks traffic on links in both directions. The bytes stay buffered until `heal`.
+//! `cut`: makes the proxies block traffic in both directions. The bytes stay buffered until the action `heal`.
 
 use locks::action::Links;
 use locks::event::Fault;

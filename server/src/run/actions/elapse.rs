@@ -1,5 +1,5 @@
 //! `elapse`: skips time. All expiry times in the stores move earlier, and the lease clocks of all replicas move ahead
-//! by the same amount. This lets a learner who steps by hand expire a long lease without waiting.
+//! by the same amount. A learner who steps through a run can thus make a long lease expire without waiting.
 
 use locks::ids::Endpoint;
 

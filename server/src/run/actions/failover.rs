@@ -10,6 +10,6 @@ pub(super) async fn run(env: &Environment, node: Endpoint) -> Result<(), ActErro
     match node {
         Endpoint::Redis(node) => redis_pair::fail_over(env, node).await,
         Endpoint::Postgres => postgres_pair::fail_over(env).await,
-        other => Err(ActError::BadValue(format!("{other} cannot fail over; name postgres or a Redis node"))),
+        other => Err(ActError::BadValue(format!("{other} cannot fail over; choose postgres or a Redis node"))),
     }
 }

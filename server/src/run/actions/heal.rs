@@ -1,5 +1,5 @@
-//! `heal`: makes cut links work again and delivers the bytes that waited. With `drop` it resets the connections
-//! instead.
+//! `heal`: ends a network partition made by `cut`, and delivers the buffered bytes. With the option `drop`, it resets
+//! the connections instead.
 
 use locks::action::Links;
 use locks::event::Fault;

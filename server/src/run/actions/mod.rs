@@ -1,5 +1,5 @@
-//! Performs the actions of a script or of a live session. Each action has a file here, and its data and description in
-//! `locks/src/action`.
+//! Performs actions, such as pausing a replica, for a script or an interactive run. Each action is implemented in a
+//! file here. Its parameters and description are in `locks/src/action`.
 //!
 //! An action returns only when its effect is complete: a pause when every thread is stopped, a kill when the process is
 //! gone, a start when the replica is ready. An action that is impossible returns an error and changes nothing.
@@ -64,7 +64,7 @@ pub async fn step(env: &Environment, step: u32, action: &Action) -> Result<(), A
     result
 }
 
-/// Starts a standby for each replication link in `links`, unless one is already running.
+/// Starts a standby for each store whose replication connection is selected by `links`, unless one is already running.
 async fn start_pairs(env: &Environment, links: &Links) -> Result<(), ActError> {
     if links.endpoint.contains(&Endpoint::PostgresReplica) {
         postgres_pair::ready(env).await?;

@@ -1,10 +1,10 @@
 //! `node`: injects a fault into one Redis node. Nodes have no persistence, so a killed node loses all keys. A single
-//! node's clock cannot be changed, so a clock jump is simulated by shifting the expiry times of the arena's keys.
+//! node's clock cannot be changed, so a clock jump is simulated by shifting the expiry times of the run's keys.
 //!
 //! etcd and ZooKeeper keep their data when they are killed. Only `wipe` deletes it.
 //!
-//! On shared stores, `kill` makes the node unreachable and deletes the arena's keys, which looks the same to replicas.
-//! Other process faults are not applicable to shared nodes.
+//! On shared stores, `kill` makes the node unreachable and deletes the run's keys. To replicas, this looks like a real
+//! kill. Other process faults are not applicable to shared nodes.
 
 use locks::action::NodeAction;
 use locks::event::{Fault, ProcessName};
@@ -43,7 +43,7 @@ pub(super) async fn run(env: &Environment, action: &NodeAction) -> Result<(), Ac
         NodeAction::Pause(node) => super::process::pause(env, node).await,
         NodeAction::Resume(node) => super::process::resume(env, node).await,
         NodeAction::ScriptFlush(_) if env.arena.is_shared() => {
-            Err(ActError::NotApplicable("flushing the scripts of a shared Redis node"))
+            Err(ActError::NotApplicable("the Lua scripts of a shared Redis node cannot be flushed"))
         }
         NodeAction::ScriptFlush(node) => outsider::redis(env, node, &["SCRIPT", "FLUSH", "SYNC"]).await.map(drop),
         NodeAction::ClockShift { clock_shift: node, ms } => {

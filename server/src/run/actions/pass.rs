@@ -1,4 +1,4 @@
-//! Finds the gates at which replicas wait, and lets replicas pass them. Used by `advance` and `chaos`.
+//! Finds the gates (breakpoints) at which replicas wait, and resumes the replicas. Used by `advance` and `chaos`.
 
 use std::collections::BTreeMap;
 
@@ -19,16 +19,16 @@ pub(super) struct Waiting {
     pub(super) outcome: Option<Outcome>,
 }
 
-/// Returns the gate at which an attempt has waited longest. Skips gates for which `Pass` was already sent, because the
-/// log may lag behind.
+/// Returns the breakpoint at which an attempt has waited longest. Skips those for which `Pass` was already sent,
+/// because the event log may not show yet that the attempt has moved on.
 pub(super) fn gate_of(id: &AttemptId, attempt: &AttemptState, passed: &BTreeMap<AttemptId, u64>) -> Option<Waiting> {
     let passed = passed.get(id).copied().unwrap_or(0);
     let (gate, number) = attempt.at.iter().find(|(_, number)| *number > passed)?;
     Some(Waiting { attempt: id.clone(), gate: gate.clone(), number: *number, outcome: attempt.outcome })
 }
 
-/// Returns the gate that a replica should pass next, preferring running attempts to finished ones. Returns `None` until
-/// every fired slot has an attempt, because the new attempt may take priority.
+/// Returns the breakpoint that a replica should pass next, preferring running attempts to finished ones. Returns `None`
+/// while a fired slot has no attempt yet, because that attempt may take priority once it starts.
 pub(super) fn next_gate(replica: &ReplicaState, passed: &BTreeMap<AttemptId, u64>) -> Option<Waiting> {
     if !replica.fired.is_empty() {
         return None;

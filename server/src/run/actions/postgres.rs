@@ -1,5 +1,5 @@
 //! `postgres`: injects a fault into the postmaster and all its backends. A restart is immediate: committed data
-//! survives, but every session is lost. On shared stores, a restart only terminates the arena's sessions, and the other
+//! survives, but every session is lost. On shared stores, a restart only terminates this run's sessions, and the other
 //! faults are not applicable.
 
 use locks::action::PostgresAction;

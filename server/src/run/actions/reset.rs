@@ -45,7 +45,7 @@ pub(super) async fn run(env: &Environment) -> Result<(), ActError> {
     env.observer.read_now().await
 }
 
-/// Restarts killed stores, resumes paused ones, and ends faults on replication links.
+/// Restarts killed stores, resumes paused ones, and ends faults on the connections to standbys.
 async fn repair_stores(env: &Environment) -> Result<(), ActError> {
     let states = env.state_watch.look(|state| state.stores.clone());
     for (store, state) in states {

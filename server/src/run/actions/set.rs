@@ -57,7 +57,9 @@ fn check_together(setup: &Setup) -> Result<(), ActError> {
         return Err(ActError::BadValue(format!("margin_ms ({margin}) must be below lease_ms ({lease})")));
     }
     if setup.cron && setup.gated != Gated::No {
-        return Err(ActError::BadValue("timers can only be used in a run without gates; set gated = false".to_owned()));
+        return Err(ActError::BadValue(
+            "cron timers cannot be combined with breakpoints; set gated = false".to_owned(),
+        ));
     }
     Ok(())
 }

@@ -1,5 +1,5 @@
-//! `time`: moves the scripted clock. Returns when the running replicas have fired their due slots. This module also
-//! makes a restarted replica handle the slots that it missed while it was down.
+//! `time`: sets the simulated clock that drives the replicas' timers. Returns when the running replicas have fired
+//! their due slots. This module also makes a restarted replica handle the slots that it missed while it was down.
 
 use std::time::Duration;
 
@@ -18,10 +18,11 @@ pub(super) async fn run(env: &Environment, time: &str) -> Result<(), ActError> {
         return Err(ActError::BadValue("`time` is only allowed in scenario files".to_owned()));
     }
     let time_ms = parse_time(time).map_err(|error| ActError::BadValue(error.to_string()))?;
-    // Replicas that start later begin at this time.
+    // Store the time in the set-up, so that replicas that start later use it too.
     env.state().setup.start_time = Some(time.to_owned());
     env.recorder.note(Kind::TimeSet { time_ms });
-    // Skip paused replicas until they resume. Otherwise they would treat their missed slots as being on time.
+    // `sync` skips paused replicas, which get the time when they resume. Otherwise they would treat the slots that they
+    // missed as being on time.
     for name in env.replicas.names() {
         sync(env, &name).await?;
     }
@@ -39,7 +40,7 @@ pub(super) async fn sync(env: &Environment, name: &str) -> Result<(), ActError> 
             .then_some(())
     });
     fired.await.ok_or_else(|| {
-        ActError::Inconclusive(format!("replica {name} did not confirm the new scripted time within {TIME_LIMIT:?}"))
+        ActError::Inconclusive(format!("replica {name} did not confirm the new simulated time within {TIME_LIMIT:?}"))
     })
 }
 

@@ -16,7 +16,8 @@ use super::error::ActError;
 use super::state::RunState;
 use crate::clock::now_us;
 
-/// A script waits this long for an adapter's answer, in addition to `wait_ms`. Then it continues without the answer.
+/// How long a script waits for a lock adapter's answer, on top of the request's own timeout (`wait_ms`). The script
+/// then continues without the answer.
 const PATIENCE: Duration = Duration::from_secs(8);
 const FOREVER: Duration = Duration::from_secs(365 * 86_400);
 
@@ -76,7 +77,7 @@ pub fn failures(events: &[Arc<Event>]) -> Vec<String> {
 }
 
 fn log_hang(env: &Environment, name: &str, op: &str) -> String {
-    let text = format!("The adapter of {name} hangs: it did not answer {op}.");
+    let text = format!("The adapter of {name} hangs: it did not answer the {op} request.");
     env.recorder.note(Kind::AdapterFailed { name: name.to_owned(), hangs: true, text: text.clone() });
     text
 }

@@ -19,14 +19,15 @@ pub struct AdapterState {
     hanging: BTreeSet<String>,
     /// The latest attempt for each replica and lock.
     latest: BTreeMap<(String, LockName), AttemptId>,
-    /// Maps each word in the adapters' commands to the replica that sent it first. Used to find the owner of a token.
+    /// Maps each word in the store commands of adapters to the replica that sent it first. A lock's owner token is such
+    /// a word, so this reveals which replica owns the token.
     senders: HashMap<String, String>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct OpenRequest {
     pub(super) op: String,
-    /// When the request's lock wait timeout (`wait_ms`) expires.
+    /// When the adapter's answer is due: the time at which the request's timeout (`wait_ms`) expires.
     pub(super) due_us: u64,
 }
 

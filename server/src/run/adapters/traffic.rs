@@ -15,7 +15,8 @@ const INTERVAL_US: u64 = 10_000;
 
 #[derive(Default)]
 pub struct AdapterTraffic {
-    /// The rate limiter's state: each logged request moves this time `INTERVAL_US` further into the future.
+    /// The rate limiter's state. Each logged request adds `INTERVAL_US` to this time. Requests are dropped from the log
+    /// while it is too far in the future.
     busy_until_us: u64,
     /// The connection and number of each logged request whose reply is missing.
     unanswered: HashSet<(u64, u64)>,
@@ -41,7 +42,7 @@ impl AdapterTraffic {
                 Kind::AdapterTraffic { connection, nth, direction, text, is_held },
             );
         } else if !std::mem::replace(&mut self.has_dropped, true) {
-            let text = "The adapters send more than 100 commands a second. The log omits the rest.".to_owned();
+            let text = "The adapters send more than 100 commands a second. The log omits the excess.".to_owned();
             recorder.note(Kind::AdapterOutput { text });
         }
     }

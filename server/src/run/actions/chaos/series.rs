@@ -1,5 +1,5 @@
-//! Generates a pseudo-random sequence of gate passes, waits and faults. The same seed and parameters give the same
-//! sequence on every machine.
+//! Generates a pseudo-random sequence of moves: resume a replica from a breakpoint, wait, or inject a fault. The same
+//! seed and parameters give the same sequence on every machine.
 
 use std::time::Duration;
 
@@ -19,7 +19,7 @@ pub(super) struct ChaosState {
 
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Move {
-    /// Let this replica pass a gate.
+    /// Resume this replica from the breakpoint at which it waits.
     Pass(String),
     Wait(Duration),
     /// Inject `fault`. `undo` is the action that ends it, or `None` if the fault ends by itself.
@@ -32,12 +32,13 @@ pub(super) enum Move {
 
 /// How many faults may be in force at the same time.
 const MAX_OPEN: usize = 2;
-/// The maximum number of gates that replicas pass in a row, before the next fault is drawn.
+/// The maximum number of breakpoints that replicas pass in a row, before the next fault is drawn.
 const MAX_MOVES: u64 = 4;
 /// The longest random wait in the sequence.
 const MAX_WAIT_MS: u64 = 40;
 
-/// Generates `faults` random faults, interleaved with waits and gate passes. The sequence also ends every fault.
+/// Generates a sequence with `faults` random faults. Between faults, it waits and resumes replicas from breakpoints.
+/// The sequence also ends every fault.
 pub(super) fn draw_series(seed: u64, faults: u64, state: &ChaosState) -> Vec<Move> {
     let mut random = StdRng::seed_from_u64(seed);
     let mut series = Vec::new();
