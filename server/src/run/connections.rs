@@ -1,4 +1,5 @@
-//! Counts the connections to Postgres that a run opens, and reserves them in the lab's budget (`arena::budget`).
+//! Counts the Postgres connections that a run needs, and reserves them from the limit that all runs share
+//! (`arena::budget`).
 
 use std::time::Duration;
 
@@ -66,13 +67,13 @@ pub(super) fn of_scenario(scenario: &Scenario) -> Demand {
 fn of_setup(setup: &Setup) -> Demand {
     let of_replica = |name: &String| {
         let own = setup.of_replica(name);
-        // Count an unknown strategy as zero sessions. The replica reports the error when it fails to start.
+        // Count no connections for an unknown strategy. The replica reports that error when it fails to start.
         let for_lock = strategy::dispatch(&own.strategy, CountSessions(&own)).unwrap_or(0);
         let (for_ledger, for_audit) = (usize::from(own.sink == SinkName::Ledger), 1);
         setup.catalog().len() * (for_lock + for_ledger) + for_audit
     };
     let required = PER_RUN + setup.replicas.iter().map(of_replica).sum::<usize>();
-    // The bank uses one connection to record an effect, and another one to read the epoch.
+    // To handle one payment, the bank service needs one connection, and a second one if it checks the current epoch.
     let per_effect = match setup.sink {
         SinkName::Bank => 1 + usize::from(setup.guard.contains(&Guard::CurrentEpoch)),
         SinkName::Ledger => 0,
@@ -80,7 +81,7 @@ fn of_setup(setup: &Setup) -> Demand {
     Demand { required, peak: required + per_effect * setup.replicas.len() }
 }
 
-/// Counts the sessions that a strategy opens on Postgres.
+/// Counts the Postgres connections that a lock strategy opens.
 struct CountSessions<'a>(&'a Setup);
 
 impl Visitor for CountSessions<'_> {

@@ -1,5 +1,5 @@
-//! Manages etcd and ZooKeeper in a run. Each starts when a strategy or a fault first needs it. Until then, its links
-//! exist but refuse connections.
+//! Manages etcd and ZooKeeper in a run. Each starts when a lock strategy or a fault first needs it. Until then, the
+//! proxies in front of it refuse connections.
 
 use std::io;
 use std::time::Duration;
@@ -15,7 +15,8 @@ use super::outsider;
 
 const LIMIT: Duration = Duration::from_secs(20);
 
-/// Raises the epoch sequence to at least the highest published epoch, and returns the sequence's value.
+/// SQL that raises the Postgres sequence for epochs (fencing tokens) to at least the highest epoch in `lock_epochs`,
+/// and returns the sequence's value.
 const RAISE_SEQUENCE: &str = "\
 select setval('lock_epochs_minted', greatest(max(epoch), (select last_value from lock_epochs_minted)))::text
   from lock_epochs having count(*) > 0";
@@ -48,8 +49,8 @@ pub async fn ready(env: &Environment, store: Endpoint) -> Result<(), ActError> {
     Ok(())
 }
 
-/// Raises each store's epoch counter to the highest published epoch after a change of strategy. Each store has its own
-/// counter, so guards would otherwise reject every new holder as stale.
+/// After a change of lock strategy, raises each store's epoch (fencing token) counter to the highest epoch in
+/// `lock_epochs`. Each store counts separately, so the fencing checks would otherwise reject new holders as stale.
 pub async fn carry_epochs_over(env: &Environment, setup: &Setup) -> Result<(), ActError> {
     if !setup.needs_epochs() || env.stores.check_runs(Endpoint::Postgres).is_err() {
         return Ok(());

@@ -1,6 +1,6 @@
-//! Matches the messages that links forward with the commands that replicas report. A link knows only a message's
-//! session. The replica separately reports each command and its session before sending it. That report can still arrive
-//! after the link's message, so unmatched messages are buffered for a limited time.
+//! Matches the network messages that the proxies forward with the store commands that the replicas report. A proxy
+//! knows only which connection a message belongs to. A replica reports each command and its connection before sending
+//! the command. That report can still arrive after the message, so unmatched messages are buffered for a limited time.
 //!
 //! This module does no I/O and never sleeps: callers pass in the current time. `traffic` uses it to write the log.
 
@@ -10,52 +10,52 @@ use locks::action::Direction;
 use locks::event::{Kind, Reply};
 use locks::ids::{AttemptId, CommandId, Endpoint, SinkName};
 
-/// How long a message waits for the replica to report the matching command. Any later event of that replica ends the
-/// wait early, because replicas report in order.
+/// How long to buffer a network message until its replica reports which command the message carries. Any later event
+/// from that replica ends the wait early, because a replica reports its events in order.
 pub const PATIENCE_US: u64 = 2_000_000;
 
-/// A session of one replica process with a store or the bank.
+/// Identifies a named connection from one replica process to a store or to the bank service.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct SessionKey {
     pub replica: String,
     pub incarnation: u32,
     pub endpoint: Endpoint,
-    /// The name of the session within the replica, such as `settle-invoices/lock`.
+    /// The name that the replica gave the connection, such as `settle-invoices/lock`.
     pub session: String,
 }
 
-/// A message whose first byte a link has passed on.
+/// A request or reply that a proxy has started to forward.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LinkMessage {
     pub at_us: u64,
-    /// How long the link had held the message back.
+    /// How long the proxy delayed the message, in microseconds.
     pub kept_us: u64,
     pub replica: String,
     pub endpoint: Endpoint,
     /// The number that identifies the TCP connection.
     pub connection: u64,
-    /// `None` while the name of the session is unknown.
+    /// The replica's named connection that carried the message. `None` if the proxy does not know the name yet.
     pub session: Option<SessionKey>,
     pub direction: Direction,
 }
 
 impl LinkMessage {
-    /// The time at which the link read the message. The matching command was reported before this time.
+    /// When the proxy received the message, before any injected delay.
     fn read_us(&self) -> u64 {
         self.at_us.saturating_sub(self.kept_us)
     }
 }
 
-/// The command or effect that a message carries.
+/// Says which store command or job side effect a network message carries.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Label {
-    /// The id of the store command, or `None` if the message carries an effect.
+    /// The id of the store command, or `None` if the message carries a job's side effect, such as a payment.
     pub command: Option<CommandId>,
     pub name: String,
     pub attempt: Option<AttemptId>,
 }
 
-/// A message with its label. The label is `None` if the command stayed unknown.
+/// A network message and the command that it carries, or `None` if no reported command matched.
 pub type LabelledMessage = (LinkMessage, Option<Label>);
 
 struct Announced {
@@ -68,16 +68,16 @@ type ConnectionKey = (String, Endpoint, u64);
 
 #[derive(Default)]
 struct Connection {
-    /// The label of the latest request.
+    /// The command in the latest request on this connection, if known.
     latest: Option<Label>,
-    /// Whether the link has forwarded any part of the reply to the latest request.
+    /// Whether the proxy has forwarded any part of the reply to the latest request.
     answered: bool,
 }
 
-/// Matches link messages with the commands that replicas report.
+/// Matches the network messages that the proxies forward with the commands that the replicas report.
 #[derive(Default)]
 pub struct Correlator {
-    /// Commands that replicas have reported, but that no link has seen yet.
+    /// Commands that replicas have reported, but that are not yet matched to a network message.
     announced: HashMap<SessionKey, Vec<Announced>>,
     /// The time of the latest event of each process.
     heard_us: HashMap<(String, u32), u64>,
@@ -88,8 +88,8 @@ pub struct Correlator {
 }
 
 impl Correlator {
-    /// Records a replica's event. Call [`Correlator::take_ready`] afterwards, because the event may resolve pending
-    /// messages.
+    /// Records a replica's event. Call [`Correlator::take_ready`] afterwards, because the event may identify the
+    /// command in a buffered message.
     pub fn add_event(&mut self, replica: &str, incarnation: u32, at_us: u64, kind: &Kind) {
         let heard_us = self.heard_us.entry((replica.to_owned(), incarnation)).or_default();
         *heard_us = at_us.max(*heard_us);
@@ -125,7 +125,7 @@ impl Correlator {
         }
     }
 
-    /// Queues a message that a link has forwarded. Call [`Correlator::take_ready`] afterwards.
+    /// Buffers a message that a proxy has forwarded. Call [`Correlator::take_ready`] afterwards.
     pub fn add_message(&mut self, now_us: u64, message: LinkMessage) {
         let connection = (message.replica.clone(), message.endpoint, message.connection);
         self.waiting.entry(connection).or_default().push_back((now_us, message));
@@ -186,14 +186,14 @@ impl Correlator {
     }
 }
 
-/// Whether to wait for the replica to report this session's requests. True for strategy sessions
-/// (`settle-invoices/lock`) and sink sessions (`settle-invoices/bank`), false for `audit`.
+/// Whether the replica reports the requests that it sends on the connection named `session`. True for a schedule's
+/// connections, such as `settle-invoices/lock` and `settle-invoices/bank`. False for `audit`.
 fn is_announced(session: &str) -> bool {
     session.contains('/')
 }
 
-/// Takes the latest command that was reported before the link read the message. A session sends one command at a time,
-/// so older reports belong to commands that never arrived, and are dropped.
+/// Removes and returns the latest command that was reported before the proxy received `message`. A connection carries
+/// one command at a time, so older commands never reached the proxy. Their reports are dropped.
 fn take_announced(announced: &mut HashMap<SessionKey, Vec<Announced>>, message: &LinkMessage) -> Option<Label> {
     let read_us = message.read_us();
     let of_session = announced.get_mut(message.session.as_ref()?)?;

@@ -12,38 +12,38 @@ use locks::setup::{Gated, Setup};
 
 use super::state::RunState;
 
-/// The maximum number of moves in a shared URL.
+/// The maximum number of actions in a URL that replays a session.
 const MAX_MOVES: usize = 200;
 
-/// The moves since the run began or was last reset.
+/// The learner's actions since the run began or was last reset.
 #[derive(Clone, Debug)]
 pub struct Decisions {
-    /// The set-up before the first move.
+    /// The set-up before the learner's first action.
     pub from: Setup,
-    /// The moves, in order.
+    /// The learner's actions, oldest first.
     pub made: Vec<Decision>,
 }
 
 #[derive(Clone, Debug)]
 pub struct Decision {
     pub action: Action,
-    /// The state of the run just before the move.
+    /// The state of the run just before the action.
     pub before: Position,
-    /// The time between the end of the previous move and the start of this one.
+    /// The learner's thinking time: from the end of the previous action to the start of this one.
     pub thought: Duration,
     /// How long the action took.
     pub took: Duration,
 }
 
-/// The part of a run's state that matters for the next move: which replica waits at which gate, and whether the latest
-/// lock has expired. Replicas that are busy are not included.
+/// The state that a replay must reach before it repeats an action: which replica waits at which breakpoint, and whether
+/// the lock of the latest slot has expired. Busy replicas are not included.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Position {
     replicas: BTreeMap<String, Vec<Waits>>,
     expired: bool,
 }
 
-/// The gates at which an attempt waits, and its outcome if it has one.
+/// The breakpoints at which a lock attempt is stopped, and the attempt's outcome if it has finished.
 type Waits = (Vec<Gate>, Option<Outcome>);
 
 impl Position {
@@ -60,12 +60,12 @@ impl Position {
         Position { replicas: replicas.collect(), expired: lock.is_some_and(|lock| lock.state == LockState::Expired) }
     }
 
-    /// Whether the run's current position `now` matches this recorded position.
+    /// Whether the run, whose current state is `now`, has reached this recorded state.
     pub fn is_reached(&self, now: &Position) -> bool {
         self.lagging(now).next().is_none() && (now.expired || !self.expired)
     }
 
-    /// The replicas whose gates in `now` differ from this recorded position.
+    /// The replicas that, in state `now`, are not yet stopped at their recorded breakpoints.
     pub fn lagging<'a>(&'a self, now: &'a Position) -> impl Iterator<Item = &'a str> {
         let lagging = self.replicas.iter().filter(|(name, waits)| now.replicas.get(*name) != Some(waits));
         lagging.map(|(name, _)| name.as_str())
@@ -91,7 +91,7 @@ pub fn parse_address(setup: &str, moves: &str) -> Result<(Setup, Vec<Action>), S
     let mut text = format!("name = \"moves\"\ntitle = \"Moves\"\n\n[setup]\n{setup}\n");
     let words: Vec<&str> = moves.split(';').map(str::trim).filter(|word| !word.is_empty()).collect();
     if words.is_empty() || words.len() > MAX_MOVES {
-        return Err(format!("The URL must contain 1 to {MAX_MOVES} moves, but it has {}.", words.len()));
+        return Err(format!("The URL must list 1 to {MAX_MOVES} moves to replay, but it lists {}.", words.len()));
     }
     for word in words {
         let is_name = word.chars().all(|letter| letter.is_alphanumeric());
@@ -103,7 +103,9 @@ pub fn parse_address(setup: &str, moves: &str) -> Result<(Setup, Vec<Action>), S
         texts.collect::<Vec<_>>().join("; ")
     })?;
     if scenario.setup.gated == Gated::No || scenario.setup.cron {
-        return Err("Only a run with gates can repeat moves: set `gated = true` and `cron = false`.".to_owned());
+        return Err(
+            "Moves can only be replayed in step-by-step mode: set `gated = true` and `cron = false`.".to_owned()
+        );
     }
     if scenario.setup.replicas.len() > Setup::MAX_LIVE_REPLICAS {
         return Err(format!("A lab can have {} replicas at most.", Setup::MAX_LIVE_REPLICAS));
@@ -111,11 +113,12 @@ pub fn parse_address(setup: &str, moves: &str) -> Result<(Setup, Vec<Action>), S
     Ok((scenario.setup, scenario.steps.into_iter().map(|step| step.action).collect()))
 }
 
-/// Formats a move for a URL. Advancing one replica by one gate is abbreviated to the replica's name.
+/// Formats an action for a URL. An action that steps one replica to its next breakpoint is written as just the
+/// replica's name.
 pub fn short_form(action: &Action) -> String {
     match action {
         Action::Advance(Advance { replica, until: None, .. }) if replica.len() == 1 => replica[0].clone(),
-        // Use the default timeout, so that the same move always has the same text.
+        // Reset `limit_ms` to its default, so that the text does not depend on the action's timeout.
         Action::Advance(advance) => Action::Advance(Advance { limit_ms: LIMIT_MS, ..advance.clone() }).to_toml_inline(),
         action => action.to_toml_inline(),
     }

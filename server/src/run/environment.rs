@@ -1,8 +1,9 @@
-//! The environment of one run: its stores (the arena), the bank, the replica processes, the links between them, the
-//! observer and the event log. [`Environment::open`] starts all of it, and [`Environment::end`] stops it.
+//! The environment of one run: its stores, the bank service, the replica processes, the proxies between them, the
+//! observer that reads the stores, and the event log. [`Environment::open`] starts them, and [`Environment::end`] stops
+//! them.
 //!
-//! Steps and clicks are executed by `actions`, which change the environment. The runner of scenario files and live
-//! sessions use the same environment. They differ only in who chooses the next action.
+//! Scenario files and live sessions use the same environment, and change it through the `actions` module. They differ
+//! only in who chooses the next action: the file or the learner.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Deref;
@@ -39,13 +40,13 @@ use crate::lab::Lab;
 use crate::link::{LinkError, Links, Passed};
 use crate::protocol::control::Control;
 
-/// The timeout for flushing pending messages and effects to the log when a run ends.
+/// How long an ending run waits for pending network messages and payments to be logged.
 const LOG_LIMIT: Duration = Duration::from_secs(2);
 
 /// How long a replica may take to set its clocks.
 const CLOCK_LIMIT: Duration = Duration::from_secs(5);
 
-/// The name of the `redis-set-nx` variant that waits until the Redis node's standby has acknowledged the lock.
+/// The name of the `redis-set-nx` variant that waits until the Redis replica has acknowledged the write of the lock.
 const WAITS_FOR_REPLICA: &str = "wait-1";
 
 /// Describes the run to start.
@@ -54,18 +55,18 @@ pub struct Plan {
     pub name: String,
     /// A human-readable, one-line description of the run.
     pub title: String,
-    /// The lesson step, exercise or matrix cell that the run belongs to.
+    /// Identifies the lesson step, exercise or comparison matrix cell that started the run.
     pub tag: Option<String>,
-    /// SHA-256 of the script, in hexadecimal.
+    /// The SHA-256 of the scenario's TOML, in hexadecimal.
     pub script: String,
     pub setup: Setup,
-    /// Numbers of the Redis nodes that get a replica (a second Redis process) at the start.
+    /// The numbers of the Redis nodes that start as a primary with a Redis replica.
     pub pairs: BTreeSet<u8>,
     /// Whether the run is a live session.
     pub live: bool,
 }
 
-/// A handle to a run's stores, replicas, links and log. Cheap to clone.
+/// A handle to a run's stores, replicas, proxies and event log. Cheap to clone.
 #[derive(Clone)]
 pub struct Environment(Arc<EnvironmentParts>);
 
@@ -79,7 +80,7 @@ pub struct EnvironmentParts {
     pub arena: Arc<Arena>,
     /// The proxies between replicas and stores, where connections can be cut and delayed.
     pub links: Links,
-    /// The HTTP service that receives the effects.
+    /// The HTTP service to which jobs send their payments.
     pub bank: Bank,
     /// Reads locks and rows directly from the stores.
     pub observer: Arc<Observer>,
@@ -95,26 +96,26 @@ pub struct EnvironmentParts {
     log_writers: LogWriters,
 }
 
-/// The part of an environment that actions change.
+/// The part of a run's environment that changes as scenario steps or the learner's clicks are executed.
 pub struct MutableState {
     /// The id of the current log segment.
     pub id: RunId,
     pub setup: Setup,
     pub catalog: Vec<Schedule>,
-    /// For each killed replica: the Unix time of the kill in milliseconds (on the scripted clock, if there is one), and
-    /// the set-up's schedules at that time.
+    /// For each killed replica: when it was killed, in Unix milliseconds, and which cron schedules existed then. The
+    /// time is simulated time if the scenario sets the clock.
     pub killed: BTreeMap<String, (i64, Vec<Schedule>)>,
     /// The latest fired slot of each schedule.
     pub fired: BTreeMap<String, Slot>,
-    /// The latest fire time of all slots.
+    /// The fire time of the newest slot, in Unix milliseconds. Keeps the fire times of new slots unique.
     pub newest_fire_ms: i64,
-    /// For each attempt, the sequence number of the last gate stop that was answered with `Control::Pass`.
+    /// For each lock attempt, the id of the latest breakpoint stop from which it was told to continue.
     pub passed: BTreeMap<AttemptId, u64>,
     /// Offsets of the replicas' wall clocks in milliseconds. Replicas without an entry use the machine's time.
     pub clocks: BTreeMap<String, i64>,
-    /// How far the lease clocks of all replicas were moved forward, in milliseconds.
+    /// The total time that `elapse` actions have added to the clocks with which replicas time their leases.
     pub elapsed_ms: u64,
-    /// Maps the replica names in the script to the actual replicas.
+    /// Maps the replica names that the scenario uses to the replicas that currently stand for them.
     pub aliases: Aliases,
     /// Which of etcd and ZooKeeper the run has needed so far.
     pub coordinators: BTreeSet<Endpoint>,
@@ -140,7 +141,7 @@ impl MutableState {
     }
 }
 
-/// The background tasks that log link messages and bank effects.
+/// The background tasks that log the proxies' messages and the bank's payments.
 struct LogWriters {
     /// Cancelled when the run ends. The tasks then drain their channels and stop.
     ending: CancellationToken,
@@ -155,14 +156,14 @@ impl Deref for Environment {
 }
 
 impl Environment {
-    /// Starts everything that the run needs, and returns when all replicas are ready. The log begins with `began`.
+    /// Starts everything that the run needs, logs the `began` event, and returns when all replicas are ready.
     pub async fn open(lab: &Lab, plan: Plan) -> Result<Environment, ActError> {
         let reservation = lab.new_reservation();
         connections::reserve(&reservation, &plan.setup).await?;
         Environment::open_reserved(lab, plan, reservation).await
     }
 
-    /// Like [`Environment::open`], for a run whose connections are already reserved.
+    /// Like [`Environment::open`], for a run whose Postgres connections are already reserved.
     pub(super) async fn open_reserved(
         lab: &Lab,
         mut plan: Plan,
@@ -257,13 +258,13 @@ impl Environment {
         Ok(())
     }
 
-    /// Stops all processes, flushes their pending events, logs `ended`, and removes the arena.
+    /// Stops all processes, logs their pending events and then `ended`, and removes the run's stores.
     pub async fn end(&self, why: EndReason) {
         self.stores.end();
         self.replicas.end().await;
         self.bank.close().await;
         if let Err(error) = self.observer.flush_notices().await {
-            tracing::warn!(%error, "the event log may be missing the run's last row changes");
+            tracing::warn!(%error, "the event log may be missing the run's last changes to Postgres rows");
         }
         self.log_writers.finish().await;
         self.traffic.flush();
@@ -319,7 +320,8 @@ impl EnvironmentParts {
         self.plan.live
     }
 
-    /// Returns the name of the lock for `slot`. The name depends on the strategy, which `replica` may override.
+    /// Returns the name of the lock for `slot`, which depends on the lock strategy. Uses the strategy of `replica` if
+    /// one is given, and the run's strategy otherwise.
     pub fn lock_of(&self, slot: &Slot, replica: Option<&str>) -> Result<LockName, ActError> {
         let state = self.state();
         let name = match replica {
@@ -330,11 +332,11 @@ impl EnvironmentParts {
         Ok(info.scope.lock_of(slot))
     }
 
-    /// The lock of the most recently fired slot. Fails if the observer cannot read it.
+    /// Returns the lock of the most recently fired slot. Fails if no slot has fired, or if the lock's key is unknown.
     pub fn observed_lock(&self) -> Result<LockName, ActError> {
         match self.state_watch.look(|run| (run.lock_at, run.latest_lock.clone())) {
             (strategy::LockAt::Hidden, _) => Err(ActError::NotApplicable(
-                "this step needs the lock's Redis key, but the adapter gave no usable key in its answer to hello",
+                "this step needs the lock's Redis key, but the lock adapter's `hello` reply named no usable key",
             )),
             (_, lock) => lock.ok_or(ActError::NothingFired),
         }
@@ -398,7 +400,7 @@ impl EnvironmentParts {
         self.state_watch.look(|run| run.replicas.get(name)?.process)
     }
 
-    /// Calls `act` for each link that an action names.
+    /// Calls `act` with the replica name and the endpoint of each proxy that `links` selects.
     pub fn each_link(
         &self,
         links: &action::Links,
@@ -410,8 +412,8 @@ impl EnvironmentParts {
         links.each().iter().try_for_each(|(name, endpoint)| act(name, *endpoint).map_err(ActError::lab))
     }
 
-    /// Sends a replica its clock offsets, if any, and waits until they are applied. Does not wait for a paused or
-    /// starting replica. That is safe, because replicas process control messages in order.
+    /// Sends a replica its clock offsets, if any, and waits until it has applied them. Does not wait for a paused or
+    /// starting replica, which will still apply the offsets before any later control message.
     pub async fn sync_clocks(&self, name: &str) -> Result<(), ActError> {
         let (shift, elapsed_ms) = {
             let state = self.state();
@@ -494,16 +496,15 @@ async fn forward<T>(mut items: mpsc::UnboundedReceiver<T>, ending: CancellationT
     }
 }
 
-/// Returns the Redis node that needs replication, if a strategy in `setup` waits for a Redis replica to acknowledge the
-/// lock.
+/// Returns the Redis node that needs a Redis replica because a strategy in `setup` waits for replication, if any.
 pub fn replicated_node(setup: &Setup) -> Option<u8> {
     let own = setup.replica.values().filter_map(|own| own.strategy.as_ref());
     let wants = |name: &StrategyName| name.mutant.as_deref() == Some(WAITS_FOR_REPLICA);
     own.chain([&setup.strategy]).any(wants).then_some(1)
 }
 
-/// Logs a message that a link has forwarded. A store's reply makes the observer read the locks again, because the
-/// command may have changed them. Replication traffic between a store and its standby is not logged.
+/// Logs a message that a proxy has forwarded, unless it is replication traffic. After a store's reply, asks the
+/// observer to read the locks again, because the command may have changed them.
 fn record_message(traffic: &Traffic, observer: &Observer, passed: Passed) {
     if passed.endpoint.primary().is_some() {
         return;
@@ -516,8 +517,8 @@ fn record_message(traffic: &Traffic, observer: &Observer, passed: Passed) {
     }
 }
 
-/// Refuses strategies with locks in Redis if the (shared) nodes send no keyspace notifications: without them the
-/// observer would miss changes, and the verdict would be wrong.
+/// Refuses a Redis-based strategy if the shared Redis nodes send no keyspace notifications. Without them, the observer
+/// would miss lock changes and the verdict would be wrong.
 pub(super) fn check_observable(arena: &Arena, setup: &Setup) -> Result<(), ActError> {
     let own = setup.replica.values().filter_map(|replica| replica.strategy.as_ref());
     let mut infos = own.chain([&setup.strategy]).filter_map(|name| strategy::info(&name.strategy));

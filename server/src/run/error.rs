@@ -29,23 +29,23 @@ pub enum ActError {
     NotRunning { name: String },
     #[error("{name} is already running")]
     AlreadyRunning { name: String },
-    #[error("{name} is paused, so it cannot pass a gate; resume it first")]
+    #[error("{name} is paused, so it cannot be stepped; resume it first")]
     Paused { name: String },
     #[error("{name} is not paused")]
     NotPaused { name: String },
-    /// The replica cannot reach a gate before its work is done.
+    /// The replica cannot be stepped, because it is still running its job.
     #[error(
-        "{name} is at work and not waiting at a gate. It reaches its next gate when its work is done, in {} s at most",
+        "{name} is at work on its job and cannot be stepped until the job ends, in {} s at most",
         left.as_millis().div_ceil(1000)
     )]
     AtWork {
         name: String,
-        /// An upper bound on the handler's remaining time.
+        /// An upper bound on the job's remaining running time.
         left: Duration,
     },
     #[error("{name} has no running attempt to cancel; fire a slot first")]
     NothingUnderWay { name: String },
-    /// The action must control a store's process, which is impossible with shared stores.
+    /// The action is impossible in this run. For example, the lab cannot kill a shared store, which it did not start.
     #[error("not applicable here: {0}")]
     NotApplicable(&'static str),
     /// The store is in the wrong state for the action.
@@ -64,7 +64,7 @@ pub enum ActError {
         /// The names of all existing schedules.
         there: Vec<String>,
     },
-    #[error("the lock own/{0} is not available; name its program with --lock {0}='COMMAND'")]
+    #[error("no program is configured for the lock own/{0}; provide one with --lock {0}='COMMAND'")]
     NoOwnLock(String),
     /// The step refers to the latest slot, but none was fired yet.
     #[error("no slot has been fired yet; fire one first")]
@@ -80,8 +80,8 @@ pub enum ActError {
     /// A time limit ran out or a precondition was not met, so the run proves nothing.
     #[error("{0}")]
     Inconclusive(String),
-    /// The replica cannot reach the requested gate, because it did not get the lock or its attempt has ended. This is a
-    /// valid result when replaying a live session. In other runs it means that a precondition was not met.
+    /// The replica cannot reach the requested breakpoint, because it did not get the lock or its attempt has ended. A
+    /// replay of a live session continues after this error. Any other run is inconclusive.
     #[error("{0}")]
     NoFurther(String),
     /// An `assert` step found an unexpected value.
@@ -103,7 +103,7 @@ impl ActError {
         }
     }
 
-    /// The error as it is written to the event log.
+    /// Converts the error to the form that the event log stores.
     pub fn problem(&self) -> Problem {
         Problem { whose: self.whose(), text: self.to_string() }
     }
@@ -113,7 +113,7 @@ impl ActError {
         ActError::Lab(error.to_string())
     }
 
-    /// Converts a `LabError`. `NotApplicable` is preserved, and everything else becomes an internal error.
+    /// Converts an error from managing the run's stores. Every variant but `NotApplicable` becomes an internal error.
     pub fn arena(error: LabError) -> ActError {
         match error {
             LabError::NotApplicable(what) => ActError::NotApplicable(what),

@@ -15,7 +15,7 @@ use super::log::RunId;
 /// The version of the file format. No other version can be read.
 pub const FORMAT: &str = "aegis-run/1";
 
-/// Highest allowed event time: more than a century of uptime.
+/// The highest event timestamp that an import accepts, in microseconds (more than a century).
 const MAX_US: u64 = 1 << 52;
 /// The latest start time of an imported run, in Unix milliseconds: the end of the year 9999.
 const MAX_WALL_MS: i64 = 253_402_300_799_000;
@@ -33,7 +33,7 @@ const MAX_TEXT: usize = 200;
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Export {
-    /// Always [`FORMAT`].
+    /// The version of the file format. Must equal [`FORMAT`].
     pub format: String,
     /// The scenario that was run. For a live session, it is reconstructed from the log.
     pub scenario: Scenario,
@@ -97,7 +97,7 @@ impl Export {
         Ok(export)
     }
 
-    /// Rejects oversized logs, which the pages and the judge could not handle.
+    /// Rejects logs that are too large to display or to check for violations.
     fn check_size(&self) -> Result<(), ImportError> {
         if self.events.len() > MAX_EVENTS {
             return Err(ImportError::Log("the log has more events than the lab supports"));
@@ -185,7 +185,7 @@ mod tests {
     fn refusal(began: Kind, entered: u64) -> Option<String> {
         let mut events = vec![event(1, began)];
         for n in 1..=entered {
-            // Number the attempts in descending order, which is the judge's slowest case.
+            // Number the attempts in descending order, because the verdict takes longest to compute in that case.
             let attempt = format!("A.1.{}", entered - n + 1).parse().unwrap();
             let kind = Kind::Entered { attempt, lock: "s".to_owned(), epoch: None };
             let source = Source::Replica { name: "A".to_owned(), incarnation: 1 };

@@ -2,7 +2,7 @@
 
 use locks::event::Fault;
 
-/// Faults in force, in the order in which they began.
+/// The active faults, in the order in which they began.
 #[derive(Debug, Default)]
 pub struct Faults {
     count: u32,
@@ -10,7 +10,7 @@ pub struct Faults {
 }
 
 impl Faults {
-    /// Returns the fault's number, or `None` if the same fault is in force already.
+    /// Adds an active fault and returns its number. Returns `None` if the same fault is already active.
     pub fn begin(&mut self, what: &Fault) -> Option<u32> {
         if self.open.iter().any(|(_, open)| open == what) {
             return None;

@@ -79,7 +79,7 @@ async fn append(mut file: fs::File, log: Arc<Log>) {
     }
 }
 
-/// Events as text, one JSON object per line.
+/// Serializes events as JSON Lines.
 pub fn to_json_lines(events: &[Arc<Event>]) -> io::Result<Vec<u8>> {
     let mut text = Vec::new();
     for event in events {
@@ -130,7 +130,7 @@ pub fn read_interrupted(folder: &Path) -> io::Result<Vec<InterruptedRun>> {
     Ok(found)
 }
 
-/// Reads events up to the first damaged line, and adds `ended` if it is missing.
+/// Parses a journal file up to its first damaged line, and appends an `ended` event if there is none.
 fn parse_and_end(text: &[u8]) -> Option<(String, Vec<Arc<Event>>)> {
     let mut lines = text.split_inclusive(|byte| *byte == b'\n').filter(|line| line.ends_with(b"\n"));
     let header: Header = serde_json::from_slice(lines.next()?).ok()?;

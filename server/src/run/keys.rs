@@ -1,4 +1,4 @@
-//! Changes all keys of the arena on one Redis node: moves their expiry times or deletes them. Each change is written to
+//! Changes all of a run's keys on one Redis node: moves their expiry times or deletes them. Each change is written to
 //! the event log as a command.
 
 use std::time::Duration;
@@ -63,8 +63,7 @@ async fn wait_until_removed(connection: &mut MultiplexedConnection, key: &str) -
     }
 }
 
-/// Deletes the arena's keys from a Redis node. A private node is flushed. On a shared node, other arenas' keys are
-/// kept.
+/// Deletes this run's keys from a Redis node. Flushes the node, unless other runs share it.
 pub async fn delete_all(env: &Environment, node: Endpoint) -> Result<(), ActError> {
     let mut connection = outsider::connect(env, node).await?;
     if !env.arena.is_shared() {

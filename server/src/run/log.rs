@@ -64,7 +64,8 @@ impl Log {
         *self.newest.borrow()
     }
 
-    /// Notifies of new events. Call this *before* [`Log::after`], or you may miss an event in between.
+    /// Returns a receiver that is notified of new events. Subscribe *before* calling [`Log::after`], or you may miss an
+    /// event that arrives between the two calls.
     pub fn changed(&self) -> watch::Receiver<u64> {
         self.newest.subscribe()
     }
@@ -123,7 +124,7 @@ impl Recorder {
         self.record(clock::now_us(), None, Source::Runner, kind)
     }
 
-    /// Ends the current log with `last` and continues in a new one, which begins with `first`.
+    /// Ends the current log segment with the event `last`, and starts a new segment with the events in `first`.
     pub fn new_segment(&self, last: Kind, first: Vec<Kind>) -> Arc<Log> {
         let mut log = self.log.lock().unwrap_or_else(PoisonError::into_inner);
         let now = clock::now_us();

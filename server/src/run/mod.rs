@@ -8,17 +8,17 @@
 //! | [`environment`], [`faults`], [`catalog`] | owns everything that a run needs; the active faults; the schedules |
 //! | [`actions`] | executes the steps of a scenario and the clicks in the lab, one file per action |
 //! | [`runner`], [`cli`], [`report`] | runs scenario files, for `aegis run` and other callers |
-//! | [`live`], [`decisions`], [`undo`] | live sessions in the browser; their list of moves; taking the last move back |
+//! | [`live`], [`decisions`], [`undo`] | live sessions in the browser; the learner's actions; undoing the last action |
 //! | [`log`] | the event log in memory |
 //! | [`state`], [`state_watch`] | the current state of a run, computed from its log; waiting for a state |
 //! | [`replicas`], [`stores`] | starts, pauses and kills the processes of replicas and stores |
-//! | [`traffic`], [`correlate`] | write messages of replicas and links to the log, each with its command |
+//! | [`traffic`], [`correlate`] | log the replicas' events and network messages; match each message to its command |
 //! | [`observer`] | reads locks, keys and rows directly from the stores |
 //! | [`outsider`], [`keys`], [`backends`] | commands that are sent to a store by the lab, not by a replica |
 //! | `redis_nodes`, `coordinators` | start Redis nodes, etcd and ZooKeeper when the run first needs them |
 //! | [`redis_pair`] | a Redis node with a replica: replication and failover |
 //! | `connections` | how many connections to Postgres a run needs |
-//! | [`aliases`] | which replica a name in a script refers to |
+//! | [`aliases`] | which replica a name in a scenario refers to |
 //! | [`script`] | turns the log of a run into a scenario that repeats it |
 //! | [`journal`], [`store`], [`export`] | a run on disk, in the database, and as one JSON file |
 //! | [`error`] | why an action failed |

@@ -1,5 +1,5 @@
-//! Postgres with a standby, for failovers. The standby replicates over the link `postgres/replica`. It is created when
-//! a run first needs it, as a copy of all data committed so far.
+//! Postgres with a standby, for failovers. The standby replicates through the proxy `postgres/replica`. The standby is
+//! created when a run first needs it, as a copy of all data committed so far.
 
 use std::time::Duration;
 
@@ -56,8 +56,8 @@ pub async fn ready(env: &Environment) -> Result<(), ActError> {
         .map_err(|_| ActError::Lab(format!("the Postgres standby did not start replicating within {LIMIT:?}")))?
 }
 
-/// Kills the primary and promotes the standby. Commits that have not reached the standby are lost. The new primary
-/// gets a new standby, on a link without faults.
+/// Kills the primary and promotes the standby. Commits that have not reached the standby are lost. The new primary gets
+/// a new standby, and faults on the replication connection are cleared.
 pub async fn fail_over(env: &Environment) -> Result<(), ActError> {
     ready(env).await?;
     let (name, begun_us) = (PRIMARY.to_string(), now_us());
@@ -66,7 +66,7 @@ pub async fn fail_over(env: &Environment) -> Result<(), ActError> {
     if env.stores.state(PRIMARY) != Some(ProcessState::Gone) {
         env.stores.kill(PRIMARY).await?;
     }
-    // Clearing the faults resets the replication connection, so the data that the link held back is lost.
+    // Clearing the faults resets the replication connection, which discards any data buffered in its proxy.
     env.links.clear_faults(&name, STANDBY);
     execute(env, STANDBY, PROMOTE).await?;
     outsider::note(env, STANDBY, PROMOTE, "true");

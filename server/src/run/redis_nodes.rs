@@ -22,13 +22,14 @@ pub async fn ready_for(env: &Environment, setup: &Setup) -> Result<(), ActError>
     join_all(used_by(setup).into_iter().map(|node| ready(env, node))).await.into_iter().collect()
 }
 
-/// Starts and observes the node, unless the run has started it before. A killed node is therefore not restarted.
+/// Starts the Redis node and subscribes to its key changes. Does nothing if the run has started the node before, so a
+/// killed node stays down.
 pub async fn ready(env: &Environment, node: u8) -> Result<(), ActError> {
     if env.arena.is_shared() || env.stores.state(Endpoint::Redis(node)).is_some() {
         return Ok(());
     }
-    // Start the node in a separate task, which completes even if this future is dropped. Otherwise the arena might not
-    // learn of the new process, and could not kill it later.
+    // Start the node in a separate task, which completes even if this future is dropped. Otherwise the new process
+    // might never be registered, and would not be killed when the run ends.
     let arena = env.arena.clone();
     let start = tokio::spawn(async move { arena.start_node(node).await });
     start.await.map_err(ActError::lab)?.map_err(ActError::arena)?;

@@ -1,6 +1,6 @@
-//! A Redis node with a replica, for experiments with replication and failover. The replica copies the node over its own
-//! link, such as `redis-1/replica`, which can be cut and delayed like any other link. A failover does what Redis
-//! Sentinel does: it promotes the replica, connects the clients to it, and makes the old primary its replica.
+//! A Redis primary with a replica, for experiments with replication and failover. Replication goes through its own
+//! proxy, such as `redis-1/replica`, which can cut or delay it. A failover does what Redis Sentinel does: it promotes
+//! the replica, moves the clients to it, and turns the old primary into a replica.
 
 use std::time::Duration;
 
@@ -43,7 +43,7 @@ pub async fn ready(env: &Environment, node: u8) -> Result<(), ActError> {
     Ok(())
 }
 
-/// Sends `REPLICAOF` to the node's Redis replica, so that it follows the current primary over a link.
+/// Sends `REPLICAOF` to the node's Redis replica, so that it follows the current primary through a proxy.
 async fn follow(env: &Environment, node: u8) -> Result<(), ActError> {
     let primary =
         env.arena.upstream(Endpoint::Redis(node)).ok_or(ActError::NotApplicable("replicas of shared Redis nodes"))?;
@@ -62,7 +62,7 @@ async fn has_copied(env: &Environment, node: u8) -> Result<bool, ActError> {
 async fn is_counted(env: &Environment, node: u8) -> Result<bool, ActError> {
     let mut primary = outsider::connect(env, Endpoint::Redis(node)).await?;
     let mut asked = redis::pipe();
-    // `WAIT` covers the writes up to the previous command of its own connection, so send a `PING` first.
+    // Send `PING` first, because `WAIT` only covers writes made before this connection's previous command.
     asked.cmd("PING").ignore().cmd("WAIT").arg(1).arg(ACKNOWLEDGE_LIMIT.as_millis() as u64);
     let (replicas,): (u64,) = asked.query_async(&mut primary).await.map_err(ActError::lab)?;
     Ok(replicas > 0)
@@ -88,7 +88,8 @@ pub async fn fail_over(env: &Environment, node: u8) -> Result<(), ActError> {
     env.links.reset(old);
     let killed = Fault::Kill { process: ProcessName::Store(old) };
     env.end_faults(|open| *open == killed);
-    // The old primary now has the replica's endpoint. Disconnect its clients, so that they find the new primary.
+    // The endpoints were swapped, so `new` now addresses the old primary. Disconnect the old primary's clients, so that
+    // they reconnect to the promoted one.
     let old_runs = env.stores.check_runs(new).is_ok();
     if old_runs {
         disconnect(env, new).await?;
@@ -102,7 +103,7 @@ pub async fn fail_over(env: &Environment, node: u8) -> Result<(), ActError> {
     Ok(())
 }
 
-/// Disconnects the clients that bypass the links, so that they reconnect to the new primary.
+/// Disconnects the clients that are connected without a proxy, so that they reconnect to the new primary.
 async fn disconnect(env: &Environment, endpoint: Endpoint) -> Result<(), ActError> {
     let mut connection = outsider::connect(env, endpoint).await?;
     for kind in ["pubsub", "normal"] {

@@ -30,8 +30,8 @@ use crate::warden::{Exit, Process};
 
 /// How long a replica may take to report that it is ready.
 const READY_LIMIT: Duration = Duration::from_secs(30);
-/// Replaces `READY_LIMIT` if the lab has user-supplied locks. Each replica then starts an adapter process, and fifty of
-/// them can take this long on a small machine.
+/// Replaces `READY_LIMIT` if there are user-supplied locks. Each replica then starts an extra process for the lock,
+/// which is slow with fifty replicas on a small machine.
 const READY_LIMIT_WITH_ADAPTERS: Duration = Duration::from_secs(120);
 /// How long a replica may take to shut down before it is killed.
 const SHUTDOWN_LIMIT: Duration = Duration::from_secs(2);
@@ -47,11 +47,11 @@ pub struct Replicas {
     recorder: Recorder,
     state_watch: Arc<StateWatch>,
     traffic: Arc<Traffic>,
-    /// The adapter program of each user-supplied lock, keyed by lock name.
+    /// The program that implements each user-supplied lock, keyed by lock name.
     programs: BTreeMap<String, Program>,
     handles: Mutex<BTreeMap<String, Handle>>,
-    /// The latest incarnation number of each replica name, including removed replicas. Numbering continues if a name is
-    /// reused, so attempt ids stay unique.
+    /// How many processes have been started under each replica name. The count survives a replica's removal, so attempt
+    /// ids stay unique if the name is reused.
     incarnations: Mutex<BTreeMap<String, u32>>,
 }
 
@@ -211,8 +211,8 @@ impl Replicas {
         handle.ending.store(true, Ordering::Release);
         let asked_us = clock::now_us();
         if !self.programs.is_empty() {
-            // Freeze the adapters first. Otherwise they would see their standard input close, and could release their
-            // locks.
+            // Freeze the replica together with its lock adapter processes first. Otherwise an adapter would see its
+            // standard input close, and could release its lock.
             _ = handle.process.stop().await;
         }
         handle.process.kill().await.map_err(ActError::lab)?;
@@ -220,7 +220,7 @@ impl Replicas {
         Ok(asked_us)
     }
 
-    /// Shuts a replica down gracefully, so that it can release its locks. Then removes the replica and its links.
+    /// Shuts a replica down gracefully, so that it can release its locks. Then removes the replica and its proxies.
     pub async fn remove(&self, name: &str) -> Result<(), ActError> {
         let handle = self.handle(name)?;
         handle.ending.store(true, Ordering::Release);
@@ -238,7 +238,7 @@ impl Replicas {
         Ok(())
     }
 
-    /// Waits until the in-flight messages of exited replicas are delivered. Ignores messages that a link fault blocks.
+    /// Waits until the in-flight messages of exited replicas are delivered, except those that a network fault blocks.
     async fn wait_delivered(&self, names: &[String]) {
         let all = names.iter().map(|name| self.links.wait_until_delivered(name));
         if timeout(DELIVERY_LIMIT, join_all(all)).await.is_err() {
@@ -246,7 +246,7 @@ impl Replicas {
         }
     }
 
-    /// Kills a replica, if it still runs, and removes it with its links.
+    /// Kills a replica, if it still runs, and removes the replica and its proxies.
     pub async fn discard(&self, name: &str) -> Result<(), ActError> {
         if self.handle(name)?.process.exit().is_none() {
             self.kill(name).await?;
@@ -278,7 +278,7 @@ impl Replicas {
         self.lock().keys().cloned().collect()
     }
 
-    /// Name, pid and incarnation of all replicas whose process exists.
+    /// Returns the name, pid and incarnation (start count) of each replica whose process has not exited.
     pub fn alive(&self) -> Vec<(String, u32, u32)> {
         let all = self.lock();
         let alive = all.iter().filter(|(_, handle)| handle.process.exit().is_none());
@@ -349,9 +349,9 @@ impl Listener {
             (exit, clock::now_us())
         };
         let ((exit, gone_us), ()) = tokio::join!(gone, self.read(output));
-        // A replica that refused its set-up has already reported why.
+        // Exit status `REFUSED` is not a crash: the replica rejected its set-up and has already logged why.
         if !self.ending.load(Ordering::Acquire) && exit != Exit::Status(i32::from(REFUSED)) {
-            self.record_problem(format!("{} crashed ({exit}); see the end of its log", self.name));
+            self.record_problem(format!("replica {} crashed ({exit}); see the end of its log", self.name));
         }
         self.traffic.remove_process(&self.name, self.incarnation);
         let process = ProcessName::Replica(self.name.clone());
@@ -370,7 +370,7 @@ impl Listener {
                 // The output has ended, perhaps with an incomplete line, because the process was killed.
                 Ok(_) => return,
                 Err(error) => {
-                    return self.record_problem(format!("the output of {} cannot be read: {error}", self.name));
+                    return self.record_problem(format!("cannot read the output of replica {}: {error}", self.name));
                 }
             }
             match serde_json::from_slice::<Line>(&text) {
@@ -378,7 +378,7 @@ impl Listener {
                 Err(error) => {
                     let text = String::from_utf8_lossy(&text);
                     self.record_problem(format!(
-                        "{} wrote a line that is not an event ({error}): {}",
+                        "replica {} wrote a line that is not an event ({error}): {}",
                         self.name,
                         text.trim_end()
                     ));

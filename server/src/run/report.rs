@@ -44,8 +44,8 @@ fn write_text(out: &mut String, file: &str, run: &Finished) -> fmt::Result {
     Ok(())
 }
 
-/// Formats the suffix of a run's heading, such as ` under pg-lease, guard none`. Empty for homework, which runs the
-/// learner's submission instead of a strategy.
+/// Formats the strategy and guards for a report's heading, such as ` under pg-lease, guard none`. Returns an empty
+/// string for a homework run, which uses the learner's code instead of a strategy.
 pub fn conditions(scenario: &Scenario) -> String {
     if scenario.homework.is_some() {
         return String::new();
@@ -80,11 +80,11 @@ pub fn json(file: &str, run: &Finished) -> Value {
 
 /// The note printed for a run whose scenario has no expectations.
 const NO_EXPECTATIONS: &str =
-    "the scenario has no expectations, so this run proves nothing; add them under [expect] (see aegis format)";
+    "the scenario has no expectations, so this run proves nothing; add them under [expect] (see `aegis format`)";
 
-/// The note printed for a run that has no expectations and does not use gates to force the order of events.
+/// The note printed for a run that has no expectations and no breakpoints to force the order of events.
 const NO_GATES: &str =
-    "the scenario has no expectations and no gates to fix the order of events, so this run proves nothing";
+    "the scenario has no expectations and does not force an order of events, so this run proves nothing";
 
 /// The maximum number of outcomes that a report lists for one replica. Above this, it shows only counts.
 const MAX_LISTED_OUTCOMES: usize = 8;
@@ -100,7 +100,7 @@ pub fn word(run: &Finished) -> String {
     result(run).0.trim_end().to_lowercase()
 }
 
-/// The result in capitals, padded to equal width, and the reason if there is one.
+/// Returns the run's outcome as a fixed-width label, such as `FAILED`, and the reason if there is one.
 fn result(run: &Finished) -> (&'static str, Option<&str>) {
     match &run.outcome {
         Outcome::Held if !run.scenario.expects_something() => {
@@ -153,7 +153,7 @@ fn breaking_event<'a>(run: &'a Finished, check: &Checked) -> Option<&'a Arc<Even
     run.events.iter().find(|event| event.seq == seq)
 }
 
-/// An event in one line: number, source, content.
+/// Formats an event as one line: sequence number, source and JSON content.
 fn line(event: &Event) -> String {
     let what = serde_json::to_string(&event.kind).unwrap_or_default();
     format!("{} ({}): {what}", event.seq, event.source)

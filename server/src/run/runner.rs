@@ -1,8 +1,8 @@
-//! Runs a scenario file: opens an environment, executes the steps in order, stops everything, and lets the judge
-//! compute the verdict from the event log.
+//! Runs a scenario file: starts the stores and replicas, executes the steps in order, stops everything, and computes
+//! the verdict from the event log.
 //!
-//! After the last step, the run waits until each attempt of a running replica has finished or stopped at a gate. No
-//! attempt may pass a gate during this wait. The scenario's end limit is the timeout for the wait.
+//! After the last step, the run waits up to `end_limit_ms` until each lock attempt of a running replica has finished or
+//! stopped at a breakpoint. Attempts that are stopped at a breakpoint stay there.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -24,7 +24,7 @@ use super::export::judged;
 use super::{actions, connections};
 use crate::lab::Lab;
 
-/// The result of a run. Only `Held` and `Failed` say something about the strategy.
+/// The outcome of a run. Only `Held` and `Failed` are test results. The others mean that the test did not complete.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Outcome {
     /// All expectations held.
@@ -54,7 +54,7 @@ pub struct Finished {
     pub events: Vec<Arc<Event>>,
 }
 
-/// The signature of [`run_cancellable`]. Lets callers substitute a runner for other scenarios, such as homework.
+/// The signature of [`run_cancellable`]. Lets callers pass a different runner, such as the one for homework.
 pub type RunScenario =
     for<'a> fn(&'a Lab, &'a Scenario, Option<String>, &'a CancellationToken) -> BoxFuture<'a, Finished>;
 
@@ -81,7 +81,7 @@ pub async fn run_cancellable(
     }
     if scenario.homework.is_some() {
         // Homework scenarios have their own kinds of steps, which only `homework::run_scenario` can execute.
-        let text = "a homework scenario cannot be played here; run it with `aegis run FILE`";
+        let text = "a homework scenario needs the homework runner; run it with `aegis run FILE`";
         return not_started(scenario, Outcome::BadScenario(text.to_owned()));
     }
     if let Some(error) = unknown_zone(scenario) {
@@ -170,7 +170,8 @@ async fn play(env: &Environment, scenario: &Scenario) -> (Option<ActError>, Vec<
                 // Point to the `step_ended` event, which describes the failed assertion.
                 first_event: Some(env.recorder.log().newest()),
             }),
-            // A lock adapter that hangs or crashes is a valid test result, so continue with the other replicas.
+            // If a user-supplied lock has hung or crashed, these errors are part of the test result. Continue with the
+            // next step.
             Err(
                 ActError::NoFurther(_)
                 | ActError::NotRunning { .. }
@@ -181,7 +182,7 @@ async fn play(env: &Environment, scenario: &Scenario) -> (Option<ActError>, Vec<
         }
     }
     let limit = Duration::from_millis(scenario.setup.end_limit_ms);
-    // The run also ends when the limit runs out. Attempts that have not finished by then get the outcome `open`.
+    // A timeout here is not an error. Attempts that have not finished by then get the outcome `open`.
     tokio::select! {
         _ = env.state_watch.until(limit, |run| run.is_at_rest().then_some(())) => (None, failed_asserts),
         why = env.stores.wait_for_crash() => (Some(ActError::Lab(why)), failed_asserts),

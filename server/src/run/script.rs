@@ -48,8 +48,8 @@ pub fn of_log(events: &[Arc<Event>]) -> Scenario {
     scenario
 }
 
-/// Returns the index of the first event after the last reset, or 0. Earlier events do not matter, because a reset
-/// empties the stores. An undo also resets the run. Updates `setup` to its value at the time of the reset.
+/// Returns the index of the first event after the last reset, or 0 if there was none. A replay can start there, because
+/// a reset (also the one in an undo) empties the stores. Updates `setup` to its value at that reset.
 fn start_after_reset(events: &[&Event], skipped: &BTreeSet<u32>, setup: &mut Setup) -> usize {
     let is_reset = |event: &&Event| matches!(&event.kind, Kind::StepBegan { step, action: Action::Reset } if !skipped.contains(step));
     let Some(reset) = events.iter().rposition(is_reset) else { return 0 };
@@ -73,7 +73,8 @@ fn start_after_reset(events: &[&Event], skipped: &BTreeSet<u32>, setup: &mut Set
     reset + 1
 }
 
-/// The steps to omit from a replay: refused actions, waits that timed out, and internal steps (number 0).
+/// Returns the numbers of the steps that a replay omits: refused actions, waits that timed out, and the lab's internal
+/// steps, which all have number 0.
 fn steps_without_effect(events: &[Arc<Event>]) -> BTreeSet<u32> {
     let mut skipped = BTreeSet::from([0]);
     let mut waiting = BTreeSet::new();
@@ -103,7 +104,7 @@ fn homework_steps(events: &[Arc<Event>]) -> Vec<Action> {
     steps.collect()
 }
 
-/// Recovers the exercise, the test schedule and the submitted code from the log of a homework run. Only code that was
+/// Recovers the exercise, the test case and the submitted code from the log of a homework run. Only code that was
 /// executed can be recovered.
 fn homework(events: &[Arc<Event>]) -> Option<Homework> {
     let Kind::Began { tag: Some(tag), .. } = &events.first()?.kind else { return None };

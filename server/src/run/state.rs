@@ -3,8 +3,8 @@
 //! their own.
 //!
 //! [`RunState`] does not use [`locks::log_model`], which keeps the full history of every attempt. `RunState` applies
-//! events in arrival order, and tracks only processes and active attempts. It also numbers each stop at a gate, and
-//! remembers the work duration that was configured when each slot fired.
+//! events in arrival order, and tracks only processes and active attempts. It also numbers each stop at a breakpoint,
+//! and remembers the work duration that was configured when each slot fired.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 
@@ -23,7 +23,7 @@ pub struct RunState {
     pub replicas: BTreeMap<String, ReplicaState>,
     /// The last observed state of each lock that a replica has requested.
     pub locks: BTreeMap<LockName, ObservedLock>,
-    /// The attempt that each token belongs to.
+    /// Maps each lock token (the value that identifies a holder in the store) to the attempt that uses it.
     pub owners: HashMap<Token, AttemptId>,
     /// When each attempt first asked etcd or ZooKeeper to release its lock or leave the wait queue, in microseconds.
     pub resigned_us: HashMap<AttemptId, u64>,
@@ -37,8 +37,8 @@ pub struct RunState {
     pub latest_lock: Option<LockName>,
     pub adapters: super::adapters::AdapterState,
     setup: Setup,
-    /// How many times any attempt has stopped at a gate. Used to give each stop a unique id, because an attempt may
-    /// reach the same gate twice.
+    /// The number of breakpoint stops so far. Gives each stop a unique id, because an attempt may stop at the same
+    /// breakpoint twice.
     gates: u64,
 }
 
@@ -47,19 +47,20 @@ pub struct ReplicaState {
     /// Counts how often this replica has been started. The first process has number 1.
     pub incarnation: u32,
     pub process: Option<ProcessState>,
-    /// The number of pending `ready` events. A replica sends one at its start, and after each new set-up or catalog.
+    /// How many `ready` events the replica still has to send. It sends one after starting, and one after each change of
+    /// the set-up or the cron schedules.
     unready: u32,
-    /// The replica's connections, keyed by store and session name. Includes lost connections that will be reopened.
+    /// The replica's connections, keyed by store and connection name. Includes lost connections that will be reopened.
     pub sessions: BTreeMap<(Endpoint, String), SessionState>,
-    /// The offsets that the replica last reported, in milliseconds: first of its wall clock, then of its lease clock.
+    /// The offsets of the replica's wall clock and of its monotonic lease clock, as last reported, in milliseconds.
     pub clocks: (i64, u64),
-    /// The catalog that the replica's timers use. Empty until the replica has read it.
+    /// The cron schedules that the replica's timers use. Empty until the replica has read them.
     pub catalog: Vec<Schedule>,
     /// The simulated time that a `time` action set, as last confirmed by the replica.
     pub time_ms: Option<i64>,
-    /// Slots that a `fire` action sent to the replica, and that the replica has not yet reported as due.
+    /// The slots that a `fire` action sent to the replica, and for which it has not started an attempt yet.
     pub fired: Vec<Fired>,
-    /// The replica's attempts that have no outcome yet or wait at gate `done`.
+    /// The replica's lock attempts that are unfinished, or are stopped at the final breakpoint `done`.
     pub attempts: BTreeMap<AttemptId, AttemptState>,
     /// The latest attempt that finished.
     pub ended: Option<(AttemptId, Outcome)>,
@@ -75,9 +76,9 @@ pub struct Fired {
 
 #[derive(Clone, Copy, Debug, Default)]
 pub struct SessionState {
-    /// The number of open connections with this session name. There can be two during a set-up change.
+    /// The number of open connections with this name. There can be two while the set-up changes.
     pub open: u32,
-    /// When the newest session was opened, in microseconds.
+    /// When the newest connection with this name was opened, in microseconds.
     pub opened_us: u64,
 }
 
@@ -86,12 +87,12 @@ pub struct AttemptState {
     pub slot: Slot,
     /// The lock that the attempt competes for.
     pub lock: LockName,
-    /// The gates at which the attempt is waiting, oldest first, each with an id for this wait. There can be two,
-    /// because a lease renewal waits at its own gate.
+    /// The breakpoints at which the attempt is stopped, oldest first, each with the stop's id. There can be two,
+    /// because lease renewal runs concurrently and has its own breakpoint.
     pub at: VecDeque<(Gate, u64)>,
     /// How long the attempt's work takes, in microseconds.
     work_us: u64,
-    /// When the handler is due to finish, in microseconds on the log's clock. `None` if the handler is not running.
+    /// When the job is due to finish, as an event timestamp in microseconds. `None` if the job is not running.
     pub works_until_us: Option<u64>,
     pub outcome: Option<Outcome>,
 }
@@ -110,7 +111,8 @@ impl ReplicaState {
         matches!(self.process, Some(ProcessState::Started | ProcessState::Continued))
     }
 
-    /// Has the replica opened the sessions, prepared the statements and set the timers that the current set-up needs?
+    /// Whether the replica has opened its connections, prepared its statements and set its timers for the current
+    /// set-up.
     pub fn is_ready(&self) -> bool {
         self.unready == 0 && !matches!(self.process, None | Some(ProcessState::Gone))
     }
@@ -119,13 +121,13 @@ impl ReplicaState {
         self.process == Some(ProcessState::Stopped)
     }
 
-    /// Whether all of the replica's sessions with a store are open and no older than `since_us`.
+    /// Whether all of the replica's connections to `endpoint` are open, and were opened at or after `since_us`.
     pub fn has_sessions(&self, endpoint: Endpoint, since_us: u64) -> bool {
         let mut at_store = self.sessions.iter().filter(|((to, _), _)| *to == endpoint);
         at_store.all(|(_, session)| session.open > 0 && session.opened_us >= since_us)
     }
 
-    /// Whether the replica is idle until the next action: each of its attempts has finished or waits at a gate.
+    /// Whether the replica has nothing to do: each of its attempts has finished or is stopped at a breakpoint.
     pub fn is_at_rest(&self) -> bool {
         self.fired.is_empty()
             && self.attempts.values().all(|attempt| attempt.outcome.is_some() || !attempt.at.is_empty())
@@ -235,8 +237,8 @@ impl RunState {
                     Some(at) => replica.fired.remove(at).work_us,
                     None => work_us(&self.setup, name, &replica.catalog, slot),
                 };
-                // Forget the finished attempts of this schedule. They stop waiting at gate `done` when a new slot
-                // starts.
+                // Forget this schedule's finished attempts, because a new slot releases them from the breakpoint
+                // `done`.
                 replica.attempts.retain(|_, old| old.outcome.is_none() || old.slot.schedule != slot.schedule);
                 let new = AttemptState {
                     slot: slot.clone(),
@@ -304,8 +306,8 @@ impl RunState {
         stopped.map(|(endpoint, _)| *endpoint).collect()
     }
 
-    /// Whether all running replicas have received their replies. This is true if every attempt has finished, is waiting
-    /// at a gate, or is running its handler.
+    /// Whether no running replica is waiting for a reply: every attempt has finished, is stopped at a breakpoint, or is
+    /// running its job.
     pub fn has_heard(&self) -> bool {
         let has_reply = |attempt: &AttemptState| {
             attempt.outcome.is_some() || !attempt.at.is_empty() || attempt.works_until_us.is_some()
@@ -314,12 +316,13 @@ impl RunState {
         running.all(|replica| replica.fired.is_empty() && replica.attempts.values().all(has_reply))
     }
 
-    /// Whether a running replica has an attempt in progress. If so, a lock may change even though no link sees a reply.
+    /// Whether any running replica has a lock attempt pending or in progress, and so may change a lock at any time.
     pub fn has_attempts(&self) -> bool {
         self.replicas.values().any(|replica| replica.runs() && replica.has_next())
     }
 
-    /// Whether all running replicas are idle until the next action.
+    /// Whether every running replica has finished its attempts, is stopped at a breakpoint, or is stuck in a
+    /// user-supplied lock.
     pub fn is_at_rest(&self) -> bool {
         self.replicas.iter().all(|(name, replica)| !replica.runs() || replica.is_at_rest() || self.adapters.hangs(name))
     }

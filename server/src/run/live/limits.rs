@@ -3,19 +3,19 @@
 use std::time::Duration;
 
 const LABS_PER_CORE: usize = 4;
-/// The memory budget for one session on the lab page plus one lesson session, in bytes.
+/// The memory to allow per learner, in bytes: enough for one lab session and one lesson session.
 const BYTES_PER_LAB: u64 = 384 << 20;
 
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {
-    /// The maximum number of sessions on the lab page. The same number of lesson sessions may run in addition.
+    /// The maximum number of concurrent lab sessions. Lesson sessions are counted separately, with the same limit.
     pub sessions: usize,
     /// A session is idle if no page has shown it for this long. An idle lab session is paused, and an idle lesson
     /// session is closed.
     pub unwatched: Duration,
-    /// A lab session is also idle if its owner has done nothing for this long.
+    /// A lab session counts as idle after this long without user input, even if a page still shows it.
     pub inactive: Duration,
-    /// A lab session is closed if no page has shown it for this long, even if no other learner is waiting for one.
+    /// A lab session that no page has shown for this long is closed, even if the server has spare capacity.
     pub abandoned: Duration,
     /// The maximum number of events in one log segment.
     pub segment: u64,

@@ -11,9 +11,9 @@ const FORGOTTEN_AFTER: Duration = Duration::from_secs(300);
 
 #[derive(Default)]
 pub(super) struct Line {
-    /// Each waiting learner with the time of the last request, in order of arrival.
+    /// The waiting learners in order of arrival, each with the time at which their page last polled.
     waiting: Vec<(String, Instant)>,
-    /// One entry for each request that is starting a lab.
+    /// The learners whose lab sessions are starting. A learner appears once per pending request.
     starting: Vec<String>,
 }
 

@@ -30,7 +30,7 @@ use crate::lab::Lab;
 pub enum OpenError {
     #[error("all labs are in use; you are number {position} in the line")]
     InLine { position: usize },
-    /// The limit on lesson scenes or on connections to shared stores is reached.
+    /// The server has too many lesson sessions, or the shared Postgres has too few free connections.
     #[error("{0}")]
     Full(String),
     #[error("the lab could not be opened: {0}")]
@@ -52,7 +52,8 @@ struct Shared {
     /// Held while a session is opened, so that two pages of one learner get the same session.
     opening: tokio::sync::Mutex<()>,
     line: Mutex<Line>,
-    /// The run id and set-up of each learner's suspended lab session. Kept until the learner's next one is shown.
+    /// The run id and set-up of each learner's lab session that was closed for being idle. An entry is kept until the
+    /// learner sees their next lab session.
     suspended: Mutex<BTreeMap<String, (RunId, Setup)>>,
 }
 
@@ -111,7 +112,8 @@ impl Sessions {
         self.open_lab(owner, setup, false).await
     }
 
-    /// Closes the learner's lab session, if any, and opens a new one. The lab stays reserved for the learner meanwhile.
+    /// Closes the learner's lab session, if any, and opens a new one. No waiting learner can take the freed place in
+    /// between.
     pub async fn replace(&self, owner: &str, setup: Setup) -> Result<Arc<LiveSession>, OpenError> {
         self.open_lab(owner, setup, true).await
     }
@@ -154,8 +156,8 @@ impl Sessions {
         self.0.limits.sessions
     }
 
-    /// Opens a session for a page other than the lab, such as a lesson step. First closes the learner's session with
-    /// the same tag prefix, such as `lesson`.
+    /// Opens a session for a page other than the lab, such as the lesson. A learner has one session per kind of page,
+    /// so opening `lesson/4` first closes `lesson/3`.
     pub async fn open_labelled(
         &self,
         owner: &str,
@@ -181,7 +183,7 @@ impl Sessions {
     ) -> Result<Arc<LiveSession>, OpenError> {
         let scenes = self.0.open().iter().filter(|live| live.tag().is_some()).count();
         if called.is_some() && scenes >= self.labs() {
-            let why = format!("the server is at its limit of {scenes} running lesson scenes. Try again in a minute");
+            let why = format!("the server is at its limit of {scenes} running lesson sessions. Try again in a minute");
             return Err(OpenError::Full(why));
         }
         let opened = LiveSession::open(&self.0, owner, called, setup).await;
@@ -194,20 +196,19 @@ impl Sessions {
         Ok(live)
     }
 
-    /// Finds the learner's open session with the tag prefix `to`. Pass `None` for the lab page's session, which has no
-    /// tag.
+    /// Finds the learner's open session for the kind of page `to`, such as `lesson`. `None` selects the lab page.
     pub fn find(&self, owner: &str, to: Option<&str>) -> Option<Arc<LiveSession>> {
         let its =
             |live: &&Arc<LiveSession>| live.owner() == owner && live.tag().map(tag_prefix) == to && !live.is_over();
         self.0.open().iter().find(its).cloned()
     }
 
-    /// Removes and returns the run id of the learner's suspended lab session, whose set-up the new session reuses.
+    /// Removes and returns the run id of the learner's previous lab session, if that session was closed for being idle.
     pub fn take_suspended(&self, owner: &str) -> Option<RunId> {
         self.0.suspended().remove(owner).map(|(id, _)| id)
     }
 
-    /// Finds the live session that had this run id before it moved on to a new log segment.
+    /// Finds the live session that has an earlier log segment with this id. Each segment has its own run id.
     pub fn continuing(&self, id: &str) -> Option<Arc<LiveSession>> {
         self.0.open().iter().find(|live| live.continues(id)).cloned()
     }
@@ -229,7 +230,7 @@ impl Sessions {
     }
 }
 
-/// Reserves a lab for a learner. Dropping this value ends the reservation.
+/// Holds one of the limited lab sessions for a learner while it starts. Dropping this value ends the reservation.
 struct Reservation {
     sessions: Sessions,
     owner: String,
@@ -249,7 +250,7 @@ async fn run_detached(
 }
 
 impl Shared {
-    /// Lock order: lock this mutex before `open`, never after it.
+    /// Locks the waiting queue. To avoid a deadlock, never call this while holding the `open` mutex.
     fn line(&self) -> MutexGuard<'_, Line> {
         self.line.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -290,7 +291,7 @@ pub struct SessionLabel {
     pub title: String,
 }
 
-/// The part of a tag before the first slash.
+/// Returns the part of a session's tag before the first slash: `lesson` for `lesson/3`.
 fn tag_prefix(tag: &str) -> &str {
     tag.split('/').next().unwrap_or(tag)
 }

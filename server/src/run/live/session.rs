@@ -29,7 +29,7 @@ use crate::run::{actions, script};
 /// How long `decision_summary` waits for a running action to finish.
 const SUMMARY_LIMIT: Duration = Duration::from_millis(100);
 
-/// During a replay, the maximum wait for the replicas to process one move before the next is made.
+/// How long a replay waits for the replicas to process one action before it executes the next.
 const SETTLE_LIMIT: Duration = Duration::from_millis(500);
 
 /// A run that a learner controls in the browser.
@@ -37,9 +37,9 @@ pub struct LiveSession {
     owner: String,
     tag: Option<String>,
     pub(super) env: Environment,
-    /// Locked while an action is executed.
+    /// The learner's past actions. This mutex is held during each action, so actions run one at a time.
     history: tokio::sync::Mutex<History>,
-    /// A snapshot of the move history, readable while a running action holds the `history` lock.
+    /// A summary of `history` that can be read while a running action holds the `history` mutex.
     summary: Mutex<DecisionSummary>,
     activity: Mutex<Activity>,
     /// The ids of the earlier log segments.
@@ -51,25 +51,25 @@ pub struct LiveSession {
     pub(super) shared: Weak<Shared>,
 }
 
-/// The learner's moves in this session, kept for undo and replay.
+/// The learner's actions in this session, kept for undo and replay.
 struct History {
-    /// The number of the latest step.
+    /// The step number under which the latest action was logged.
     step: u32,
     decisions: Decisions,
     /// When the latest action ended.
     last_action_at: Instant,
-    /// The number of undos so far. A running script stops when this number changes.
+    /// The number of undos so far. `play` and `play_moves` stop when this number changes.
     undo_count: u32,
 }
 
-/// The moves of a session, as the page shows them.
+/// What the page shows about the learner's actions so far.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DecisionSummary {
-    /// A URL that replays the moves.
+    /// A URL that replays the learner's actions.
     pub address: String,
-    /// The number of moves.
+    /// The number of actions that the learner has performed.
     pub count: usize,
-    /// The move that was just undone. Reset to `None` by the next move.
+    /// The action that was just undone. The next action resets this to `None`.
     pub taken_back: Option<String>,
 }
 
@@ -116,7 +116,7 @@ impl LiveSession {
         &self.owner
     }
 
-    /// What the session belongs to, such as `lesson/3`. `None` for the lab page.
+    /// Identifies the page that opened the session, such as `lesson/3`. `None` for the lab page.
     pub fn tag(&self) -> Option<&str> {
         self.tag.as_deref()
     }
@@ -136,7 +136,7 @@ impl LiveSession {
         self.env.state().setup.clone()
     }
 
-    /// Executes an action when all earlier actions have ended. Returns the number of its step.
+    /// Waits for all earlier actions to end, then executes `action`. Returns the step number under which it is logged.
     pub async fn act(&self, action: Action) -> Result<u32, ActError> {
         self.note_activity();
         self.act_in_script(action, None).await
@@ -146,26 +146,24 @@ impl LiveSession {
     pub(super) async fn stop_timers(&self) {
         let change = SetupChange { cron: Some(false), ..SetupChange::default() };
         if let Err(error) = self.act_in_script(Action::Set(change), None).await {
-            tracing::debug!(%error, "not all replicas of an idle lab confirmed that their timers stopped");
+            tracing::debug!(%error, "could not stop the cron timers of all replicas in an idle session");
         }
     }
 
-    /// Replays the moves of a shared URL. Each move waits until the replicas have handled the previous one, so that
-    /// lock requests are answered in their original order.
+    /// Replays the actions from a shared URL. After each action, waits until the replicas have handled it, so that lock
+    /// requests are answered in their original order.
     pub async fn play_moves(&self, moves: impl IntoIterator<Item = Action>) {
         let undo_count = self.history.lock().await.undo_count;
         for action in moves {
             if self.act_in_script(action, Some(undo_count)).await.is_err() {
                 return;
             }
-            // Ignore a timeout: a replica gets no answer while it waits for a lock, or while its link holds messages
-            // back.
+            // Continue after a timeout: a replica that is blocked on a lock or by a network fault gets no reply.
             self.env.state_watch.until(SETTLE_LIMIT, |run| run.has_heard().then_some(())).await;
         }
     }
 
-    /// Runs a script, stopping early if a step fails or the learner undoes a move. A failure is reported in the event
-    /// log.
+    /// Executes the actions in order. Stops if one fails, which is logged, or if the learner undoes an action.
     pub async fn play(&self, script: impl IntoIterator<Item = Action>) {
         let undo_count = self.history.lock().await.undo_count;
         for action in script {
@@ -175,8 +173,8 @@ impl LiveSession {
         }
     }
 
-    /// Executes an action. If it is part of a script, `script` is the undo count from when the script started. The
-    /// action is refused if a move was undone since then.
+    /// Executes an action. For a scripted action, `script` holds the value of `undo_count` at the start of the script.
+    /// The action is refused if the learner has used undo since then.
     async fn act_in_script(&self, action: Action, script: Option<u32>) -> Result<u32, ActError> {
         let mut history = self.history.lock().await;
         if self.is_over() || script.is_some_and(|undo_count| undo_count != history.undo_count) {
@@ -226,8 +224,7 @@ impl LiveSession {
         back.map(|_| summary)
     }
 
-    /// Returns a summary of the moves so far. Waits briefly for a running action, so that the summary can include that
-    /// action.
+    /// Returns a summary of the learner's actions. If an action is running, waits briefly in order to include it.
     pub async fn decision_summary(&self) -> DecisionSummary {
         drop(timeout(SUMMARY_LIMIT, self.history.lock()).await);
         self.summary.lock().unwrap_or_else(PoisonError::into_inner).clone()
@@ -238,7 +235,7 @@ impl LiveSession {
         *self.summary.lock().unwrap_or_else(PoisonError::into_inner) = summary;
     }
 
-    /// The session so far as a scenario.
+    /// Builds a scenario that replays the session so far.
     pub fn scenario(&self) -> Scenario {
         script::of_log(&self.log().after(0))
     }
@@ -249,7 +246,7 @@ impl LiveSession {
         WatchGuard(self.clone())
     }
 
-    /// Records that the owner uses the session.
+    /// Records user activity, which restarts the idle timeout.
     pub(super) fn note_activity(&self) {
         self.activity().acted_at = Instant::now();
     }
@@ -311,7 +308,7 @@ impl LiveSession {
     fn start_journal(&self, shared: &Shared) {
         match Journal::start(&shared.folder, &self.id(), &self.owner, self.log()) {
             Ok(journal) => *self.journal() = Some(journal),
-            Err(error) => tracing::error!(%error, "a session's log cannot be kept on disk"),
+            Err(error) => tracing::error!(%error, "cannot create the file for a live session's event log"),
         }
     }
 

@@ -1,6 +1,6 @@
-//! One-click faults for lab sessions whose replicas run without manual stepping. The server picks the replica and the
-//! moment, because a critical section is too short for a user to click in time. Each shortcut is logged as ordinary
-//! actions.
+//! One-click faults for lab sessions whose replicas run freely. The server picks the replica and the moment, because a
+//! critical section is too short for a user to click in time. The event log shows only the ordinary actions that make
+//! up such a fault.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -23,19 +23,21 @@ const MIN_WORK_LEFT_US: u64 = 50_000;
 const MAX_TRIES: usize = 2;
 
 impl LiveSession {
-    /// Pauses a replica during its work for `schedule`, and returns its name. Fires a slot first if no replica is at
-    /// work. The replica resumes after `seconds`.
+    /// Pauses a replica while it runs a job of `schedule`, and returns the replica's name. Fires the schedule first if
+    /// no replica is running such a job. The replica resumes after `seconds`.
     pub async fn pause_holder(self: Arc<Self>, schedule: &str, seconds: u64) -> Result<String, ActError> {
         if !(1..=MAX_PAUSE_S).contains(&seconds) {
             return Err(ActError::BadValue(format!("a pause must last 1 to {MAX_PAUSE_S} seconds")));
         }
         let setup = self.setup();
         if setup.gated != Gated::No {
-            return Err(ActError::BadValue("in step-by-step mode, pause a replica from its menu".to_owned()));
+            return Err(ActError::BadValue(
+                "this shortcut is unavailable in step-by-step mode; pause a replica from its menu".to_owned(),
+            ));
         }
         let own_work_ms = setup.schedules.iter().find(|one| one.name == schedule).and_then(|one| one.work_ms);
         if own_work_ms.unwrap_or(setup.work_ms) * 1000 < 2 * MIN_WORK_LEFT_US {
-            let why = "the work is too short to pause a replica during it; set Work to 100 ms or more";
+            let why = "the job is too short to be paused midway; set Work to 100 ms or more";
             return Err(ActError::BadValue(why.to_owned()));
         }
         let name = self.find_holder(schedule).await?;
@@ -75,7 +77,7 @@ impl LiveSession {
         }
     }
 
-    /// Fires the slot that a paused replica is working on, or else the schedule's latest slot.
+    /// Fires a slot of `schedule` a second time: the slot that a paused replica is working on, or else the latest one.
     pub async fn fire_again(&self, schedule: &str) -> Result<Slot, ActError> {
         let slot = self
             .slot_of_paused_holder(schedule)

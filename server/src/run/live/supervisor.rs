@@ -15,7 +15,7 @@ const IDLE_CHECK_INTERVAL: Duration = Duration::from_millis(500);
 pub(super) struct Activity {
     /// The number of open pages that show the session.
     pub pages: usize,
-    /// When a page was last closed.
+    /// When a browser page last stopped showing the session.
     pub watched_at: Instant,
     /// When the owner last did something.
     pub acted_at: Instant,

@@ -9,8 +9,8 @@ use tokio_util::sync::CancellationToken;
 use crate::lab::Lab;
 use crate::run::runner::{Finished, Outcome, run_cancellable};
 
-/// Plays the scenario, and retries once if the harm did not occur: on a busy machine, a short lease can expire too
-/// early. Returns the first run unless the second one shows the harm.
+/// Runs the scenario, and retries once if the predicted failure (`harm`) did not occur: on a busy machine, a short
+/// lease can expire too early. Returns the second run only if it shows the failure.
 pub async fn play(lab: &Lab, scenario: &Scenario, harm: Harm, cancel: &CancellationToken) -> Finished {
     let run = || run_cancellable(lab, scenario, Some(format!("search/{}", harm.name())), cancel);
     let first = run().await;
@@ -21,8 +21,8 @@ pub async fn play(lab: &Lab, scenario: &Scenario, harm: Harm, cancel: &Cancellat
     if verdict(&second, harm).0 { second } else { first }
 }
 
-/// Returns whether the harm occurred in the run's first slot, and a summary of the log. The result is false for a run
-/// that stopped early.
+/// Returns whether the predicted failure (`harm`) occurred in the run's first slot, and a sentence for the user that
+/// says what happened. A run that stopped early never confirms the failure.
 pub fn verdict(run: &Finished, harm: Harm) -> (bool, String) {
     match &run.outcome {
         Outcome::Held | Outcome::Failed => {}
@@ -31,7 +31,10 @@ pub fn verdict(run: &Finished, harm: Harm) -> (bool, String) {
         | Outcome::Inconclusive(why)
         | Outcome::NotApplicable(why)
         | Outcome::LabFailed(why) => {
-            return (false, format!("The lab could not play all moves: {}.", why.trim_end_matches('.')));
+            return (
+                false,
+                format!("The lab could not replay the whole counterexample: {}.", why.trim_end_matches('.')),
+            );
         }
     }
     let slot = run.events.iter().find_map(|event| match &event.kind {

@@ -1,5 +1,5 @@
-//! Converts an incident to scenario steps. The steps stop replicas at gates, to force the order of events that occurred
-//! by chance in the original run. The scenario waits in real time only when a lease must expire.
+//! Converts a recorded incident to scenario steps. The steps stop replicas at breakpoints, to force the order of events
+//! that occurred by chance in the original run. The scenario waits in real time only when a lease must expire.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,8 +17,8 @@ const GENEROUS_TIMEOUT_MS: u64 = 2000;
 /// For a lease longer than this, the scenario skips time with `elapse` instead of waiting.
 const MAX_AWAITED_LEASE_MS: u64 = 5000;
 
-/// Extends the acquire timeout of each replica that takes over a Kubernetes Lease. A candidate must first watch the
-/// Lease for a full lease duration. In the original run it did so during earlier slots, which the generated test omits.
+/// Extends the acquire timeout of each replica that takes over a Kubernetes Lease. A replica must watch the Lease for a
+/// full lease duration before taking it over. In the original run, that time passed before the incident began.
 pub(super) fn let_candidates_watch(incident: &mut Incident) {
     for attempt in incident.attempts.iter().filter(|attempt| attempt.times.granted.is_some()).skip(1) {
         let own = incident.setup.of_replica(&attempt.id.replica);
@@ -44,7 +44,7 @@ pub(super) fn setup(incident: &Incident) -> Setup {
         setup.node_timeout_ms = setup.node_timeout_ms.max(GENEROUS_TIMEOUT_MS);
     }
     // If a fault interrupted a replica's job, make the job longer, so that it is still running when the fault is
-    // replayed. A gate cannot ensure this.
+    // replayed. There is no breakpoint inside a job.
     for name in setup.replicas.clone() {
         let mut entered =
             attempts.iter().filter(|attempt| attempt.id.replica == name && attempt.times.entered.is_some()).peekable();
@@ -76,7 +76,7 @@ pub(super) fn steps(incident: &Incident) -> Vec<Action> {
     steps
 }
 
-/// The steps that move one attempt forward, each with the time at which the original attempt got that far.
+/// Returns the scenario steps that replay one lock attempt, each with its time in the original run for sorting.
 fn advances(incident: &Incident, attempt: &Attempt) -> Vec<(u64, Action)> {
     let (name, times) = (&attempt.id.replica, attempt.times);
     let own = incident.setup.of_replica(name);
@@ -97,7 +97,8 @@ fn advances(incident: &Incident, attempt: &Attempt) -> Vec<(u64, Action)> {
     let lost_at = times.finished.filter(|_| got_lock.is_none());
     let winner_at = lost_at.map_or(0, |at| after_the_winner(incident, at));
     let asked = times.asked.filter(|at| has_move(*at, got_lock.or(times.finished))).map(|at| at.max(winner_at));
-    // The effect can be logged as settled just after the replica has read the reply and left its critical section.
+    // The receiver may log the job's side effect only after the replica has left its critical section. Use the earlier
+    // of the two times, unless an injected action lies between them.
     let settled = times
         .effect_settled
         .map(|at| times.left.filter(|left| !has_move(*left, Some(at))).map_or(at, |left| at.min(left)));
@@ -121,8 +122,8 @@ fn advances(incident: &Incident, attempt: &Attempt) -> Vec<(u64, Action)> {
     steps.into_iter().filter_map(|(at, action)| Some((at?, action))).collect()
 }
 
-/// The earliest time for the steps of an attempt that lost the race for the lock. In the log, the loser can finish
-/// before the winner has read its grant, but in the scenario the winner must go first.
+/// Returns the earliest time at which to replay an attempt that did not get the lock. In the log, that attempt can
+/// finish before the winner learns that it has the lock, but in the scenario the winner must go first.
 fn after_the_winner(incident: &Incident, finished: u64) -> u64 {
     let rivals = incident.attempts.iter().filter(|other| other.times.asked.is_some_and(|at| at < finished));
     rivals.filter_map(|other| other.times.granted).map(|at| at + 1).fold(0, u64::max)
@@ -146,7 +147,7 @@ fn expiry(incident: &Incident, attempt: &Attempt) -> Option<(u64, Action)> {
     Some((at, Action::Wait(wait)))
 }
 
-/// Appends a step, and merges it with the directly preceding steps that it makes redundant.
+/// Appends `action` to `steps`. Merges it with the last steps where one step can do the work of several.
 fn push_merged(steps: &mut Vec<Action>, action: Action) {
     match (&action, steps.last_mut()) {
         (Action::Fire(Fire { to: Some(more), again: true, .. }), Some(Action::Fire(Fire { to: Some(to), .. }))) => {

@@ -15,12 +15,12 @@ use super::steps_without_effect;
 use crate::run::export::judged;
 
 pub(super) struct Incident {
-    /// The set-up when the first attempt began.
+    /// The set-up that was in effect when the incident's first lock attempt began.
     pub setup: Setup,
     /// The attempts, ordered by start time.
     pub attempts: Vec<Attempt>,
     pub moves: Vec<Move>,
-    /// For each kind of violation in [`findings`], whether it occurred between the incident's attempts.
+    /// Whether the incident includes an overlap, a stale effect and a foreign release, in the order of [`findings`].
     pub violations: [bool; 3],
 }
 
@@ -73,7 +73,7 @@ impl Move {
         self.replicas().is_empty() || self.replicas().contains(&attempt.id.replica)
     }
 
-    /// Whether the action or its fault affects the attempt while the attempt runs.
+    /// Whether this action, or the fault that it injected, hit the attempt's replica while the attempt was running.
     pub fn disturbs(&self, attempt: &Attempt) -> bool {
         let is_during = self.until >= attempt.times.due && attempt.times.finished.is_none_or(|end| self.at <= end);
         is_during && self.affects(attempt) && !matches!(self.action, Action::Set(_))
@@ -90,8 +90,8 @@ pub(super) fn findings(verdict: &Verdict) -> [&[Finding]; 3] {
     [&verdict.overlaps, &verdict.stale_effects, &verdict.foreign_releases]
 }
 
-/// Finds the schedule's main incident. Returns `None` if no slot of the schedule has run since the last reset or the
-/// last change of strategy or guard.
+/// Finds the incident that a regression test for the cron schedule `schedule` should reproduce. Returns `None` if the
+/// schedule has not run since the last reset or the last change of strategy or guard.
 pub(super) fn find(events: &[Arc<Event>], schedule: &str) -> Option<Incident> {
     let (verdict, mut moves) = (judged(events), moves(events));
     let mut all = current_attempts(events, &moves)?;
@@ -99,7 +99,7 @@ pub(super) fn find(events: &[Arc<Event>], schedule: &str) -> Option<Incident> {
     let main = main_attempt(&all, &moves, &verdict)?;
     let attempts = involved(main, &all);
     let start = attempts.first()?.times.due;
-    // For an attempt that never finished, the end time is the time of the action that interrupted it.
+    // An attempt that never finished counts as ending when an action, such as a kill, interrupted it.
     let stopped_at = |attempt: &Attempt| moves.iter().find(|one| one.at >= attempt.times.last && one.disturbs(attempt));
     let end = attempts.iter().map(|attempt| stopped_at(attempt).map_or(attempt.times.last, |one| one.at)).max()?;
     moves.retain(|one| one.until >= start && one.at <= end && attempts.iter().any(|attempt| one.affects(attempt)));
@@ -108,8 +108,8 @@ pub(super) fn find(events: &[Arc<Event>], schedule: &str) -> Option<Incident> {
     Some(Incident { setup: setup_at(events, start)?, attempts, moves, violations })
 }
 
-/// Returns the attempts made under the current strategy and guard. Omits slots that are still running, unless a fault
-/// affected them.
+/// Returns the lock attempts since the last reset or change of strategy or guard. Omits the attempts of slots that are
+/// still running undisturbed by faults.
 fn current_attempts(events: &[Arc<Event>], moves: &[Move]) -> Option<Vec<Attempt>> {
     let start = events.iter().rposition(|event| match &event.kind {
         Kind::Set { change, .. } => change.strategy.is_some() || change.guard.is_some(),
@@ -126,8 +126,8 @@ fn current_attempts(events: &[Arc<Event>], moves: &[Move]) -> Option<Vec<Attempt
     Some(all)
 }
 
-/// Picks the attempt to reproduce. Prefers one whose slot has several effects, then one with another violation, then
-/// one that a fault hit. Ties go to the latest attempt.
+/// Picks the lock attempt to reproduce. Prefers one whose job took effect more than once, then one involved in another
+/// violation, then one that a fault hit. Ties go to the latest attempt.
 fn main_attempt<'a>(all: &'a [Attempt], moves: &[Move], verdict: &Verdict) -> Option<&'a Attempt> {
     let certain = findings(verdict).into_iter().flatten().filter(|finding| finding.certain);
     let proofs: BTreeSet<u64> = certain.flat_map(|finding| finding.events.iter().copied()).collect();
@@ -156,7 +156,7 @@ fn involved(main: &Attempt, all: &[Attempt]) -> Vec<Attempt> {
                 main.times.finished.is_none_or(|_| at < main.times.last) && other.times.last > main.times.due
             })
     };
-    // Include a concurrent holder from another slot only if this slot has fewer than two holders.
+    // If `main`'s slot had fewer than two lock holders, also look for an attempt that held the lock during `main`.
     let rival = all.iter().find(|other| is_concurrent(other));
     let rival = rival.filter(|_| holders < 2);
     // If there were several holders, omit the attempts that never got the lock.
@@ -164,7 +164,6 @@ fn involved(main: &Attempt, all: &[Attempt]) -> Vec<Attempt> {
         attempts.retain(|attempt| attempt.id == main.id || got_lock(attempt).is_some());
     }
     // Omit attempts that began after a newer slot was fired, because a scenario cannot fire the older slot again.
-
     if let Some(rival) = rival {
         attempts.retain(|attempt| rival.times.due < main.times.due || attempt.times.due < rival.times.due);
         attempts.push(rival.clone());
@@ -192,7 +191,8 @@ pub(super) fn attempts(events: &[Arc<Event>]) -> Vec<Attempt> {
             );
         }
     }
-    // Fill in the attempts in a second pass, because an effect can be logged before the replica's own events.
+    // Collect each attempt's events in a second pass, because the receiver of a side effect can log it before the
+    // replica's `slot_due` event arrives.
     for event in events {
         let Some(attempt) = attempt_of(&event.kind).and_then(|id| attempts.get_mut(id)) else { continue };
         attempt.events.insert(event.seq);
@@ -249,7 +249,8 @@ fn moves(events: &[Arc<Event>]) -> Vec<Move> {
                 }
             }
             (Kind::StepEnded { .. }, Some(index)) => {
-                // For a pause or kill, use the step's end time, because the replica runs until the signal takes effect.
+                // Date a pause or kill by the end of its step, because the replica keeps running until the signal
+                // arrives.
                 if matches!(moves[index].action, Action::Pause(_) | Action::Kill(_)) {
                     moves[index].at = event.at_us;
                 }

@@ -54,7 +54,11 @@ pub async fn write(
             Ok(verdict) => break verdict,
             Err(_) if tries < MAX_TRIES => tries += 1,
             Err(why) => {
-                tracing::debug!(scenario = scenario.to_toml(), why, "a regression test did not repeat its incident");
+                tracing::debug!(
+                    scenario = scenario.to_toml(),
+                    why,
+                    "the generated test did not reproduce the incident"
+                );
                 return Err(RegressionError::NotRepeated(why));
             }
         }
@@ -63,7 +67,8 @@ pub async fn write(
     Ok(RegressionTest { toml: format!("{HEADER}{}", scenario.to_toml()), name: scenario.name })
 }
 
-/// Builds the scenario and validates it like a scenario file, because an imported log may contain invalid values.
+/// Builds the scenario that reproduces the incident. Validates it like a scenario file, because an imported log may
+/// contain invalid values.
 fn scenario(events: &[Arc<Event>], incident: &Incident) -> Result<Scenario, String> {
     let Some(Kind::Began { title, .. }) = events.first().map(|event| &event.kind) else {
         return Err("its log has no beginning".to_owned());
@@ -98,18 +103,19 @@ fn check(incident: &Incident, finished: Finished) -> Result<Verdict, String> {
     let replayed = incident::attempts(&finished.events);
     let (before, now) = (holders(&incident.attempts), holders(&replayed));
     if before != now {
-        return Err(format!("in the lab {}, but in the replay {}", describe(&before), describe(&now)));
+        let (original, replay) = (describe(&before), describe(&now));
+        return Err(format!("{original} in the original run, but {replay} in the replay"));
     }
     let kinds = ["overlap", "stale effect", "foreign release"].into_iter().zip(incident.violations);
     for ((kind, is_wanted), found) in kinds.zip(findings(&finished.verdict)) {
         if is_wanted && !found.iter().any(|finding| finding.certain) {
-            return Err(format!("the {kind} did not happen in the replay"));
+            return Err(format!("the original run's {kind} did not happen in the replay"));
         }
     }
     Ok(finished.verdict)
 }
 
-/// Describes the result of [`holders`] to the user.
+/// Formats the result of [`holders`] for the user, such as "A paid and B worked without paying".
 fn describe(holders: &[(&str, bool)]) -> String {
     let one = |(replica, has_paid): &(&str, bool)| {
         format!("{replica} {}", if *has_paid { "paid" } else { "worked without paying" })

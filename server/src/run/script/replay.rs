@@ -1,11 +1,11 @@
 //! Turns the actions of a live session into scenario steps that have the same effect in a new run, under any strategy.
-//! The replay drops the learner's idle time, and waits only for the events that occurred during that time:
+//! The replay omits the learner's thinking time, and adapts the actions as follows:
 //!
 //! - A fault on a replica becomes a fault on the replica with the same role, such as the lock's holder (see
 //!   `locks::role`).
 //! - If a lease expired before the next action, the scenario waits for the expiry. If work ended, it waits as long as
 //!   the work took.
-//! - Single steps of a replica become "advance until this gate", because strategies differ in their gates.
+//! - Single-stepping becomes "advance to this breakpoint", because the number of breakpoints depends on the strategy.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,11 +17,12 @@ use locks::role::{Role, Roles};
 use locks::scenario::LIMIT_MS;
 use locks::setup::{Gated, Setup, SetupChange};
 
-/// Gaps between two actions below this threshold are ignored, because an action itself can take that long.
+/// A replay inserts no wait between two actions that were closer together than this. Executing an action can itself
+/// take that long.
 const GAP_US: u64 = 20_000;
 /// A safety margin added to each generated wait, because the replay may be slower than the original run.
 const SLACK_US: u64 = 50_000;
-/// The longest wait to insert after a step that returns before it has taken effect.
+/// The longest wait to insert after an `advance` step that does not wait for the replica's next breakpoint.
 const SETTLES_US: u64 = 300_000;
 
 /// Builds the steps that replay a log. `events` must be sorted by time. `setup` is the set-up before the first event.
@@ -41,12 +42,12 @@ pub(super) fn steps(events: &[&Event], setup: &Setup, refused: &BTreeSet<u32>) -
     let mut timers = timers(events);
     for (nth, event) in events.iter().enumerate() {
         match &event.kind {
-            // Do not replay the replicas' start-up time as a wait.
+            // Measure the first wait from when the replicas are ready, so that it excludes their start-up time.
             Kind::Ready if writer.steps.is_empty() => writer.since_us = event.at_us,
             Kind::StepBegan { step, action } if !refused.contains(step) => writer.take(nth, action),
             Kind::StepEnded { .. } => writer.since_us = event.at_us,
             Kind::SlotDue { slot, by_timer: true, .. } => {
-                // Each slot becomes one `fire` step for all replicas that ran it.
+                // Every replica logs its own `slot_due` event. Emit a single `fire` step for all of them.
                 if let Some(to) = timers.remove(slot) {
                     let to = Some(to.into_iter().collect());
                     writer.take(nth, &Action::Fire(Fire { schedule: slot.schedule.clone(), to, again: false }));
@@ -74,8 +75,8 @@ fn timers<'a>(events: &[&'a Event]) -> BTreeMap<&'a Slot, BTreeSet<String>> {
         {
             timers.entry(slot).or_default().insert(attempt.replica.clone());
         }
-        // A `fire` step with `again` can only repeat the latest slot. So when an older slot is fired again, omit the
-        // newer slots that timers fired in between.
+        // A scenario can only re-fire the latest slot. So if the log re-fires an older slot, omit the newer slots that
+        // timers fired in between.
         if let Kind::SlotFired { slot, .. } = &event.kind
             && (!fired.insert(slot) || timers.contains_key(slot))
         {
@@ -89,11 +90,12 @@ struct Writer<'a> {
     events: &'a [&'a Event],
     setup: Setup,
     roles: Roles,
-    /// The replicas for which a `role` step was emitted. The value is the attempt that determined the role.
+    /// The replicas that already have a `role` step, such as "B is the holder", each with the lock attempt that gave it
+    /// that role.
     cast: BTreeMap<String, Option<AttemptId>>,
-    /// When the latest step ended.
+    /// When the latest action ended in the original run.
     since_us: u64,
-    /// When an attempt last made progress.
+    /// When any lock attempt last made progress in the original run.
     moved_us: u64,
     /// Whether the last emitted step takes effect asynchronously, and so needs a wait after it.
     settles: bool,
@@ -122,15 +124,17 @@ impl Writer<'_> {
     fn take(&mut self, nth: usize, action: &Action) {
         let at_us = self.events[nth].at_us;
         let action = match action {
-            // Skip recorded `role` steps, because the replay generates its own.
+            // Skip recorded `role` steps (such as "B is the holder"), because the replay generates its own.
             Action::Role(_) => return,
-            // Skip `time` actions. The slots that they made due are replayed as `fire` steps.
+            // Skip `time` actions, which set the clock. Any slot that fired as a result gets its own `fire` step.
             Action::Time(_) => return,
-            // A replica with an outdated catalog can fire a deleted schedule, but a `fire` step cannot.
+            // Skip a deleted schedule. A replica that missed the deletion could still fire it, but a `fire` step would
+            // fail.
             Action::Fire(fire) if self.setup.catalog().iter().all(|schedule| schedule.name != fire.schedule) => return,
             // Skip waits for a lock to be held, because `advance` already waits for that.
             Action::Wait(Wait::Lock { states, .. }) if *states == [LockState::Held] => return,
-            // Skip an advance to gate `acquire`. Replicas stop there anyway, and strategy `none` has no such gate.
+            // Skip an `advance` to the `acquire` breakpoint. Replicas stop there anyway, and the strategy `none` does
+            // not have that breakpoint.
             Action::Advance(Advance { until: Some(Gate::Send(Some(command))), .. }) if command == "acquire" => return,
             Action::Set(change) => {
                 // Omit changes to the timer settings, because the replay fires all slots with `fire` steps.
@@ -146,7 +150,7 @@ impl Writer<'_> {
             other => other.clone(),
         };
         let roles: Vec<RoleStep> = action.strikes().iter().filter_map(|name| self.role(name)).collect();
-        // A `role` step waits until a replica holds the lock or waits for it, so no extra pause is needed.
+        // A `role` step blocks until some replica holds or awaits the lock, so it needs no timed wait before it.
         self.wait_until(at_us, roles.iter().any(|casting| casting.is != Role::Idle));
         self.steps.extend(roles.into_iter().map(Action::Role));
         self.steps.push(action);
@@ -154,8 +158,8 @@ impl Writer<'_> {
         (self.joins, self.settles) = (false, false);
     }
 
-    /// Builds a step that assigns the replica its current role, such as lock holder. Returns `None` if that step was
-    /// already emitted, or if all replicas are idle.
+    /// Builds a `role` step, which makes `name` refer to whichever replica has the same role in the replay, such as
+    /// lock holder. Returns `None` if that step was already emitted, or if all replicas are idle.
     fn role(&mut self, name: &str) -> Option<RoleStep> {
         let part = self.roles.part(name, None);
         let attempt = part.map(|(attempt, _)| attempt.clone());
@@ -169,7 +173,8 @@ impl Writer<'_> {
         Some(RoleStep { replica: name.to_owned(), is, schedule, limit_ms: LIMIT_MS })
     }
 
-    /// Emits `wait` steps for any lease expiry or progress between the previous step and `at_us`.
+    /// Emits `wait` steps, so that the replay includes the lease expiry and the work that happened between the previous
+    /// action and `at_us`.
     fn wait_until(&mut self, at_us: u64, role_is_awaited: bool) {
         let since_us = self.since_us;
         if at_us.saturating_sub(since_us) < GAP_US {
@@ -177,8 +182,8 @@ impl Writer<'_> {
         }
         let over = self.lease_over(since_us, at_us);
         if let Some((name, _)) = &over {
-            // Emit a `role` step only if the replica still holds the lock. For a killed holder, that step was already
-            // emitted before the kill.
+            // Identify the holder with a `role` step before waiting for its lease. A killed holder needs none, because
+            // it was identified before the kill.
             if self.roles.role(name, None) == Role::Holder {
                 let casting = self.role(name);
                 self.steps.extend(casting.map(Action::Role));
@@ -189,7 +194,7 @@ impl Writer<'_> {
         let over_us = over.map(|(_, over_us)| over_us);
         let from_us = over_us.unwrap_or(since_us);
         let wait_us = match self.setup.gated {
-            // A short pause is enough for replicas that stop at gates, because they wait there for the next step.
+            // With breakpoints, a replica only needs time to reach the next one, so a short wait is enough.
             Gated::Yes(_) if self.settles => SETTLES_US.min(at_us - since_us),
             Gated::Yes(_) => 0,
             Gated::No if role_is_awaited || self.moved_us <= from_us => 0,
@@ -200,8 +205,8 @@ impl Writer<'_> {
         }
     }
 
-    /// Finds a replica whose unreleased lease expired between `since_us` and `at_us`. Returns its name and the expiry
-    /// time. Prefers a replica that a fault hit, because under strategy `none` every replica counts as a holder.
+    /// Finds a replica whose lease expired between `since_us` and `at_us`, and returns its name and the expiry time.
+    /// Several replicas can match, because the strategy `none` makes each one a holder. Prefers one that a fault hit.
     fn lease_over(&self, since_us: u64, at_us: u64) -> Option<(String, u64)> {
         let over = self.setup.replicas.iter().flat_map(|name| {
             let setup = self.setup.of_replica(name);
@@ -214,7 +219,7 @@ impl Writer<'_> {
         over.max().map(|(_, over_us, name)| (name.clone(), over_us))
     }
 
-    /// Emits an `advance` step for an action in which the learner stepped replica `name` to its next gate.
+    /// Emits the `advance` step that replays the learner's single-stepping of replica `name`.
     fn step_of(&mut self, nth: usize, name: &str) {
         let at_us = self.events[nth].at_us;
         let mut passed = None;
@@ -232,9 +237,10 @@ impl Writer<'_> {
             }
         }
         let until = match (passed, reached) {
-            // Emit no step if the replica passed no gate, or only gate `done`. The next `advance` passes `done` anyway.
+            // Emit nothing if the replica did not move, or only left the final breakpoint `done`. The next `advance`
+            // leaves `done` anyway.
             (None, _) | (Some(Gate::Done), None) => return,
-            // Name no target gate here, because the gates before `acquire` differ between strategies.
+            // Advance without a target breakpoint, because the breakpoints before `acquire` differ between strategies.
             (_, None) | (Some(Gate::Done), _) => None,
             (_, Some(Gate::Send(Some(command)))) if command == "acquire" => None,
             // Stop before the next store command, whatever its name. Strategies name their release commands

@@ -63,7 +63,7 @@ impl Log {
         self.record(at_ms, Kind::Finished { attempt: attempt(replica), slot: slot(), outcome, why: String::new() });
     }
 
-    /// Logs a manual step that moves a replica from gate `passed` to gate `reached`.
+    /// Logs that the learner stepped a replica from breakpoint `passed` to breakpoint `reached`.
     fn step(&mut self, at_ms: u64, replica: &str, passed: Gate, reached: Gate) {
         self.act(at_ms, &format!("advance = {{ replica = \"{replica}\" }}"));
         let of = attempt(replica);
@@ -109,7 +109,7 @@ const B_HOLDS: &str = "role = { replica = \"B\", is = \"holder\", schedule = \"s
 #[test]
 fn a_fault_becomes_one_on_the_same_role_and_only_expired_leases_cause_a_wait() {
     let mut log = Log::new(live());
-    // Nothing happens in the first seconds.
+    // The first slot fires after 9 idle seconds, which the replay must not wait for.
     for name in ["C", "B", "A"] {
         log.due(9_000, name, true);
     }
@@ -153,7 +153,8 @@ fn moves_that_were_taken_back_are_left_out() {
     log.due(1_001, "A", false);
     log.due(1_001, "B", false);
     log.step(9_000, "A", acquire.clone(), enter.clone());
-    // The learner undoes the last action. The replay must omit the internal steps (number 0) that an undo adds.
+    // An undo is logged as a reset followed by the remaining actions. The replay must omit the internal `elapse` (step
+    // number 0) that the undo adds.
     log.act(20_000, "reset = true");
     log.act(21_000, FIRE);
     log.act_as(0, 21_100, "elapse = { ms = 8000 }");
