@@ -42,9 +42,9 @@ impl Site {
         let Site::Folder(folder) = self else { return None };
         let missing = REQUIRED.iter().find(|file| !folder.join(file).is_file())?;
         Some(format!(
-            "{missing} is missing in {}, so pages will not work. Correct or unset AEGIS_SITE if it is set, or build \
-             the page with scripts/run",
-            folder.display()
+            "the file {missing} is missing in {folder}, so the web pages will not work. Correct or unset AEGIS_SITE if \
+             it is set, or build the pages with scripts/run",
+            folder = folder.display()
         ))
     }
 

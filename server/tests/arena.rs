@@ -1,4 +1,4 @@
-//! Tests of arenas against real Postgres and Redis processes.
+//! Tests of `Arena`, the set of stores for one run, against real Postgres and Redis processes.
 
 use crate::common;
 
@@ -144,7 +144,7 @@ async fn stores_can_be_stopped_continued_killed_and_restarted() {
     let mut connection = arena.connect_postgres().await.unwrap();
     assert_eq!(sqlx::query(epoch).fetch_one(&mut connection).await.unwrap().get::<i64, _>(0), 7);
 
-    // A Redis node loses its data.
+    // A Redis node must come back empty after a kill.
     let node = arena.store(Endpoint::Redis(3)).unwrap();
     let mut redis = arena.connect_redis(3).await.unwrap();
     redis::cmd("SET").arg("k").arg("v").query_async::<()>(&mut redis).await.unwrap();
@@ -226,7 +226,7 @@ async fn two_labs_in_one_folder_do_not_disturb_each_other() {
     first.close().await;
     one.close().await;
     check_stores(&second).await;
-    // When a third lab starts, it removes the folders of crashed labs. It must keep the folder of the second lab.
+    // A starting lab removes the folders of crashed labs. It must keep the folder of `second`, which still runs.
     let third = lab(data.path()).await;
     check_stores(&second).await;
     second.close().await;
@@ -244,7 +244,7 @@ async fn a_reader_can_neither_change_data_nor_read_files() {
     let sees: i64 = sqlx::query_scalar("select count(*) from schedules").fetch_one(&mut reader).await.unwrap();
     assert_eq!(sees, 3);
     for (sql, code) in [
-        // Each statement must fail with this error code.
+        // Each statement is paired with the SQLSTATE code that it must fail with.
         ("set transaction read write", "25001"),
         ("select settle('A.1.1', 'l', 's', now(), 'A', 1, '{}')", "25006"),
         ("with gone as (delete from schedules returning 1) select count(*) from gone", "25006"),

@@ -1,5 +1,5 @@
-//! Checks that the models of `pg-claim`'s and `pg-row-lock`'s tables behave like Postgres. Random series of statements
-//! run on the model and on a real Postgres. Every reply and every row must be the same.
+//! Checks that the in-memory models of the lock strategies `pg-claim` and `pg-row-lock` behave like Postgres. Random
+//! series of statements run on the model and on a real Postgres. Every reply and every row must be the same.
 //!
 //! Every lease is either zero or one hour long, so results do not depend on how long a statement takes.
 
@@ -90,7 +90,7 @@ fn check<T: std::fmt::Debug, F: Future<Output = Result<(), TestCaseError>>>(
     }
 }
 
-/// The arena that all cases of a property test share.
+/// The running stores that all cases of a property test share.
 #[derive(Clone)]
 struct Shared(std::rc::Rc<RefCell<Option<Arena>>>);
 
@@ -214,7 +214,7 @@ fn row_lock_statements_do_the_same_in_the_model_and_in_postgres() {
         sqlx::raw_sql("truncate row_locks").execute(sessions.get_mut("A").unwrap()).await.unwrap();
         let mut store = RowLockTables::default();
         for (n, statement) in series.iter().enumerate() {
-            // Skip `Ensure` inside an open transaction, because the strategy only ever sends it outside of one.
+            // The lock strategy never creates a missing row (`Ensure`) inside an open transaction, so skip that case.
             if statement.action == RowLockAction::Ensure && store.open.contains_key(&statement.host) {
                 continue;
             }

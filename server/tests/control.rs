@@ -51,7 +51,8 @@ async fn runs_and_progress_survive_a_restart_of_the_lab() {
     for run in &runs {
         control.save_run(run, &log).await.unwrap();
     }
-    // Saving a run twice changes nothing. This happens after a crash between saving and deleting the journal.
+    // Saving a run again must change nothing. The server saves a run again if it crashed after the first save, before
+    // it could delete the run's journal file.
     control.save_run(&StoredRun { title: "another".to_owned(), ..runs[0].clone() }, "").await.unwrap();
     first.close().await;
     assert_eq!(processes_of(data.path()), []);
@@ -82,7 +83,7 @@ async fn second_server_cannot_use_the_control_plane_but_can_run_scenarios() {
     arena.connect_postgres().await.unwrap();
     arena.close().await;
     first.close().await;
-    // No server uses the control plane any more, so another one can open it.
+    // The first lab has closed, so the second lab can now open the control plane's database.
     second.control().await.unwrap().ping().await.unwrap();
     second.close().await;
 }

@@ -55,7 +55,7 @@ async fn shared_stores_are_optional_and_left_empty() {
     let data = data_dir();
     let lab = lab(data.path()).await;
     let host = lab.arena(&BTreeMap::new()).await.unwrap();
-    // etcd listens only on a Unix socket, so use a link to give it a TCP port.
+    // etcd listens only on a Unix socket, so use a proxy to give it a TCP port.
     let links =
         Links::start(|_| host.upstream(Endpoint::Postgres).unwrap(), tokio::sync::mpsc::unbounded_channel().0).unwrap();
     for store in Endpoint::COORDINATORS {

@@ -1,5 +1,5 @@
-//! Tests that a server with one open lab stays within its limit on the number of processes.
-//! The bank's sessions are not counted, because their number depends on how many payments arrive at the same time.
+//! Tests that a server with one open lab stays within its limit on the number of processes. The bank's Postgres
+//! backends are not counted, because their number depends on how many payments arrive at the same time.
 
 use std::time::Duration;
 
@@ -30,7 +30,7 @@ async fn check_processes(setup: Setup, most: usize) {
     let sessions = Sessions::new(lab.clone(), RunStore::new(lab.clone()), Limits::default());
     let live = sessions.open_with("learner-1", setup).await.unwrap();
     let _watching = live.watch();
-    // The bank connects to Postgres only when payments arrive.
+    // Wait for some payments before counting processes, because the bank connects to Postgres only on demand.
     let payments =
         || live.log().after(0).iter().filter(|event| matches!(event.kind, Kind::EffectSettled { .. })).count();
     until("six payments", LIMIT, || payments() >= 6).await;
@@ -45,7 +45,7 @@ async fn check_processes(setup: Setup, most: usize) {
     let count = |text| all.iter().filter(|(_, command)| command.contains(text)).count();
     assert_eq!((count("redis-"), count("logical replication")), (0, 0), "{all:#?}");
     assert_eq!(count("checkpointer"), 2, "only the run and the control plane have a Postgres: {all:#?}");
-    // Unused connections close after some seconds.
+    // The number of processes drops after some seconds, when idle Postgres connections close.
     until(&format!("fewer processes than {all:#?}"), LIMIT, || processes().len() <= most).await;
     sessions.close_all().await;
     lab.close().await;

@@ -1,5 +1,5 @@
 //! Grades sample submissions for the exercises that run on Postgres or Redis. Correct submissions must pass. Wrong ones
-//! must fail the expected test schedule for the expected reason. The samples are in
+//! must fail the expected test case for the expected reason. The samples are in
 //! `locks/src/homework/{exercise}/answers.toml`.
 
 use crate::common;
@@ -68,7 +68,7 @@ struct Right {
 struct Wrong {
     name: String,
     text: String,
-    /// The first test schedule that the submission fails.
+    /// The name of the first test case that the submission must fail.
     schedule: String,
     reason: Option<String>,
     /// The expected error code, if Postgres or Redis rejects the submission.
@@ -135,7 +135,7 @@ async fn difference(lab: &Arc<Lab>, exercise: &'static Exercise, case: Case) -> 
     (found != expected).then(|| format!("{name}: {found} instead of {expected} ({details})"))
 }
 
-/// Summarizes a grading result, for example as `passed` or `<reason> in <schedule>`.
+/// Summarizes a grading result, for example as `passed` or `<reason> in <test case>`.
 fn summary(graded: &Graded) -> String {
     match graded {
         Graded::Passed { .. } => "passed".to_owned(),
@@ -152,7 +152,7 @@ fn summary(graded: &Graded) -> String {
 async fn a_failed_random_series_is_reduced_to_the_steps_that_matter() {
     let folder = data_dir();
     let lab = lab(folder.path()).await;
-    // Only the random test schedules detect these wrong answers.
+    // These bugs pass the hand-written test cases. Only the randomly generated ones detect them.
     for (slug, right, wrong) in [
         ("renew", "'PEXPIRE', KEYS[1]", "'PEXPIRE', 'lock:settle'"),
         ("pay", "returning customer", "returning lower(customer)"),

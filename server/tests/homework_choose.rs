@@ -6,7 +6,7 @@ use common::{data_dir, lab};
 use futures_util::{StreamExt, stream};
 use locks::homework::{Graded, choose, exercise};
 
-/// Returns the reference solution of `choose`, with the settings in section `[story<N>]` replaced.
+/// Returns the model answer to the exercise `choose`, with the settings for question number `story` replaced.
 fn with(story: usize, strategy: &str, guard: &str, lease_ms: u64, renew: bool) -> String {
     let head = format!("[story{story}]\n");
     let (before, rest) = choose::EXERCISE.model.split_once(&head).unwrap();
@@ -36,7 +36,7 @@ async fn wrong_choices_fail_for_the_expected_reason() {
         (6, "redis-set-nx", "none", 5000, false, "overlap"),
         (6, "redlock", "current-epoch", 5000, false, "not there"),
     ];
-    // A lab grades two submissions at a time.
+    // Run two submissions concurrently, which is the grader's limit.
     let graded = stream::iter(wrong).map(|(story, strategy, guard, lease_ms, renew, reason)| {
         let text = with(story, strategy, guard, lease_ms, renew);
         async move { (story.to_string(), reason, grade(text.clone()).await, text) }

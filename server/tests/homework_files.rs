@@ -33,7 +33,8 @@ struct Answers {
     wrong: Vec<Wrong>,
 }
 
-/// A wrong sample submission. `reason` is `None` if the store rejects the code, which leaves no scenario to replay.
+/// An incorrect sample submission. `reason` names the violation that it causes. `reason` is `None` if the store rejects
+/// the submitted code, in which case there is no scenario to replay.
 #[derive(Deserialize)]
 struct Wrong {
     name: String,
@@ -57,7 +58,7 @@ async fn difference(lab: &Arc<Lab>, exercise: &'static Exercise, wrong: &Wrong) 
     let failure = failure(lab, exercise, &wrong.text).await;
     let printed = read(&failure.steps);
     let events: Vec<_> = failure.evidence.iter().cloned().map(Arc::new).collect();
-    // The stored run ends where the rule was broken, so the exported file ends there too.
+    // The stored run ends at the violation, so the scenario exported from it may lack the printed one's last steps.
     let exported = read(&of_log(&events).to_toml());
     let actions = |scenario: &Scenario| scenario.steps.iter().map(|step| step.action.clone()).collect::<Vec<_>>();
     assert!(actions(&printed).starts_with(&actions(&exported)), "{}", wrong.name);
@@ -88,7 +89,7 @@ async fn a_changed_file_cannot_run_other_statements() {
     let fence = exercise("fence").unwrap();
     let printed = failure(&lab, fence, fence.starter).await.steps;
     let scenario = read(&printed);
-    // With the model answer no rule is broken.
+    // The same scenario must show no violation when it runs the model answer instead.
     let mut corrected = scenario.clone();
     fence.model.clone_into(&mut corrected.homework.as_mut().unwrap().answer);
     let played = run(&lab, &read(&corrected.to_toml())).await;

@@ -47,7 +47,7 @@ async fn all(
     suite: Vec<(String, Vec<u8>, String, Option<String>)>,
 ) -> Vec<String> {
     let mut problems = Vec::new();
-    // The first grading also prepares the sandboxes, which takes time.
+    // Warm up with the model answer: the first grading is slow, because it prepares what all sandboxes share.
     let model = grade(lab, exercise, exercise.model.as_bytes()).await;
     assert!(model.is_passed(), "{model:?}");
     let before: Vec<u32> = processes_of(folder).into_iter().map(|(pid, _)| pid).collect();
@@ -80,7 +80,7 @@ async fn all(
     problems
 }
 
-/// Adds submissions that cannot be written in a TOML file.
+/// Returns the `hostile` submissions plus some that are built in code, such as text that is not valid UTF-8.
 fn with_invalid_bytes(hostile: Vec<Hostile>) -> Vec<(String, Vec<u8>, String, Option<String>)> {
     let mut suite: Vec<_> =
         hostile.into_iter().map(|one| (one.name, one.text.into_bytes(), one.is, one.code)).collect();

@@ -6,7 +6,7 @@ use common::{data_dir, lab};
 use futures_util::{StreamExt, stream};
 use locks::homework::{Graded, break_it, exercise};
 
-/// Returns the reference solution of `break`, optionally with different moves for part 1 or part 2.
+/// Returns the model answer to the exercise `break`, optionally with other actions for part 1 or part 2.
 fn with(part1: Option<&str>, part2: Option<&str>) -> String {
     let part1 = part1.unwrap_or(r#""A until effect", "elapse", "B done", "A done""#);
     let part2 = part2.unwrap_or(r#""hold A 1 2", "A until effect", "jump 3", "B done", "A done""#);
@@ -38,7 +38,7 @@ async fn known_answers_get_the_expected_result() {
         (None, Some(r#""A until effect", "jump 3", "B done", "A done""#), "one effect"),
         (None, Some(r#""hold A 1 2 3", "A until effect", "B done", "A done""#), "a move did not end"),
     ];
-    // A lab grades two submissions at a time.
+    // Run two submissions concurrently, which is the grader's limit.
     let right = stream::iter(right).map(|(text, score)| async move { (score, grade(text).await) });
     let right: Vec<_> = right.buffer_unordered(2).collect().await;
     let wrong =

@@ -1,5 +1,5 @@
-//! Tests that `choose` accepts correct submissions that differ from the reference solution. Also checks submissions for
-//! `redlock` against real Redis nodes.
+//! Tests that the exercise `choose` accepts correct submissions that differ from the model answer. Also checks
+//! submissions for `redlock` against real Redis nodes.
 
 use crate::common;
 
@@ -7,7 +7,7 @@ use common::{data_dir, lab};
 use locks::homework::{Graded, choose, exercise, redlock};
 use server::homework::grade;
 
-/// The settings for one case of the exercise: strategy, guard, lease in milliseconds, and whether to renew the lease.
+/// The answer to one question of the exercise: lock strategy, guard, lease in milliseconds, and whether to renew it.
 type Choice = (&'static str, &'static str, u64, bool);
 
 fn answer(choices: [Choice; 6]) -> String {

@@ -1,5 +1,6 @@
 //! Stores finished runs in the control plane's database: the log, a scenario that replays the run, and the verdict.
-//! Logs never change. Verdicts from an older version of the judge are recomputed. Learners can delete their own runs.
+//! Logs never change. Verdicts from an older version of the log checker are recomputed. Learners can delete their own
+//! runs.
 //!
 //! Recently read logs stay in memory, because a page loads the log that it shows in many small requests.
 
@@ -22,7 +23,7 @@ use crate::control::runs::StoredRun;
 use crate::error::LabError;
 use crate::lab::Lab;
 
-/// The maximum number of runs of one kind in a list.
+/// How many of a learner's runs are listed per category (the first part of a run's tag, such as `homework`).
 const MAX_LISTED: u32 = 200;
 
 /// The capacity of the log cache, in events. The most recently read log is never evicted.
@@ -35,7 +36,7 @@ const JUDGING_LIMIT: Time = Time::from_secs(2);
 pub struct RunStore {
     lab: Arc<Lab>,
     cache: Arc<Mutex<LogCache>>,
-    /// Held while outdated verdicts are computed again, so that no log is judged twice.
+    /// Held while outdated verdicts are recomputed, so that concurrent requests do not check the same log twice.
     judging: Arc<tokio::sync::Mutex<()>>,
 }
 
@@ -95,7 +96,7 @@ impl RunStore {
     pub async fn save(&self, owner: Option<&str>, events: &[Arc<Event>]) -> Result<RunId, RunStoreError> {
         let broken = |what: &str| RunStoreError::Broken(what.to_owned());
         let run = to_row(owner, events)
-            .ok_or_else(|| broken("its event log must start with `began` and finish with `ended`"))?;
+            .ok_or_else(|| broken("a run's log must start with the event `began` and finish with the event `ended`"))?;
         let log = journal::to_json_lines(events).map_err(|error| broken(&error.to_string()))?;
         let log = String::from_utf8(log).map_err(|error| broken(&error.to_string()))?;
         let control = self.lab.control().await?;
@@ -138,7 +139,7 @@ impl RunStore {
     }
 
     /// Lists the learner's runs, newest first, after recomputing outdated verdicts. A run whose verdict is not ready in
-    /// time is listed without its overlap and effect counts.
+    /// time is listed without its counts of overlapping lock holders and payments.
     pub async fn list(&self, owner: &str) -> Result<Vec<RunLine>, RunStoreError> {
         let control = self.lab.control().await?;
         let mut runs = control.list_runs(owner, MAX_LISTED).await?;
@@ -182,7 +183,7 @@ impl RunStore {
         Ok(self.lab.control().await?.load_run(id).await?.and_then(|run| run.owner))
     }
 
-    /// Recomputes the verdicts of the learner's runs that were judged by an older version of the judge.
+    /// Recomputes the verdicts of the learner's runs that an older version of the log checker has checked.
     async fn judge_again(&self, owner: &str) -> Result<(), RunStoreError> {
         let _alone = self.judging.lock().await;
         let control = self.lab.control().await?;
@@ -205,12 +206,12 @@ fn check_id(id: &str) -> Result<(), RunStoreError> {
     if is_valid { Ok(()) } else { Err(RunStoreError::NotFound) }
 }
 
-/// Was the verdict computed by an earlier version of the judge?
+/// Was the verdict computed by an earlier version of the log checker?
 fn is_outdated(run: &StoredRun) -> bool {
     run.judge < judge::VERSION
 }
 
-/// Judges a stored log, which has one event per line.
+/// Checks a stored log, which has one event per line, and returns the verdict as JSON.
 fn verdict_of(log: &str) -> Result<serde_json::Value, serde_json::Error> {
     let mut judge = Judge::default();
     for line in log.lines() {
@@ -252,7 +253,7 @@ fn to_run_line(run: StoredRun) -> Result<RunLine, RunStoreError> {
     let broken = |error: serde_json::Error| RunStoreError::Broken(error.to_string());
     let verdict: Verdict = serde_json::from_value(run.verdict).map_err(broken)?;
     let of_homework = run.tag.as_ref().is_some_and(|tag| tag.starts_with("homework/"));
-    // A homework run without outcomes never entered a critical section, so there is nothing to count.
+    // Show no counts for a homework run in which no critical section has an outcome, because none was entered.
     let counted = (judged && (!of_homework || !verdict.outcomes.is_empty())).then(|| Counted {
         overlaps: verdict.overlaps.iter().filter(|finding| finding.certain).count() as u32,
         effects_per_slot: verdict.most_effects(),

@@ -38,7 +38,7 @@ pub struct Stores {
 }
 
 impl Stores {
-    /// Records the stores of an arena as started, and watches their processes.
+    /// Records the run's stores as started, and watches their processes.
     pub async fn begin(arena: Arc<Arena>, links: Links, recorder: Recorder, state_watch: Arc<StateWatch>) -> Stores {
         let stores = Stores {
             arena,
@@ -90,7 +90,7 @@ impl Stores {
         });
     }
 
-    /// Swaps a Redis node with its replica, for a failover, and records the states of both.
+    /// Performs a failover: swaps the roles of a Redis primary and its Redis replica, and logs both process states.
     pub async fn swap(&self, node: u8) {
         let (one, other) = (Endpoint::Redis(node), Endpoint::RedisReplica(node));
         let states = (self.state(one), self.state(other));
@@ -123,7 +123,8 @@ impl Stores {
         }
     }
 
-    /// Builds one event per store with its current process state. A new log segment starts with these events.
+    /// Builds one event per store with its current process state. When the run's event log rolls over, the new log
+    /// starts with these events.
     pub fn process_events(&self) -> Vec<Kind> {
         let states = self.state_watch.look(|run| run.stores.clone());
         states.into_iter().filter_map(|(endpoint, state)| self.kind(endpoint, state)).collect()
@@ -131,9 +132,9 @@ impl Stores {
 
     /// The store, if the lab owns its process. Fails for shared stores.
     pub fn private(&self, endpoint: Endpoint) -> Result<&Store, ActError> {
-        self.arena
-            .store(endpoint)
-            .ok_or(ActError::NotApplicable("this step needs a private store, but the lab uses shared stores"))
+        self.arena.store(endpoint).ok_or(ActError::NotApplicable(
+            "this step needs a store that the lab started itself, but the lab uses external, shared stores",
+        ))
     }
 
     /// Fails if the store's process is paused or gone.
@@ -214,10 +215,9 @@ impl Stores {
         Ok(asked_us)
     }
 
-    /// Waits until every running replica that can reach the store has reconnected, with sessions opened after
-    /// `since_us`.
+    /// Waits until every running replica that can reach the store has reconnected to it after the time `since_us`.
     pub async fn wait_for_sessions(&self, endpoint: Endpoint, since_us: u64) -> Result<(), ActError> {
-        // A replica connects to ZooKeeper only when it has a command to send.
+        // Do not wait for ZooKeeper sessions: a replica reconnects to ZooKeeper only when it has a command to send.
         if endpoint == Endpoint::ZooKeeper {
             return Ok(());
         }

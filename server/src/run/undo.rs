@@ -31,7 +31,7 @@ const LIMIT: Duration = Duration::from_secs(5);
 /// Executes actions as consecutively numbered steps of a run.
 pub struct StepRunner<'a> {
     pub env: &'a Environment,
-    /// The number of the latest step.
+    /// The number of the step that was executed last. Incremented before each action.
     pub step: &'a mut u32,
 }
 
@@ -41,8 +41,8 @@ impl StepRunner<'_> {
         actions::step(self.env, *self.step, action).await
     }
 
-    /// Replays all of the learner's moves except the last, and returns the undone move. Afterwards `decisions` holds
-    /// the moves that were replayed, even if the replay failed partway.
+    /// Undoes the learner's last action by replaying all earlier ones, and returns the undone action. Afterwards
+    /// `decisions` holds the actions that were replayed, even if the replay failed partway.
     pub async fn undo_last(&mut self, decisions: &mut Decisions) -> Result<Decision, ActError> {
         let Some(last) = decisions.made.pop() else { return Err(ActError::NothingToTakeBack) };
         let earlier = std::mem::take(&mut decisions.made);
@@ -56,7 +56,7 @@ impl StepRunner<'_> {
         Ok(last)
     }
 
-    /// Empties the stores, and restores the set-up and the replicas to their state before the learner's first move.
+    /// Empties the stores, and restores the set-up and the replicas to their state before the learner's first action.
     async fn restore_start(&mut self, decisions: &Decisions) -> Result<(), ActError> {
         let now = self.env.state().setup.clone();
         let change = now.change_to(&decisions.from);
@@ -83,7 +83,8 @@ impl StepRunner<'_> {
         Ok(())
     }
 
-    /// Drives the replicas to the recorded `position`. `after` is how long the original run took to get there.
+    /// Drives the replicas to `position`, their state before one of the learner's actions. `after` is how long the
+    /// learner waited before that action. The clocks skip this time if the replicas do not get there promptly.
     async fn reach(&mut self, position: &Position, after: Duration) -> Result<(), ActError> {
         let began = Instant::now();
         let mut waited = false;
@@ -93,7 +94,7 @@ impl StepRunner<'_> {
                 return Ok(());
             }
             for name in position.lagging(&at) {
-                // The handler had already finished at this point of the original run, so end it now.
+                // In the original run, this replica's job handler had finished by now, so end it early.
                 self.env.replicas.tell(name, Control::EndWork)?;
             }
             if !waited && began.elapsed() >= PATIENCE {
@@ -102,9 +103,9 @@ impl StepRunner<'_> {
             }
             if began.elapsed() >= LIMIT {
                 let behind: Vec<&str> = position.lagging(&at).collect();
+                let lagging = if behind.is_empty() { "the lock".to_owned() } else { behind.join(", ") };
                 return Err(ActError::Inconclusive(format!(
-                    "undo failed: the earlier moves were replayed, but {} did not reach its earlier state",
-                    if behind.is_empty() { "the lock".to_owned() } else { behind.join(", ") }
+                    "undo failed: the earlier actions were replayed, but {lagging} did not reach the recorded state"
                 )));
             }
             let reached = |run: &_| position.is_reached(&Position::of(run)).then_some(());
@@ -115,7 +116,7 @@ impl StepRunner<'_> {
     /// Moves all clocks of the run forward.
     async fn skip_time(&mut self, time: Duration) -> Result<(), ActError> {
         match u64::try_from(time.as_millis()) {
-            // Number 0 marks an internal step. Such steps are omitted when the session is exported or replayed.
+            // Step number 0 marks an internal step. Such steps are omitted when the run is exported or replayed.
             Ok(ms) if ms > 0 => actions::step(self.env, 0, &Action::Elapse { ms }).await,
             _ => Ok(()),
         }
@@ -130,7 +131,7 @@ impl StepRunner<'_> {
                     let state = self.env.state();
                     strategy::info(&state.setup.strategy.strategy).is_some_and(|info| info.has_lease)
                 };
-                // Without a lease nothing expires, so skipping the time is enough.
+                // For a lock without a lease, do not repeat the wait for expiry: the lock never expires.
                 if has_lease { self.take(&decision.action).await } else { Ok(()) }
             }
             Action::Advance(advance) => {
@@ -138,7 +139,8 @@ impl StepRunner<'_> {
                 *self.step += 1;
                 let doing = actions::step(&env, *self.step, &decision.action);
                 tokio::pin!(doing);
-                // If the target gate comes after the handler, end the handler early instead of waiting for it.
+                // If the target breakpoint comes after the job handler, end the handler early instead of waiting for
+                // it.
                 let is_after_work =
                     advance.until.as_ref().is_some_and(|gate| !matches!(gate, Gate::Send(_) | Gate::Enter));
                 let began = Instant::now();

@@ -1,6 +1,6 @@
-//! A Postgres cluster on this machine: created by `initdb`, started through the warden, reached through a Unix socket.
-//! The superuser has a password, so a client that can reach a link's port cannot log in as superuser. Replicas and
-//! readers log in without a password, as roles with few rights.
+//! A Postgres cluster on this machine: created by `initdb`, started by the process supervisor, reached through a Unix
+//! socket. The superuser has a password, so a client that can reach a proxy's TCP port cannot log in as superuser.
+//! Replicas and readers log in without a password, as roles with few rights.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -18,13 +18,13 @@ use crate::warden::{Io, Process, Spawn, User, Warden};
 pub const SUPERUSER: &str = "aegis";
 /// The Postgres role that replicas log in as.
 pub const REPLICA_ROLE: &str = "aegis_replica";
-/// The database name that both arenas and the control plane use.
+/// The database name, both in a run's Postgres and in the control plane's.
 pub const DATABASE: &str = "aegis";
 /// Postgres uses this number only in the name of its socket, and opens no TCP port.
 pub const PORT: u16 = 5432;
 
-/// Entries of `pg_hba.conf` for arenas and the control plane: roles with few rights log in without a password, all
-/// others need one.
+/// Entries of `pg_hba.conf` for the clusters of runs and of the control plane: roles with few rights log in without a
+/// password, all others need one.
 pub const LAB_LOGINS: &str = "local all aegis_replica,aegis_reader,aegis_adapter trust
 local all all scram-sha-256
 local replication aegis scram-sha-256";

@@ -8,11 +8,11 @@ use std::process::{Command, Stdio};
 
 use crate::warden::processes;
 
-/// Frees the shared memory segment of the Postgres cluster in `data`. No process of the cluster may be running.
+/// Frees the shared memory segment of the Postgres cluster in `data`. All processes of the cluster must have exited.
 pub(crate) fn give_back(data: &Path) {
     let Ok(text) = fs::read_to_string(data.join("postmaster.pid")) else { return };
     let Some((id, started)) = parse(&text) else { return };
-    // A segment id from before the last boot may belong to another program by now.
+    // Skip a segment id from before the last boot, because it may belong to another program by now.
     if processes::boot_time().is_none_or(|booted| started < booted) {
         return;
     }

@@ -10,7 +10,7 @@ use std::process::Command;
 use super::StoreError;
 use super::install;
 
-/// The oldest Postgres that arenas support. Postgres 13 lacks `client_connection_check_interval`, and its
+/// The oldest Postgres that runs support. Postgres 13 lacks `client_connection_check_interval`, and its
 /// `pg_terminate_backend` cannot wait for the backend to exit. Existing learner data is exempt: it is opened with the
 /// version that created it.
 pub const OLDEST_POSTGRES: (u32, u32) = (14, 0);
@@ -61,9 +61,9 @@ impl Postgres {
         all.into_iter().next().ok_or_else(|| StoreError::Missing {
             program: "postgres",
             install: format!(
-                "The learners' data was created by Postgres {major}, and only that version can open it. {} Or choose \
-                 an empty folder with --data-dir",
-                install::postgres_major(major)
+                "The learners' data was created by Postgres {major}, and only that version can open it. {install} \
+                 Or choose an empty folder with --data-dir",
+                install = install::postgres_major(major)
             ),
         })
     }

@@ -1,4 +1,4 @@
-//! A Redis node on this machine: started through the warden without a configuration file, reached through a Unix
+//! A Redis node on this machine: started by the process supervisor without a configuration file, reached through a Unix
 //! socket. It keeps nothing on disk, so a node that was killed comes back empty.
 
 use std::path::PathBuf;
@@ -106,7 +106,7 @@ impl Node {
             ("--save", ""),
             ("--appendonly", "no"),
             // With `hz` 100, expired keys are reported within 10 ms instead of seconds. A higher value would only waste
-            // CPU time, because the observer also reads each key when it expires.
+            // CPU time, because the lab also reads each lock key at its expiry time.
             ("--hz", "100"),
             ("--notify-keyspace-events", "KEA"),
             ("--maxmemory-policy", policy),
@@ -116,7 +116,7 @@ impl Node {
         if let Some(most) = &self.setup.maxmemory {
             args.push(("--maxmemory", most));
         }
-        // Cluster mode requires a cluster bus port, even for a single node.
+        // Redis Cluster requires a cluster bus port, even for a single node.
         let port;
         if self.setup.cluster {
             args.push(("--cluster-enabled", "yes"));

@@ -10,7 +10,7 @@ use crate::warden::User;
 /// The length of the longest socket file name. Postgres's `.lock` file has a longer name, but is not a socket.
 const LONGEST_NAME: usize = ".s.PGSQL.5432".len();
 
-/// A private folder for Unix sockets. A temporary folder is removed on drop. An existing folder is kept.
+/// A private folder for Unix sockets. Dropping this value removes the folder only if it is a temporary one.
 #[derive(Debug)]
 pub struct Sockets {
     folder: PathBuf,
@@ -18,8 +18,8 @@ pub struct Sockets {
 }
 
 impl Sockets {
-    /// Uses the existing private folder `beside` if its path is short enough, otherwise a new folder with a shorter
-    /// path.
+    /// Chooses a folder for sockets: the existing private folder `beside` if socket paths in it fit the length limit,
+    /// otherwise a new temporary folder with a shorter path.
     pub fn for_folder(beside: &Path, user: Option<&User>) -> Result<Sockets, StoreError> {
         Sockets::in_either(beside, &std::env::temp_dir(), user)
     }

@@ -1,4 +1,4 @@
-//! A template is a Postgres cluster that is created once and then copied, for example for every arena. Copying takes a
+//! A template is a Postgres cluster that is created once and then copied, for example for every run. Copying takes a
 //! tenth of a second, while `initdb` and migrations take seconds. Each template is stored in the data folder under a
 //! hash of its inputs. A process holds a shared file lock while it uses a template. Outdated templates are removed
 //! unless they are locked.
@@ -21,15 +21,16 @@ use super::{StoreError, at, private_folder, write_secret};
 use crate::bank;
 use crate::warden::User;
 
-/// The schema of an arena's database.
+/// The schema of the database that a run's replicas use.
 pub static ARENA: Migrator = sqlx::migrate!("../migrations/arena");
 
-/// Settings of an arena's Postgres. Its data need not survive a crash of the machine, so `fsync` is off. But
-/// `synchronous_commit` is on, because a restart of Postgres must not undo a grant that was already answered. An
-/// arena's tables are small and short-lived, so it needs no process for `autovacuum`.
+/// Settings of a run's Postgres. Its data need not survive a crash of the machine, so `fsync` is off. But
+/// `synchronous_commit` is on, because a restart of Postgres must not undo a lock grant that a replica has already
+/// received. The tables are small and short-lived, so `autovacuum` is off.
 ///
-/// The size of Postgres's lock tables is `max_connections` times the locks per transaction. With 600 connections, 16
-/// locks per transaction still exceed the default size. `max_pred_locks_per_relation` keeps its effective default.
+/// The size of Postgres's lock tables is `max_connections` times the locks per transaction. With 600 connections, the
+/// tables are larger than by default even with only 16 locks per transaction. The default of
+/// `max_pred_locks_per_relation` would shrink with that number, so it is set to its usual value.
 const SETTINGS: &str = "\
 listen_addresses = ''
 unix_socket_permissions = 0700
@@ -57,7 +58,7 @@ log_timezone = 'UTC'
 datestyle = 'iso, mdy'
 ";
 
-/// Bump this version when the code that builds the arena template changes, to force a rebuild.
+/// Bump this version when the code that builds the template cluster changes, to force a rebuild.
 const FORMAT: &str = "4";
 
 const SHUT_LIMIT: Duration = Duration::from_secs(20);
@@ -79,7 +80,7 @@ pub struct Recipe {
     pub fill: for<'a> fn(&'a Cluster) -> BoxFuture<'a, Result<(), StoreError>>,
 }
 
-/// Returns the recipe for the template cluster that each arena's Postgres is copied from.
+/// Returns the recipe for the template cluster that each run's Postgres is copied from.
 pub fn arena() -> Recipe {
     Recipe {
         kind: "arena",
@@ -100,7 +101,8 @@ pub struct Template {
 }
 
 impl Template {
-    /// Returns the template and creates it if it is missing. The caller must hold the folder's lock.
+    /// Returns the template cluster for `recipe`, and creates it if it is missing. The caller must hold the file lock
+    /// on `folder`.
     pub async fn ready(
         recipe: &Recipe,
         folder: &Path,
@@ -192,7 +194,8 @@ pub(crate) async fn migrate(migrations: &Migrator, options: PgConnectOptions) ->
     Ok(pool)
 }
 
-/// Creates the arena and bank databases. Drops unneeded default databases, because each adds about 300 files to copy.
+/// Creates the databases of the replicas and of the bank. Drops unneeded default databases, because each adds about 300
+/// files to copy.
 async fn fill(cluster: &Cluster) -> Result<(), StoreError> {
     let arena = cluster.superuser(DATABASE);
     let bank = bank::database_of(&arena);

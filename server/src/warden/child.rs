@@ -1,5 +1,6 @@
-//! The warden's main loop. It runs on one thread, so that it never signals a pid that has been reaped in the meantime.
-//! It only starts, signals and reaps processes. When the server is gone, it kills all of them and ends.
+//! The main loop of the process supervisor (`aegis warden`). It only starts, signals and reaps processes. It runs on
+//! one thread, so a pid cannot be reaped and reused just before it is signalled. When the server is gone, the
+//! supervisor kills all its children and exits.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -23,7 +24,8 @@ use super::protocol::{self, Exit, Id, Operation, Request, User, WardenMessage};
 const CHECK_INTERVAL: Duration = Duration::from_millis(1);
 const STOP_LIMIT: Duration = Duration::from_secs(5);
 
-/// Runs `aegis warden`. Handles the server's requests from the socket on standard input until the server disconnects.
+/// Runs the process supervisor, `aegis warden`. Handles the server's requests from the socket on standard input until
+/// the server disconnects.
 pub fn main() -> ExitCode {
     match run() {
         Ok(()) => ExitCode::SUCCESS,
@@ -35,8 +37,8 @@ pub fn main() -> ExitCode {
 }
 
 fn run() -> io::Result<()> {
-    // Start a new session, so that Ctrl-C in a shell reaches only the server. `setsid` fails only for the leader of a
-    // process group, for example when the warden was started by hand.
+    // Start a new Unix session, so that Ctrl-C in a shell reaches only the server. `setsid` fails only for the leader
+    // of a process group, for example when `aegis warden` was started by hand.
     let _ = nix::unistd::setsid();
     processes::become_subreaper()?;
     let line = UnixStream::from(io::stdin().as_fd().try_clone_to_owned()?);
@@ -73,8 +75,8 @@ async fn serve(line: UnixStream) -> io::Result<()> {
     }
 }
 
-/// Kills children until none are left. Orphans of killed children become the warden's children in turn, so no process
-/// can escape.
+/// Kills children until none are left. Orphans of killed children become the supervisor's children in turn, so no
+/// process can escape.
 fn kill_everything() {
     loop {
         for pid in processes::children_of(std::process::id()) {
@@ -86,10 +88,10 @@ fn kill_everything() {
     }
 }
 
-/// A process that the warden started at the server's request.
+/// A process that the supervisor started at the server's request.
 struct ManagedProcess {
     pid: Pid,
-    /// Set once the process has exited. The warden keeps tracking the process until its orphans are gone too.
+    /// Set once the process has exited. The supervisor keeps tracking the process until its orphans are gone too.
     exit: Option<Exit>,
 }
 
@@ -222,8 +224,8 @@ impl Processes {
         }
     }
 
-    /// Kills the orphans that the warden has adopted. The kernel reparents them before their dead parent can be reaped,
-    /// so a call after reaping finds them all.
+    /// Kills the orphans that the supervisor has adopted. The kernel reparents them before their dead parent can be
+    /// reaped, so a call after reaping finds them all.
     fn kill_orphans(&mut self) {
         for pid in processes::children_of(std::process::id()).into_iter().map(|pid| Pid::from_raw(pid as i32)) {
             if !self.managed.values().any(|managed| managed.pid == pid && managed.exit.is_none())

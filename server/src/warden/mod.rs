@@ -1,5 +1,5 @@
-//! The warden is the parent process of every store and replica of a lab. It makes sure that none of them outlives the
-//! lab, whatever dies first.
+//! The warden is the lab's process supervisor: the parent process of every store and replica. It makes sure that none
+//! of them outlives the lab, whatever dies first.
 //!
 //! It runs as a separate process (`aegis warden`) in its own session and is a subreaper: processes that lose their
 //! parent become its children. A socket connects it to the server. When the socket closes, the warden kills all its

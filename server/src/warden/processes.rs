@@ -18,7 +18,7 @@ pub(crate) use super::portable::{
     all_processes, all_threads_stopped, become_subreaper, boot_time, ignores, stat, working_in,
 };
 
-/// The pids of the running wardens that the server has started. They must not be mistaken for orphans and killed.
+/// The pids of the running supervisors that the server has started. They must not be mistaken for orphans and killed.
 static WARDENS: Mutex<BTreeSet<u32>> = Mutex::new(BTreeSet::new());
 
 /// What the operating system reports about a process.
@@ -27,13 +27,13 @@ pub(crate) struct Stat {
     /// One letter, for example `T` for a stopped process.
     pub(crate) state: char,
     pub(crate) parent: u32,
-    /// The session on Linux, the process group elsewhere.
+    /// The Unix session id on Linux, and the process group id on other systems.
     pub(crate) session: u32,
     /// The start time, in a platform-specific unit. Distinguishes processes that had the same pid.
     pub(crate) started: u64,
 }
 
-/// Adds a started warden to [`WARDENS`], or removes one that has exited.
+/// Adds a supervisor's pid to [`WARDENS`] if `lives` is true, and removes it otherwise.
 pub(crate) fn note_warden(pid: u32, lives: bool) {
     let mut wardens = WARDENS.lock().unwrap_or_else(|poisoned| poisoned.into_inner());
     if lives {
@@ -60,8 +60,8 @@ pub(crate) fn descendants_of(root: u32) -> Vec<u32> {
     found
 }
 
-/// Kills the orphans that the server adopted from a dead warden, and returns their number. Gives up after `limit`.
-/// Orphans are recognized by their session id, which always differs from that of the server and its own children.
+/// Kills the orphans that the server adopted from a dead supervisor, and returns their number. Gives up after `limit`.
+/// Orphans are recognized by their Unix session id, which always differs from that of the server and its own children.
 pub(crate) fn kill_adopted(limit: Duration) -> usize {
     let me = std::process::id();
     let Some(my_session) = stat(me).map(|stat| stat.session) else { return 0 };
@@ -78,7 +78,7 @@ pub(crate) fn kill_adopted(limit: Duration) -> usize {
             return killed.len();
         }
         for pid in adopted {
-            // Only this loop reaps the process, so the pid is still valid.
+            // The pid cannot have been reused, because only this loop reaps the process.
             killed.insert(pid);
             let _ = kill(Pid::from_raw(pid as i32), Signal::SIGKILL);
             let _ = waitpid(Pid::from_raw(pid as i32), Some(WaitPidFlag::WNOHANG));

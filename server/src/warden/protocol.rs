@@ -1,6 +1,6 @@
-//! The protocol between server and warden: one JSON object per line over a Unix socket pair. Each side detects the
-//! other's exit when the socket closes. A spawn request carries the new process's standard file descriptors, so the
-//! server can talk to that process directly.
+//! The protocol between the server and the process supervisor: one JSON object per line over a Unix socket pair. Each
+//! side detects the other's exit when the socket closes. A spawn request carries the new process's standard file
+//! descriptors, so the server can talk to that process directly.
 
 use std::collections::VecDeque;
 use std::fmt;
@@ -28,7 +28,7 @@ const MAX_MESSAGE_BYTES: usize = 32 * 1024;
 
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct Request {
-    /// The id of the request. It also identifies the process that the request starts.
+    /// The id of the request. For a spawn request, this id also identifies the new process.
     pub(super) id: Id,
     #[serde(rename = "what")]
     pub(super) operation: Operation,
@@ -60,7 +60,7 @@ pub struct User {
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum WardenMessage {
-    /// The warden is ready. Always the first message.
+    /// The supervisor is ready. Always the first message.
     Ready,
     /// Reply to `Spawn`.
     Spawned {
@@ -89,7 +89,7 @@ pub enum Exit {
     Status(i32),
     /// The process was ended by this signal.
     Signal(i32),
-    /// The process ended together with the warden, so its status is unknown.
+    /// The process ended together with the supervisor, so its status is unknown.
     Unknown,
 }
 
@@ -138,7 +138,7 @@ impl Sender {
         if text.len() > MAX_MESSAGE_BYTES {
             return Err(io::Error::new(
                 io::ErrorKind::InvalidInput,
-                "a message between server and warden exceeds the size limit",
+                "a message between the server and its process supervisor exceeds the size limit",
             ));
         }
         let send = || {
@@ -156,7 +156,7 @@ impl Sender {
             self.shut();
             return Err(io::Error::new(
                 io::ErrorKind::WriteZero,
-                "the socket between server and warden is full, because the receiver has stopped reading",
+                "the socket to or from the process supervisor is full, because the other side stopped reading",
             ));
         }
         Ok(())

@@ -1,5 +1,5 @@
-//! Tests that the bank settles requests from clients that have already disconnected. A link holds each request until
-//! the client has closed its connection, then delivers the request and the close together.
+//! Tests that the bank processes payment requests from clients that have already disconnected. A proxy holds each
+//! request until the client has closed its connection, then delivers the request and the close together.
 
 use locks::action::Direction;
 use locks::ids::Endpoint;
@@ -24,7 +24,7 @@ fn request(settlement: &Settlement) -> String {
     )
 }
 
-/// The slots of the next `count` settlements, sorted.
+/// Waits for the next `count` payments, and returns the due times of their job occurrences, sorted.
 async fn settled_slots(harness: &mut Harness, count: i64) -> Vec<i64> {
     let mut slots = Vec::new();
     for _ in 0..count {

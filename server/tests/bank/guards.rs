@@ -1,4 +1,4 @@
-//! Tests which guards make the bank reject an effect from a stale lock holder.
+//! Tests which guards make the bank reject a payment from a stale lock holder.
 
 use std::time::Duration;
 
@@ -36,8 +36,8 @@ async fn settle(harness: &mut Harness, settlement: &server::protocol::bank::Sett
 #[tokio::test]
 async fn each_guard_catches_other_stale_effects() {
     let mut harness = Harness::open(&[]).await;
-    // Each case lists the active guards and two expected results for the stale effect: when it arrives after the
-    // current holder's effect, and when it arrives before.
+    // Each case lists the bank's active guards, then the guard that must reject a stale holder's payment if it arrives
+    // after the current holder's payment, and the guard that must reject it if it arrives before.
     let cases: [(&[Guard], Option<Guard>, Option<Guard>); 5] = [
         (&[], ACCEPTED, ACCEPTED),
         (&[MaxSeen], Some(MaxSeen), ACCEPTED),

@@ -1,4 +1,4 @@
-//! Shared by the tests of the bank: an arena with a bank, and a client that sends settlements.
+//! Helpers for the bank's tests: a running bank with its stores, and a client that sends payment requests.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -55,7 +55,7 @@ impl Harness {
             .expect("the bank should be open")
     }
 
-    /// A connection to the arena's database.
+    /// Connects to the replicas' database, which holds the locks.
     pub async fn connect_arena(&self) -> PgConnection {
         self.arena.connect_postgres().await.unwrap()
     }
@@ -85,7 +85,7 @@ impl Harness {
     }
 }
 
-/// Builds the settlement that replica `who` would send for the slot at `fire_ms`.
+/// Builds the payment request that replica `who` would send for the job occurrence that is due at `fire_ms`.
 pub fn effect(who: &str, lock: &str, fire_ms: i64, epoch: Option<u64>) -> Settlement {
     Settlement {
         attempt: AttemptId { replica: who.to_owned(), incarnation: 1, n: 1 },

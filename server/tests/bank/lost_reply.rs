@@ -1,5 +1,4 @@
-//! Postgres commits a settlement, but its reply to `COMMIT` is lost. The effect is stored, so the bank must still
-//! report it as accepted.
+//! Tests a lost reply to `COMMIT`. Postgres has stored the payment, so the bank must still report it as accepted.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

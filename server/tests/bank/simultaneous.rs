@@ -9,7 +9,8 @@ use tokio::time::timeout;
 
 use crate::bank::harness::{Harness, LIMIT, effect, execute, post, wait_until_blocked};
 
-/// Sends two concurrent effects for one slot. Returns the ordinal (`nth`) that the bank gave each accepted effect.
+/// Sends two concurrent payments for one job occurrence (`slot`). Returns the `nth` of each accepted payment: how many
+/// payments the bank had accepted for the occurrence, including that one.
 async fn settle_two_at_once(harness: &mut Harness, slot: i64) -> Vec<u32> {
     let mut blocker = harness.connect_bank().await;
     execute(&mut blocker, "begin").await;

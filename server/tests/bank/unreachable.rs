@@ -1,5 +1,5 @@
-//! Tests of database outages. If a guard cannot read the epoch, the bank must reject the effect within a timeout. The
-//! bank must not report uncommitted settlements.
+//! Tests of database outages. If a guard cannot read the lock's epoch (fencing token), the bank must reject the payment
+//! within a timeout. The bank must not report uncommitted payments.
 
 use locks::event::EffectAnswer;
 use locks::guard::Guard::CurrentEpoch;
@@ -18,7 +18,7 @@ async fn a_guard_that_cannot_read_the_epoch_rejects_and_records_it() {
     harness.set_epoch("x", 7).await;
     assert_eq!(harness.send(&effect("A", "x", 1, Some(7))).await, ACCEPTED);
     harness.next_settled().await;
-    // Make the arena's database unreachable. The bank's database stays reachable.
+    // Make the database that holds the locks unreachable. The bank's database stays reachable.
     let mut outside = harness.connect_bank().await;
     let name = harness.arena.postgres_options().get_database().unwrap().to_owned();
     execute(&mut outside, &format!("alter database {name} with allow_connections false")).await;

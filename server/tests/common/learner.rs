@@ -41,7 +41,7 @@ impl<'a> Learner<'a> {
         self.ask("POST", path, FORM, body)
     }
 
-    /// The id of the run on the learner's lab page. Opens a live session if there is none.
+    /// Returns the id of the run that the learner's lab page shows. Starts a run if the learner has none.
     pub fn live_run(&self) -> String {
         let page = self.page("/lab");
         let (_, link) = page.split_once("href=\"/runs/").expect("the page should link to the run");

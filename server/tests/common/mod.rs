@@ -28,7 +28,7 @@ pub fn data_dir() -> tempfile::TempDir {
     folder
 }
 
-/// A lab configuration for tests, which starts no arena in advance.
+/// A lab configuration for tests. It does not keep spare stores running for the next run.
 pub fn config(data_dir: &Path) -> LabConfig {
     // Show the lab's log if a test fails.
     let _ = tracing_subscriber::fmt().with_test_writer().try_init();

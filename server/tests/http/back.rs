@@ -1,4 +1,4 @@
-//! Tests of step-by-step sessions: undoing a step, and replaying the moves encoded in a URL.
+//! Tests of step-by-step runs: undoing the learner's last action, and replaying the actions encoded in a URL.
 
 use std::time::{Duration, Instant};
 
@@ -8,12 +8,12 @@ use crate::common::learner::Learner;
 use crate::common::served::Served;
 use crate::common::until;
 
-/// The timeout for the page to show that a replica has reached a gate.
+/// The timeout for the page to show that a replica has reached a breakpoint.
 const SOON: Duration = Duration::from_secs(10);
 /// The time limit for an undo that replays thirty steps. Such an undo usually takes a third of this time.
 const UNDO_LIMIT: Duration = Duration::from_secs(2);
 
-/// A step-by-step session.
+/// A learner's run in which the replicas advance one step at a time.
 struct Stepped<'a> {
     learner: Learner<'a>,
     run: String,
@@ -47,7 +47,7 @@ impl<'a> Stepped<'a> {
         until(&format!("{name} is at gate {gate}"), SOON, || self.panel().contains(&said)).await;
     }
 
-    /// Undoes the last move. Returns the response and the request's duration.
+    /// Undoes the learner's last action. Returns the response and the request's duration.
     fn back(&self) -> (Value, Duration) {
         let began = Instant::now();
         let back = self.learner.post(&format!("/api/runs/{}/back", self.run), &json!({}));
@@ -56,7 +56,7 @@ impl<'a> Stepped<'a> {
     }
 }
 
-/// The run of the learner's live session.
+/// Returns the id of the run that the learner's lab page shows.
 fn live_run(learner: &Learner) -> String {
     let page = learner.page("/lab");
     page.split("href=\"/runs/").nth(1).expect("the page should link to the run").split('"').next().unwrap().to_owned()
@@ -90,7 +90,7 @@ async fn last_step_can_be_undone_and_replaced() {
     run.step("A");
     run.is_at("A", "done").await;
 
-    // Changes of the set-up can be undone too. Nothing can be undone before the first move.
+    // Undo all remaining actions, including changes of the set-up. After that, a further undo must be refused.
     for left in (0..4).rev() {
         let (said, _) = run.back();
         assert_eq!(said["left"], left);
@@ -114,7 +114,7 @@ async fn undoing_replays_thirty_steps_quickly_without_waiting_for_the_work() {
         run.step("A");
         run.is_at("A", "enter").await;
         run.step("A");
-        // A reaches gate `effect` only after its job has run for 1.2 s.
+        // A reaches the breakpoint `effect` only after its job has run for 1.2 s.
         run.is_at("A", "effect").await;
         for gate in ["leave", "send:release", "done"] {
             run.step("A");
@@ -149,7 +149,7 @@ async fn moves_can_be_played_by_another_learner_from_their_address() {
     let theirs = Stepped { run: live_run(&other), learner: other };
     theirs.is_at("A", "enter").await;
     until("all moves are played", SOON, || theirs.panel().contains("4 moves.")).await;
-    // A request with invalid moves does not end the current session.
+    // A request to replay invalid actions must leave the learner's current run open.
     let wrong = theirs.learner.press("/lab/moves", "setup=&do=Z");
     assert_eq!(wrong.status, 422, "{}", wrong.body);
     assert_eq!(live_run(&theirs.learner), theirs.run);

@@ -188,7 +188,7 @@ fn the_progress_file_moves_homework_to_another_browser() {
     const PATH: &str = "/api/lesson/progress";
     let lab = Served::start();
     let (learner, other) = (Learner::new(&lab), Learner::new(&lab));
-    // Make the progress file larger than the body limit of ordinary requests.
+    // Submit large answers, so that the exported progress file exceeds the body limit of ordinary requests.
     for _ in 0..5 {
         learner.grade("keep", &"#".repeat(16_000));
     }

@@ -1,4 +1,5 @@
-//! The lab's admin client for etcd and ZooKeeper. It connects directly, so faults on links do not affect it.
+//! The lab's admin client for etcd and ZooKeeper. It connects directly, so network faults injected by the proxies do
+//! not affect it.
 
 use std::io;
 use std::time::Duration;
@@ -20,7 +21,7 @@ pub enum Admin {
     ZooKeeper(ZooKeeper),
 }
 
-/// The holder of a lock and its waiters.
+/// The queue of a lock: its holder, followed by the waiters.
 pub struct Line {
     pub tokens: Vec<String>,
     /// The remaining time of the holder's lease, rounded down. `None` for ZooKeeper, which does not report it.
@@ -86,7 +87,7 @@ impl Admin {
         Ok(())
     }
 
-    /// Deletes everything that the arena has in the store.
+    /// Deletes all of this run's keys from etcd or ZooKeeper.
     pub async fn delete_all(&mut self) -> io::Result<()> {
         self.empty_lines().await?;
         match self {
@@ -98,8 +99,8 @@ impl Admin {
                     client.execute(&format!("delete /locks/{lock}"), &[]).await?;
                 }
                 client.execute("delete /locks", &[]).await?;
-                // In a shared store, `/` is the arena's folder. In a private store it is the root, which cannot be
-                // deleted.
+                // On a shared ZooKeeper, `/` maps to this run's own node, which is deleted too. On a ZooKeeper that the
+                // lab started, `/` is the real root, which cannot be deleted.
                 client.execute("delete /", &[]).await.map(drop)
             }
         }

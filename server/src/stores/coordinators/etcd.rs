@@ -1,5 +1,5 @@
 //! A client of etcd's JSON API on one connection. Callers write keys and values as plain text: the client adds the
-//! arena's prefix to keys, and converts to and from base64.
+//! run's prefix to keys, and converts to and from base64.
 
 use std::io;
 
@@ -79,7 +79,8 @@ impl Etcd {
         }
     }
 
-    /// Sends a command of a strategy. See [`Language::Etcd`](locks::strategy::Language::Etcd).
+    /// Sends a lock strategy's command, written as an API path and an optional JSON body. For the syntax, see
+    /// [`Language::Etcd`](locks::strategy::Language::Etcd).
     pub async fn execute(&mut self, text: &str, params: &[Param]) -> io::Result<Reply> {
         let (path, body) = text.split_once(' ').unwrap_or((text, "{}"));
         let answer = self.post(path, serde_json::from_str(body)?, params).await?;

@@ -48,7 +48,7 @@ pub struct ZooKeeper {
     address: (String, u16),
     /// The name under which the link proxy logs this client's connection.
     name: String,
-    /// The arena's root node, which is prepended to every path.
+    /// This run's root node, which is prepended to every path.
     root: String,
     session: Option<Session>,
     /// The connection. A running command takes ownership of it, so that cancelling the command closes the connection.
