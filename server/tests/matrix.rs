@@ -23,7 +23,7 @@ fn output_text(output: &Output) -> String {
     format!("{}{}", String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr))
 }
 
-/// Cells that are inconclusive because the machine was busy are measured again, one at a time.
+/// Matrix cells that are inconclusive because the machine was busy are measured again, one at a time.
 #[test]
 fn every_cell_has_the_expected_result() {
     const INCONCLUSIVE: i32 = 3;
@@ -45,7 +45,8 @@ fn every_cell_has_the_expected_result() {
     }
 }
 
-/// A row lock protects a paused holder only for three lease durations. Then Postgres ends the idle transaction.
+/// With `pg-row-lock`, a paused holder keeps its lock for only three lease durations. Then Postgres ends the idle
+/// transaction.
 #[test]
 fn lock_that_holds_for_a_limited_time_has_a_limit() {
     let output = matrix(&["--strategies", "pg-row-lock", "--faults", "pause-past-lease", "--json"]);

@@ -24,7 +24,7 @@ use sqlx::{Connection, PgConnection, Row};
 
 const HOUR_MS: u64 = 3_600_000;
 
-/// Generates a random statement of `pg-lease` or of one of its variants.
+/// Generates a random SQL statement of the strategy `pg-lease` or of one of its variants.
 fn statements() -> impl Strategy<Value = LeaseStatement> {
     let mutants = vec![None, Some("replica-clock"), Some("no-owner-check"), Some("host-token")];
     let verbs = vec!["acquire", "acquire", "renew", "release"];

@@ -77,8 +77,8 @@ fn failed_runs(output: &Output) -> String {
     output_text(output).lines().filter(rest).collect::<Vec<_>>().join("\n")
 }
 
-/// The broken variant in scenario `x-wrong` must make scenario `x` fail. Another test checks that every broken variant
-/// has such a pair of files.
+/// Each scenario `x-wrong` names a deliberately broken strategy variant. Scenario `x` must fail when run with that
+/// variant. Another test checks that every broken variant has such a pair of files.
 #[test]
 fn every_broken_mutant_is_caught() {
     let files = files();
@@ -111,7 +111,7 @@ fn every_helpful_variant_is_needed_by_a_file() {
         .map(|(path, name)| Changed { path, strategy: StrategyName { mutant: None, ..name }, parts: Vec::new() })
         .collect();
     for (changed, outcome, report) in run_changed(&without) {
-        // Under the base strategy, a scenario may wait for an event that never happens. The run is then inconclusive.
+        // Without its variant, a scenario may wait for an event that never happens, so allow an inconclusive run.
         assert!(matches!(&outcome[..], "held" | "failed" | "inconclusive"), "{changed:?}:\n{report:#}");
         if outcome == "failed" {
             let with = read(changed.path).setup.strategy.to_string();

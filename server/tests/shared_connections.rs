@@ -96,7 +96,7 @@ async fn live_session_cannot_grow_beyond_the_limit() {
     }
     let second_session = served.get("/lab").body;
     assert!(second_session.contains("too few free connections"), "{second_session}");
-    // A session that ends releases its connections for the next one.
+    // Replacing the learner's live session must succeed, because the old one releases its Postgres connections.
     assert_eq!(learner.press("/lab", "gated=true").status, 303);
     drop(served);
     stores.close().await;

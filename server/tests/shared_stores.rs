@@ -1,4 +1,5 @@
-//! Tests of arenas on shared stores (`AEGIS_POSTGRES_URL`, `AEGIS_REDIS_URLS`). A second lab provides those stores.
+//! Tests of runs that share external stores (`AEGIS_POSTGRES_URL`, `AEGIS_REDIS_URLS`). Each run gets its own database
+//! and key prefix (an arena). A second lab provides the stores.
 
 use crate::common;
 
@@ -22,7 +23,7 @@ pub fn addresses(host: &Arena) -> (String, Vec<String>) {
     (host.postgres_options().to_url_lossy().to_string(), nodes.collect())
 }
 
-/// The databases, roles and Redis keys that arenas have created in the stores.
+/// Returns the databases, Postgres roles and Redis keys that runs have created in the shared stores.
 pub async fn names(host: &Arena) -> (Vec<String>, Vec<String>, Vec<String>) {
     let mut postgres = host.connect_postgres().await.unwrap();
     let like = |table: &str, column: &str| {
@@ -51,7 +52,7 @@ async fn arenas_are_isolated_and_cleaned_up_even_after_a_crash() {
     assert!(one.store(Endpoint::Postgres).is_none() && one.stores().next().is_none());
     assert_ne!(one.key_prefix(), other.key_prefix());
 
-    // A replica can connect to its own arena's database, but not to the other's.
+    // A replica can connect to its own run's database, but not to another run's.
     let login = one.postgres_login();
     let replica = one
         .postgres_options()
@@ -66,7 +67,7 @@ async fn arenas_are_isolated_and_cleaned_up_even_after_a_crash() {
     assert_eq!(rows, 0);
     let mut node = one.connect_redis(1).await.unwrap();
     redis::cmd("SET").arg(format!("{}lock", one.key_prefix())).arg("t").query_async::<()>(&mut node).await.unwrap();
-    // The read-only role can read its own arena, but no other arena.
+    // The read-only Postgres user can read its own run's database, but no other.
     let mut reader = one.reader_options().connect().await.unwrap();
     let rows: i64 = sqlx::query_scalar("select count(*) from lock_epochs").fetch_one(&mut reader).await.unwrap();
     assert_eq!(rows, 1);
@@ -82,12 +83,12 @@ async fn arenas_are_isolated_and_cleaned_up_even_after_a_crash() {
     let (databases, roles, keys) = names(&host).await;
     assert_eq!((databases.len(), roles.len(), keys.len()), (2, 4, 1));
 
-    // Close the arena while a replica is connected.
+    // Remove the run's database and keys while a replica is still connected.
     one.close().await;
     let (databases, roles, keys) = names(&host).await;
     assert_eq!((databases.len(), roles.len(), keys.len()), (1, 2, 0));
 
-    // Simulate a crash: the other arena is not closed, and the lab's folder is not locked.
+    // Simulate a crash: skip the clean-up of the other run's stores, and remove the lab's lock file.
     std::mem::forget(other);
     drop(beside);
     let folder = std::fs::read_dir(guest_data.path().join("labs")).unwrap().filter_map(Result::ok);
@@ -100,7 +101,7 @@ async fn arenas_are_isolated_and_cleaned_up_even_after_a_crash() {
     host_lab.close().await;
 }
 
-/// Simulates a busy store by marking the arena's database as a template, which Postgres refuses to drop.
+/// Makes dropping a run's database fail by marking it as a template. This simulates a busy Postgres.
 #[tokio::test]
 async fn arena_that_cannot_be_dropped_is_dropped_later() {
     let data = data_dir();

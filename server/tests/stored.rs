@@ -72,7 +72,7 @@ async fn data_of_the_first_release_is_complete() {
     let judged = Control::at(&url).await.unwrap().load_run(RUN).await.unwrap().unwrap();
     assert_eq!((judged.judge, &judged.verdict), (judge::VERSION, &opened["verdict"]));
 
-    // Check submissions and drafts.
+    // Check that the homework submissions and drafts of the old release are still there.
     assert!(learner.page("/homework").contains(&format!("1 of {} passed", locks::homework::EXERCISES.len())));
     assert!(
         learner.page("/homework/release").contains("return redis.call(&quot;DEL&quot;, KEYS[1]) else return 0 end")

@@ -1,4 +1,5 @@
-//! Tests that no store or replica outlives the lab, even if paused, whether the server or the warden dies first.
+//! Tests of the process supervisor (warden). No store or replica may outlive the lab, even if paused, whether the
+//! server or the supervisor dies first.
 
 use crate::common;
 
@@ -54,7 +55,7 @@ async fn a_process_has_pipes_and_reports_its_exit() {
     spawned.pipes.as_mut().unwrap().0.write_all(b"this\n").await.unwrap();
     assert_eq!(read_output(&mut spawned).await, "got this");
     assert_eq!(spawned.process.exited().await, Exit::Status(7));
-    // A process that is gone cannot be signalled, but killing it succeeds.
+    // Signalling a process that has exited must fail, but `kill` must still succeed.
     assert!(matches!(spawned.process.signal(Signal::SIGTERM).await, Err(WardenError::Refused(_))));
     spawned.process.kill().await.unwrap();
     let missing = Spawn { program: "/no/such/program".into(), ..shell(folder.path(), "") };
@@ -80,7 +81,7 @@ async fn stop_returns_when_all_descendants_are_stopped() {
         })
         .await;
     }
-    // A kill ends both processes, although the child has its own session and both are stopped.
+    // `kill` must end the process and its child, although both are stopped and the child is in its own Unix session.
     spawned.process.stop().await.unwrap();
     spawned.process.kill().await.unwrap();
     assert_eq!((state(spawned.process.pid()), state(child)), (None, None));
@@ -104,13 +105,13 @@ async fn a_process_is_killed_if_the_caller_gave_up() {
     let folder = data_dir();
     let warden = Warden::start(&aegis(), &folder.path().join("processes")).await.unwrap();
     let spawn = warden.spawn(Spawn { io: Io::Nothing, ..shell(folder.path(), "exec sleep 1000") });
-    // The first poll sends the request. The future is dropped before the reply can have been read.
+    // Poll once to send the spawn request, then cancel it by dropping the future before it reads the reply.
     {
         let mut spawn = std::pin::pin!(spawn);
         let waker = std::task::Waker::noop();
         assert!(spawn.as_mut().poll(&mut std::task::Context::from_waker(waker)).is_pending());
     }
-    // The warden answers requests in order, so the process has been started by now.
+    // The supervisor handles requests in order, so once this spawn returns, the cancelled one has been executed too.
     let marker = warden.spawn(shell(folder.path(), "exit 0")).await.unwrap();
     marker.process.exited().await;
     until("the process is gone", LIMIT, || processes_of(folder.path()).is_empty()).await;
@@ -173,7 +174,7 @@ struct Server {
 }
 
 impl Server {
-    /// Starts [`server_to_kill`] and waits until it is ready. Also returns the warden's pid.
+    /// Starts [`server_to_kill`] and waits until it is ready. Also returns the pid of its process supervisor.
     fn start(data: &Path) -> (Server, u32) {
         let mut child = Command::new(std::env::current_exe().unwrap())
             .args(["--exact", "warden::server_to_kill", "--ignored", "--nocapture"])
@@ -244,7 +245,7 @@ async fn a_killed_warden_leaves_no_processes_and_the_server_notices() {
 async fn the_next_lab_kills_what_the_warden_could_not() {
     let data = data_dir();
     let (mut server, warden) = Server::start(data.path());
-    // Neither the server nor the warden can clean up: the warden is stopped while the server dies, and then killed.
+    // Prevent all clean-up: pause the process supervisor, kill the server, and then kill the supervisor.
     kill(Pid::from_raw(warden as i32), Signal::SIGSTOP).unwrap();
     server.child.kill().unwrap();
     server.child.wait().unwrap();
@@ -254,7 +255,7 @@ async fn the_next_lab_kills_what_the_warden_could_not() {
     assert!(left.len() > 10, "the test has nothing to clean: {left:#?}");
     let lab = lab(data.path()).await;
     assert_eq!(std::fs::read_dir(data.path().join("labs")).unwrap().count(), 2, "its own folder and the lock");
-    // The control plane recovers and has lost nothing.
+    // The database that stores learners' progress must recover without losing data.
     let progress = lab.control().await.unwrap().progress("learner").await.unwrap();
     assert_eq!(progress, [("step".to_owned(), serde_json::json!(3))]);
     lab.close().await;

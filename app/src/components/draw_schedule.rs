@@ -6,7 +6,7 @@ use leptos::prelude::*;
 /// A part of the run view that is redrawn as a unit.
 #[derive(Clone, Copy)]
 pub(crate) enum Part {
-    /// The replica cards, the lock panel, the caption, and anything not covered by another variant.
+    /// The replica cards, the lock panel, the caption, and everything else outside the map, timeline and inspector.
     Cards,
     Map,
     Timeline,
@@ -15,15 +15,15 @@ pub(crate) enum Part {
 
 const PARTS: usize = 4;
 
-/// Up to this number of replicas, all parts are redrawn in one frame.
+/// With at most this many replicas, the whole run view is redrawn in one animation frame.
 const SMALL_STAGE: usize = 3;
 
-/// The redraw state of one part.
+/// The redraw state of one part of the run view.
 #[derive(Clone, Copy)]
 pub(super) struct PartClock {
     /// A redraw counter. Views subscribe to it, so incrementing it rerenders them.
     pub frame: RwSignal<u64>,
-    /// The time that the part shows, in microseconds on the run's clock.
+    /// The time that this part of the view displays, in microseconds on the run's clock.
     pub now: RwSignal<u64>,
     /// When `now` was set, in milliseconds on the page's clock.
     set_ms: StoredValue<f64>,
@@ -47,7 +47,7 @@ impl PartClock {
     }
 }
 
-/// The redraw states of all parts. Contains only handles, so it can be copied.
+/// The redraw states of all parts of the run view. Contains only handles, so it can be copied.
 #[derive(Clone, Copy)]
 pub(super) struct DrawSchedule {
     parts: [PartClock; PARTS],
@@ -55,7 +55,7 @@ pub(super) struct DrawSchedule {
 }
 
 impl DrawSchedule {
-    /// Creates a schedule in which every part starts at time `now`.
+    /// Creates the redraw state. Every part of the view initially displays the time `now`.
     pub fn new(now: u64) -> DrawSchedule {
         DrawSchedule { parts: [(); PARTS].map(|()| PartClock::new(now)), last_drawn: StoredValue::new(0) }
     }
@@ -64,12 +64,12 @@ impl DrawSchedule {
         self.parts[part as usize]
     }
 
-    /// Mark every part for redrawing on its next turn. Called when new events arrive.
+    /// Marks every part of the view as needing a redraw. Called when new events arrive.
     pub fn mark_stale(self) {
         self.parts.iter().for_each(|part| part.stale.set_value(true));
     }
 
-    /// Redraw every part in this frame, at the time `now`.
+    /// Redraws every part of the view immediately, showing the time `now`.
     pub fn draw_all(self, now: u64) {
         for part in self.parts {
             part.now.set(now);

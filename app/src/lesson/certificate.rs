@@ -15,7 +15,7 @@ use crate::stage::view::words;
 #[derive(Clone, Debug, Default)]
 pub struct Proved {
     pub known: Known,
-    /// The runs that still exist on this server. Only these are linked.
+    /// The ids of the runs that still exist on this server. The certificate links only to these.
     pub here: BTreeSet<String>,
     pub homework: Standing,
     /// The current time, in milliseconds since the Unix epoch.
@@ -28,9 +28,9 @@ pub(super) fn main(proved: &Proved) -> AnyView {
     let done: usize = steps.iter().map(|step| step.done).sum();
     let passed = proved.homework.passed();
     let says = format!(
-        "{done} of {tasks} tasks of the guided lesson and {passed} of {} exercises of the homework, on {} (UTC). \
-         A task done in a run is proved by an event in that run's log. The run and the event are named below the task. \
-         Proofs that were imported from a file are not checked.",
+        "You completed {done} of {tasks} tasks of the guided lesson and {passed} of {} exercises of the homework, \
+         as of {} (UTC). A task done in a run is proved by an event in that run's log. The run and the event are \
+         named below the task. Proofs that were imported from a file are not checked.",
         EXERCISES.len(),
         words::date(proved.at_ms)
     );
@@ -42,7 +42,7 @@ pub(super) fn main(proved: &Proved) -> AnyView {
             {(done + passed == 0).then(nothing)}
             {STEPS.iter().map(|step| tasks_of(step, proved)).collect_view()}
             {homework(&proved.homework)}
-            <p class="muted">"“No violation” applies only to the runs named here."</p>
+            <p class="muted">"The verdict “No violation” applies only to the runs named here."</p>
         </main>
     }
     .into_any()
@@ -87,7 +87,7 @@ fn homework(standing: &Standing) -> Option<AnyView> {
 fn evidence(proved: &Proved, ProofAt { run, event }: &ProofAt, check: Check) -> AnyView {
     let id = view! { <code>{run.clone()}</code> };
     match (event, check) {
-        (0, Check::Log(_)) => "in a run whose name is not known".into_any(),
+        (0, Check::Log(_)) => "completed in a run whose name is not known".into_any(),
         (0, Check::Matrix(_)) => "predicted or measured on the failure matrix".into_any(),
         (0, Check::OwnRuns(_)) => "by running your own scenario".into_any(),
         (0, Check::Quiz(_)) => "answered in the quiz".into_any(),

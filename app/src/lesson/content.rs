@@ -22,30 +22,31 @@ pub struct Lesson {
 #[derive(Clone, Debug)]
 pub struct Term {
     pub word: String,
-    /// The explanation, as HTML.
+    /// The term's definition, as HTML.
     pub html: String,
 }
 
-/// The text of one step.
+/// The parsed text of one lesson step.
 #[derive(Debug, Default)]
 pub struct Text {
     /// The step's page, without the learner's progress.
     pub page: ScenePage,
     pub tasks: Vec<TaskText>,
-    /// The questions for the printed guide, as HTML. May be empty.
+    /// The questions that this lesson step adds to the printable summary page, as HTML. May be empty.
     pub guide: String,
-    /// The claims that the text makes about cells of the failure matrix.
+    /// The text's claims about which strategy covers which fault.
     pub claims: Vec<Claim>,
 }
 
 #[derive(Clone, Debug, Default)]
 pub struct TaskText {
-    /// The id in `locks::lesson::Task`.
+    /// The task's letter, which matches the id of its `locks::lesson::Task`.
     pub id: String,
     pub title: String,
-    /// Three hints, from vague to specific, for each key that the task's check can return. The key `*` is the fallback.
+    /// Hints by the learner's situation, as named by the task's check. Each entry has three hints, from vague to
+    /// specific. The key `*` is the fallback.
     pub hints: BTreeMap<String, [String; 3]>,
-    /// A description of each subgoal ("mark") of the task, by name.
+    /// The description of each subgoal of the task, by the subgoal's name.
     pub marks: BTreeMap<String, String>,
 }
 

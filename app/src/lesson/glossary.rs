@@ -20,7 +20,7 @@ fn entry(term: &Term) -> AnyView {
     view! { <dt id=term_id(&term.word)>{term.word.clone()}</dt> <dd inner_html=term.html.clone()></dd> }.into_any()
 }
 
-/// A popover for each term that this Markdown text refers to. The browser opens and closes popovers without scripts.
+/// Renders a popover for each glossary term in this Markdown text. Popovers work without JavaScript.
 pub(super) fn popovers(text: &str) -> AnyView {
     let used = Lesson::terms().iter().filter(|term| text.contains(&format!("[[{}", term.word)));
     let popovers = used.map(|Term { word, html }| {

@@ -30,7 +30,8 @@ impl Markup<'_> {
         let mut events: Vec<Event> = Parser::new_ext(text, options).collect();
         let mut is_in_term = false;
         for at in 0..events.len() {
-            // The text of a link follows its start tag. For a claim, the text is `covered` or `not covered`.
+            // If this event starts a link, the next event is the link's text. A `matrix:` link needs that text, which
+            // says whether the fault is `covered` or `not covered`.
             let words = match events.get(at + 1) {
                 Some(Event::Text(words)) => words.to_string(),
                 _ => String::new(),
@@ -113,7 +114,7 @@ fn claim(cell: &str, words: &str) -> Option<Claim> {
 }
 
 impl Claim {
-    /// The address of the cell on the matrix page.
+    /// Returns the URL of the failure matrix cell that this claim is about.
     fn href(&self) -> String {
         let Claim { strategy, fault, .. } = self;
         let guard = self.guard.as_ref().map_or(String::new(), |guard| format!("guard={guard}&"));

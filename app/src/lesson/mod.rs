@@ -29,17 +29,17 @@ use crate::scenes::data::{ScenePage, StepProgress};
 
 #[derive(Clone, Debug)]
 pub enum LessonPage {
-    /// `/lesson`
+    /// The list of lesson steps, at `/lesson`.
     Agenda(Vec<StepProgress>),
-    /// `/lesson/{n}`
+    /// One lesson step, at `/lesson/{n}`.
     Step(Box<ScenePage>),
-    /// `/lesson/guide`
+    /// The printable summary of the learner's decision and results, at `/lesson/guide`.
     Guide(Box<guide::Guide>),
-    /// `/lesson/glossary`
+    /// The definitions of terms, at `/lesson/glossary`.
     Glossary,
-    /// `/systems`
+    /// The comparison of locks in real systems, at `/systems`.
     Systems,
-    /// `/lesson/certificate`
+    /// The printable list of completed tasks, at `/lesson/certificate`.
     Certificate(Box<certificate::Proved>),
 }
 

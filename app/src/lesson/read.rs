@@ -56,7 +56,7 @@ pub(super) fn step(step: &Step, text: &str, terms: &[String]) -> (Text, Vec<Stri
     (reader.text, reader.problems)
 }
 
-/// All strategies with their broken variants.
+/// Returns the names of all strategies and of their deliberately broken variants.
 fn strategy_names() -> Vec<String> {
     let names = locks::strategy::ALL.iter().flat_map(|info| {
         let variants = info.mutants.iter().map(|mutant| format!("{}/{}", info.name, mutant.name));
@@ -133,7 +133,9 @@ impl<'a> Reader<'a> {
         let row = self.row(words, body);
         let Some(rules) = step.scene(&row.id).filter(|_| !row.runs.is_empty()) else {
             let id = row.id;
-            return self.problems.push(format!("scene {id:?} needs an entry in SCENES, and a run (`+ stage | label`)"));
+            return self.problems.push(format!(
+                "scene {id:?} must be listed in its lesson step's `SCENES`, and must have a line `+ scenario | label`"
+            ));
         };
         let look = rules.stop.map_or("", |stop| stop.look).to_owned();
         self.text.page.scenes.push(SceneData { look, is_by_hand: rules.is_by_hand, detail: rules.detail, ..row });
@@ -147,7 +149,9 @@ impl<'a> Reader<'a> {
             Some(Check::OwnRuns(_)) => Activity::Editor { example: String::new(), strategies: Vec::new() },
             Some(Check::Quiz(_)) => Activity::Quiz(Vec::new()),
             Some(Check::Log(_)) | None => {
-                return self.problems.push(format!("activity {:?} must name a task that checks no event log", row.id));
+                return self
+                    .problems
+                    .push(format!("activity {:?} must have the id of a matrix, editor or quiz task", row.id));
             }
         };
         // Links open in a new tab, so that the task stays on the screen.
@@ -155,7 +159,7 @@ impl<'a> Reader<'a> {
         self.text.page.scenes.push(SceneData { html, activity: Some(activity), ..row });
     }
 
-    /// Copies `content` into every activity of the same kind (editor or quiz) parsed so far.
+    /// Copies the body of an `:::editor` or `:::quiz` block into every activity of that kind parsed so far.
     fn fill(&mut self, content: Activity) {
         for activity in self.text.page.scenes.iter_mut().filter_map(|scene| scene.activity.as_mut()) {
             if std::mem::discriminant(activity) == std::mem::discriminant(&content) {
@@ -180,13 +184,15 @@ impl<'a> Reader<'a> {
         }
         let (html, after) = (self.html(&prose.join("\n")), self.html(&after.join("\n")));
         if title.is_empty() || html.is_empty() || after.is_empty() || runs.iter().any(|run| run.label.is_empty()) {
-            self.problems
-                .push(format!("row {id:?} lacks its title, its text, a run's label or its conclusion (`= text`)"));
+            self.problems.push(format!(
+                "scene or activity {id:?} must have a title, a text, a label for each run, and a conclusion (`= text`)"
+            ));
         }
         SceneData { id, title, html, runs, after, ..SceneData::default() }
     }
 
-    /// Parses a prediction or a key question. The header is `id [several] in scene [about run]`.
+    /// Parses a question that is asked before a run (`prediction`) or during playback (`key`). The header is
+    /// `id [several] in scene [about run]`.
     fn scene_question(&mut self, kind: &str, words: &str, body: &[&str]) {
         let (words, run) = words.split_once(" about ").map_or((words, None), |(words, run)| (words, Some(run)));
         let (head, scene) = words.split_once(" in ").unwrap_or((words, ""));
@@ -198,7 +204,9 @@ impl<'a> Reader<'a> {
                 self.problems.push(format!("prediction {id:?}: `about` must name a run of scene {:?}", scene.id));
             }
             Some(scene) => (scene.prediction, scene.predicted_run) = (question, run.map(str::to_owned)),
-            None => self.problems.push(format!("question {id:?} must name a scene above it: `{id} in scene`")),
+            None => self
+                .problems
+                .push(format!("question {id:?} must name an earlier scene in its header: `{id} in <scene>`")),
         }
     }
 
@@ -271,7 +279,7 @@ impl<'a> Reader<'a> {
             }
         }
         if task.id.is_empty() || task.title.is_empty() {
-            self.problems.push(format!("task {:?} lacks its letter or its title", task.id));
+            self.problems.push(format!("task {:?} must have a header of the form `letter | title`", task.id));
         }
         self.text.tasks.push(task);
     }

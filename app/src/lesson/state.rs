@@ -6,12 +6,12 @@ use locks::lesson::{STEPS, Task};
 
 use crate::scenes::data::StepProgress;
 
-/// The event that proves a part of a task.
+/// Points to the logged event that shows that the learner reached a subgoal of a task.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ProofAt {
     /// The run's id.
     pub run: String,
-    /// The number of the event in the run.
+    /// The event's sequence number in the run's log.
     pub event: u64,
 }
 
@@ -28,7 +28,7 @@ impl Known {
         self.proofs.get(&format!("{step}/{task}/{mark}"))
     }
 
-    /// A task is done when each of its subgoals (`marks`) has a proof.
+    /// Returns whether the learner has reached every subgoal of the task.
     pub fn is_done(&self, step: u8, task: &Task) -> bool {
         task.marks.iter().all(|mark| self.proof(step, task.id, mark).is_some())
     }

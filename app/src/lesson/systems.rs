@@ -6,7 +6,7 @@ use locks::strategy::{self, Info, LockAt};
 use super::content::Claim;
 use super::markup::Markup;
 
-/// The page's text as HTML, its statements about cells of the matrix, and the mistakes in its markup.
+/// Returns the page's HTML, its claims about which strategy covers which fault, and any markup errors.
 pub fn text() -> (String, Vec<Claim>, Vec<String>) {
     let (mut claims, mut problems) = (Vec::new(), Vec::new());
     let html = Markup { terms: &[] }.html(include_str!("systems.md"), &mut problems, &mut claims);

@@ -6,7 +6,7 @@ use locks::lesson::{Check, STEPS};
 
 use super::content::Lesson;
 
-/// The allowed number of words in a step.
+/// The allowed number of words in a lesson step.
 const WORDS: std::ops::RangeInclusive<usize> = 600..=1800;
 /// The maximum number of words that a learner must read in a lesson step before reaching its first button.
 const BEFORE_FIRST_PRESS: usize = 120;
@@ -35,7 +35,7 @@ fn texts_have_a_reasonable_length_and_start_with_something_to_do() {
     for (number, source) in STEPS.iter().map(|step| (step.number, step.text)) {
         let count = words(source);
         assert!(WORDS.contains(&count), "step {number} has {count} words");
-        // The first embed is a prediction or a scene, so it contains the first button.
+        // Count the words up to the end of the first `:::` block, because that block renders the page's first button.
         let (before, rest) = source.split_once("\n:::").unwrap();
         let asked = rest.split(":::").next().unwrap();
         let asked: Vec<&str> = asked.lines().filter(|line| !line.starts_with(['=', '+'])).collect();

@@ -25,17 +25,18 @@ pub struct ScenePage {
 /// One row of a lesson step's results table: either a scene with runs to watch, or an activity.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct SceneData {
-    /// The id of the `locks::lesson::Scene`, or of the activity's task.
+    /// The scene's id (see `locks::lesson::Scene`). An activity uses the id of its task.
     pub id: String,
     pub title: String,
     /// The description of the scene or activity, as HTML.
     pub html: String,
     pub prediction: Option<Question>,
-    /// The `RunData::stage` of the run that the prediction asks about. `None` if it asks about the whole scene.
+    /// The scenario name of the run whose outcome the learner predicts. `None` if the prediction covers all runs of the
+    /// scene.
     pub predicted_run: Option<String>,
     /// The question that interrupts playback of the scene's first run. Playback resumes once the learner answers it.
     pub key: Option<Question>,
-    /// The id of the lane to highlight while playback is paused at the key question.
+    /// The id of the diagram row to highlight while playback is paused for the `key` question.
     pub look: String,
     pub runs: Vec<RunData>,
     /// The conclusion shown once the scene or activity is complete, as HTML.
@@ -45,12 +46,12 @@ pub struct SceneData {
     pub activity: Option<Activity>,
 }
 
-/// A hands-on task in the matrix, the scenario editor or the quiz.
+/// A task that the learner solves on the failure matrix page, in the scenario editor or in a quiz.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Activity {
-    /// Predict and measure cells on the matrix page.
+    /// The learner predicts which strategy survives which fault, and checks it on the failure matrix page.
     Matrix,
-    /// Write and run a scenario.
+    /// The learner writes and runs a scenario.
     Editor {
         example: String,
         strategies: Vec<String>,
@@ -87,7 +88,7 @@ pub struct Choice {
     /// The identifier that is submitted and stored when the learner picks this choice.
     pub value: String,
     pub html: String,
-    /// Optional extra text. A prediction shows it below the choice. A key question shows it as feedback once the choice
+    /// Optional extra text. A prediction shows it below the choice. Other questions show it as feedback once the choice
     /// is picked.
     pub note: String,
     pub right: bool,
@@ -101,7 +102,7 @@ pub struct Learned {
     pub scene: String,
     /// The learner's answers by the question's id. Several values are separated by commas.
     pub answers: BTreeMap<String, String>,
-    /// The results of finished runs, keyed by `RunData::stage`.
+    /// The results of finished runs, by scenario name (`RunData::stage`).
     pub results: BTreeMap<String, StoredResult>,
     /// The ids of the step's tasks that are done.
     pub done: BTreeSet<String>,
@@ -150,16 +151,15 @@ pub struct OpenRun {
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum RunStatus {
-    /// The script is still running, so more frames will follow.
+    /// The scenario is still running, so more frames will follow.
     Playing,
-    /// The replicas wait until the learner steps them.
+    /// The replicas are at breakpoints, and wait for the learner to resume one of them.
     Waiting { turns: Vec<Turn>, can_undo: bool },
-    /// Playback stops at the key question. The server withholds the remaining frames until the learner answers
-    /// correctly.
+    /// Playback stops for a question. The server withholds the remaining frames until the learner answers correctly.
     Stopped,
     /// The run has finished, and its result can be saved.
     Ended,
-    /// The run does not count toward the task. Contains the reason.
+    /// The run cannot be used to complete the lesson task. Contains the reason.
     Failed(String),
 }
 
@@ -179,7 +179,7 @@ pub enum OwnState {
     Refused(String),
     Runs,
     Over {
-        /// The exit status of `aegis run`.
+        /// The exit status that `aegis run` would return for this scenario.
         exit: u8,
         outcome: String,
         /// For each expectation: its name, the expected and the observed value, and whether it holds.

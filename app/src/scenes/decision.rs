@@ -21,7 +21,7 @@ const NOT_SAVED: &str = "Not saved.";
 const SAVE_INTERVAL: Duration = Duration::from_millis(300);
 
 struct Field {
-    /// The name in the form, and in stored progress.
+    /// The field's key in the HTML form and in the learner's stored progress.
     name: &'static str,
     question: &'static str,
     example: &'static str,
@@ -34,7 +34,7 @@ static FIELDS: [Field; 5] = [
     Field {
         name: "cost",
         question: "What does it cost if the job runs twice? And if it does not run?",
-        example: "running twice costs money, not running costs a day",
+        example: "a second run pays twice; a missed run pays a day late",
         label: "Cost of a duplicate or missed run",
     },
     Field {
@@ -52,7 +52,7 @@ static FIELDS: [Field; 5] = [
     Field {
         name: "open",
         question: "Which failures stay open?",
-        example: "a paused holder may pay with old data",
+        example: "a paused lock holder may pay using stale data",
         label: "Not covered",
     },
 ];
@@ -75,7 +75,7 @@ impl Decision {
     pub fn check(&self) -> Result<(), InvalidDecision> {
         self.0.iter().try_for_each(|(name, text)| match text {
             _ if FIELDS.iter().all(|field| field.name != name) => Err(InvalidDecision::UnknownField(name.clone())),
-            // Browsers count a line break as one character, but send two.
+            // Count CRLF as one character, as the browser's `maxlength` check does. Forms submit line breaks as CRLF.
             text if text.replace("\r\n", "\n").chars().count() > MAX_CHARS => {
                 Err(InvalidDecision::TooLong(name.clone()))
             }

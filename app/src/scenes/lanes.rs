@@ -1,4 +1,4 @@
-//! Draws a run as horizontal lanes, with one column per snapshot of the run (`Frame`). This keeps the order of events
+//! Draws a run as a swimlane diagram, with one column per snapshot of the run (`Frame`). This keeps the order of events
 //! readable, whether they are a millisecond or three seconds apart.
 
 use locks::ids::Slot;
@@ -10,11 +10,11 @@ use crate::stage::view::{hue, words};
 /// The number of columns grows by this many at a time, so that the picture rarely changes its scale.
 const COLUMN_STEP: usize = 10;
 const MIN_COLUMNS: usize = 20;
-/// The CSS class of a column in which the replica was stopped.
+/// The CSS class of a diagram column during which the replica's process was paused.
 const HALT: &str = " halt";
 /// A time gap between two frames gets a label above the lanes if it is at least this long, in microseconds.
 const LONG_PAUSE_US: u64 = 800_000;
-/// A frame that is followed by a long time gap is stretched to this many columns.
+/// How many diagram columns a frame occupies if a long time passes before the next frame.
 const LONG_PAUSE_COLUMNS: usize = 5;
 /// The maximum number of time gap labels that fit side by side.
 const MAX_PAUSE_LABELS: usize = 6;
@@ -23,31 +23,31 @@ const LONG_LEASE_US: u64 = 10_000_000;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Lane {
-    /// A replica's name, `store`, `links` or `bank`.
+    /// What the swimlane shows: a replica's name, `store`, `links` (the network) or `bank`.
     pub id: String,
-    /// What to draw in each column of the lane, one entry per displayed frame.
+    /// The symbol to draw in each column of the swimlane, one per displayed frame.
     pub marks: Vec<Mark>,
-    /// A short description of the lane's state in the current frame.
+    /// The status text of the swimlane in the current playback frame.
     pub says: String,
     /// Details such as the replica's slot and epoch, or the remaining lease time. May be empty.
     pub note: String,
     pub highlights: Vec<NumberedHighlight>,
     pub nodes: Vec<Node>,
     pub is_harm: bool,
-    /// Whether this lane changed in the current frame.
+    /// Whether this swimlane changed in the current playback frame.
     pub has_changed: bool,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Mark {
-    /// The CSS classes that draw the mark.
+    /// The CSS classes that give the symbol its shape and colour.
     pub class: String,
     /// The name of the replica that holds the lock or made the payment, so that the picture does not rely on colour
     /// alone.
     pub label: String,
 }
 
-/// A turning point of the run. Its number is drawn in the lane, and repeated beside its text.
+/// A key event of the run. Its number appears both in the diagram and beside its description.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NumberedHighlight {
     pub number: usize,
@@ -55,13 +55,13 @@ pub struct NumberedHighlight {
     pub text: String,
 }
 
-/// Returns how many columns to allocate for `frames` frames.
+/// Returns how many columns the diagram needs to show `frames` snapshots of a run.
 pub fn columns(frames: usize) -> usize {
     frames.max(MIN_COLUMNS).next_multiple_of(COLUMN_STEP)
 }
 
-/// Repeats each frame that is followed by a long time gap, so that seconds look longer than milliseconds. A frame with
-/// a new highlight is doubled, to make room for the highlight's number.
+/// Repeats frames to widen the diagram. A frame before a long time gap is repeated, so that seconds look longer than
+/// milliseconds. A frame with a new highlight is doubled, to make room for the highlight's number.
 pub fn stretched(shown: &[Frame]) -> Vec<Frame> {
     let repeated = shown.iter().enumerate().flat_map(|(at, frame)| {
         let is_long = shown.get(at + 1).is_some_and(|next| next.at_us >= frame.at_us + LONG_PAUSE_US);
@@ -163,7 +163,7 @@ fn links_lane(shown: &[Frame], says: &str) -> Lane {
     }
 }
 
-/// A mark for each payment, in the column in which it arrived.
+/// Builds the bank's swimlane, with a symbol for each payment in the column in which it arrived.
 fn bank_lane(shown: &[Frame], last: &Frame) -> Lane {
     let mut before = 0;
     let marks = shown.iter().map(|frame| {
@@ -195,8 +195,8 @@ fn has_changed<'a, T: PartialEq>(shown: &'a [Frame], part: impl Fn(&'a Frame) ->
     matches!(shown, [.., before, last] if part(before) != part(last))
 }
 
-/// Joins equal marks in neighbouring columns into bars. A bar's first column gets the label and the class `from`, and
-/// its last column gets the class `to`.
+/// Joins equal symbols in neighbouring columns into bars. A bar's first column gets the label and the CSS class `from`,
+/// and its last column gets the class `to`.
 fn bars(shown: &[Frame], mark: impl Fn(&Frame) -> Mark) -> Vec<Mark> {
     let marks: Vec<Mark> = shown.iter().map(mark).collect();
     // A paused replica is still in its critical section, so a pause does not split its bar.

@@ -16,9 +16,9 @@ const TICK: Duration = Duration::from_millis(60);
 const FRAME_MS: f64 = 300.0;
 /// The additional reading time for each letter of a new caption.
 const LETTER_MS: f64 = 22.0;
-/// How often new frames are fetched while a script runs.
+/// How often new frames are fetched while a scripted scenario runs.
 const SCRIPT_POLL_MS: f64 = 400.0;
-/// The polling interval while the replicas wait for the learner. Polling keeps the session alive.
+/// The polling interval while the replicas wait for the learner. Polling keeps the server from closing the run as idle.
 const IDLE_POLL_MS: f64 = 2000.0;
 
 /// Starts the playback timer, which runs until the page is closed.
@@ -54,7 +54,7 @@ fn poll_ms(state: SceneState) -> Option<f64> {
     }
 }
 
-/// How long the current frame is shown. A caption that the learner has already read in this run gets no reading time.
+/// Returns how long to show the current frame. A caption adds reading time only on its first appearance in the run.
 fn frame_ms(state: SceneState) -> f64 {
     if state.is_skipping.get() || state.moment() == Moment::Step {
         return 0.0;

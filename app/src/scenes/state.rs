@@ -15,13 +15,13 @@ pub(crate) enum Moment {
     Predict,
     /// The run is playing back frame by frame.
     Watch,
-    /// The learner steps the replicas by hand.
+    /// The learner advances the replicas by hand, one breakpoint at a time.
     Step,
-    /// Playback is paused just before the outcome, and the learner must answer the key question.
+    /// Playback is paused just before the outcome, until the learner answers a question about the run.
     Stop,
     /// The result has been saved to the step's results table.
     Keep,
-    /// The run does not count, and must be repeated.
+    /// The run cannot be used to complete the lesson task, so the learner must repeat it.
     Retry,
     /// The learner works with the editor, the quiz or the matrix.
     Activity,
@@ -90,13 +90,14 @@ impl SceneState {
         self.learned.read().run.as_ref().map(|run| run.status.clone())
     }
 
-    /// Returns the selected scene's `RunData` for the displayed run.
+    /// Returns the lesson's description of the displayed run, which is one cell of the results table.
     pub(crate) fn cell(self) -> Option<RunData> {
         let stage = self.learned.read().run.as_ref()?.stage.clone();
         self.scene(|scene| scene.runs.iter().find(|cell| cell.stage == stage).cloned())
     }
 
-    /// The label that tells the displayed run from the scene's other runs. `None` if the scene has only one run.
+    /// Returns the label that distinguishes the displayed run from the scene's other runs. `None` if the scene has only
+    /// one run.
     pub(crate) fn run_label(self) -> Option<String> {
         self.cell().filter(|_| self.scene(|scene| scene.runs.len() > 1)).map(|cell| cell.label)
     }

@@ -1,4 +1,5 @@
-//! Tests a scene's phases without a browser. The phase is derived from the run's frames and the learner's answers.
+//! Tests the phases of a lesson scene without a browser. The phase is derived from the run's frames and the learner's
+//! answers.
 
 use leptos::prelude::*;
 use locks::event::{EffectAnswer, EndReason, Event, Kind, Source};
@@ -22,7 +23,7 @@ fn event(seq: u64, kind: Kind) -> Event {
     Event { seq, at_us: seq * 1000, until_us: None, source, kind }
 }
 
-/// A and B work on one slot without a lock. Both pay.
+/// Returns the event log of a run without a lock, in which replicas A and B both pay for the same slot.
 fn log() -> Vec<Event> {
     let slot = Slot { schedule: "settle-invoices".to_owned(), fire_ms: 1 };
     let attempt = |name: &str| AttemptId { replica: name.to_owned(), incarnation: 1, n: 1 };
@@ -103,7 +104,7 @@ fn bars_and_payments_are_in_their_columns() {
     let lanes = lanes::lanes(&Film::of(&log()).frames, Default::default());
     let [a, b, bank] = &lanes[..] else { panic!("a run without a lock has three lanes") };
     let classes = |lane: &lanes::Lane| lane.marks.iter().map(|mark| mark.class.clone()).collect::<Vec<_>>();
-    // The columns: A gets the slot, B gets it, A works, B works, A pays, B pays.
+    // The diagram has one column per event: A gets the slot, B gets it, A works, B works, A pays, B pays.
     assert_eq!(classes(a), ["", "", "works a from", "works a", "works a", "works a"]);
     assert_eq!(classes(b), ["", "", "", "works b from", "works b", "works b"]);
     assert_eq!(classes(bank), ["", "", "", "", "paid a", "paid again b"]);

@@ -36,7 +36,7 @@ pub(crate) fn scene_page(page: ScenePage) -> AnyView {
     let steps = Memo::new(move |_| state.learned.read().steps.clone());
     let submit = move |event: web_sys::SubmitEvent| {
         let fields = http::form_fields(&event);
-        // Let the browser submit `save` itself, because the response is a file download.
+        // Do not intercept the "Save as file" button, because its response is a file download.
         if fields.iter().all(|(name, _)| name != "save") {
             event.prevent_default();
             state.send(fields);
@@ -57,7 +57,7 @@ fn Columns() -> impl IntoView {
     let state = scene_state();
     let scene = Memo::new(move |_| state.learned.read().scene.clone());
     let run = Memo::new(move |_| state.run_id());
-    // On a phone, the picture takes the place of the text while a run is shown.
+    // Whether the learner asked to see the text. Otherwise a phone shows the run's diagram in its place.
     let wants_text = RwSignal::new(false);
     let columns = NodeRef::<html::Div>::new();
     Effect::new(move |before: Option<()>| {

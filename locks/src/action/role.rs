@@ -1,5 +1,5 @@
-//! `role = { replica, is, schedule, limit_ms }`: wait until some replica has the role, for example holds the lock.
-//! Later steps call that replica by the name in `replica`.
+//! The scenario step `role = { replica, is, schedule, limit_ms }`. It waits until some replica is in the state `is`,
+//! such as holding the lock. Later steps refer to that replica by the alias in `replica`.
 
 use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
@@ -14,12 +14,12 @@ use crate::scenario::toml_text::{TomlTable, quoted};
 pub struct RoleStep {
     /// The alias by which later steps refer to the matching replica.
     pub replica: String,
-    /// The role that the replica must have.
+    /// The state to wait for, such as holding the lock.
     pub is: Role,
     /// Only consider this schedule's lock. `None` matches any schedule.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub schedule: Option<String>,
-    /// The step's timeout. Exceeding it makes the run inconclusive.
+    /// How long to wait for a matching replica. A timeout makes the run inconclusive.
     pub limit_ms: u64,
 }
 

@@ -1,5 +1,5 @@
-//! `schedule = { add = "mail", cron = "@daily" }`: change the catalog. The other verbs are `edit`, `pause`, `resume` and
-//! `delete`. A list of such tables is applied as one change.
+//! The `schedule` action changes the catalog of cron schedules, as in `schedule = { add = "mail", cron = "@daily" }`.
+//! The other verbs are `edit`, `pause`, `resume` and `delete`. A list of such tables is applied as one change.
 
 use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
@@ -14,7 +14,7 @@ use crate::scenario::write::add_schedule_settings;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 pub struct CatalogUpdate {
     pub changes: Vec<Change>,
-    /// The replicas that reload the catalog, as in a rolling deploy. `None`: all replicas.
+    /// The replicas that reload the catalog. Naming only some simulates a rolling deploy. `None` means all replicas.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub to: Option<Vec<String>>,
 }
@@ -70,8 +70,13 @@ pub(super) fn read(node: &Node, problems: &mut Problems) -> Option<Action> {
 #[cfg(feature = "scenario")]
 fn read_change(table: &mut Table<'_>, problems: &mut Problems) -> Option<Change> {
     let Some(verb) = ["add", "edit", "pause", "resume", "delete"].into_iter().find(|verb| table.has(verb)) else {
-        let allowed = "`add`, `edit`, `pause`, `resume` or `delete` with a name, such as `{ pause = \"mail\" }`";
-        problems.add(&table.span, "`schedule` does not say what to change", allowed);
+        let allowed =
+            "`add`, `edit`, `pause`, `resume` or `delete` with a schedule name, such as `{ pause = \"mail\" }`";
+        problems.add(
+            &table.span,
+            "the `schedule` action needs a key that names the change, such as `add` or `pause`",
+            allowed,
+        );
         return None;
     };
     let name = schedule_name(table.get(verb)?, verb, problems)?;

@@ -39,14 +39,14 @@ pub struct Edit {
     pub cron: Option<String>,
     pub time_zone: Option<String>,
     pub work_ms: Option<u64>,
-    /// Removes the schedule's own `work_ms`, so that the run's value applies again.
+    /// Whether to remove the schedule's own job duration (`work_ms`), so that the run's default applies again.
     pub resets_work: bool,
     pub misfire: Option<Misfire>,
     pub paused: Option<bool>,
 }
 
 impl Edit {
-    /// The settings of `schedule` that differ from the defaults.
+    /// Returns an `Edit` with the settings of `schedule` that differ from the defaults.
     pub fn of(schedule: &Schedule) -> Edit {
         Edit {
             cron: Some(schedule.cron.clone()).filter(|cron| !cron.is_empty()),
@@ -74,7 +74,7 @@ impl Edit {
 pub enum CatalogError {
     #[error("there is already a schedule `{0}`; choose another name, or edit that schedule")]
     Exists(String),
-    #[error("there is no schedule `{name}`; the catalog has {}", known.join(", "))]
+    #[error("there is no schedule `{name}`; choose from {}", known.join(", "))]
     Unknown { name: String, known: Vec<String> },
     #[error("the schedule `{0}` needs a cron expression, such as `cron = \"0 6 * * *\"`")]
     NoExpression(String),

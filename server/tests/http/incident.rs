@@ -19,7 +19,8 @@ struct Lab<'a> {
 }
 
 impl Lab<'_> {
-    /// Opens a lab without timers. Work, lease and timeout are long enough for a busy machine.
+    /// Opens a live session without cron timers. The job duration, lease and store timeout are long enough for a busy
+    /// machine.
     async fn open<'a>(served: &'a Served, handler: &str) -> Lab<'a> {
         let learner = Learner::new(served);
         let lab = Lab { api: format!("/api/runs/{}", learner.live_run()), learner };

@@ -1,4 +1,4 @@
-//! Tests server start-up, and the waiting queue that visitors join when all labs are in use.
+//! Tests server start-up, and the waiting queue that visitors join when the limit of live sessions is reached.
 
 use std::fs::File;
 
@@ -27,7 +27,8 @@ fn sixteen_visitors_get_a_lab_or_a_place_in_the_line() {
     assert!((1..=14).all(|place| before.contains(&place)), "{before:?}");
     let at = |place| &learners[before.iter().position(|other| *other == place).unwrap()];
 
-    // Switching to step-by-step mode does not give up the learner's lab. The lesson works even if all labs are in use.
+    // A learner who switches to step-by-step mode must not be sent to the waiting queue. The lesson must work even if
+    // the server has no room for another live session.
     assert_eq!(at(0).press("/lab", "gated=true").status, 303);
     assert_eq!(at(9).press("/lesson/3", "open=look-then-take").status, 303);
     assert_eq!(positions(), before);

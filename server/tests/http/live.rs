@@ -223,7 +223,7 @@ fn streams_of_one_browser_leave_connections_free() {
     // A reconnecting client receives the events that it missed, and evicts no other stream.
     let again = whole(stream(&learner, "Last-Event-ID: 1\r\n"));
     assert!(again.contains("\"seq\":2,") && !again.contains("\"seq\":1,"), "{again}");
-    // The other streams are still open.
+    // Check that the other event streams are still open: each must receive a new event.
     learner.act("{\"pause\":\"A\"}");
     for connection in open {
         let told = connection.lines().map_while(Result::ok).any(|line| line.contains("\"pause\""));

@@ -28,7 +28,7 @@ impl Learner<'_> {
         self.cells("none").into_iter().find(|cell| cell["cell"] == name).unwrap()
     }
 
-    /// Wait until the cell is measured.
+    /// Polls until the matrix cell has a result.
     async fn measured(&self, name: &str) -> Value {
         until("the cell is measured", CELL, || {
             let cell = self.cell(name);
@@ -39,7 +39,7 @@ impl Learner<'_> {
     }
 }
 
-/// Measure the cell with `aegis matrix`.
+/// Measures one matrix cell with the command `aegis matrix`.
 fn by_command(fault: &str, strategy: &str) -> Value {
     let data = data_dir();
     let mut command = Command::new(aegis());
@@ -64,7 +64,8 @@ async fn cell_has_the_same_result_as_aegis_matrix_and_survives_a_restart() {
             assert_eq!(cell[field], by_command[field], "{cell} {by_command}");
         }
         assert_eq!(cell["figures"]["effects_per_slot"], by_command["figures"]["effects_per_slot"]);
-        // A measured cell cannot be predicted any more, and an earlier prediction stays.
+        // A prediction for a matrix cell that already has a result must be refused, and must not replace an earlier
+        // one.
         let late = learner.post("/api/matrix/predictions", &json!({ "cell": name, "covered": false }));
         assert_eq!(late.status, 409, "{}", late.body);
         let unpredicted = learner.post("/api/matrix/runs", &json!({ "cell": "pg-lease/two-at-once" }));
@@ -73,7 +74,7 @@ async fn cell_has_the_same_result_as_aegis_matrix_and_survives_a_restart() {
         let late = json!({ "cell": "pg-lease/two-at-once", "covered": true });
         assert_eq!(learner.post("/api/matrix/predictions", &late).status, 409);
         assert!(learner.cell("pg-lease/two-at-once")["predicted"].is_null());
-        // The run of the cell is stored, and other learners do not see the result.
+        // The run that measured the matrix cell must be stored. Other learners must not see the cell's result.
         assert_eq!(lab.get(&format!("/runs/{}", cell["run"].as_str().unwrap())).status, 200);
         assert!(learner.page("/runs").contains(cell["run"].as_str().unwrap()));
         assert!(Learner::new(&lab).cells("none").iter().all(|cell| cell["measured"].is_null()));

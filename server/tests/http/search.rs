@@ -1,4 +1,5 @@
-//! Tests of the search "How can this break?" on real stores.
+//! Tests of the feature "How can this break?", which searches for an interleaving that breaks a lock. They use real
+//! stores.
 
 use std::io::{Read, Write};
 use std::time::Duration;

@@ -1,4 +1,5 @@
-//! Tests of how links close connections: half-close, reset, missing upstreams, removed links.
+//! Tests of how a proxy closes connections: on half-close, on reset, without an upstream server, and when it is
+//! removed.
 
 use std::io::ErrorKind;
 
@@ -44,8 +45,8 @@ async fn held_replies_for_a_dead_replica_are_kept_until_the_hold_ends() {
     drop(other);
     peer.expect_end().await;
     other_peer.expect_end().await;
-    // Wait until the fault-free link has dropped its half-closed connection. The link that is holding back replies must
-    // keep its own connection open for longer.
+    // Wait until the fault-free proxy has dropped its half-closed connection. The proxy that is holding back replies
+    // must keep its own connection open for longer.
     other_peer.wait_until_abandoned().await;
     peer.send(b"held").await;
     harness.links.let_go(A, STORE, Direction::Reply).unwrap();
@@ -92,7 +93,7 @@ async fn removing_links_resets_their_connections() {
     assert_eq!(wait_for_end(&mut client).await, Some(ErrorKind::ConnectionReset));
     peer.expect_end().await;
     assert!(matches!(harness.links.cut(A, STORE), Err(LinkError::Unknown { .. })));
-    // The link thread closes the port asynchronously, so poll.
+    // The proxy's thread closes the port asynchronously, so poll.
     let is_closed = async || TcpStream::connect(("127.0.0.1", harness.ports[&STORE])).await.is_err();
     until_asked("the port is closed", LIMIT, is_closed).await;
 }

@@ -1,4 +1,4 @@
-//! Cutting and healing links.
+//! Tests of network partitions: a proxy blocks all traffic until it is healed.
 
 use std::io::ErrorKind;
 

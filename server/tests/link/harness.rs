@@ -1,4 +1,5 @@
-//! The test harness for links. The links forward to a mock server on a Unix socket, which records what it receives.
+//! The test harness for the fault-injecting proxies. They forward to a mock server on a Unix socket, which records what
+//! it receives.
 
 use std::io;
 use std::path::PathBuf;
@@ -61,7 +62,7 @@ impl ServerConnection {
         }
     }
 
-    /// Waits until the link does not read from this connection any more.
+    /// Waits until the proxy has stopped reading from this connection.
     pub async fn wait_until_abandoned(&mut self) {
         let stream: &UnixStream = self.writer.as_ref().expect("the connection should be open").as_ref();
         loop {
@@ -87,7 +88,7 @@ impl ServerConnection {
     }
 }
 
-/// Links of replica A, all connected to one server.
+/// The proxies of replica A, which all forward to one mock server.
 pub struct Harness {
     pub links: Links,
     pub passed: mpsc::UnboundedReceiver<Passed>,
@@ -97,12 +98,12 @@ pub struct Harness {
 }
 
 impl Harness {
-    /// Opens links to a server that sends only what the test tells it to.
+    /// Starts proxies to a mock server that sends only what the test tells it to.
     pub async fn open() -> Harness {
         Harness::start(false).await
     }
 
-    /// Opens links to a server that sends back all bytes and then closes its side.
+    /// Starts proxies to a server that echoes all bytes and then closes its side.
     pub async fn with_echo() -> Harness {
         Harness::start(true).await
     }
@@ -148,7 +149,7 @@ impl Harness {
         (client, connection)
     }
 
-    /// Waits until a link reports the next forwarded message.
+    /// Waits until a proxy reports the next forwarded message.
     pub async fn next_passed(&mut self) -> Passed {
         timeout(LIMIT, self.passed.recv()).await.expect("a message should pass in time").expect("the links should run")
     }

@@ -1,5 +1,5 @@
-//! Prints the latency that a link adds to a statement. The test fails only if the latency is extreme, because the
-//! machine may be busy.
+//! Prints the latency that the proxy adds to an SQL statement. The test fails only if the latency is extreme, because
+//! the machine may be busy.
 
 use locks::ids::Endpoint;
 use server::link::cost;

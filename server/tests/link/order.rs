@@ -1,4 +1,4 @@
-//! After any sequence of faults, once all are healed, every byte has arrived in order.
+//! Tests that a proxy delivers every byte in order after any sequence of faults, once all faults are healed.
 
 use std::time::Duration;
 

@@ -1,5 +1,5 @@
-//! Tests of a link to a real Redis. The link must detect the session name, and Redis must execute a command even while
-//! the link holds back the reply.
+//! Tests of a proxy in front of a real Redis. The proxy must learn the connection's name from `CLIENT SETNAME`, and
+//! Redis must execute a command even while the proxy holds back the reply.
 
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
@@ -52,11 +52,11 @@ async fn a_held_reply_belongs_to_the_next_command_of_the_session() {
     let node = Endpoint::Redis(3);
     let port = links.add(A).unwrap()[&node];
     let client = redis::Client::open(("127.0.0.1", port)).unwrap();
-    // Turn off the library's timeout, because the reply is held for a while.
+    // Turn off the client library's timeout, because the proxy will hold back a reply.
     let config = redis::AsyncConnectionConfig::new().set_response_timeout(None);
     let mut connection = client.get_multiplexed_async_connection_with_config(&config).await.unwrap();
     redis::cmd("CLIENT").arg("SETNAME").arg("A.1/x/lock").exec_async(&mut connection).await.unwrap();
-    // The link may report the reply shortly after the client has read it.
+    // Wait for the proxy's report of the reply, which may arrive after the client has read the reply.
     loop {
         let seen = timeout(LIMIT, passed.recv()).await.unwrap().unwrap();
         if (seen.direction, seen.session.as_deref()) == (Direction::Reply, Some("A.1/x/lock")) {

@@ -1,4 +1,5 @@
-//! Injects link faults under heavy traffic. No call may hang, or return before its fault has taken effect.
+//! Injects network faults into a proxy under heavy traffic. No call that injects a fault may hang, or return before the
+//! fault has taken effect.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -13,7 +14,7 @@ use tokio::time::timeout;
 
 use crate::link::harness::{A, Harness, LIMIT, STORE};
 
-/// An endpoint without faults.
+/// The endpoint whose proxy never gets a fault in this test.
 const UNDISTURBED: Endpoint = Endpoint::Redis(1);
 /// The number of round trips that a test waits for to confirm that traffic is flowing.
 const ROUNDS: u64 = 20;
@@ -30,7 +31,8 @@ async fn control_calls_during_traffic_take_effect_before_they_return() {
         (rounds, running)
     };
     let (rounds, mut clients) = traffic(STORE, 4);
-    // Use a fault-free endpoint as a clock: once its traffic has advanced, any leaked bytes would have arrived too.
+    // Send traffic through a fault-free proxy too. Once that traffic has advanced, any bytes that leaked through the
+    // blocked proxy would have arrived as well.
     let (undisturbed, its_clients) = traffic(UNDISTURBED, 1);
     clients.extend(its_clients);
 

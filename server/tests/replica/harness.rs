@@ -1,5 +1,5 @@
-//! The test harness for replicas: real stores, a bank and links. Tests control each replica through its standard input,
-//! and read events from its standard output.
+//! The test harness for replicas: real stores, a mock bank and fault-injecting proxies. Tests control each replica
+//! through its standard input, and read events from its standard output.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -32,7 +32,7 @@ pub const SCHEDULE: &str = "settle-invoices";
 pub struct Harness {
     pub arena: Arena,
     pub links: Links,
-    /// Receives a report for each message that a link forwards.
+    /// Receives a report for each message that a proxy forwards.
     pub passed: mpsc::UnboundedReceiver<Passed>,
     lab: Arc<Lab>,
     bank: Bank,
@@ -40,7 +40,7 @@ pub struct Harness {
 }
 
 impl Harness {
-    /// Starts an arena, a bank with these guards, and links.
+    /// Starts the stores, a mock bank that enforces `guards`, and the proxies through which replicas reach them.
     pub async fn open(guards: &[Guard]) -> Harness {
         let data = common::data_dir();
         let lab = common::lab(data.path()).await;
@@ -79,7 +79,7 @@ impl Harness {
         replica
     }
 
-    /// Queries the arena's database directly, without a link.
+    /// Queries the test's database directly, bypassing the fault-injecting proxies.
     pub async fn query<T>(&self, sql: &'static str) -> T
     where
         T: for<'r> sqlx::Decode<'r, sqlx::Postgres> + sqlx::Type<sqlx::Postgres> + Send + Unpin,
@@ -153,13 +153,13 @@ impl Replica {
         self.send(&Control::Fire { slot, lock: SCHEDULE.to_owned() }).await;
     }
 
-    /// Lets attempt `n` pass the gate at which it waits.
+    /// Resumes attempt `n` from its current breakpoint.
     pub async fn pass(&mut self, n: u32) {
         let attempt = self.attempt(n);
         self.send(&Control::Pass { attempt, gate: None }).await;
     }
 
-    /// Lets attempt `n` pass gates until it waits at `wanted`.
+    /// Resumes attempt `n` repeatedly until it stops at the breakpoint `wanted`.
     pub async fn advance_to(&mut self, n: u32, wanted: Gate) {
         let attempt = self.attempt(n);
         let mut from = 0;
@@ -187,7 +187,7 @@ impl Replica {
         from + found
     }
 
-    /// Waits until the replica's latest lease has expired by the replica's local deadline.
+    /// Waits until the replica's own clock says that its latest lease has expired.
     pub async fn wait_until_grant_expires(&mut self) {
         self.wait_for(|kind| matches!(kind, Kind::Granted { .. })).await;
         let left_us = self.trusted_until_us().saturating_sub(server::clock::now_us());
@@ -229,7 +229,7 @@ impl Replica {
     }
 }
 
-/// The names of events about attempts. Omits sessions and state changes of the strategy.
+/// Joins the event names with spaces, omitting events about start-up, connections and the strategy's state.
 pub fn events_of_attempts(kinds: Vec<String>) -> String {
     let is_omitted =
         |kind: &String| kind.starts_with("session_") || ["strategy", "ready", "catalog_bound"].contains(&kind.as_str());

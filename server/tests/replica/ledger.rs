@@ -1,4 +1,5 @@
-//! Tests that Postgres enforces each guard when effects are written to the `ledger` table, including concurrent writes.
+//! Tests that Postgres enforces each guard, such as a fencing check, on writes to the `ledger` table, including
+//! concurrent writes.
 
 use locks::guard::Guard;
 use locks::ids::{Gate, SinkName};
@@ -34,7 +35,8 @@ async fn each_guard_catches_other_stale_effects() {
     let harness = Harness::open(&[]).await;
     let mut on = harness.arena.connect_postgres().await.unwrap();
     publish(&mut on, 8).await;
-    // The stale effect arrives first, so `max-seen` does not notice it, but `current-epoch` does.
+    // A write with the stale epoch 7 arrives before any with epoch 8. The guard `max-seen` accepts it, but
+    // `current-epoch` refuses it.
     assert_eq!(settle(&mut on, 1.0, Some(7), &[Guard::MaxSeen]).await, None);
     assert_eq!(settle(&mut on, 1.0, Some(7), &[Guard::CurrentEpoch]).await.as_deref(), Some("current-epoch"));
     assert_eq!(settle(&mut on, 1.0, Some(8), &[Guard::MaxSeen, Guard::CurrentEpoch]).await, None);

@@ -1,4 +1,4 @@
-//! Replicas as real processes, on real stores and links.
+//! Tests that run replicas as real processes, connected to real stores through fault-injecting proxies.
 
 mod attempt;
 mod gates;

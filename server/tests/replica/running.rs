@@ -1,4 +1,4 @@
-//! Tests of free-running replicas: timers, set-up changes and shutdown.
+//! Tests of replicas that run without breakpoints: timers, configuration changes and shutdown.
 
 use std::io::Write;
 use std::process::{Command, Stdio};
@@ -72,7 +72,7 @@ async fn changes_of_strategy_and_catalog_apply_to_new_attempts() {
         })
         .collect();
     assert_eq!(granted, [2]);
-    // Turn on timers. After the catalog is read again, schedules fire every second.
+    // Turn on the cron timers, so that every schedule fires once per second.
     every_second(&harness).await;
     a.send(&Control::Rebind).await;
     a.send(&Control::Set { setup: Box::new(Setup { cron: true, ..setup }) }).await;

@@ -1,4 +1,4 @@
-//! Sessions of a replica: pinned connections, missing replies, reconnecting.
+//! Tests of a replica's store connections: pinned connections, missing replies and reconnecting.
 
 use std::time::Duration;
 
@@ -146,7 +146,8 @@ async fn slots_are_skipped_behind_a_cut_and_run_after_it() {
     a.wait_for(|kind| matches!(kind, Kind::Answered { name, reply: Reply::Unknown, .. } if name == "acquire")).await;
     harness.links.heal("A", POSTGRES, false).unwrap();
     assert_eq!(a.outcome(1).await.0, Outcome::Skipped);
-    // The cut link may deliver `acquire` after `release`. In that case, wait for the resulting lease to expire.
+    // After the partition heals, the delayed `acquire` may reach Postgres after `release`. In that case, wait for the
+    // resulting lease to expire.
     let over = "select count(*) from locks where token is null or expires_at <= clock_timestamp()";
     until_asked("the late grant is over", LIMIT, async || harness.query::<i64>(over).await > 0).await;
     a.fire(2_000).await;
@@ -160,7 +161,7 @@ async fn a_command_on_a_closed_session_is_not_sent() {
     let mut a = harness.replica("A", &gated()).await;
     a.fire(1_000).await;
     a.advance_to(1, acquire()).await;
-    // Reset the current connection, and cut the link so that reconnecting hangs.
+    // Reset the current connection, and make the proxy block all traffic so that reconnecting hangs.
     harness.links.cut("A", POSTGRES).unwrap();
     harness.links.reset(POSTGRES);
     a.wait_for(|kind| matches!(kind, Kind::SessionClosed { session, .. } if session == LOCK)).await;
@@ -182,7 +183,7 @@ async fn an_effect_without_a_reply_has_an_unknown_result() {
     harness.links.hold("A", Endpoint::Bank, Direction::Reply).unwrap();
     a.advance_to(1, Gate::Done).await;
     assert_eq!(a.outcome(1).await, (Outcome::Failed, "effect unanswered".to_owned()));
-    // The late reply must not be taken for the reply to the next effect.
+    // The replica must not mistake the bank's late reply for the reply to its next payment.
     harness.links.let_go("A", Endpoint::Bank, Direction::Reply).unwrap();
     a.fire(2_000).await;
     a.advance_to(2, Gate::Done).await;

@@ -133,7 +133,7 @@ async fn after_a_signal_it_reports_finished_runs_and_leaves_no_process_or_folder
         let mut first = String::new();
         out.read_line(&mut first).unwrap();
         assert!(first.starts_with("HELD"), "{first}");
-        // The second run has begun when its two replicas exist.
+        // Wait for the second run's two replica processes, which shows that this run has begun.
         let replicas =
             || processes_of(data.path()).iter().filter(|(_, command)| command.contains("aegis replica")).count();
         until("the second run has begun", LIMIT, || replicas() == 2).await;

@@ -1,8 +1,9 @@
-//! Tests that an in-flight effect reaches the bank after its sender is killed, unless a link fault blocks it.
+//! Tests that a payment in flight reaches the bank after its sender is killed, unless a network fault blocks it.
 
 use super::{assert_held, run_text};
 
-/// A scenario that disturbs A's link to the bank with `fault`, lets A send its effect, and then executes `then`.
+/// Builds a scenario that injects `fault` between replica A and the bank, lets A send its payment, and then executes
+/// `then`.
 fn scenario(fault: &str, then: &str, expect: &str) -> String {
     format!(
         r#"
@@ -39,7 +40,8 @@ outcomes = {{ A = ["open"] }}
 const HOLD: &str = r#"hold = { replica = "A", endpoint = "bank", what = "request" }"#;
 const SETTLED: &str = "effects_per_slot = 1\nmissed_slots = 0";
 
-/// The scenario's last step unblocks the link that holds the effect. The run ends immediately afterwards.
+/// The scenario's last step releases a payment that the proxy held back. The bank must accept the payment, although the
+/// run ends immediately afterwards.
 #[tokio::test]
 async fn an_effect_that_is_released_by_the_last_step_is_accepted() {
     let then = "kill = \"A\"\n[[step]]\nlet_go = { replica = \"A\", endpoint = \"bank\" }";

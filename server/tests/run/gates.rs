@@ -1,5 +1,5 @@
-//! Tests that use gates to force an order of events: replicas collide without a lock, a lease keeps a second replica
-//! out, and a lock holder is paused until its lease expires.
+//! Tests that use breakpoints to force an order of events: replicas collide without a lock, a lease keeps a second
+//! replica out, and a lock holder is paused until its lease expires.
 
 use locks::event::{Kind, ProcessName, ProcessState, Reply};
 use locks::machine::LockState;

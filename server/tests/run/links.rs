@@ -1,4 +1,4 @@
-//! Faults on links. Gates make sure that a fault affects the intended message.
+//! Tests of network faults. Breakpoints in the replicas make sure that each fault hits the intended message.
 
 use locks::action::{Action, Direction, EventPattern, Wait};
 use locks::event::{EndReason, Kind};

@@ -48,7 +48,7 @@ async fn fire(live: &LiveSession) {
     live.act(Action::Fire(fire)).await.unwrap();
 }
 
-/// Matches the `nth` accepted effect of a slot.
+/// Matches the event in which the receiver accepts a slot's `nth` payment.
 fn settled(nth: u32) -> impl Fn(&Kind) -> bool {
     move |kind| matches!(kind, Kind::EffectSettled { nth: n, .. } if *n == nth)
 }
@@ -166,7 +166,8 @@ async fn a_long_session_continues_in_a_new_log_segment() {
             break;
         }
         fire(&live).await;
-        // Wait for each slot before firing the next. A backlog of events could otherwise fill the next log segment too.
+        // Let each slot finish before firing the next. Otherwise a backlog of events could fill a second log segment,
+        // and the test expects only one rollover.
         until("all replicas have finished the slot", LIMIT, || first.is_ended() || finished() == 3 * fired).await;
     }
     assert!(matches!(first.after(0).last().unwrap().kind, Kind::Ended { why: EndReason::Segment }));
@@ -194,7 +195,7 @@ async fn replicas_can_be_added_and_removed_and_schedules_changed() {
     live.act(Action::Add(vec!["D".to_owned()])).await.unwrap();
     live.act(Action::Remove(vec!["A".to_owned()])).await.unwrap();
     assert_eq!(live.setup().replicas, ["B", "C", "D"]);
-    // The name D is used again, but attempts of the second process must not be confused with those of the first.
+    // Remove replica D and add it again. The new process's attempts must not be confused with the old one's.
     live.act(Action::Remove(vec!["D".to_owned()])).await.unwrap();
     live.act(Action::Add(vec!["D".to_owned()])).await.unwrap();
     wait_for_event(&log, "the second D", |kind| {

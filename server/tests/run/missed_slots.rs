@@ -39,7 +39,7 @@ wait = { event = { kind = "finished", replica = "A", outcome = "executed" }, cou
 set = { cron = false }
 "#;
 
-/// The number of slots since the Unix epoch. The three schedules fire at minutes 0, 20 and 40 of each hour.
+/// Returns the number of 20-minute intervals since the Unix epoch. One schedule fires in each, at minute 0, 20 or 40.
 fn real_slot() -> u64 {
     SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs() / 1200
 }
@@ -49,7 +49,8 @@ async fn after_a_clock_jump_each_slot_is_run_once_or_reported_as_missed() {
     let finished = loop {
         let before = real_slot();
         let finished = run_text(CLOCK_JUMPS).await;
-        // Retry if a schedule also became due in real time, because that extra slot would change the expected counts.
+        // Repeat the test if the real clock reached a fire time during the run, because that extra slot would change
+        // the expected counts.
         if real_slot() == before {
             break finished;
         }

@@ -1,4 +1,4 @@
-//! Changes of the set-up during an attempt: the attempt keeps its old set-up and can be stepped to its end.
+//! Tests of configuration changes during an attempt. The attempt must keep its old configuration and still finish.
 
 use locks::event::Kind;
 use locks::ids::{Endpoint, Gate};
@@ -63,7 +63,8 @@ async fn an_attempt_can_be_stepped_to_its_end_after_a_change() {
         assert_held(&finished);
         let at_done = |kind: &Kind| matches!(kind, Kind::GateReached { gate: Gate::Done, .. });
         assert_eq!(count(&finished.events, at_done), 2, "{change}");
-        // The first attempt must pass gate `done` when the next slot fires, before the second attempt finishes.
+        // Firing the next slot must resume the first attempt from its breakpoint `done`, before the second attempt
+        // finishes.
         let passed = times(&finished, |kind| matches!(kind, Kind::GatePassed { gate: Gate::Done, .. }));
         let ended = times(&finished, |kind| matches!(kind, Kind::Finished { .. }));
         assert!(passed.first().is_some_and(|passed| *passed < ended[1]), "{change}: {passed:?} {ended:?}");
@@ -77,7 +78,8 @@ fn times(finished: &Finished, is: impl Fn(&Kind) -> bool) -> Vec<u64> {
     times
 }
 
-/// Reconnecting over a slow link takes time. The `set` step must wait for it, so that the next slot is not delayed.
+/// Reconnecting over a slow network takes time. The scenario's `set` step must wait until the replicas have
+/// reconnected, so that the next slot is not delayed.
 #[tokio::test]
 async fn the_step_ends_when_the_new_sessions_are_open() {
     let finished = run_text(

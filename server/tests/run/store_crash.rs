@@ -67,7 +67,7 @@ async fn the_run_of_a_scenario_ends_with_the_reason() {
     let crash = async {
         let is_node = |(_, command): &(u32, String)| command.contains("redis-2.sock");
         until("the node runs", LIMIT, || processes_of(data.path()).iter().any(is_node)).await;
-        // The run has begun when its replicas exist.
+        // Wait for both replica processes, which shows that the run has begun.
         let is_replica = |(_, command): &(u32, String)| command.ends_with("replica ");
         until("replicas run", LIMIT, || processes_of(data.path()).iter().filter(|one| is_replica(one)).count() == 2)
             .await;

@@ -10,8 +10,8 @@ use crate::scenes::state::SceneState;
 pub(super) const MAIN: &str = "btn btn-main";
 pub(super) const QUIET: &str = "btn btn-quiet";
 
-/// Rebuilds the view only when `key` changes. The focus and selected answers survive a refresh, but do not carry over
-/// to a new question.
+/// Rebuilds the view only when `key` changes. This keeps the focus and the selected answers when data is refetched, but
+/// resets them for a new question.
 pub(super) fn rebuilt<K>(
     key: impl Fn() -> K + Send + Sync + 'static,
     build: impl Fn(SceneState) -> AnyView + Clone + Send + 'static,

@@ -25,13 +25,13 @@ const COLUMNS: [Column; 3] = [
     },
     Column {
         name: "Commands",
-        description: "sent when two replicas race for a slot",
+        description: "store commands when two replicas race",
         value: |cost| cost.commands,
         format: |count| count.to_string(),
     },
     Column {
         name: "Takeover",
-        description: "from the holder’s crash to the next grant",
+        description: "time to get a crashed holder’s lock",
         value: |cost| cost.takeover_ms,
         format: |ms| format!("{} ms", words::grouped(ms)),
     },
@@ -52,7 +52,7 @@ pub(super) fn costs(costs: &[(String, Cost)]) -> AnyView {
                     <tbody>{rows.collect_view()}</tbody>
                 </table>
             </div>
-            <p class="muted">"Your runs of “two at once” and “crash while holding” in the matrix fill this table."</p>
+            <p class="muted">"To fill this table, run “two at once” and “crash while holding” in the matrix."</p>
         </section>
     }
     .into_any()

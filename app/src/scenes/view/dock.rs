@@ -16,7 +16,7 @@ pub(super) fn Dock() -> impl IntoView {
     let state = scene_state();
     let dock = NodeRef::<html::Section>::new();
     let shown = Memo::new(move |_| (state.moment(), state.learned.read().scene.clone(), state.run_id()));
-    // Move the focus to the new question or result, unless the learner is reading a term or the explanation.
+    // Move the focus to the new question or result, unless a popover (glossary term or explanation) is open.
     Effect::new(move |before: Option<()>| {
         shown.track();
         let is_reading = matches!(document().query_selector(":popover-open"), Ok(Some(_)));
@@ -24,7 +24,7 @@ pub(super) fn Dock() -> impl IntoView {
             let options = web_sys::FocusOptions::new();
             options.set_prevent_scroll(true);
             _ = dock.focus_with_options(&options);
-            // On a phone, a question or result can reach below the edge of the screen.
+            // Scroll the question or result into view, because it may be partly off screen on a phone.
             if matches!(shown.read().0, Moment::Stop | Moment::Keep | Moment::Retry) {
                 reveal(dock.into());
             }
@@ -97,7 +97,7 @@ fn watch(state: SceneState) -> AnyView {
         state.is_skipping.set(true);
     };
     view! {
-        <p class="dock-k">{move || if is_waiting() { "Watch · the real run is still going" } else { "Watch" }}</p>
+        <p class="dock-k">{move || if is_waiting() { "Watch · waiting for the next event" } else { "Watch" }}</p>
         <h2 class="dock-caption">{caption}</h2>
         <div class="acts">
             <button class="btn pause with-scripts" on:click=move |_| state.is_paused.update(|paused| *paused = !*paused)>

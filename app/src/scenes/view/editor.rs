@@ -88,7 +88,7 @@ fn outcome(own: Option<OwnRun>) -> AnyView {
         Some((strategy, OwnState::Over { exit, outcome, checks, run })) => view! {
             <p class="b">{format!("Under {strategy}: {outcome}.")}</p>
             <ul>{checks.into_iter().map(expectation).collect_view()}</ul>
-            <p class="muted">{format!("In a terminal, the exit status would be {exit}.")}</p>
+            <p class="muted">{format!("In a terminal, “aegis run” would exit with status {exit}.")}</p>
             {run.map(|run| view! { <a href=format!("/runs/{run}") target="_blank">"Watch the run in a new tab"</a> })}
         }
         .into_any(),

@@ -1,4 +1,4 @@
-//! The picture of a run: one lane for each replica, the store, the network and the bank.
+//! The swimlane diagram of a run, with rows for each replica, the store, the network and the bank.
 
 use leptos::prelude::*;
 use locks::lesson::film::Node;
@@ -8,7 +8,7 @@ use crate::scenes::lanes::{self, Lane, Mark, NumberedHighlight};
 use crate::scenes::state::{Moment, SceneState};
 use crate::stage::view::{hue, words};
 
-/// The legend's entries. Each has the first lesson step that uses the symbol, its lane, its CSS classes and its
+/// The legend's entries: the first lesson step that uses the symbol, then the symbol's swimlane, CSS classes and
 /// meaning.
 const LEGEND: [(u8, &str, &str, &str); 8] = [
     (2, "A", "asks a from", "A ring and dots: A asks for the lock."),
@@ -18,21 +18,21 @@ const LEGEND: [(u8, &str, &str, &str); 8] = [
     (5, "store", "expired from", "A cross: the lease has run out."),
     (1, "bank", "paid a", "A diamond: the bank took a payment from A. A red ring: the slot is paid twice."),
     (1, "bank", "refused a", "A crossed-out diamond: the bank refused a payment."),
-    (4, "links", "cut", "Dots: a link holds messages back."),
+    (4, "links", "cut", "Dots: the network holds messages back."),
 ];
 
 const LEGEND_TITLE: &str = "How to read the picture";
 
 pub(super) fn picture(state: SceneState) -> AnyView {
     let run = Memo::new(move |_| state.run_id());
-    // Frames are not in the order of the log, so the last shown frame may not have the highest event number.
+    // Playback reorders some events, so take the highest event number of all frames shown so far.
     let last_event = move || {
         let learned = state.learned.read();
         learned.run.as_ref()?.frames.iter().take(state.at.get() + 1).map(|frame| frame.seq).max()
     };
     let link = move || {
         let href = format!("/runs/{}?at={}", run.get()?, last_event()?);
-        let title = "Opens this moment in the full lab, in a new tab";
+        let title = "Opens a detailed view of the run at this moment, in a new tab";
         Some(view! { <a class="btn btn-quiet btn-s" href=href target="_blank" title=title>"Show everything ↗"</a> })
     };
     let title = move || match run.get() {
@@ -114,7 +114,7 @@ fn lane_view(lane: Lane, columns: usize, class: &'static str) -> AnyView {
     .into_any()
 }
 
-/// Renders a lane's marks and the numbers of its highlights, padded with empty cells up to `columns`.
+/// Renders one row of the diagram: its symbols and highlight numbers, padded with empty cells up to `columns`.
 fn track(mut marks: Vec<Mark>, highlights: &[NumberedHighlight], columns: usize) -> AnyView {
     marks.resize(columns, Mark::default());
     let marks = marks.into_iter().enumerate().map(|(column, Mark { class, label })| {
@@ -158,7 +158,7 @@ fn legend(step: u8) -> AnyView {
     view! { <ul class="lanes">{lines.collect_view()}</ul> }.into_any()
 }
 
-/// A button that opens the legend while a run takes its place.
+/// Renders a button that opens the legend in a popover, for when the run's diagram has replaced the inline legend.
 fn legend_popover(step: u8) -> AnyView {
     view! {
         <button type="button" class="btn btn-quiet btn-s" popovertarget="legend">"Legend"</button>

@@ -1,4 +1,4 @@
-//! A scene's questions: the prediction before the first run, and the key question that interrupts playback.
+//! The questions of a lesson scene: a prediction before the first run, and a "key question" that interrupts playback.
 
 use leptos::html;
 use leptos::prelude::*;

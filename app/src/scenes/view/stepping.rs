@@ -8,7 +8,8 @@ use crate::scenes::data::{Hints, RunStatus};
 use crate::scenes::state::SceneState;
 
 pub(super) fn step(state: SceneState) -> AnyView {
-    // Once the replicas stop waiting, disable the step buttons instead of removing them, so the layout does not shift.
+    // When no replica is waiting for the learner, disable the step buttons instead of removing them, so that the layout
+    // does not shift.
     let turns = Memo::new(move |before: Option<&Vec<Turn>>| match state.status() {
         Some(RunStatus::Waiting { turns, .. }) => turns,
         _ => before.into_iter().flatten().map(|turn| Turn { until: None, ..turn.clone() }).collect(),

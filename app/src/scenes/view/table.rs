@@ -69,7 +69,8 @@ fn answers(scene: &SceneData, learned: &Learned) -> String {
     given(label, scene.prediction.as_ref()).into_iter().chain(answer).collect::<Vec<_>>().join(" · ")
 }
 
-/// Renders a run's table cell. A click replays the run if it has a result, and otherwise selects the scene.
+/// Renders a run's cell in the results table. A click replays the run if it has a result. Otherwise it opens the lesson
+/// scene that contains the run.
 fn cell(state: SceneState, scene: &str, run: RunData) -> AnyView {
     let (scene, stage) = (scene.to_owned(), StoredValue::new(run.stage));
     let result = Memo::new(move |_| Some(state.learned.read().results.get(&stage.get_value())?.result.clone()));

@@ -5,7 +5,7 @@ use locks::event::Schedule;
 use crate::stage::Stage;
 use crate::stage::replica::Process;
 
-/// One schedule as a replica currently knows it, which may be outdated.
+/// A replica's local copy of one cron schedule. It may be outdated.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Binding {
     pub replica: String,

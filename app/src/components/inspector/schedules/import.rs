@@ -45,7 +45,7 @@ pub(super) fn CrontabImport() -> impl IntoView {
             <h3>"Import a crontab"</h3>
             <Input label="Time zone of lines without CRON_TZ" name="crontab_zone" value=time_zone />
             <p><label class="btn upload">"Choose a file" <input class="sr" type="file" on:change=upload /></label></p>
-            <p class="muted">"Only the times are imported. The commands are never run."</p>
+            <p class="muted">"Only the times are imported. The crontab’s commands are never run."</p>
             <div role="status">
                 {move || (has_file.get() && result.read().is_none() && error.read().is_none()).then_some("Importing …")}
                 {move || result.get().map(summary)}
