@@ -83,10 +83,7 @@ impl Reader<'_> {
     fn variable(&mut self, name: &str, value: &str) -> Result<(), String> {
         self.variables.insert(name.to_owned(), value.to_owned());
         match name {
-            "TZ" => {
-                Err("TZ changes the time zone of the commands, not of their fire times; use CRON_TZ for that"
-                    .to_owned())
-            }
+            "TZ" => Err("TZ only affects the commands; use CRON_TZ to set the time zone of the fire times".to_owned()),
             "RANDOM_DELAY" => Err("RANDOM_DELAY is not supported, so the schedules fire without a delay".to_owned()),
             _ if name != "CRON_TZ" && name.eq_ignore_ascii_case("CRON_TZ") => {
                 Err(format!("cron ignores {name}; write CRON_TZ in capitals"))
@@ -120,7 +117,7 @@ impl Reader<'_> {
             has_name && old.cron == cron && old.time_zone == zone
         };
         if let Some(old) = self.existing.iter().find(is_same_job) {
-            return Err(format!("the catalog already has this job as {}", old.name));
+            return Err(format!("this job already exists as the schedule {}", old.name));
         }
         if self.existing.len() + self.schedules.len() >= MAX_SCHEDULES {
             return Err(CatalogError::TooMany.to_string());
@@ -142,7 +139,7 @@ impl Reader<'_> {
         let stem = program.and_then(|program| program.split('.').next()).unwrap_or_default().to_ascii_lowercase();
         let words: Vec<&str> =
             stem.split(|c: char| !c.is_ascii_alphanumeric()).filter(|word| !word.is_empty()).collect();
-        // Leave room for a suffix such as `-12`.
+        // Leave room for a suffix such as `-12`, which makes a duplicate name unique.
         if words.is_empty() { "job".to_owned() } else { words.join("-").chars().take(MAX_NAME - 3).collect() }
     }
 

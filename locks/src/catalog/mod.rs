@@ -34,7 +34,7 @@ const DEFAULTS: [(&str, &str); 3] = [
     ("send-digests", "mails each customer one digest"),
 ];
 
-/// A row of a run's catalog.
+/// A scheduled job: its name, when it fires, and what it does.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 pub struct Schedule {
     pub name: String,
@@ -42,14 +42,14 @@ pub struct Schedule {
     pub cron: String,
     /// The time zone's IANA name, such as `Asia/Tokyo`.
     pub time_zone: String,
-    /// What the schedule's work does, in a few words.
+    /// A short description of the job, such as "settles the invoices that are due".
     pub handler: String,
-    /// Overrides the run's `work_ms`.
+    /// How long this job's simulated work takes. `None` uses the run's `work_ms` setting.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub work_ms: Option<u64>,
     #[serde(default, skip_serializing_if = "Misfire::is_default")]
     pub misfire: Misfire,
-    /// A paused schedule has no timer, but the `fire` action still works.
+    /// Whether the schedule's timer is off. A scenario can still start the job with the `fire` action.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub paused: bool,
 }

@@ -13,13 +13,14 @@ use crate::scenario::read::hints::hint;
 const MAX_BYTES: usize = 250;
 /// No change of daylight saving time moves the clock further than this.
 const LONGEST_SHIFT: TimeDelta = TimeDelta::hours(3);
-/// Limits the search for a fire time. An expression may match only local times that daylight saving time skips.
+/// How many matching local times to try in the search for a fire time. The limit is needed because an expression may
+/// only ever match times that daylight saving time skips.
 const MAX_CANDIDATES: usize = 20_000;
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum InvalidSchedule {
     #[error(
-        "a cron expression has five fields (minute, hour, day, month, weekday), or six with seconds as the first \
+        "a cron expression must have five fields (minute, hour, day, month, weekday), or six with seconds as the first \
          field, but this one has {0}"
     )]
     FieldCount(usize),
@@ -112,7 +113,7 @@ impl Timetable {
         }
     }
 
-    /// The last fire time at or before `ms`, assuming that the zone's offset has not changed since.
+    /// The last fire time at or before `ms`. Assumes that the zone's UTC offset was the same then as at `ms`.
     pub fn at_or_before(&self, ms: i64) -> Option<i64> {
         match &self.rule {
             Rule::Interval(interval) => Some(interval.at_or_before(ms)),

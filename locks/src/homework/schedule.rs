@@ -1,6 +1,7 @@
-//! Test schedules for the SQL and Lua exercises. A schedule is a list of steps that the server runs against a store.
+//! Test cases for the SQL and Lua exercises. Each is a [`Schedule`]: a list of steps that the server runs against a
+//! store.
 //!
-//! Hand-written schedules run first, then random ones. The seeds are fixed, so a submission always gets the same
+//! Hand-written test cases run first, then random ones. The seeds are fixed, so a submission always gets the same
 //! result.
 
 use std::collections::BTreeMap;
@@ -10,14 +11,14 @@ use serde_json::{Value, json};
 use crate::action::{Action, Wait};
 use crate::ids::Endpoint;
 
-/// The time limit of a step that waits until a session is blocked, in milliseconds.
+/// How long [`Step::Settle`] waits for a statement to complete or block, in milliseconds.
 const LIMIT_MS: u64 = 5000;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Schedule {
-    /// A name such as `3`, `5-2` or `seed-17`. Schedules of one kind share the part before the dash.
+    /// The test case's name, such as `3`, `5-2` or `seed-17`. Related test cases share the part before the dash.
     pub name: String,
-    /// One line that tells the learner what happens.
+    /// One line that tells the learner what happens in this test case.
     pub title: String,
     pub steps: Vec<Step>,
 }
@@ -32,7 +33,7 @@ impl Schedule {
     }
 }
 
-/// What all schedules of an exercise have in common.
+/// The settings that all test cases of an exercise share.
 pub struct Environment {
     /// The locking strategy on which the exercise is based.
     pub strategy: &'static str,
@@ -58,7 +59,7 @@ pub const fn learner(replica: Replica) -> Session {
     Session { replica, is_grader: false }
 }
 
-/// The session in which the grader acts as a replica.
+/// Returns the connection on which the grader runs its own statements in the name of `replica`.
 pub const fn grader(replica: Replica) -> Session {
     Session { replica, is_grader: true }
 }
@@ -80,12 +81,12 @@ pub enum Step {
     Begin(Session),
     Commit(Session),
     Rollback(Session),
-    /// Changes a setting of a session.
+    /// Sets a Postgres parameter, such as `TimeZone`, on one connection.
     Set(Session, &'static str, String),
     /// Runs the learner's statement or script, and waits for the reply.
     Submit(Replica, Vec<Arg>),
-    /// Sends the learner's statement or script without waiting for the reply. If a gate is named, the statement blocks
-    /// there until [`Step::Pass`].
+    /// Sends the learner's statement or script without waiting for the reply. If a breakpoint is named, the statement
+    /// blocks there until [`Step::Pass`].
     Send(Replica, Vec<Arg>, Option<&'static str>),
     /// Sends the grader's own SQL in the replica's [`grader`] session, without waiting for the reply.
     SendOwn(Replica, String),
@@ -93,7 +94,7 @@ pub enum Step {
     Settle(Session),
     /// Waits for the reply to the session's pending statement.
     Answer(Session),
-    /// Lets a replica pass the gate at which it waits.
+    /// Resumes a replica's statement that is waiting at a breakpoint.
     Pass(Replica),
     /// Waits this many milliseconds.
     Wait(u64),

@@ -1,5 +1,5 @@
-//! Finds slots that a change of the catalog has removed. A replica that has not reloaded the catalog yet still fires
-//! them, but they must not count as missed.
+//! Finds slots whose schedule was edited, paused or deleted before they were due. A replica that has not reloaded its
+//! schedules yet still fires these slots, but they must not count as missed.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +13,7 @@ pub(super) struct Catalogs {
     current: Vec<Schedule>,
     /// Schedules that were edited, paused or deleted, each with the wall-clock time of the change in milliseconds.
     replaced: Vec<(Schedule, i64)>,
-    /// The catalog that each replica's timers use.
+    /// The schedules that each replica last loaded, by the replica's name.
     bound: BTreeMap<String, Vec<Schedule>>,
     scripted_ms: Option<i64>,
 }

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use super::record::{AttemptRecord, Record};
 
-/// Bookkeeping commands of the lab. They do not count towards a strategy's cost.
+/// Commands that only serve the lab's own bookkeeping. They do not count towards a strategy's cost.
 const NOT_FOR_THE_LOCK: [&str; 1] = ["audit"];
 
 /// The measured cost of a strategy. A field is `None` if the run provided no measurement for it.
@@ -15,7 +15,7 @@ pub struct Cost {
     pub grant_us: Option<u64>,
     /// Commands that replicas sent to stores, per slot.
     pub commands: Option<u64>,
-    /// The longest time from a fault on the holder to the next grant to another replica.
+    /// The longest time from a fault that hits the lock holder until another replica gets the lock.
     pub takeover_ms: Option<u64>,
 }
 

@@ -41,11 +41,11 @@ pub use record::Record;
 pub use scene::{RunResult, Scene};
 use serde::{Deserialize, Serialize};
 
-/// All steps, in order.
+/// All lesson steps, in order.
 pub const STEPS: &[Step] =
     &[step1::STEP, step2::STEP, step3::STEP, step4::STEP, step5::STEP, step6::STEP, step7::STEP, step8::STEP];
 
-/// The terms that the steps link to, as Markdown.
+/// The lesson's glossary, as Markdown.
 pub const GLOSSARY: &str = include_str!("glossary.md");
 
 #[derive(Debug)]
@@ -60,14 +60,14 @@ pub struct Step {
     /// The step's scenario files, as (name, TOML). The text of any step can refer to a scenario by its name.
     pub stages: &'static [(&'static str, &'static str)],
     pub tasks: &'static [Task],
-    /// The scenes that the learner runs. Each is a row in the step's results table. The table also has a row for each
-    /// task that needs no event log.
+    /// The experiments that the learner runs in this lesson step. Each is a row in the step's results table. The table
+    /// also has a row for each task that needs no event log.
     pub scenes: &'static [Scene],
 }
 
 #[derive(Debug)]
 pub struct Task {
-    /// A letter, unique within the step.
+    /// The letter that identifies the task within its lesson step.
     pub id: &'static str,
     /// The names of the task's subgoals. Each must be proved once. The names are stored with the learner's progress.
     pub marks: &'static [&'static str],
@@ -101,7 +101,7 @@ pub struct ScenarioRun {
     /// The exit status of `aegis run`: 0 all expectations held, 1 one failed, 2 invalid scenario, 3 inconclusive.
     pub exit: u8,
     pub replicas: usize,
-    /// Whether a fault hit the holder, or began while the store reported a holder.
+    /// Whether a fault began while a replica held the lock, according to the store.
     #[serde(rename = "hit")]
     pub is_holder_hit: bool,
     /// Whether the scenario has a `chaos` step, which generates random actions and faults from a seed.
@@ -113,20 +113,20 @@ pub struct ScenarioRun {
     #[serde(rename = "imported")]
     pub is_imported: bool,
     pub run: String,
-    /// The number of the run's last event.
+    /// The sequence number of the run's last event.
     pub event: u64,
 }
 
-/// The prediction and result for one script under one strategy. It comes from the failure matrix or from a strategy
-/// comparison (race).
+/// The learner's prediction and the measured result for one fault under one strategy. It comes from the failure matrix,
+/// or from replaying a recorded run under several strategies.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Cell {
-    /// Identifies the script: a fault of the failure matrix, or the recorded run that a strategy comparison replays.
+    /// Identifies what was run: the name of a fault in the failure matrix, or the recorded run that was replayed.
     pub script: String,
     pub strategy: String,
-    /// The guard, or `none`.
+    /// The name of the check that the bank applies to each payment, such as `unique-slot`, or `none`.
     pub guard: String,
-    /// Whether the lock covers the fault. `None`: not measured, or inconclusive.
+    /// Whether the strategy withstood the fault. `None` if it was not measured, or if the run was inconclusive.
     pub covered: Option<bool>,
     /// Whether the learner predicted the result before measuring it.
     pub predicted_first: bool,
@@ -136,11 +136,11 @@ pub struct Cell {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Evaluation {
     pub proved: Vec<Proof>,
-    /// The first condition that is not met yet, as one of [`Task::hints`]. `None` if nothing is missing.
+    /// The id of a hint about the task's first unmet condition, from [`Task::hints`]. `None` if nothing is missing.
     pub hint: Option<&'static str>,
 }
 
-/// Evidence that the learner has reached one subgoal (mark) of a task.
+/// Evidence that the learner has reached one subgoal of a task. `mark` is the subgoal's name.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Proof {
     pub mark: &'static str,
@@ -158,7 +158,7 @@ impl Proof {
 }
 
 impl Evaluation {
-    /// Returns an evaluation with a hint and no proofs.
+    /// Returns the result for a task with no subgoal reached. `hint` identifies the advice for the learner.
     fn hint(hint: &'static str) -> Evaluation {
         Evaluation { proved: Vec::new(), hint: Some(hint) }
     }
@@ -189,7 +189,7 @@ pub fn stage(name: &str) -> Option<&'static str> {
 }
 
 impl Step {
-    /// The heading of the step's text.
+    /// Returns the first heading of the lesson step's Markdown.
     pub fn title(&self) -> &'static str {
         self.text.lines().next().and_then(|line| line.strip_prefix("# ")).unwrap_or_default()
     }

@@ -14,8 +14,8 @@ pub struct Scene {
     pub stop: Option<Stop>,
     /// Summarizes a run for the step's results table.
     pub result: fn(&Film, &Record) -> RunResult,
-    /// The ids of the scene's tasks. A run counts only if it proves a subgoal of one of these tasks. If the list is
-    /// empty, every run counts.
+    /// The ids of the lesson tasks that belong to this scene. A run's result is recorded only if the run reaches a
+    /// subgoal of one of them, or if the list is empty.
     pub tasks: &'static [&'static str],
     /// Whether the learner advances the replicas manually after the scripted steps have ended.
     pub is_by_hand: bool,
@@ -46,7 +46,7 @@ pub enum Detail {
 pub struct Stop {
     /// Returns `true` for the frame at which the animation pauses.
     pub at: fn(&Frame) -> bool,
-    /// The lane that the learner should look at: a replica's name, `store`, `links` or `bank`.
+    /// The part of the animation that the learner should look at: a replica's name, `store`, `links` or `bank`.
     pub look: &'static str,
 }
 
@@ -56,7 +56,7 @@ pub struct Stop {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RunResult {
     pub words: String,
-    /// A detail, for example that a payment was refused.
+    /// An addition to the summary in `words`, for example that a payment was refused.
     #[serde(default)]
     pub note: String,
     /// Whether the run ended with an overlap, a double payment or a missed slot.

@@ -119,7 +119,7 @@ impl Log {
         self.add(ms, Source::Sink(SinkName::Bank), kind)
     }
 
-    /// Logs a command's full round trip: the replica sends it, the link forwards request and reply, and the reply
+    /// Logs a command's full round trip: the replica sends it, the proxy forwards request and reply, and the reply
     /// arrives.
     pub(super) fn command(&mut self, ms: u64, attempt: &str, name: &str, reply: Reply) -> &mut Self {
         let (lock, command) = (SCHEDULE.to_owned(), CommandId(self.events.len() as u32));
@@ -178,7 +178,7 @@ impl Log {
     pub(super) fn check(&self, task: &str) -> Evaluation {
         let (number, letter) = task.split_at(1);
         let task = step(number.parse().unwrap()).unwrap().task(letter).unwrap();
-        let Check::Log(check) = task.check else { panic!("task {letter} of step {number} is not checked by a log") };
+        let Check::Log(check) = task.check else { panic!("task {letter} of step {number} does not use `Check::Log`") };
         check(&Record::of(&self.events))
     }
 
@@ -186,7 +186,7 @@ impl Log {
     pub(super) fn hint(&self, task: &str) -> &'static str {
         let Evaluation { proved, hint } = self.check(task);
         assert_eq!(proved, []);
-        hint.expect("a task that is not proved has a hint")
+        hint.expect("the check of an unfinished task must return a hint")
     }
 
     /// Returns the subgoals of `task` that the log meets. Asserts that each one cites an event that is in the log.

@@ -3,9 +3,9 @@ use std::collections::BTreeMap;
 use crate::homework::schedule::{Arg, Random, Replica, Schedule, Step, grader, learner};
 use crate::homework::sql::{LOOK, align_to_tenth, install_look_gate};
 
-/// The number of randomly generated test schedules.
+/// The number of randomly generated test cases.
 const SEEDS: u64 = 30;
-/// The number of steps in a randomly generated schedule.
+/// The number of steps in a randomly generated test case.
 const SERIES_STEPS: usize = 25;
 
 /// Groups of Postgres planner methods. Each group is disabled in turn, to force a different query plan.
@@ -36,7 +36,8 @@ fn insert_slots(rows: &[(i64, i64, &str)]) -> Step {
     Step::Sql(format!("insert into slot values {}", rows.collect::<Vec<_>>().join(", ")))
 }
 
-/// Inserts many due slots. Earlier slots have higher ids, so that a statement that sorts by id fails.
+/// Inserts `count` due slots. Earlier slots have higher ids, so that a submission that sorts by id instead of fire time
+/// fails the test.
 fn insert_many(first_id: i64, count: i64) -> Step {
     Step::Sql(format!(
         "insert into slot select {first_id} + {count} - n, 'settle', clock_timestamp() - interval '1 day' + n * interval '1 s', \
@@ -47,7 +48,8 @@ fn insert_many(first_id: i64, count: i64) -> Step {
 /// The SQL prefix that [`lock_above`] writes and [`locked_above`] parses.
 const LOCK_ABOVE: &str = "select from slot where id > ";
 
-/// Locks every slot above this id until the replica's transaction ends, as if it were claiming them.
+/// Locks every slot row whose id is greater than `id` until the transaction of replica `by` ends, as if that replica
+/// were claiming them.
 fn lock_above(by: Replica, id: i64) -> Step {
     Step::SendOwn(by, format!("{LOCK_ABOVE}{id} for update"))
 }
@@ -92,7 +94,7 @@ pub fn schedules() -> Vec<Schedule> {
     let mut all = vec![
         Schedule::new(
             "1",
-            "three claims; the last slot became due only 5 ms ago",
+            "A claims three slots, and the last one became due only 5 ms ago",
             vec![
                 insert_slots(&[(9, -90, "done"), (8, -30, "due"), (7, -20, "due")]),
                 submit("A", 1),
@@ -167,7 +169,7 @@ pub fn schedules() -> Vec<Schedule> {
         ),
         Schedule::new(
             "10",
-            "A and B have both picked a slot, but not written yet",
+            "A and B both select a slot before either updates its row",
             vec![
                 three(),
                 Step::Send("A", claim_args("A", 1), Some("write")),
@@ -192,7 +194,7 @@ pub fn schedules() -> Vec<Schedule> {
         ),
         Schedule::new(
             "12",
-            "two schedules; a due slot has the same fire time as a finished slot",
+            "two jobs have due slots, and one due slot has the same fire time as a finished slot",
             vec![
                 Step::Sql(
                     "insert into slot select id, schedule, now() - in_s * interval '1 s', state, null, null from (values \
@@ -210,14 +212,14 @@ pub fn schedules() -> Vec<Schedule> {
     all
 }
 
-/// Schedules that check that the submission claims the earliest slot that is due and unlocked.
+/// Returns test cases in which the submission must claim the earliest slot that is due and unlocked.
 fn about_order() -> [Schedule; 6] {
     const MINUTE_US: i64 = 60_000_000;
     let zone = |by: Replica, zone: &str| Step::Set(learner(by), "TimeZone", zone.to_owned());
     [
         Schedule::new(
             "13",
-            "C has locked two thousand slots except the last two",
+            "C has locked all but the last two of two thousand slots",
             vec![
                 insert_many(1, 2000),
                 Step::Begin(grader("C")),
@@ -271,7 +273,7 @@ fn about_order() -> [Schedule; 6] {
         ),
         Schedule::new(
             "16",
-            "two slots that fired at the same time",
+            "two due slots have the same fire time",
             vec![
                 insert_due(
                     "now()",
@@ -301,7 +303,7 @@ fn about_order() -> [Schedule; 6] {
         ),
         Schedule::new(
             "17-2",
-            "summer time ends in twenty minutes, or ended twenty minutes ago",
+            "daylight saving time is about to end in A's time zone, and has just ended in B's",
             vec![
                 zone("A", "summer time ends in 20 min"),
                 zone("B", "summer time ends in -20 min"),

@@ -2,9 +2,9 @@ use std::collections::BTreeMap;
 
 use crate::homework::schedule::{Arg, Random, Replica, Schedule, Step, grader, learner};
 
-/// The number of randomly generated test schedules.
+/// The number of randomly generated test cases.
 const SEEDS: u64 = 40;
-/// The number of grants and writes in a randomly generated test schedule.
+/// The number of grants and writes in a randomly generated test case.
 const SERIES_STEPS: usize = 40;
 
 /// Grants the lock to `holder` by writing the lock's row directly.
@@ -62,7 +62,7 @@ pub fn schedules() -> Vec<Schedule> {
         ),
         Schedule::new(
             "6",
-            "A writes with its older grant after it got a newer one",
+            "A acquires the lock twice, then writes with the older epoch",
             vec![grant("settle", 1, "A"), grant("settle", 3, "A"), write("A", "s1", 1), write("A", "s2", 3)],
         ),
         Schedule::new(
@@ -90,10 +90,14 @@ pub fn schedules() -> Vec<Schedule> {
                 write("A", "s2", 5),
             ],
         ),
-        Schedule::new("8", "an epoch that was never granted", vec![grant("settle", 2, "A"), write("A", "s1", 7)]),
+        Schedule::new(
+            "8",
+            "A writes with an epoch that was never granted",
+            vec![grant("settle", 2, "A"), write("A", "s1", 7)],
+        ),
         Schedule::new(
             "8-2",
-            "two epochs near 2^53 that differ by one",
+            "A writes with epochs 2^53 and 2^53 + 1, which are equal as floats",
             vec![grant("settle", (1 << 53) + 1, "A"), write("A", "s1", 1 << 53), write("A", "s2", (1 << 53) + 1)],
         ),
         Schedule::new("9", "a lock that was never granted", vec![write("A", "s1", 1)]),
@@ -131,7 +135,7 @@ pub fn schedules() -> Vec<Schedule> {
         during_takeover("11-2", "A writes during B's takeover, and B then rolls back", Step::Rollback(grader("B"))),
         Schedule::new(
             "12",
-            "two concurrent writes of one holder",
+            "the lock holder sends two writes concurrently",
             vec![
                 grant("settle", 1, "A"),
                 Step::Begin(learner("A")),

@@ -1,11 +1,11 @@
 use crate::homework::schedule::{Arg, Random, Replica, Schedule, Step, learner};
 use crate::homework::sql::{LOOK, align_to_tenth, install_look_gate};
 
-/// The number of randomly generated test schedules.
+/// The number of randomly generated test cases.
 const SEEDS: u64 = 40;
-/// The number of requests in a randomly generated test schedule.
+/// The number of lock requests in a randomly generated test case.
 const SERIES_STEPS: usize = 25;
-/// The lease duration that most test schedules use, in milliseconds.
+/// The lease duration that most test cases use, in milliseconds.
 const LEASE_MS: i64 = 30_000;
 
 fn args(lock: &str, holder: &str, number: usize, lease_ms: i64, clock_ms: i64) -> Vec<Arg> {
@@ -35,7 +35,7 @@ pub fn schedules() -> Vec<Schedule> {
         Schedule::new("1", "the lock was never taken", vec![align_to_tenth(), take("A", 1, LEASE_MS)]),
         Schedule::new(
             "2",
-            "A takes the lock, then B and A ask for it; other leases expire in 600 ms and in 1.5 s",
+            "replicas ask for locks that are still held, two of them for only 600 ms and 1.5 s more",
             vec![
                 take("A", 1, LEASE_MS),
                 take("B", 2, LEASE_MS),
@@ -58,7 +58,7 @@ pub fn schedules() -> Vec<Schedule> {
         ),
         Schedule::new(
             "3",
-            "leases with epoch 7 that expired 1 s ago and 1 ms ago",
+            "A takes over two leases with epoch 7, which expired 1 s ago and 1 ms ago",
             vec![
                 align_to_tenth(),
                 insert_lease("settle", 7, -1000),
@@ -89,9 +89,10 @@ pub fn schedules() -> Vec<Schedule> {
         ),
         Schedule::new(
             "8",
-            "the row expires after A's transaction began",
+            "the previous lease expires after A's transaction began",
             vec![
-                // Start the transaction before inserting the lease, so that it is the older one even on a busy machine.
+                // Begin the transaction before inserting the lease, so that it begins before the lease expires even on
+                // a busy machine.
                 Step::Begin(learner("A")),
                 insert_lease("settle", 7, 80),
                 Step::Wait(130),
@@ -102,7 +103,7 @@ pub fn schedules() -> Vec<Schedule> {
         zones("9", "sessions in three time zones", ["America/New_York", "Asia/Tokyo", "UTC"]),
         zones(
             "10",
-            "summer time ends in twenty minutes, or ended twenty minutes ago",
+            "daylight saving time is about to end in A's time zone, and has just ended in B's",
             ["summer time ends in 20 min", "summer time ends in -20 min", "UTC"],
         ),
     ];
@@ -120,17 +121,17 @@ pub fn schedules() -> Vec<Schedule> {
     };
     let (commit, rollback) = (Step::Commit(learner("A")), Step::Rollback(learner("A")));
     all.extend([
-        during_take("11-1", "no row yet; A has taken the lease but not committed when B asks", None, commit.clone()),
-        during_take("11-2", "no row yet; A takes the lease, B asks, A rolls back", None, rollback.clone()),
+        during_take("11-1", "A takes a new lock, and B asks for it before A commits", None, commit.clone()),
+        during_take("11-2", "A takes a new lock, B asks for it, and A rolls back", None, rollback.clone()),
         during_take(
             "12-1",
-            "an expired row; A has taken the lease but not committed when B asks",
+            "A takes over an expired lease, and B asks for it before A commits",
             Some(insert_lease("settle", 7, -1000)),
             commit,
         ),
         during_take(
             "12-2",
-            "an expired row; A takes the lease, B asks, A rolls back",
+            "A takes over an expired lease, B asks for it, and A rolls back",
             Some(insert_lease("settle", 7, -1000)),
             rollback,
         ),
@@ -151,7 +152,7 @@ pub fn schedules() -> Vec<Schedule> {
         ),
         Schedule::new(
             "14",
-            "two replicas with the same name",
+            "two replicas with the same name ask for the lock",
             vec![
                 Step::Submit("A", args("settle", "node-1", 1, LEASE_MS, 0)),
                 Step::Submit("B", args("settle", "node-1", 2, LEASE_MS, 0)),
@@ -159,7 +160,7 @@ pub fn schedules() -> Vec<Schedule> {
         ),
         Schedule::new(
             "14-2",
-            "A asks again in the transaction in which it took the lock",
+            "A asks for the same lock twice in one transaction",
             vec![Step::Begin(learner("A")), take("A", 1, LEASE_MS), take("A", 2, LEASE_MS), Step::Commit(learner("A"))],
         ),
         Schedule::new(
@@ -187,7 +188,7 @@ pub fn schedules() -> Vec<Schedule> {
         ),
         Schedule::new(
             "16",
-            "A asks after B has read an expired row and before B has taken it",
+            "B reads an expired lease, and A asks for the lock before B updates the row",
             vec![
                 insert_lease("settle", 7, -1000),
                 install_look_gate("lease"),
@@ -206,8 +207,8 @@ pub fn schedules() -> Vec<Schedule> {
     all
 }
 
-/// Three sessions in different time zones take the lock in turn. In each round, a rival tries once while the lease is
-/// valid and again after it has expired.
+/// Builds a test case in which three replicas in different time zones take the lock in turn. In each round, a second
+/// replica asks for the lock while the lease is valid, and again after it has expired.
 fn zones(name: &str, title: &str, zones: [&str; 3]) -> Schedule {
     const REPLICAS: [Replica; 3] = ["A", "B", "C"];
     let mut steps: Vec<Step> =
@@ -230,7 +231,8 @@ fn zones(name: &str, title: &str, zones: [&str; 3]) -> Schedule {
     Schedule::new(name, title, steps)
 }
 
-/// Three sessions acquire locks at random while leases expire. Some requests run in a transaction that began earlier.
+/// Builds a test case in which three replicas acquire locks at random while leases expire. Some requests run in a
+/// transaction that began earlier.
 fn random_series(seed: u64) -> Schedule {
     const LOCKS: [&str; 3] = ["settle", "dispatch", "digest"];
     const REPLICAS: [Replica; 3] = ["A", "B", "C"];

@@ -1,4 +1,4 @@
-//! The test schedules of the exercise `pay`. The bank pays as soon as the learner's statement returns a row. A rollback
+//! The test cases of the exercise `pay`. The bank pays as soon as the learner's statement returns a row. A rollback
 //! after the payment simulates a crash.
 
 use crate::homework::schedule::{Arg, Random, Replica, Schedule, Step, learner};
@@ -9,7 +9,7 @@ type Invoice = (&'static str, i64);
 const INVOICE: Invoice = ("acme", 7);
 const RANDOM_SCHEDULES: u64 = 10;
 
-/// Builds a schedule in which every attempt has its own token.
+/// Builds the steps of a test case, and gives every payment attempt its own token.
 #[derive(Default)]
 struct Steps(Vec<Step>);
 
@@ -65,9 +65,13 @@ pub(super) fn schedules() -> Vec<Schedule> {
         ("2-2", "A tries to pay an invoice that does not exist", Steps::default().pay("A", INVOICE)),
         ("3", "A pays and crashes, so its transaction rolls back; B tries again", crashed().pay("B", INVOICE)),
         ("4", "the invoice is imported again after A's crash", crashed().then(import).pay("B", INVOICE)),
-        ("5", "invoices with the same customer or number", pay_all(&[INVOICE, ("acme", 8), ("zeta", 7)])),
-        ("6", "customers whose names end with digits", pay_all(&[("shop1", 12), ("shop11", 2)])),
-        ("6-2", "customers whose names begin with digits", pay_all(&[("24shop", 1), ("4shop", 12)])),
+        (
+            "5",
+            "different invoices share a customer or an invoice number",
+            pay_all(&[INVOICE, ("acme", 8), ("zeta", 7)]),
+        ),
+        ("6", "A pays invoices of customers whose names end with digits", pay_all(&[("shop1", 12), ("shop11", 2)])),
+        ("6-2", "A pays invoices of customers whose names begin with digits", pay_all(&[("24shop", 1), ("4shop", 12)])),
         ("7", "A and B pay at the same time, and A commits", race(Step::Commit(learner("A")))),
         ("7-2", "A and B pay at the same time, and A crashes", race(Step::Rollback(learner("A")))),
     ];

@@ -1,13 +1,13 @@
 use crate::homework::lua::acquire;
 use crate::homework::schedule::{Arg, Random, Replica, Schedule, Step, learner};
 
-/// The lock key that most schedules use.
+/// The lock key that most test cases use.
 const KEY: &str = "lock:settle";
 /// A distinctive lease duration. It reveals whether a script has changed the expiry of another replica's lock.
 const UNUSUAL_LEASE_MS: u64 = 47_123;
 /// A lease duration that is long enough never to expire during a test.
 const LEASE_MS: u64 = 60_000;
-/// The number of randomly generated test schedules.
+/// The number of randomly generated test cases.
 const SEEDS: u64 = 200;
 
 fn args(key: &str, token: &[u8]) -> Vec<Arg> {
@@ -29,7 +29,7 @@ fn late_release(a: &[u8], b: &[u8]) -> Vec<Step> {
     ]
 }
 
-/// All test schedules for a submission. `scripts` is the number of Lua scripts that it contains.
+/// Returns all test cases for a submission that consists of `scripts` Lua scripts.
 pub fn schedules(scripts: usize) -> Vec<Schedule> {
     const A: &[u8] = b"7f3a9c21";
     const B: &[u8] = b"e05d44b8";
@@ -56,7 +56,7 @@ pub fn schedules(scripts: usize) -> Vec<Schedule> {
         let gate = ["", "", "release-2", "release-3", "release-4"].get(step).copied().unwrap_or("release-2");
         all.push(Schedule::new(
             format!("5-{step}"),
-            format!("A's lease expires and B acquires the lock before A's step {step}"),
+            format!("A's lease expires and B acquires the lock before A runs script {step} of its release"),
             vec![
                 acquire(KEY, A, Some(LEASE_MS)),
                 Step::Send("A", args(KEY, A), Some(gate)),
@@ -79,7 +79,7 @@ pub fn schedules(scripts: usize) -> Vec<Schedule> {
         both("7", "one token is a suffix of the other", b"b7f3", b"7f3"),
         both("8", "tokens that differ in case", b"ab", b"AB"),
         both("8-2", "tokens that differ in a punctuation mark", b"a-1", b"a_1"),
-        both("9", "tokens that are the same number, written differently", b"1e2", b"100"),
+        both("9", "two tokens spell the same number differently, as 1e2 and 100", b"1e2", b"100"),
         Schedule::new(
             "10",
             "A releases its lock while B holds a different lock",
@@ -118,7 +118,7 @@ pub fn schedules(scripts: usize) -> Vec<Schedule> {
         ),
         both("13", "tokens that differ in a trailing line break", b"7f3a", b"7f3a\n"),
         both("13-2", "tokens that differ in a leading space", b"7f3a", b" 7f3a"),
-        both("13-3", "tokens that differ in a space in the middle", b"7f 3a", b"7f3a"),
+        both("13-3", "two tokens differ only by a space in the middle", b"7f 3a", b"7f3a"),
         both("14", "tokens that differ after a NUL byte", b"7f\x003a", b"7f\x009c"),
         both("14-2", "tokens that differ in a trailing NUL byte", b"7f3a", b"7f3a\0"),
         both("15", "tokens that differ in the first byte", b"7f3a9c21", b"af3a9c21"),

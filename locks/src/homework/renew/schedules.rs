@@ -1,11 +1,11 @@
-//! The test schedules of the exercise `renew`. Leases last whole minutes, so no key expires by itself during a test.
+//! The test cases of the exercise `renew`. Leases last whole minutes, so no key expires by itself during a test.
 
 use crate::homework::lua;
 use crate::homework::schedule::{Arg, Random, Replica, Schedule, Step};
 
 const KEY: &str = "lock:settle";
 const MINUTE_MS: i64 = 60_000;
-/// The time on the replicas' clocks when a test schedule begins.
+/// The time on the replicas' clocks when a test case begins.
 const START_MS: i64 = 5_000_000;
 const RANDOM_SCHEDULES: u64 = 40;
 
@@ -17,7 +17,7 @@ fn elapse(minutes: i64) -> Step {
     Step::Elapse(minutes * MINUTE_MS)
 }
 
-/// The step in which a renewal arrives at Redis. The replica sent it `sent_min` minutes after the schedule began.
+/// Returns the step in which a renewal arrives at Redis. The replica sent it `sent_min` minutes into the test case.
 fn renew(by: Replica, key: &str, token: &str, lease_min: i64, sent_min: i64) -> Step {
     let (lease, sent) = (Arg::Int(lease_min * MINUTE_MS), Arg::Int(START_MS + sent_min * MINUTE_MS));
     Step::Submit(by, vec![Arg::text(key), Arg::text(token), lease, sent])
@@ -46,17 +46,17 @@ pub(super) fn schedules(_scripts: usize) -> Vec<Schedule> {
         ),
         Schedule::new(
             "5",
-            "A's request arrives after its own release",
+            "A's renewal arrives after A has released the lock",
             vec![a_acquires(), elapse(2), release, a_renews()],
         ),
         Schedule::new(
             "6",
-            "an old request arrives after a newer one for a longer lease",
+            "a delayed renewal arrives after a newer renewal has set a longer lease",
             vec![a_acquires(), elapse(3), renew("A", KEY, "A:1", 10, 3), a_renews()],
         ),
         Schedule::new(
             "7",
-            "A's old request arrives after A got a new grant",
+            "A's delayed renewal arrives after A has acquired the lock again",
             vec![a_acquires(), elapse(5), acquire(KEY, "A:12", 2), a_renews()],
         ),
     ];

@@ -1,5 +1,5 @@
-//! The test schedules of the exercise `rescue`. A heartbeat's age always differs from the age limit by at least a
-//! minute, so no claim expires by itself during a test.
+//! The test cases of the exercise `rescue`. Every heartbeat is at least a minute younger or older than the timeout, so
+//! the real time that a test takes cannot make a claim expire.
 
 use crate::homework::schedule::{Arg, Random, Replica, Schedule, Step, grader, learner};
 use crate::homework::sql::{LOOK, install_look_gate};
@@ -10,7 +10,7 @@ const RANDOM_SCHEDULES: u64 = 10;
 const HEARTBEAT: &str = "update slot set heartbeat_at = clock_timestamp() where id = 1 returning id";
 const FINISH: &str = "update slot set state = 'done' where id = 1";
 
-/// Adds a slot that worker B claimed an hour ago.
+/// Adds a slot that worker B claimed an hour ago. B's last heartbeat was `silent_min` minutes ago.
 fn slot(id: i64, state: &str, silent_min: i64) -> Step {
     Step::Sql(format!(
         "insert into slot values ({id}, '{state}', 'B', 'token-{id}', clock_timestamp() - interval '1 hour', \
@@ -59,11 +59,15 @@ pub(super) fn schedules() -> Vec<Schedule> {
         Schedule::new("2", "a worker is slow, but sends heartbeats", vec![alive(1), rescue()]),
         Schedule::new("3", "a slot was finished long ago", vec![slot(1, "done", 31), rescue()]),
         Schedule::new("4", "several dead claims, rescued twice", vec![dead(1), alive(2), dead(3), rescue(), rescue()]),
-        Schedule::new("5", "the rescuer's clock is 10 minutes ahead", with_clock(10)),
-        Schedule::new("5-2", "the rescuer's clock is 10 minutes behind", with_clock(-10)),
+        Schedule::new("5", "the replica that runs your statement has a clock that is 10 minutes ahead", with_clock(10)),
+        Schedule::new(
+            "5-2",
+            "the replica that runs your statement has a clock that is 10 minutes behind",
+            with_clock(-10),
+        ),
         Schedule::new("6", "a heartbeat is not committed yet", open_heartbeat(Step::Commit(worker))),
         Schedule::new("6-2", "a worker dies during a heartbeat", open_heartbeat(Step::Rollback(worker))),
-        Schedule::new("7", "two rescuers at the same time", two_rescuers.concat()),
+        Schedule::new("7", "two replicas rescue abandoned slots at the same time", two_rescuers.concat()),
         Schedule::new("8", "a heartbeat arrives while your statement runs", after_read(HEARTBEAT)),
         Schedule::new("8-2", "the worker finishes while your statement runs", after_read(FINISH)),
     ];

@@ -1,5 +1,5 @@
 //! Tracks the state that a lesson animation shows: what each replica does, what the store and the bank report, and
-//! which links have a fault.
+//! which network connections have a fault.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,8 +12,8 @@ use crate::machine::Outcome;
 
 /// The status text of a replica after the store has refused it the lock.
 const TAKEN: &str = "was told that the lock is taken";
-const RELEASES_IN_CASE: &str = "releases the lock, in case it has it";
-const NOT_ITS_OWN: &str = "finds that the lock was not its own any more";
+const RELEASES_IN_CASE: &str = "releases the lock as a precaution";
+const NOT_ITS_OWN: &str = "finds that it no longer held the lock";
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Actors {
@@ -25,7 +25,7 @@ pub(super) struct Actors {
     payments: Vec<Payment>,
     slots: Vec<Slot>,
     highlights: Vec<Highlight>,
-    /// Maps each replica with a release in flight to the other replica that held the lock when it was sent.
+    /// Maps a replica whose release is still in flight to the other replica whose lock that release may free.
     late_releases: BTreeMap<String, String>,
 }
 
@@ -77,8 +77,8 @@ impl Actors {
         }
     }
 
-    /// Updates a replica's lane when its process changes state. Exits are ignored here, because all processes exit when
-    /// the run ends. Only a kill fault shows a replica as dead.
+    /// Updates a replica's displayed status when its process changes state. Exits are ignored here, because all
+    /// processes exit when the run ends. Only a kill fault shows a replica as dead.
     fn change_process(&mut self, name: &str, state: ProcessState) {
         let is_granted = self.granted.contains_key(name);
         let replica = self.replica(name);
@@ -124,7 +124,8 @@ impl Actors {
             _ => {}
         }
         let (is_quorum, has_lock) = (self.store.is_quorum(), self.store.has_lock());
-        // Only a lease in a single store reveals a lost lock on release. A row lock's commit always reports zero rows.
+        // A release that changes nothing means that the lock was lost, but only for a lease in a single store. A row
+        // lock is released by a commit, which always reports zero changed rows.
         let has_single_lease = self.store.has_lease && !is_quorum;
         let replica = self.replica(name);
         let says = match kind {

@@ -1,4 +1,4 @@
-//! The network lane of a lesson animation. It shows which links are cut, are slow, or hold messages back.
+//! Describes the network in a lesson animation: which connections are cut, are slow, or hold messages back.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,12 +6,13 @@ use crate::action::Direction;
 use crate::event::{Fault, Kind};
 use crate::ids::Endpoint;
 
-/// The text of the network's lane after all faults on links have ended.
+/// The network's status text after all network faults have ended.
 pub const LINKS_WORK: &str = "all links work";
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct LinkState {
-    /// The active link faults by fault number. Each has a description ("A cannot reach") and the affected endpoint.
+    /// The active network faults by fault number. Each is the start of a sentence ("A cannot reach") and the endpoint
+    /// that completes it.
     faults: BTreeMap<u32, (String, Endpoint)>,
     was_disturbed: bool,
 }
@@ -28,8 +29,8 @@ impl LinkState {
         }
     }
 
-    /// Describes the active link faults. Returns `None` if the run has had none so far. With `has_nodes`, the text
-    /// names Redis nodes by number.
+    /// Describes the active network faults. Returns `None` if the run has had none so far. If `has_nodes` is set, the
+    /// text says "node 2" instead of "the store".
     pub(super) fn lane(&self, has_nodes: bool) -> Option<String> {
         let mut grouped: BTreeMap<&str, BTreeSet<Endpoint>> = BTreeMap::new();
         for (what, endpoint) in self.faults.values() {
@@ -40,7 +41,7 @@ impl LinkState {
     }
 }
 
-/// Returns a link fault's description and endpoint, or `None` for other faults.
+/// Returns a network fault's description and endpoint, or `None` for other faults.
 fn describe(fault: &Fault) -> Option<(String, Endpoint)> {
     Some(match fault {
         Fault::Hold { replica, endpoint, direction: Direction::Request } => {

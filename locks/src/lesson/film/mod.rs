@@ -25,7 +25,7 @@ pub const NO_ANSWER: &str = "got no answer";
 /// The status text of a replica after its payment timed out.
 pub const NO_ANSWER_FROM_BANK: &str = "got no answer from the bank";
 
-/// Changes of several links or nodes within this time are shown as one change.
+/// Changes to several connections or Redis nodes within this time are merged into one animation frame.
 const SAME_ACTION_US: u64 = 50_000;
 
 /// A snapshot of the replicas, the store, the network and the bank at one moment of a run.
@@ -38,7 +38,7 @@ pub struct Frame {
     pub replicas: Vec<Replica>,
     /// The state of the lock's store, or `None` if the strategy has no lock.
     pub store: Option<Store>,
-    /// A description of the active link faults, or `None` if the run has had none so far.
+    /// A description of the active network faults, or `None` if the run has had none so far.
     pub links: Option<String>,
     pub bank: Bank,
     /// The epoch of each replica's grant, by the replica's name.
@@ -47,7 +47,7 @@ pub struct Frame {
     pub lease_left_us: Option<u64>,
     /// The slots that were fired so far, in order.
     pub slots: Vec<Slot>,
-    /// The run's turning points so far, in order.
+    /// The events so far that explain the run's result, such as a timeout, in order.
     pub highlights: Vec<Highlight>,
     /// What has changed since the previous frame, as a sentence.
     pub caption: String,
@@ -56,7 +56,7 @@ pub struct Frame {
 /// An event that explains a run's result, such as a timeout. It stays visible for the rest of the animation.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Highlight {
-    /// Who it happened to: a replica's name, or `store`.
+    /// Where the animation shows the highlight: a replica's name, or `store`.
     pub lane: String,
     pub text: String,
 }
@@ -65,7 +65,7 @@ pub struct Highlight {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Replica {
     pub name: String,
-    /// The latest slot that the replica was given.
+    /// The slot that most recently became due on this replica.
     pub slot: Option<Slot>,
     /// The replica is in its critical section: it believes that it may work.
     pub is_inside: bool,
@@ -142,7 +142,7 @@ impl Frame {
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Film {
     pub frames: Vec<Frame>,
-    /// The number of script steps that have ended.
+    /// How many steps of the scenario's script have ended.
     pub steps: u32,
     pub is_over: bool,
 }
@@ -159,7 +159,7 @@ impl Film {
             if matches!(event.kind, Kind::SlotFired { .. } | Kind::SlotDue { .. }) {
                 first_us.get_or_insert(event.at_us);
             }
-            // Start-up events before the first slot get no frame.
+            // Start-up events are not animated. The animation begins when the first slot is due.
             let Some(first_us) = first_us else { continue };
             let frame = actors.frame(event, at_us.saturating_sub(first_us));
             match film.frames.last() {
@@ -189,14 +189,14 @@ impl Film {
         }
     }
 
-    /// The first frame for which a condition holds.
+    /// Returns the index of the first animation frame that satisfies the predicate `is`.
     pub fn first(&self, is: fn(&Frame) -> bool) -> Option<usize> {
         self.frames.iter().position(is)
     }
 }
 
-/// Whether a link or a Redis key changed between two frames while the replicas did not. One action can cause several
-/// such changes, which are merged into one frame.
+/// Whether a network fault or a Redis key changed between two animation frames while no replica changed. One action can
+/// cause several such changes, which are merged into one frame.
 fn is_part_of_action(before: &Frame, after: &Frame) -> bool {
     let has_changed_key = before
         .nodes()

@@ -8,7 +8,8 @@ use std::collections::BTreeMap;
 use crate::event::{Event, Kind, Source};
 use crate::machine::LockState;
 
-/// The maximum delay between a store's reply and the observer's report of the same change.
+/// The longest expected delay until the observer, which watches the store, logs a change that a replica has already
+/// seen in a reply.
 const MAX_LAG_US: u64 = 500_000;
 
 /// Pairs each event with its display time, and sorts the events by that time.
@@ -16,7 +17,8 @@ pub(super) fn in_order<'a>(events: impl IntoIterator<Item = &'a Event>) -> Vec<(
     let time = |event: &Event| event.until_us.filter(|_| is_reading(event)).unwrap_or(event.at_us);
     let mut timed: Vec<(u64, &Event)> = events.into_iter().map(|event| (time(event), event)).collect();
     timed.sort_by_key(|(at_us, event)| (*at_us, event.seq));
-    // Preserve the order of observations that have the same kind and come from the same store.
+    // For each store and event kind, the display time of the following observation. No observation may be shown later
+    // than that, so that they stay in order.
     let mut next_reading_us = BTreeMap::new();
     for index in (0..timed.len()).rev() {
         let (at_us, event) = timed[index];
@@ -36,8 +38,8 @@ fn is_reading(event: &Event) -> bool {
     matches!(event.kind, Kind::StoreSays { .. } | Kind::Key { .. })
 }
 
-/// Finds the grant or release reply that reported the same change as the observer's `reading`. `recent` yields the
-/// events before the reading, newest first.
+/// Finds the event in which a replica learned of the grant or release that `reading` shows in the store. `recent`
+/// yields the events before the reading, newest first.
 fn answer_behind<'a>(reading: &Event, mut recent: impl Iterator<Item = &'a Event>) -> Option<&'a Event> {
     match (&reading.kind, &reading.source) {
         (Kind::StoreSays { state: LockState::Held, owner: Some(owner), .. }, _) => {

@@ -1,4 +1,5 @@
-//! The store lane of a lesson animation. It shows the lock's state as the observer read it.
+//! Describes the store in a lesson animation. It shows the lock's state as read from the store, not as the replicas
+//! believe it to be.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -36,12 +37,12 @@ pub(super) struct StoreState {
     /// Where the lock is stored, or `None` if the strategy has no lock.
     lock_at: Option<LockAt>,
     pub(super) has_lease: bool,
-    /// The latest reading of each lock.
+    /// The state that the store last reported for each lock.
     locks: BTreeMap<LockName, LockReading>,
     /// The locks that were released. For a lock on one slot (a claim), this means that the slot is marked as done.
     released: BTreeSet<LockName>,
     nodes: BTreeMap<u8, Node>,
-    /// The replica that sent each token.
+    /// Maps each lock token to the replica that sent it in an `acquire` command.
     senders: BTreeMap<String, String>,
 }
 
@@ -106,7 +107,7 @@ impl StoreState {
         })
     }
 
-    /// Describes the store's state if it is a turning point: an expired lease, or several claims at once.
+    /// Returns a text to highlight if a lease has expired, or if several slots are claimed at once.
     pub(super) fn highlight(&self) -> Option<String> {
         let store = self.lane()?;
         match store.holders.len() {
@@ -116,8 +117,8 @@ impl StoreState {
         }
     }
 
-    /// Returns the lock's holder, unless it is `replica`. Only applies to a lease that a single store keeps for a whole
-    /// schedule, because only there a release can free another replica's lock.
+    /// Returns the other replica whose lock a release by `replica` could free. That can only happen with a lease that
+    /// is kept in a single store and covers all slots of a job. Returns `None` for other locks.
     pub(super) fn other_holder(&self, replica: &str) -> Option<String> {
         let applies = self.has_lease && !self.is_quorum() && self.lock_at != Some(LockAt::SlotRow);
         self.lane().filter(|_| applies)?.holders.pop().filter(|holder| holder != replica)
@@ -134,8 +135,8 @@ impl StoreState {
         self.locks.values().filter(move |reading| reading.state == state)
     }
 
-    /// Builds the lane for a lock kept in a single store. `is_claim` means that each slot has its own lock, which also
-    /// records whether the slot is done.
+    /// Builds the displayed state of a lock kept in a single store. `is_claim` means that each slot has its own lock,
+    /// which also records whether the slot is done.
     fn single_lane(&self, is_claim: bool) -> Store {
         let owners = |state| self.readings(state).filter_map(|reading| Some(reading.owner.as_ref()?.replica.clone()));
         let holders: Vec<String> = owners(LockState::Held).collect();

@@ -17,7 +17,7 @@ pub use crate::log_model::{FaultSpan as Span, Moment};
 use crate::machine::TaskState;
 use crate::setup::Setup;
 
-/// The schedule that the lesson is about.
+/// The name of the cron job that the lesson uses as its example.
 pub const SCHEDULE: &str = "settle-invoices";
 
 /// The longest expected delay between an event and its arrival in the log.
@@ -29,9 +29,9 @@ pub struct Command {
     pub name: String,
     pub to: Option<Endpoint>,
     pub sent: Option<Moment>,
-    /// When the link passed the command on to the store.
+    /// When the proxy forwarded the command to the store.
     pub passed: Option<Moment>,
-    /// When the link passed the store's reply on to the replica.
+    /// When the proxy forwarded the store's reply to the replica.
     pub replied: Option<Moment>,
     /// The reply as the replica got it, or [`Reply::Unknown`] after a timeout.
     pub answered: Option<(Reply, Moment)>,
@@ -52,12 +52,12 @@ pub struct AttemptRecord {
     pub incarnation: u32,
     /// The replica's set-up when the attempt began.
     pub setup: Setup,
-    /// When the attempt began.
+    /// When the slot became due on this replica, which starts the attempt.
     pub due: Moment,
-    /// The states that the attempt's task went through, in order.
+    /// The states that the attempt went through, in order, each with the time of the transition.
     pub path: Vec<(TaskState, Moment)>,
     pub commands: BTreeMap<CommandId, Command>,
-    /// The sink's answer as the replica got it.
+    /// The reply to the attempt's payment, as the replica received it.
     pub effect_answered: Option<(EffectAnswer, Moment)>,
 }
 
@@ -86,23 +86,24 @@ impl AttemptRecord {
 pub struct Record {
     /// The part of the lesson that the run belongs to, such as `lesson/3/look-then-take`. Read from the first event.
     pub tag: String,
-    /// The current set-up.
+    /// The run's current settings, such as the strategy and the lease duration.
     pub setup: Setup,
     pub attempts: BTreeMap<AttemptId, AttemptRecord>,
-    /// Effects that the sink accepted or rejected, in order of arrival.
+    /// The payments that the bank accepted or rejected, in order of arrival.
     pub settled: Vec<SettledEffect>,
     /// What stores reported about locks, in order of arrival.
     pub lock_readings: Vec<LockReading>,
     pub faults: Faults,
-    /// The first step that failed, and why.
+    /// The number and error message of the first scenario step that failed.
     pub failed_step: Option<(u32, String)>,
-    /// The number of the latest event.
+    /// The sequence number of the latest event.
     pub seq: u64,
     pub ended: bool,
     /// The last time that an attempt entered its critical section while another seemed to be inside. Later events
     /// confirm or rule out the overlap.
     possible_overlap: Option<Moment>,
-    /// Maps the `seq` of each overlap's last event to the `seq` at which the judge became certain of the overlap.
+    /// When each overlap of critical sections was confirmed. The key is the sequence number of the overlap's last
+    /// event, and the value is that of the confirming event.
     certain_since: BTreeMap<u64, u64>,
     /// The highest event timestamp so far, in microseconds.
     now_us: u64,
@@ -147,8 +148,8 @@ impl Record {
         self.look_for_overlap(&event.kind, at);
     }
 
-    /// Records the event at which each overlap becomes certain. Verdicts are expensive, so the judge is asked only
-    /// while an overlap is suspected.
+    /// Records the event that confirms each overlap of critical sections. Computing a verdict is expensive, so this
+    /// happens only while an overlap is suspected.
     fn look_for_overlap(&mut self, kind: &Kind, at: Moment) {
         if let Kind::Entered { attempt, .. } = kind {
             let is_inside = |one: &AttemptRecord| one.entered.is_some() && one.left.is_none();
@@ -164,7 +165,7 @@ impl Record {
         }
     }
 
-    /// The number of the event at which an overlap became certain, and pages began to show it.
+    /// Returns the sequence number of the event that confirmed `overlap`. The UI shows the overlap from that event on.
     pub fn shown_at(&self, overlap: &Finding) -> u64 {
         let completed = completed_by(overlap);
         self.certain_since.get(&completed).copied().unwrap_or(completed)

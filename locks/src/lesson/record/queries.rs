@@ -12,7 +12,7 @@ use crate::machine::LockState;
 use crate::setup::Setup;
 
 impl Record {
-    /// The judge's verdict so far.
+    /// Returns the verdict on the events logged so far.
     pub fn verdict(&self) -> Verdict {
         self.judge.verdict()
     }
@@ -32,7 +32,7 @@ impl Record {
         self.processes.iter().filter(|(_, _, process)| was_ready(process, due)).count()
     }
 
-    /// The slots of the lesson's schedule in order, each with the time of its first attempt.
+    /// Returns the slots of the job [`SCHEDULE`] in order, each with the time of its first attempt.
     pub fn slots(&self) -> Vec<(&Slot, Moment)> {
         let mut slots: BTreeMap<&Slot, Moment> = BTreeMap::new();
         for attempt in self.attempts.values() {
@@ -54,7 +54,7 @@ impl Record {
         attempts
     }
 
-    /// The attempts at the newest slot.
+    /// Returns all attempts to run the most recent slot.
     pub fn newest(&self) -> Vec<&AttemptRecord> {
         self.slots().last().map(|(slot, _)| self.of_slot(slot)).unwrap_or_default()
     }
@@ -67,20 +67,20 @@ impl Record {
         setups.all(|other| other.strategy == first.strategy && other.guard == first.guard).then_some(first)
     }
 
-    /// The effects of a slot that the sink accepted.
+    /// Returns the payments for `slot` that the bank accepted.
     pub fn accepted<'a>(&'a self, slot: &'a Slot) -> impl Iterator<Item = &'a SettledEffect> {
         let effects = self.settled.iter().filter(move |effect| effect.slot == *slot);
         effects.filter(|effect| effect.answer == EffectAnswer::Accepted)
     }
 
-    /// The effects of a slot that this guard rejected.
+    /// Returns the payments for `slot` that the bank rejected because of the check `guard`.
     pub fn rejected<'a>(&'a self, slot: &'a Slot, guard: Guard) -> impl Iterator<Item = &'a SettledEffect> {
         let effects = self.settled.iter().filter(move |effect| effect.slot == *slot);
         effects.filter(move |effect| effect.answer == EffectAnswer::Rejected(guard))
     }
 
     /// Whether a slot's result is final. Every replica that was ready for the slot must have finished or died. Delayed
-    /// events from the sink must also have had time to arrive.
+    /// events from the bank must also have had time to arrive.
     pub fn is_closed(&self, slot: &Slot) -> bool {
         let attempts = self.of_slot(slot);
         let Some(first) = attempts.first() else { return false };
@@ -93,8 +93,8 @@ impl Record {
         let has_tried = |replica: &str, incarnation: u32| {
             attempts.iter().any(|attempt| attempt.replica == replica && attempt.incarnation == incarnation)
         };
-        // With `cron`, wait for an attempt from every ready replica. A `fire` step needs no such wait, because it
-        // starts its attempts immediately.
+        // If cron timers start the jobs, an attempt may still be coming from any ready replica. If the scenario fires
+        // the slot itself, all attempts start at once, so none can be missing.
         let is_any_missing = self.setup.cron
             && self.processes.iter().any(|(replica, incarnation, process)| {
                 was_ready(process, first.due) && process.gone.is_none() && !has_tried(replica, incarnation)
@@ -102,7 +102,7 @@ impl Record {
         !is_any_missing && (self.ended || self.now_us >= ended_us.saturating_add(MAX_DELAY_US))
     }
 
-    /// Overlaps that the judge is certain of.
+    /// Returns the overlaps of critical sections that the log proves, leaving out those that are only suspected.
     pub fn overlaps(&self) -> Vec<Finding> {
         self.verdict().overlaps.into_iter().filter(|finding| finding.certain).collect()
     }
@@ -114,7 +114,7 @@ impl Record {
         self.faults.iter().filter(move |span| is_pause(&span.what) && self.holder_at(span.began) == Some(replica))
     }
 
-    /// Whether any fault began while the store reported a holder.
+    /// Whether any fault began while a replica held the lock, according to the store.
     pub fn has_hit(&self) -> bool {
         self.faults.iter().any(|span| self.holder_at(span.began).is_some())
     }
@@ -136,8 +136,8 @@ impl Record {
     }
 }
 
-/// Whether the process was ready for a slot that became due at `due`. A process that became ready just before does not
-/// count, because it may have missed the slot.
+/// Whether the process was ready for a slot that became due at `due`. A process that became ready within
+/// [`MAX_DELAY_US`] before `due` does not count, because it may have missed the slot.
 fn was_ready(process: &Process, due: Moment) -> bool {
     let ready = process.ready.is_some_and(|ready| ready.at_us.saturating_add(MAX_DELAY_US) < due.at_us);
     ready && process.gone.is_none_or(|gone| gone.at_us > due.at_us)

@@ -15,7 +15,7 @@ use crate::setup::Setup;
 
 pub(super) const STEP: Step = Step {
     number: 1,
-    summary: "One scheduler was fine. What does a second one change?",
+    summary: "A job runs once with one scheduler. What happens with two?",
     text: include_str!("text.md"),
     stages: &[("alone", include_str!("alone.toml")), ("both", include_str!("both.toml"))],
     tasks: TASKS,
@@ -83,7 +83,7 @@ fn two_replicas_settle_one_slot(record: &Record) -> Evaluation {
     }))
 }
 
-/// Checks that several replicas worked on one slot, and that the guard accepted only one effect.
+/// Checks that several replicas worked on one slot, and that the bank accepted one payment and rejected the duplicates.
 fn guard_rejects_duplicates(record: &Record) -> Evaluation {
     let is_guarded = |(slot, _): &(&Slot, Moment)| {
         let attempts = record.of_slot(slot);
@@ -123,7 +123,7 @@ fn wrong_setting(record: &Record) -> Option<&'static str> {
     }
 }
 
-/// Returns the sequence number of the last event in which the sink accepted or rejected an effect for `slot`.
+/// Returns the sequence number of the last event in which the bank accepted or rejected a payment for `slot`.
 fn last_settled_event(record: &Record, slot: &Slot) -> u64 {
     record
         .settled

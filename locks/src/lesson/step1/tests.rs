@@ -4,7 +4,7 @@ fn one_replica() -> Log {
     Log::new("lesson/1/one-replica", Setup { replicas: vec!["A".to_owned()], cron: true, ..Setup::default() })
 }
 
-/// An attempt that enters, sends its effect, and finishes.
+/// Logs an attempt that enters its critical section, sends its payment, and finishes.
 fn run_attempt(log: &mut Log, ms: u64, attempt: &str, n: i64, answer: EffectAnswer) {
     let outcome = if answer == EffectAnswer::Accepted { Outcome::Executed } else { Outcome::Failed };
     log.due(ms, attempt, n).entered(ms + 1, attempt).left(ms + 3, attempt).settled(ms + 2, attempt, n, answer);
@@ -92,7 +92,7 @@ fn the_hint_uses_the_setup_of_the_last_slot() {
     log.ready(1000, "B.1.0");
     log.set(1100, SetupChange { guard: Some(vec![Guard::UniqueSlot]), ..SetupChange::default() });
     run_attempt(&mut log, 5000, "A.1.1", 1, EffectAnswer::Accepted);
-    // The guard is removed, but no slot has run without it yet.
+    // Turn off the bank's duplicate check. The hints must not change, because no slot has run since.
     log.set(6000, SetupChange { guard: Some(Vec::new()), ..SetupChange::default() });
     assert_eq!((log.hint("1b"), log.hint("1c")), ("guarded", "too-few"));
 }

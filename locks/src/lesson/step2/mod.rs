@@ -1,5 +1,5 @@
-//! Step 2 compares three places to protect a job: the scheduler's tick, the handler and the effect. For each place, the
-//! learner runs three fixed interleavings (`m1` to `m3`).
+//! Lesson step 2 compares three ways to protect a job: claim each scheduler tick, lock the job's handler, or reject
+//! duplicate payments. For each way, the learner runs three fixed interleavings (`m1` to `m3`).
 
 #[cfg(test)]
 mod tests;
@@ -18,7 +18,7 @@ const CELLS: &[&str] =
 
 pub(super) const STEP: Step = Step {
     number: 2,
-    summary: "A lock around the tick, the handler or the effect: what does each one not protect?",
+    summary: "Protect the scheduler's tick, the job's handler or its payment: what can still go wrong?",
     text: include_str!("text.md"),
     stages: &[("m1", include_str!("m1.toml")), ("m2", include_str!("m2.toml")), ("m3", include_str!("m3.toml"))],
     tasks: TASKS,
@@ -57,7 +57,8 @@ const TASKS: &[Task] = &[
     },
 ];
 
-/// Returns which part of the job the set-up protects: `tick`, `handler` or `effect`.
+/// Returns which part of the job the set-up protects: `tick` (a claim on each slot), `handler` (a lock around the work)
+/// or `effect` (the bank rejects duplicate payments).
 fn boundary(setup: &Setup) -> Option<&'static str> {
     let unique = setup.guard == [Guard::UniqueSlot];
     match (setup.strategy.to_string().as_str(), setup.guard.is_empty(), unique) {
@@ -68,8 +69,8 @@ fn boundary(setup: &Setup) -> Option<&'static str> {
     }
 }
 
-/// Returns the run's interleaving (`m1`, `m2` or `m3`) and set-up. Fails with a hint id unless all attempts have
-/// finished under the same set-up.
+/// Returns the name of the run's scenario (`m1`, `m2` or `m3`) and the run's set-up. Fails with a hint id unless all
+/// attempts have finished under the same set-up.
 fn finished_moves(record: &Record) -> Result<(&str, &Setup), &'static str> {
     if record.attempts.len() < 2 {
         return Err("not-fired");
@@ -82,8 +83,8 @@ fn finished_moves(record: &Record) -> Result<(&str, &Setup), &'static str> {
     Ok((record.stage().split('@').next().unwrap_or_default(), setup))
 }
 
-/// Marks the results table's cell for this run as done. A cell id such as `tick-m1` names the protected part of the job
-/// and the interleaving.
+/// Completes the subgoal that matches this run. A subgoal such as `tick-m1` names the protected part of the job and the
+/// scenario.
 fn boundary_cell(record: &Record) -> Evaluation {
     let (moves, setup) = match finished_moves(record) {
         Ok(finished) => finished,
@@ -164,8 +165,8 @@ fn nothing_together_or_twice(record: &Record) -> Evaluation {
     if record.slots().iter().any(|(slot, _)| record.accepted(slot).count() > 1) {
         return Evaluation::hint("twice");
     }
-    // A lock per slot passes the interleavings `m1` and `m2` but fails `m3`. Only a set-up that passes all three
-    // counts.
+    // The set-up must be one that passes all three scenarios. A lock per slot, for example, passes `m1` and `m2` but
+    // fails `m3`, so it counts for none of them.
     match ["m1", "m2", "m3"].into_iter().find(|mark| *mark == moves) {
         Some(mark) if has_lock_and_guard => {
             Evaluation { proved: vec![Proof::new(mark, last_finished_event(record))], hint: Some("next") }

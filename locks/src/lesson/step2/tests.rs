@@ -5,7 +5,7 @@ fn stage(moves: &str, strategy: &str, guard: &[Guard]) -> Log {
     Log::new(&format!("lesson/2/{moves}"), setup)
 }
 
-/// An attempt whose effect is accepted.
+/// Logs an attempt whose payment the bank accepts.
 fn run_attempt(log: &mut Log, ms: u64, attempt: &str, n: i64) {
     log.due(ms, attempt, n).entered(ms + 1, attempt).settled(ms + 2, attempt, n, EffectAnswer::Accepted);
     log.left(ms + 3, attempt).finished(ms + 4, attempt, n, Outcome::Executed);
@@ -60,7 +60,8 @@ fn lease_with_unique_slot_guard_passes() {
     assert_eq!(log.proved("2c"), ["m2"]);
 }
 
-/// A's `left` event may still be in flight when B enters, so the overlap is uncertain.
+/// When B enters its critical section, A may already have left without the log showing it yet. So the overlap is
+/// uncertain.
 #[test]
 fn an_uncertain_overlap_does_not_count() {
     let mut log = stage("m2@pg-lease", "pg-lease", &[]);

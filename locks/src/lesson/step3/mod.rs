@@ -15,7 +15,7 @@ const STRATEGY: &str = "redis-set-nx";
 
 pub(super) const STEP: Step = Step {
     number: 3,
-    summary: "Be the scheduler, and get two replicas inside without any fault.",
+    summary: "Step two replicas by hand until both are in the critical section, without any fault.",
     text: include_str!("text.md"),
     stages: &[
         ("look-alone", include_str!("look-alone.toml")),

@@ -48,7 +48,8 @@ fn both_enter_when_both_checked_before_acquiring() {
     assert_eq!(log.hint("3b"), "both-looked");
     log.command(30, "A.1.1", "acquire", ok()).command(31, "B.1.1", "acquire", ok());
     log.entered(40, "A.1.1").entered(41, "B.1.1");
-    // Both replicas wait at gate `effect`, which proves that both are still in their critical sections.
+    // Both replicas stop at the breakpoint before their payment, which proves that both are still in their critical
+    // sections.
     log.add(
         42,
         by("A.1.1"),

@@ -78,8 +78,8 @@ const TASKS: &[Task] = &[
     },
 ];
 
-/// Checks that an attempt sent `mint`, `acquire`, `publish`, the effect and `release` in that order. The effect must
-/// carry the published epoch.
+/// Checks that an attempt did the following in order: get a new epoch (`mint`), acquire the lock, publish the epoch,
+/// pay, and release the lock. The payment must carry the published epoch.
 fn complete_slot(record: &Record) -> Evaluation {
     if record.attempts.is_empty() {
         return Evaluation::hint("not-fired");
@@ -113,7 +113,7 @@ fn unanswered_acquire(record: &Record) -> Result<(&AttemptRecord, &Command), &'s
     Ok((own, command))
 }
 
-/// The store granted the lock to A, and the reply never reached A.
+/// Checks that the store granted the lock to A, but A timed out without receiving the reply.
 fn lost_reply(record: &Record) -> Evaluation {
     let (own, command) = match unanswered_acquire(record) {
         Ok(found) => found,
@@ -136,7 +136,7 @@ fn lost_reply(record: &Record) -> Evaluation {
     }
 }
 
-/// A gave up before its request reached the store, and the request arrived afterwards.
+/// Checks that A's lock request reached the store only after A had timed out.
 fn late_request(record: &Record) -> Evaluation {
     let (own, command) = match unanswered_acquire(record) {
         Ok(found) => found,
@@ -151,7 +151,7 @@ fn late_request(record: &Record) -> Evaluation {
     }
 }
 
-/// Checks that the sink accepted an effect whose sender timed out, and rejected a second effect for the same slot.
+/// Checks that the bank accepted a payment whose sender timed out, and rejected a second payment for the same slot.
 fn lost_effect_answer(record: &Record) -> Evaluation {
     if record.attempts.is_empty() {
         return Evaluation::hint("not-fired");

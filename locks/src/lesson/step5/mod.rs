@@ -1,4 +1,5 @@
-//! Step 5: how a replica's belief can differ from what the store reports and what the sink accepts.
+//! Lesson step 5 shows that a replica can believe that it holds a lock after it has lost it, and what the bank then
+//! accepts.
 
 mod scenes;
 #[cfg(test)]
@@ -77,7 +78,8 @@ fn pause_past_lease(record: &Record) -> Evaluation {
     Evaluation::hint(hint)
 }
 
-/// Returns the subgoal that this pause of A proves, or the id of a hint about what is missing.
+/// Checks one pause of replica A. Returns the subgoal that the pause completes, or the id of a hint about what is
+/// missing.
 fn proof_of_pause(record: &Record, pause: &Span) -> Result<Proof, &'static str> {
     let until = pause.ended.map_or(u64::MAX, |ended| ended.at_us);
     let within = |at_us: u64| at_us > pause.began.at_us && at_us < until;
@@ -85,7 +87,8 @@ fn proof_of_pause(record: &Record, pause: &Span) -> Result<Proof, &'static str> 
     let newer = |attempt: &&AttemptRecord| {
         attempt.replica != "A" && attempt.granted.as_ref().is_some_and(|grant| within(grant.at.at_us))
     };
-    // The observer may miss the brief `Expired` state. A grant to another replica also proves that the lease expired.
+    // The `Expired` state can be too brief to appear in the log, so it only selects the hint. A grant to another
+    // replica is enough to prove that the lease expired.
     let hint = if expired.is_some() { "not-granted" } else { "not-expired" };
     let other = record.attempts.values().find(newer).ok_or(hint)?;
     let paused = |attempt: &&AttemptRecord| attempt.replica == "A" && attempt.slot == other.slot;

@@ -21,17 +21,17 @@ pub(super) const SCENES: &[Scene] = &[
     },
 ];
 
-/// Whether B has finished while A is still paused.
+/// Whether B has finished while A is still paused, so that A wakes up next.
 fn wake_up_is_next(frame: &Frame) -> bool {
     frame.replica("A").is_some_and(|a| a.is_stopped) && frame.replica("B").is_some_and(|b| b.has_finished)
 }
 
-/// A has left its critical section, and B holds the lock.
+/// Whether A has left its critical section while B holds the lock, so that A's late release comes next.
 fn late_release_is_next(frame: &Frame) -> bool {
     frame.is_holder("B") && frame.replica("A").is_some_and(|a| !a.is_inside)
 }
 
-/// How the attempt of each replica ended.
+/// Summarizes the run by how each replica's attempt ended.
 fn outcomes(film: &Film, record: &Record) -> RunResult {
     let ends = record.attempts.values().filter_map(|attempt| {
         let end = match attempt.finished?.0 {
@@ -44,7 +44,7 @@ fn outcomes(film: &Film, record: &Record) -> RunResult {
     RunResult { note: ends.collect::<Vec<_>>().join(", "), ..scene::payments(film, record) }
 }
 
-/// Whether C entered its critical section.
+/// Summarizes the run by whether the third replica, C, entered its critical section.
 fn third_replica(film: &Film, record: &Record) -> RunResult {
     let got_in = film.frames.iter().any(|frame| frame.replica("C").is_some_and(|c| c.is_inside));
     let words = if got_in { "C got in" } else { "C stayed out" };

@@ -1,4 +1,4 @@
-//! Step 6: each strategy has faults that it covers and faults that it does not.
+//! Lesson step 6 shows which faults each strategy withstands, and which it does not.
 
 mod scenes;
 #[cfg(test)]
@@ -17,7 +17,7 @@ const MAX_TAKEOVER_US: u64 = 4_000_000;
 
 pub(super) const STEP: Step = Step {
     number: 6,
-    summary: "The same fault under each strategy: which ones let B in?",
+    summary: "Under the same fault, which strategies let a second replica take the lock?",
     text: include_str!("text.md"),
     stages: &[
         ("quorum-of-three", include_str!("quorum-of-three.toml")),
@@ -121,8 +121,8 @@ fn pause_past_lease(record: &Record) -> Evaluation {
         |span: &&Span| matches!(&span.what, Fault::Pause { process: ProcessName::Replica(name) } if name == "A");
     let Some(pause) = record.faults.iter().find(paused) else { return Evaluation::hint("not-paused") };
     let Some(ended) = pause.ended else { return Evaluation::hint("under-way") };
-    // Measure from A's request, because the lease starts there. The pause starts later, so it may be shorter than the
-    // lease.
+    // A's lease starts with its request, shortly before the pause. So measure from the request: even a pause that is
+    // shorter than the lease can outlast it.
     let requests = a.commands("acquire").filter_map(|command| command.sent).map(|at| at.at_us);
     let asked = requests.filter(|asked| *asked < pause.began.at_us).max();
     if ended.at_us < asked.unwrap_or(pause.began.at_us) + a.setup.lease_ms * 1000 {

@@ -18,7 +18,8 @@ fn a_bounded_row_lock_is_taken_over_soon_after_the_cut() {
     assert_eq!(cut_off(80, 2100).hint("6d"), "not-cut", "A had left before the cut");
 }
 
-/// A gets the lock at 20, is paused at 520 and resumed at `resumed`. B gets the lock at 3100.
+/// Builds a log in which A gets the lock at 20 ms and is paused from 520 ms until `resumed`. B gets the lock at 3100
+/// ms.
 fn paused_until(resumed: u64) -> Log {
     let setup = Setup { strategy: "redlock".into(), lease_ms: 3000, ..Setup::default() };
     let mut log = Log::new("lesson/6/pause-at-effect@redlock", setup);

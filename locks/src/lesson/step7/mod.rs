@@ -103,8 +103,8 @@ fn same_seed_twice(runs: &[ScenarioRun]) -> Evaluation {
     Evaluation::hint(hint)
 }
 
-/// Checks a run that kills lock holders while links are slow. Every takeover must be fast enough, and every slot must
-/// be paid exactly once.
+/// Checks a run that kills lock holders while the network is slow. Every takeover must finish within
+/// [`MAX_TAKEOVER_MS`], and every slot must be paid exactly once.
 fn takeovers(record: &Record) -> Evaluation {
     if record.attempts.is_empty() {
         return Evaluation::hint("not-fired");
@@ -114,7 +114,7 @@ fn takeovers(record: &Record) -> Evaluation {
     }
     let kills = record.faults.iter().filter(|span| matches!(&span.what, Fault::Kill { .. })).count();
     let verdict = record.verdict();
-    // Link delays produce no takeover times, so every time here was measured after a kill.
+    // The verdict has no takeover times for network delays, so each of these times belongs to a killed holder.
     let taken: Vec<u64> = verdict.takeover_ms.iter().flatten().copied().collect();
     if kills < MIN_TAKEOVERS {
         return Evaluation::hint("too-few");

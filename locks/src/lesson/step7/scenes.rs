@@ -9,7 +9,7 @@ pub(super) const SCENES: &[Scene] = &[
     Scene { result: takeovers, detail: Detail::LeaseTime, ..Scene::new("kills", &["d"]) },
 ];
 
-/// Whether B has finished while A is still paused.
+/// Whether B has finished while A is still paused. The animation stops here, before it reveals the test's verdict.
 fn verdict_is_next(frame: &Frame) -> bool {
     frame.replica("A").is_some_and(|a| a.is_stopped) && frame.replica("B").is_some_and(|b| b.has_finished)
 }

@@ -11,7 +11,7 @@ use crate::guard::Guard;
 const MIN_PREDICTED: usize = 12;
 /// The number of right answers that is enough to pass the quiz.
 const MIN_RIGHT: usize = 8;
-/// The faults that the chosen strategy and guard must cover.
+/// The faults that the learner's production set-up must withstand.
 const REQUIRED_FAULTS: [&str; 4] = ["crash-while-holding", "pause-past-lease", "work-longer-than-lease", "cut-off"];
 
 pub(super) const STEP: Step = Step {
@@ -59,7 +59,8 @@ fn predicted(cells: &[Cell]) -> Evaluation {
     }
 }
 
-/// Checks that A's stale effect reached the sink before B's effect. The task needs one such run for each guard.
+/// Checks that the stale payment of the former holder A reached the bank before B's payment. The task needs one such
+/// run for each [`Guard`], and one without.
 fn stale_effect_first(record: &Record) -> Evaluation {
     let attempts = record.newest();
     let of = |replica: &str| attempts.iter().find(|attempt| attempt.replica == replica);
@@ -67,7 +68,7 @@ fn stale_effect_first(record: &Record) -> Evaluation {
     let (Some(_), Some((_, end)), Some(slot)) = (a.finished, b.finished, &a.slot) else {
         return Evaluation::hint("under-way");
     };
-    // A's effect must be the first at the sink, and arrive after B's grant.
+    // A's payment must reach the bank first, but only after B got the lock.
     let first = record.settled.iter().filter(|settled| settled.slot == *slot).min_by_key(|settled| settled.at.at_us);
     let granted = b.granted.as_ref().map_or(u64::MAX, |grant| grant.at.at_us);
     let is_stale_first = first.is_some_and(|settled| settled.attempt.replica == "A" && settled.at.at_us > granted);
@@ -85,7 +86,7 @@ fn stale_effect_first(record: &Record) -> Evaluation {
     Evaluation { proved: vec![Proof::new(mark, end.seq)], hint: Some("next") }
 }
 
-/// Checks that some pair of strategy and guard was measured under every required fault, and covers them all.
+/// Checks that the failure matrix has a combination of strategy and [`Guard`] that withstood all [`REQUIRED_FAULTS`].
 fn covers_required_faults(cells: &[Cell]) -> Evaluation {
     let is_guarded = |cell: &&Cell| {
         cell.guard != "none" && cell.strategy != "none" && REQUIRED_FAULTS.contains(&cell.script.as_str())

@@ -18,7 +18,7 @@ fn late_payment_was_refused(frame: &Frame) -> bool {
     frame.bank.payments.iter().any(|payment| !payment.is_accepted) && frame.replica("A").is_some_and(|a| a.has_finished)
 }
 
-/// How often the slot was paid, and by whom.
+/// Summarizes the run by how often the slot was paid, and by whom.
 fn payers(film: &Film, record: &Record) -> RunResult {
     let payments = film.frames.last().map_or(&[][..], |last| &last.bank.payments);
     let names: Vec<&str> = payments.iter().filter(|one| one.is_accepted).map(|one| one.from.as_str()).collect();
