@@ -27,7 +27,7 @@ pub enum Role {
 impl Role {
     pub const ALL: [Role; 3] = [Role::Holder, Role::Waiter, Role::Idle];
 
-    /// The name in scenario files.
+    /// The role's keyword in scenario files.
     pub fn name(self) -> &'static str {
         match self {
             Role::Holder => "holder",
@@ -45,9 +45,9 @@ pub struct Part {
     pub lock: LockName,
     /// When the attempt got the lock, in microseconds of the log's clock. `None`: it still waits.
     pub held_us: Option<u64>,
-    /// Until when the replica trusts its grant. `None`: the grant does not expire.
+    /// The time until which the replica believes that it holds the lock. `None` if the lock does not expire.
     pub trusted_until_us: Option<u64>,
-    /// Whether the attempt got the lock, but has not yet entered its critical section or stopped at a breakpoint (gate).
+    /// True from the grant of the lock until the attempt enters its critical section or stops at a breakpoint.
     pub is_entering: bool,
     /// Whether the replica's process was killed. The store may keep its lock until the lease expires.
     pub is_gone: bool,
@@ -142,13 +142,13 @@ impl Roles {
         }
     }
 
-    /// Whether a fault would hit the replica in `role`. This excludes a holder between its grant and its critical
-    /// section: if it were paused there, it would never enter, and the run would test another case.
+    /// Whether the replica has `role` and is ready to receive a fault. A holder is not ready before its critical
+    /// section begins: if paused that early, it would never enter, and the run would not test the intended case.
     pub fn is_target(&self, replica: &str, schedule: Option<&str>, role: Role) -> bool {
         self.role(replica, schedule) == role && !self.part(replica, schedule).is_some_and(|(_, part)| part.is_entering)
     }
 
-    /// The attempt that holds the lock for which `attempt` waits.
+    /// If `attempt` is waiting for a lock, returns the attempt that holds this lock.
     pub fn holder_before(&self, attempt: &AttemptId) -> Option<&AttemptId> {
         let waiting = self.parts.get(attempt).filter(|part| part.held_us.is_none())?;
         let holds = |(other, part): &(&AttemptId, &Part)| {

@@ -1,4 +1,5 @@
-//! Manual stepping in the lesson. Each step lets one replica send one command to the store or the bank.
+//! Manual stepping in the lesson. Each step lets one replica send one command, either to the lock store or to the
+//! simulated bank that the job writes to.
 
 use std::collections::BTreeMap;
 
@@ -15,25 +16,25 @@ const STEP_LIMIT_MS: u64 = 10_000;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Turn {
     pub replica: String,
-    /// The latest answer to this replica, as a sentence. Empty before the first answer.
+    /// The latest reply that this replica received, as a sentence. Empty before the first reply.
     pub heard: String,
     /// A description of the replica's next step, such as "take the lock".
     pub next: String,
     /// The command of the next step. Empty if it is too long to show.
     pub command: String,
-    /// The gate at which the next step ends. `None`: the replica's attempt has finished.
+    /// The breakpoint at which the replica will stop next. `None` if its attempt has finished.
     pub until: Option<Gate>,
 }
 
 impl Turn {
-    /// The action that performs the next step.
+    /// Returns the action that advances the replica to its next breakpoint, or `None` if its attempt has finished.
     pub fn action(&self) -> Option<Action> {
         let until = Some(self.until.clone()?);
         Some(Action::Advance(Advance { replica: vec![self.replica.clone()], until, limit_ms: STEP_LIMIT_MS }))
     }
 }
 
-/// Returns the latest reply and the next command of each replica that received a slot.
+/// Returns the latest reply and the next command of each replica on which the job has fired.
 pub fn turns<'a>(events: impl IntoIterator<Item = &'a Event>) -> Vec<Turn> {
     let mut turns: BTreeMap<&str, Turn> = BTreeMap::new();
     for event in events {

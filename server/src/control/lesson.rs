@@ -17,7 +17,7 @@ use crate::error::LabError;
 #[derive(Clone, Debug, PartialEq, Eq, FromRow, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct AnswerRow {
-    /// Identifies the step and the question.
+    /// The question's id, prefixed with its lesson step, such as `1/p1`.
     pub question: String,
     /// The learner's answer, as submitted in the form.
     pub answer: String,
@@ -30,7 +30,7 @@ pub struct AnswerRow {
 #[derive(Clone, Debug, PartialEq, Eq, FromRow, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ProofRow {
-    /// Identifies the goal that was reached, including its lesson step and task.
+    /// The id of the goal that was reached: `<lesson step>/<task>/<goal>`.
     pub mark: String,
     pub run: String,
     /// The sequence number of the event at which the run reached the goal.
@@ -78,7 +78,7 @@ impl Control {
         Ok(insert_proof(learner, row).execute(self.pool()).await?.rows_affected() > 0)
     }
 
-    /// A stored value of the learner's progress, or the default if there is none.
+    /// Loads the value stored under `key` in the learner's progress, or the default if there is none.
     pub async fn lesson_value<T: DeserializeOwned + Default>(&self, learner: &str, key: &str) -> Result<T, LabError> {
         let query = sqlx::query_scalar("select value from progress where learner = $1 and key = $2");
         let value: Option<Value> = query.bind(learner).bind(key).fetch_optional(self.pool()).await?;
@@ -137,8 +137,9 @@ impl Control {
 
     /// Returns the learner's predictions and results for matrix cells and strategy comparisons (races).
     ///
-    /// A result does not count as "covered" if the lock survives the fault only for a limited time, or if the scenario
-    /// has changed since it ran. `is_current(script, strategy, guard, script_hash)` returns whether it is unchanged.
+    /// A strategy does not count as covering a fault if it withstands the fault only for a limited time, or if the
+    /// scenario has changed since the run. `is_current(script, strategy, guard, script_hash)` must return whether the
+    /// scenario is unchanged.
     pub async fn lesson_cells(
         &self,
         learner: &str,

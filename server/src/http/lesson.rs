@@ -218,7 +218,7 @@ async fn run_form(app: &App, learner: &str, step: &str, fields: &[(String, Strin
             ("finish", _) => tutor.finish(learner, step, value).await,
             ("run", Some((script, strategy))) => tutor.run_own(learner, step, script, strategy),
             ("clear", _) => tutor.run_own(learner, step, "", ""),
-            // Accept the button values of the first release, which had the form `task/button number`.
+            // Pages from the first release send `do=<task>/<button number>`. Keep accepting those values.
             ("do", _) if step.number == 3 => match value.as_str() {
                 "a/0" | "b/1" | "c/1" => tutor.step_replica(learner, step, "A").await,
                 "b/2" | "c/2" => tutor.step_replica(learner, step, "B").await,

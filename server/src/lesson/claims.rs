@@ -1,4 +1,5 @@
-//! Checks the lesson's statements about the failure matrix against the expected results, which `aegis matrix` confirms.
+//! Tests that what the lesson says about each strategy and fault agrees with the failure matrix's expected results.
+//! `aegis matrix` confirms those results with real runs.
 
 use app::lesson::Lesson;
 use locks::guard::Guard;
@@ -18,8 +19,8 @@ fn statements_in_the_text_match_the_matrix() {
                 cell.unwrap_or_else(|| panic!("step {number}: there is no cell {}/{}", claim.strategy, claim.fault));
             let claimed = if claim.covered { Coverage::Covered } else { Coverage::NotCovered };
             assert_eq!(cell.behind(guard), claimed, "step {number}: {claim:?}");
-            // A lesson claim can only say "covered" or "not covered". If a lock covers the fault only for a limited
-            // time, the lesson must explain that in prose instead.
+            // A claim in the lesson can only say that a strategy does or does not withstand a fault. If the strategy
+            // withstands it only for a limited time, the lesson must explain that in prose instead.
             assert_eq!(cell.limit(guard), None, "step {number}: {claim:?} leaves out a limit");
             claims += 1;
         }

@@ -1,4 +1,5 @@
-//! Computes each strategy's costs from the runs that the learner made on the failure matrix.
+//! Computes each strategy's costs (acquire latency, commands per slot, takeover time) from the learner's runs in the
+//! failure matrix.
 
 use std::sync::PoisonError;
 
@@ -9,13 +10,15 @@ use super::tutor::Tutor;
 use crate::error::LabError;
 use crate::run::store::RunStoreError;
 
-/// The matrix rows that costs are taken from: two replicas competing without a fault, and a lock holder crashing.
+/// The failure matrix scenarios in which latency and command counts are measured: two replicas competing without a
+/// fault, and a lock holder crashing.
 const MEASURED_FAULTS: [&str; 2] = ["two-at-once", "crash-while-holding"];
 /// The number of runs whose costs are cached.
 const MAX_CACHED: usize = 512;
 
 impl Tutor {
-    /// The costs of all strategies. Values that the learner has not measured are `None`.
+    /// Returns each strategy's acquire latency, commands per slot and takeover time. Values that the learner has not
+    /// measured are `None`.
     pub(super) async fn costs(&self, learner: &str) -> Result<Vec<(String, Cost)>, LabError> {
         let measured = self.0.lab.control().await?.measured(learner).await?;
         let mut costs = Vec::new();
@@ -40,14 +43,14 @@ impl Tutor {
         }
         let cost = match self.0.run_store.log(run).await {
             Ok(log) => Cost::of(&Record::of(log.after(0).iter().map(|event| &**event))),
-            // The run was deleted.
+            // The run was deleted, so its costs are unknown.
             Err(RunStoreError::NotFound) => Cost::default(),
             Err(error) => {
-                tracing::warn!(%error, run, "cannot read the costs of a run");
+                tracing::warn!(%error, run, "cannot read a run's event log to compute its strategy's costs");
                 return Cost::default();
             }
         };
-        // Only the run without a fault shows the usual number of commands.
+        // A fault distorts the number of store commands, so take that number only from the fault-free run.
         let cost = if script == MEASURED_FAULTS[0] { cost } else { Cost { commands: None, ..cost } };
         let mut costs = self.0.costs.lock().unwrap_or_else(PoisonError::into_inner);
         if costs.len() >= MAX_CACHED {

@@ -117,7 +117,7 @@ impl Tutor {
         let (exit, mut outcome) = self::exit(&finished.outcome);
         if matches!(finished.outcome, Outcome::Interrupted) && !self.0.ending.is_cancelled() {
             outcome = match began.elapsed() >= RUN_LIMIT {
-                true => format!("stopped after {} s, the time limit on this page", RUN_LIMIT.as_secs()),
+                true => format!("the run was stopped at this page's time limit of {RUN_LIMIT:?}"),
                 false => "stopped by you".to_owned(),
             };
         }
@@ -199,7 +199,7 @@ fn read(text: &str, strategy: &str) -> Result<Scenario, String> {
     }
 }
 
-/// A hash of the scenario without its strategy.
+/// Hashes the scenario without its strategy, so that its runs under different strategies get the same id.
 fn script_id(scenario: &Scenario) -> String {
     let mut scenario = scenario.clone();
     scenario.setup.strategy = "none".into();
@@ -224,7 +224,8 @@ fn scenario_run(scenario: &Scenario, exit: u8, is_imported: bool, run: &str, eve
     }
 }
 
-/// Formats the verdict's counts. Durations are omitted, because they differ from run to run.
+/// Formats a run's counts of overlaps and other violations, for comparison with another run. Durations are omitted,
+/// because they differ from run to run.
 fn figures(events: &[Arc<Event>]) -> String {
     let Figures { overlaps, effects_per_slot, stale_effects, missed_slots, .. } = Figures::of(&judged(events));
     format!("overlaps {overlaps}, effects per slot {effects_per_slot}, stale {stale_effects}, missed {missed_slots}")

@@ -67,7 +67,7 @@ impl Playback {
                 "The run was closed early, because you left it or the lab was stopped.".to_owned()
             }
             _ if is_proved && !must_stop => return RunStatus::Ended,
-            _ if self.scene.is_by_hand => "This order of steps did not do what the task asks for.".to_owned(),
+            _ if self.scene.is_by_hand => "Stepping the replicas in this order did not solve the task.".to_owned(),
             _ => "The run did not produce the expected result. This can happen on a busy machine.".to_owned(),
         })
     }

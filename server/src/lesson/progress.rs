@@ -24,10 +24,10 @@ pub(super) const DECISION: &str = "lesson/decision";
 /// The maximum length of each text field in an imported result, in bytes.
 const MAX_RESULT_BYTES: usize = 100;
 
-/// The learner's results in one lesson step, keyed by stage name.
+/// The learner's results in one lesson step, keyed by scenario name.
 pub(super) type Results = BTreeMap<String, StoredResult>;
 
-/// The key under which the results of a step are stored.
+/// The storage key of the learner's run results in one lesson step.
 pub(super) fn results_key(step: u8) -> String {
     format!("lesson/{step}/results")
 }
@@ -126,7 +126,7 @@ fn check_answer(row: &AnswerRow) -> Result<(), BadFile> {
 
 fn check_proof(row: &ProofRow) -> Result<(), BadFile> {
     let ProofRow { mark, run, event, proved_at } = row;
-    let check = check_of(mark).ok_or_else(|| BadFile(format!("The lesson has no task with the mark {mark:?}.")))?;
+    let check = check_of(mark).ok_or_else(|| BadFile(format!("The lesson has no task goal with the id {mark:?}.")))?;
     let is_run = run.is_empty() || is_run_id(run);
     if *event < 0 || !is_run {
         return Err(BadFile(format!(
@@ -135,7 +135,7 @@ fn check_proof(row: &ProofRow) -> Result<(), BadFile> {
     }
     if matches!(check, Check::Log(_)) && (run.is_empty() || *event == 0) {
         return Err(BadFile(format!(
-            "{mark:?} needs a run as proof, but the run id or event number is missing from the file."
+            "Task {mark:?} needs a run as proof, but the run id or event number is missing from the file."
         )));
     }
     match is_plausible(proved_at) {
@@ -147,11 +147,11 @@ fn check_proof(row: &ProofRow) -> Result<(), BadFile> {
 fn check_results(step: u8, results: &Results) -> Result<(), BadFile> {
     for (stage, StoredResult { run, result }) in results {
         if Lesson::step(step).and_then(|text| text.scene_of(stage)).is_none() {
-            return Err(BadFile(format!("Step {step} of the lesson has no run {stage:?}.")));
+            return Err(BadFile(format!("Step {step} of the lesson has no scenario named {stage:?}.")));
         }
         let is_valid = |text: &str| text.len() <= MAX_RESULT_BYTES && !text.contains('\0');
         if !is_run_id(run) || !is_valid(&result.words) || !is_valid(&result.note) {
-            return Err(BadFile(format!("The result of {stage:?} is damaged. Export the progress again.")));
+            return Err(BadFile(format!("The result of scenario {stage:?} is damaged. Export the progress again.")));
         }
     }
     Ok(())
@@ -162,7 +162,7 @@ fn check_homework(slug: &str, saved: &SavedExercise) -> Result<(), BadFile> {
         locks::homework::exercise(slug).ok_or_else(|| BadFile(format!("The homework has no exercise {slug:?}.")))?;
     let is_valid_text = |text: &str| text.len() <= exercise.language.max_bytes() && !text.contains('\0');
     let are_submissions_valid = saved.submissions.iter().all(|submission| {
-        // The schedule count must fit in an `i32`, because the database reads it as a signed integer.
+        // The number of passed test cases (`schedules`) must fit in an `i32`, because the database reads it as one.
         let overflows =
             matches!(submission.graded, Graded::Passed { schedules, .. } if i32::try_from(schedules).is_err());
         is_valid_text(&submission.text) && is_plausible(&submission.submitted_at) && !overflows
@@ -195,8 +195,8 @@ fn is_plausible(at: &DateTime<Utc>) -> bool {
     (2000..=2200).contains(&at.year())
 }
 
-/// Returns the check of the lesson task that `name` refers to, or `None` if the name is unknown. The name has the form
-/// `step/task/mark`, where `mark` is a subgoal of the task.
+/// Returns the completion check of the lesson task that `name` refers to, or `None` if the name is unknown. The name
+/// has the form `<lesson step>/<task>/<subgoal>`.
 fn check_of(name: &str) -> Option<Check> {
     let (step, rest) = split_step(name)?;
     let (task, mark) = rest.split_once('/')?;
@@ -226,7 +226,7 @@ mod tests {
             ("1/p9", "1/a/done", "no question \"1/p9\""),
             ("01/p1", "1/a/done", "no question"),
             ("2/p1", "1/a/done", "not a possible answer to question"),
-            ("1/p1", "1/z/done", "no task with the mark \"1/z/done\""),
+            ("1/p1", "1/z/done", "no task goal with the id \"1/z/done\""),
             ("1/p1", "1/a/other", "no task"),
             ("1/p1", "+1/a/done", "no task"),
         ] {

@@ -19,7 +19,7 @@ use crate::run::store::RunStoreError;
 #[derive(Debug, Default, Serialize, Deserialize)]
 struct Selection {
     scene: String,
-    /// The run that was opened last. It is shown while its scene is selected.
+    /// The run that the learner opened last. The page shows it only if it belongs to the selected `scene`.
     run: Option<SelectedRun>,
 }
 
@@ -58,9 +58,12 @@ impl Tutor {
         Ok(learned)
     }
 
-    /// Selects a scene. The previous scene's run is remembered, and reappears if the learner returns to that scene.
+    /// Selects which scene (exercise) the lesson page shows. The last opened run is remembered, and reappears if the
+    /// learner returns to its scene.
     pub async fn select(&self, learner: &str, step: &Step, scene: &str) -> Result<(), TutorError> {
-        text(step)?.scene(scene).ok_or_else(|| bad("This step has no such scene. Choose a row of its table."))?;
+        text(step)?
+            .scene(scene)
+            .ok_or_else(|| bad("This lesson step has no such scene. Choose one from the table."))?;
         let selection = Selection { scene: scene.to_owned(), ..self.selection(learner, step).await? };
         Ok(self.store(learner, &selection_key(step), &selection).await?)
     }
@@ -73,12 +76,12 @@ impl Tutor {
     /// Replays the run that produced one of the learner's saved results.
     pub async fn watch_again(&self, learner: &str, step: &Step, stage: &str) -> Result<(), TutorError> {
         let kept = self.table(learner, step).await?.results.remove(stage);
-        let id = kept.ok_or_else(|| bad("This cell has no result yet. Run it first."))?.run;
+        let id = kept.ok_or_else(|| bad("This scenario has no result to replay yet. Run it first."))?.run;
         self.select_run(learner, step, SelectedRun { id, stage: stage.to_owned(), must_stop: false }).await
     }
 
-    /// Resumes playback once the scene's main question is answered correctly. In a manually stepped run, this also lets
-    /// the next replica take the lock, because the question asks what happens then.
+    /// Resumes a playback that paused to ask a question. Fails unless the learner has answered correctly. In a manually
+    /// stepped run, also lets the next replica take the lock, because the question is about that move.
     pub async fn go_on(&self, learner: &str, step: &'static Step, run: &str) -> Result<(), TutorError> {
         let run = self.selected_run(learner, step, run).await?;
         if self.has_open_question(learner, step, &run.stage).await? {
@@ -93,8 +96,8 @@ impl Tutor {
         Ok(())
     }
 
-    /// Whether playback of the scenario named `stage` must pause for the scene's main question. Only a scene's first
-    /// scenario pauses, and only until the learner has answered correctly.
+    /// Whether playback of the lesson scenario `stage` must pause to ask the learner a question. Only the first
+    /// scenario of a scene pauses, and only until the learner has answered correctly.
     pub(super) async fn has_open_question(&self, learner: &str, step: &Step, stage: &str) -> Result<bool, TutorError> {
         let scene =
             text(step)?.scene_of(stage).filter(|scene| scene.runs.first().is_some_and(|run| run.stage == stage));
@@ -132,7 +135,7 @@ impl Tutor {
     /// Returns the selected run. Fails if its id is not `id`, for example because another tab has started a new run.
     async fn selected_run(&self, learner: &str, step: &Step, id: &str) -> Result<SelectedRun, TutorError> {
         let run = self.selection(learner, step).await?.run.filter(|run| run.id == id);
-        run.ok_or_else(|| bad("Another run was opened since, perhaps in another tab. Continue with that run."))
+        run.ok_or_else(|| bad("You have opened a newer run, perhaps in another tab. Continue with that run."))
     }
 
     /// Builds the playback from the run's log. Returns `None` if the run was deleted or took place on another server.

@@ -1,5 +1,5 @@
-//! Manages the live session that runs a lesson scene. Each learner has at most one. The session is closed and saved
-//! when its script ends, or when the learner has stepped every replica to completion.
+//! Manages the live run behind a lesson scene (one exercise on a lesson page). Each learner has at most one such run.
+//! It is closed and saved when its scenario ends, or when the learner has stepped every replica to completion.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,14 +15,14 @@ use super::tutor::{LESSON, Tutor, TutorError, bad, text};
 use crate::run::ActError;
 use crate::run::live::{LiveSession, SessionLabel};
 
-/// How long the reports of replicas, stores and the bank may take to reach the event log.
+/// How long an event from a replica, a store or the simulated bank may take to reach the event log.
 pub(super) const REPORT_DELAY: Duration = Duration::from_millis(150);
 
 impl Tutor {
     /// Starts a new run of the lesson scenario named `stage`, and selects that run for display.
     pub async fn open(&self, learner: &str, step: &'static Step, stage: &str) -> Result<(), TutorError> {
         let found = text(step)?.scene_of(stage).zip(stages::find(stage));
-        let (scene, scenario) = found.ok_or_else(|| bad("This step has no such stage. Reload the page."))?;
+        let (scene, scenario) = found.ok_or_else(|| bad("This lesson step has no such scenario. Reload the page."))?;
         let must_stop = self.has_open_question(learner, step, stage).await?;
         let (tutor, learner, stage) = (self.clone(), learner.to_owned(), stage.to_owned());
         detached(async move {
@@ -85,7 +85,8 @@ impl Tutor {
     }
 }
 
-/// Waits for late events to reach the log. Then closes the session, unless the learner can still step a replica.
+/// Waits for late events to reach the log, then ends the live run. A manually stepped run stays open while any replica
+/// has a command left to send.
 async fn close_if_over(live: &LiveSession, is_by_hand: bool) {
     sleep(REPORT_DELAY).await;
     let events = live.log().after(0);

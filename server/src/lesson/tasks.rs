@@ -1,6 +1,6 @@
-//! Checks the lesson's matrix, editor and quiz tasks. Also stores proofs for all kinds of task. A proof points to the
-//! log event at which the learner reached a subgoal. It is stored only when the learner saves a result, never in the
-//! background.
+//! Checks the lesson tasks that are done in the failure matrix, the scenario editor or a quiz. Also stores the proofs
+//! of all tasks: references to the log events at which the learner reached each subgoal. Proofs are stored only when
+//! the learner saves a result, never in the background.
 
 use app::lesson::Text;
 use app::scenes::data::{Activity, Hints, Learned};
@@ -13,7 +13,7 @@ use crate::error::LabError;
 use crate::matrix::today::is_todays;
 
 impl Tutor {
-    /// Fills in `learned` with the hints and data that a matrix, editor or quiz activity displays.
+    /// Adds to `learned` what the page needs for `activity`: hints, and the strategy costs or the learner's scenario.
     pub(super) async fn with_activity(
         &self,
         learner: &str,
@@ -52,7 +52,8 @@ impl Tutor {
         })
     }
 
-    /// Stores the evidence for each subgoal reached in `evaluation`. Evidence without a run id is attributed to `run`.
+    /// Stores a proof (run id and event number) for each subgoal of `task` that the learner has reached. `run` is the
+    /// default for proofs that name no run.
     pub(super) async fn store_proofs(
         &self,
         learner: &str,

@@ -1,4 +1,4 @@
-//! The tutor loads the data of the lesson's pages, and stores the learner's answers and decision.
+//! Loads the data of the lesson's pages. Stores the learner's answers, and the final "Your decision" form.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -26,7 +26,7 @@ use crate::run::ActError;
 use crate::run::live::{OpenError, Sessions};
 use crate::run::store::{RunStore, RunStoreError};
 
-/// The tag prefix of runs that the lesson starts.
+/// Runs that the lesson starts get a tag with this prefix.
 pub(super) const LESSON: &str = "lesson";
 
 #[derive(Debug, thiserror::Error)]
@@ -36,7 +36,7 @@ pub enum TutorError {
     /// The request is invalid. Contains the message for the learner.
     #[error("{0}")]
     Bad(String),
-    #[error("No run of this step is waiting for you. Start a run first.")]
+    #[error("This lesson step has no run to continue. Start a run first.")]
     NoRun,
     #[error("Answer the question first, then press “See what happens”.")]
     OpenQuestion,
@@ -63,7 +63,7 @@ pub(super) struct Shared {
     own: Mutex<BTreeMap<String, OwnRun>>,
     /// The cancellation token of each learner's running scenario.
     stops: Mutex<BTreeMap<String, CancellationToken>>,
-    /// Cached strategy costs, keyed by run id.
+    /// Caches the latencies and command counts measured in each run, keyed by run id.
     pub(super) costs: Mutex<BTreeMap<String, Cost>>,
     /// Serializes read-modify-write updates of the stored run results.
     pub(super) updating_runs: tokio::sync::Mutex<()>,
@@ -145,8 +145,8 @@ impl Tutor {
         Ok(self.store(learner, progress::DECISION, decision).await?)
     }
 
-    /// Loads the evidence for the learner's task progress, and checks which of the runs that it refers to still exist
-    /// on this server.
+    /// Loads the learner's proofs of completed tasks. Each proof may refer to a run, so also checks which of those runs
+    /// still exist on this server.
     pub async fn proved(&self, learner: &str) -> Result<Proved, TutorError> {
         let known = self.known(learner).await?;
         let control = self.0.lab.control().await?;
@@ -220,12 +220,12 @@ impl Shared {
         self.changed();
     }
 
-    /// Ignores mutex poisoning, because each change is a single insertion.
+    /// Locks the map of submitted scenarios. A panic cannot leave the map half updated, so poisoning is ignored.
     pub(super) fn own(&self) -> MutexGuard<'_, BTreeMap<String, OwnRun>> {
         self.own.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Ignores mutex poisoning, because each change is a single insertion.
+    /// Locks the map of cancellation tokens. A panic cannot leave the map half updated, so poisoning is ignored.
     pub(super) fn stops(&self) -> MutexGuard<'_, BTreeMap<String, CancellationToken>> {
         self.stops.lock().unwrap_or_else(PoisonError::into_inner)
     }

@@ -1,5 +1,5 @@
-//! Computes how often the schedules of a run fire. The schedules themselves are rows in the arena's Postgres, where
-//! replicas load them.
+//! Computes how often the cron schedules of a run fire. The schedules themselves are rows in the run's Postgres
+//! database, from which replicas load them.
 
 use locks::catalog::Schedule;
 use locks::catalog::interval::Interval;
@@ -18,8 +18,8 @@ pub fn with_cadence(mut catalog: Vec<Schedule>, every_s: u64) -> Vec<Schedule> {
     catalog
 }
 
-/// Returns a cron expression if the period divides a minute or an hour evenly, and an `@every` interval otherwise. Cron
-/// steps restart each minute or hour, so other periods would fire at uneven gaps.
+/// Returns a cron expression if the period divides a minute or an hour evenly, and an `@every` interval otherwise.
+/// Cron's `*/n` restarts each minute or hour, so it would fire other periods at uneven gaps.
 fn expression(every_s: u32, offset_s: u32) -> String {
     let (minute, second) = (offset_s / 60, offset_s % 60);
     match every_s {

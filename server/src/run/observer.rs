@@ -1,5 +1,5 @@
 //! The observer reads the true lock state directly from the stores and writes it to the event log. Its connections
-//! bypass the links, so network faults do not affect it. It does not rely on what replicas report.
+//! bypass the fault-injecting proxies, so network faults do not affect it. It does not rely on what replicas report.
 //!
 //! All known locks are read again whenever one may have changed or expired. Expiry is judged by the store's clock. The
 //! stores report changed rows and keys through Postgres `NOTIFY` and Redis keyspace notifications. The observer writes
@@ -44,19 +44,19 @@ const RETRY_DELAY: Duration = Duration::from_millis(20);
 /// The idle timeout of the connection that scenario actions use. Each open connection costs a Postgres process.
 const IDLE_LIMIT: Duration = Duration::from_secs(5);
 const MARKER_INTERVAL: Duration = Duration::from_millis(100);
-/// The `NOTIFY` channel on which the arena's triggers report changed rows.
+/// The `NOTIFY` channel on which triggers in the run's database report changed rows.
 const CHANNEL: &str = "aegis_rows";
 
 /// Reads locks, keys and rows from the stores in the background, until it is dropped.
 pub struct Observer {
-    /// One connection receives notifications, and one reads locks.
+    /// A pool of two connections: one receives notifications, and one reads locks.
     watching: PgPool,
     /// A single connection for the SQL statements that scenario actions run.
     pool: PgPool,
     /// Connection options for the read-only role that runs a scenario's SQL assertions.
     reader: PgConnectOptions,
     requests: mpsc::UnboundedSender<ReadRequest>,
-    /// The latest flush marker received on the `NOTIFY` channel. See [`Observer::flush_notices`].
+    /// The number of the latest marker that [`Observer::flush_notices`] sent through `NOTIFY` and got back.
     marks: watch::Receiver<u64>,
     expired: Arc<Expired>,
     tasks: Mutex<Vec<JoinHandle<()>>>,
@@ -78,7 +78,8 @@ impl Observer {
         state_watch: Arc<StateWatch>,
     ) -> Result<Observer, sqlx::Error> {
         let options = arena.postgres_options();
-        // Without this timeout, a statement that waits for a row lock would block the only connection for actions.
+        // Scenario actions share one connection. Without a timeout, a statement that waits for a row lock would block
+        // them all.
         let for_actions = options.clone().options([("statement_timeout", READ_LIMIT.as_millis())]);
         let pool = PgPoolOptions::new().max_connections(1).idle_timeout(IDLE_LIMIT).connect_lazy_with(for_actions);
         let watching = PgPoolOptions::new().max_connections(2).connect_with(options).await?;
@@ -104,7 +105,7 @@ impl Observer {
         Ok(observer)
     }
 
-    /// Logs the keys of these Redis nodes from now on. Call this once for each node.
+    /// Starts recording key changes on these Redis nodes in the event log. Call this once for each node.
     pub(super) async fn watch_keys(&self, arena: &Arc<Arena>, recorder: &Recorder, nodes: &[u8]) {
         let (subscribing, mut all_subscribed) = mpsc::channel::<()>(1);
         self.tasks.lock().unwrap_or_else(PoisonError::into_inner).extend(nodes.iter().map(|&node| {
@@ -169,8 +170,8 @@ impl Observer {
         }
     }
 
-    /// Waits until row change notifications arrive again. Call this after Postgres restarts, so that the event log has
-    /// all row changes of the next step.
+    /// Waits until row change notifications arrive again. Call this after Postgres restarts, so that the event log
+    /// misses no row change of the next scenario step.
     pub async fn wait_for_notices(&self) {
         if let Err(error) = self.flush_notices().await {
             tracing::warn!(%error, "Postgres is up again, but its notifications have not resumed; row changes may be \
@@ -270,7 +271,8 @@ async fn read_locks(
             Ok(Ok(ReadResult { readings, again, whole })) => {
                 expiry = readings.iter().filter_map(|reading| reading.expires()).chain(again).min();
                 for mut reading in readings {
-                    // Ignore epochs that an earlier strategy has left behind.
+                    // If the current strategy has no fencing tokens (epochs), ignore any that an earlier strategy left
+                    // behind.
                     reading.epoch = reading.epoch.filter(|_| has_epochs);
                     let before = last.get(&reading.lock);
                     if nodes.own_lock.is_some() {

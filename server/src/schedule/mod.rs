@@ -1,4 +1,4 @@
-//! `aegis schedule`: shows fire times, and edits the catalog in a file. It starts no stores.
+//! The `aegis schedule` command: prints fire times, and edits the cron schedules in a file. It starts no stores.
 
 pub(crate) mod file;
 
@@ -19,7 +19,7 @@ use crate::output;
 pub enum Command {
     /// Print the next fire times of a cron expression.
     Next {
-        /// The expression, in quotes: '30 2 * * mon-fri'.
+        /// The cron expression, in quotes: '30 2 * * mon-fri'.
         cron: String,
         /// The time zone's IANA name, such as Europe/Berlin.
         #[arg(long, value_name = "ZONE", default_value = "UTC")]
@@ -76,10 +76,10 @@ pub struct Settings {
     /// The time zone's IANA name, such as Europe/Berlin.
     #[arg(long, value_name = "ZONE")]
     time_zone: Option<String>,
-    /// The job's work time in milliseconds, or `default` for the run's work time.
+    /// How long the job works, in milliseconds. `default` uses the run's setting.
     #[arg(long, value_name = "MS")]
     work_ms: Option<String>,
-    /// Which missed slots still run, late: `first`, `all`, or `skip` (none).
+    /// Which missed firings to catch up on: `first`, `all`, or `skip` (none).
     #[arg(long, value_name = "RULE")]
     misfire: Option<String>,
 }

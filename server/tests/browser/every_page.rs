@@ -18,7 +18,7 @@ async fn every_page_fits_the_screen_and_is_accessible() {
     for place in places(&chrome, &lab).await {
         chrome.resize(1440, 900).await;
         chrome.visit(&lab, &place).await;
-        // If two stylesheets use the same class, a cell can become a grid by mistake.
+        // If two stylesheets use the same class name, a table cell can get `display: grid` by mistake.
         let broken = chrome.script(BROKEN_CELLS).await;
         if broken != "" {
             wrong.push(format!("{}: not laid out as table cells: {broken}", place.name));

@@ -82,7 +82,7 @@ const CASES: [Case; 15] = [
     case("replica B", Input::Keys, &["Shift its clock", "+ 5,000 ms"], "return caused('clock of B')", "clock"),
 ];
 
-/// The failover case, which needs a Redis node with a replica.
+/// The failover test case. It needs a Redis primary with a standby.
 const FAILOVER: Case = case(
     "store redis-1",
     Input::Mouse,
@@ -180,7 +180,8 @@ impl Chrome {
         }
     }
 
-    /// Opens the menu of a map element or a replica card, by clicking a point that no other element covers.
+    /// Opens the menu of an element in the network diagram, or of a replica's card. Clicks a point that no other
+    /// element covers.
     async fn open_menu(&self, to: &str) {
         let point = self.value(&format!("{to} can be clicked"), &format!("return point('{to}')")).await;
         let (x, y) = (point[0].as_f64().unwrap() as i64, point[1].as_f64().unwrap() as i64);
@@ -192,7 +193,8 @@ impl Chrome {
         self.until("the menu", "return document.querySelector('.pop [role=menuitem]') !== null").await;
     }
 
-    /// Presses a key on the focused element. Uses no element handle, because a redraw of the map would make it stale.
+    /// Presses a key on the focused element. Uses no element handle, because redrawing the network diagram would make
+    /// the handle stale.
     async fn press_key(&self, key: char) {
         let press = KeyActions::new("keyboard".to_owned())
             .then(KeyAction::Down { value: key })
@@ -204,7 +206,7 @@ impl Chrome {
         self.script(&format!("target('{to}').focus()")).await;
         self.press_key(ENTER).await;
         for name in path {
-            // Wait for the focus: an earlier key press would go to the map.
+            // Wait until the menu has the focus. Before that, key presses would go to the network diagram.
             let offered = format!(
                 "return document.activeElement.closest('.pop') !== null
                    && [...document.querySelectorAll('.pop [role=menuitem]')].some(i => text(i) === '{name}')"

@@ -15,7 +15,7 @@ const UP: char = '\u{e013}';
 
 /// The maximum number of choices that a question can have.
 const ANSWERS: usize = 12;
-/// How often `tab_to` tries a batch of Tab presses before it falls back to single presses.
+/// How many times `tab_to` tries a batch of Tab presses before it falls back to single presses.
 const JUMPS: usize = 12;
 /// The maximum number of elements on a page that the Tab key can focus.
 const STOPS: usize = 600;

@@ -224,8 +224,8 @@ async fn all_other_exercises_fail_then_pass() {
     chrome.close().await;
 }
 
-/// Opens the run of a failed submission. Such a run has database sessions instead of replicas. Checks that the page
-/// lists each session's steps, highlights the violation, and positions the timeline at the violation.
+/// Opens the run of a failed homework submission, in which database sessions act instead of replicas. Checks that the
+/// page lists what each session did, highlights the violation, and moves the timeline there.
 async fn check_run_of_sessions(chrome: &Chrome) {
     chrome.press("Open at event #").await;
     chrome.until("the run", SESSIONS).await;
@@ -241,7 +241,7 @@ async fn check_run_of_sessions(chrome: &Chrome) {
     chrome.until("the commands of A and B", sent).await;
     assert_eq!(chrome.overflow(1440).await, 0, "wider than the screen");
     chrome.keep("homework-run-of-sessions").await;
-    // A click on a step's number moves the playhead to that step.
+    // Clicking a row's number in the table moves the timeline to that row's event.
     let before = "document.querySelector('#sessions [data-seq]').click();
         return document.querySelectorAll('#stage td.cmd').length === 1";
     chrome.until("only the command of the first step", before).await;
@@ -271,7 +271,7 @@ async fn exercise_works_without_scripts() {
     chrome.close().await;
 }
 
-/// A script that returns true once a run page lists its store sessions and their commands.
+/// A script that returns true once a run page lists the run's database sessions and their commands.
 const SESSIONS: &str = "return location.pathname.startsWith('/runs/') && document.getElementById('sessions') !== null
     && document.querySelector('#stage td.cmd') !== null";
 

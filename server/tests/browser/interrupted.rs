@@ -39,7 +39,7 @@ async fn learner_continues_after_interruptions_and_is_isolated() {
     one.press_by(".found-t[value=both]").await;
     has_looked().await;
 
-    // The server is stopped and started again.
+    // Restart the server. The learner's progress must survive.
     lab.signal(nix::sys::signal::Signal::SIGTERM);
     lab.process.wait().unwrap();
     one.press_by(".found-t[value=both]").await;

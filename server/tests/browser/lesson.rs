@@ -1,5 +1,5 @@
-//! Tests of features that all lesson steps share: term definitions, explanations, forms without JavaScript, and the
-//! final guide.
+//! Tests of features that all lesson steps share: term definitions, explanations and forms without JavaScript. Also
+//! tests the guide at the end of the lesson.
 
 use app::lesson::Lesson;
 use app::scenes::decision::MAX_CHARS;

@@ -18,7 +18,7 @@ async fn machine_shows_the_state_at_an_event_and_can_be_stepped() {
     chrome.until("the stage", "return hydrated()").await;
     chrome.choose("Strategy", "pg-lease").await;
 
-    // Clicking the state next to a command opens the diagram with that state highlighted.
+    // Each logged command names the state that sent it. Clicking that name highlights the state in the diagram.
     chrome.until("a command of an attempt", "return document.querySelector('.wire [data-rep]') !== null").await;
     chrome.script("window.sent = document.querySelector('.wire [data-rep]').textContent").await;
     chrome.script("document.querySelector('.wire [data-rep]').click()").await;

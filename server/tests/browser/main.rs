@@ -5,7 +5,7 @@
 mod common;
 
 mod axe;
-// The benchmark uses this module too, and needs other parts of it.
+// The benchmark shares this module, so some of its functions are unused here.
 #[allow(dead_code)]
 mod chrome;
 mod every_page;
@@ -47,8 +47,8 @@ async fn visitor_sees_a_collision_then_a_lease_then_a_paused_holder() {
     chrome.keep("start").await;
     chrome.press("Open the lab").await;
 
-    // Without a lock, several replicas run the same slot within ten seconds. The timeline, the caption, the judge's
-    // counts and the audit table all show the collision.
+    // Without a lock, several replicas run the same job firing within ten seconds. The timeline, the caption, the
+    // violation counts and the audit table all show this collision.
     chrome.until("three replicas", "return document.querySelectorAll('article.card').length === 3").await;
     chrome
         .until_within(
@@ -68,7 +68,7 @@ async fn visitor_sees_a_collision_then_a_lease_then_a_paused_holder() {
     chrome.until("the audit has one slot several times", "return new Set(executed()).size < executed().length").await;
     chrome.keep("collision").await;
 
-    // With a lease in Postgres, ten slots in a row are settled once each.
+    // With a lease in Postgres, each of ten consecutive firings of the job takes effect exactly once.
     chrome.choose("Strategy", "pg-lease").await;
     let switched = change_to_lease(&chrome.log().await).expect("the log should have the change of the strategy");
     let mut settled = BTreeMap::new();
@@ -118,7 +118,8 @@ fn change_to_lease(log: &[Value]) -> Option<u64> {
     log.iter().find(|event| event["kind"] == "set" && event["change"]["strategy"] == "pg-lease")?["seq"].as_u64()
 }
 
-/// Counts the accepted effects per slot. Only attempts that began after event `seq` are included.
+/// Counts, for each slot, the job's writes that the receiver accepted. Includes only attempts that began after event
+/// `seq`.
 fn accepted_since(log: &[Value], seq: u64) -> BTreeMap<String, u32> {
     let begun: Vec<&Value> = log
         .iter()
@@ -134,7 +135,7 @@ fn accepted_since(log: &[Value], seq: u64) -> BTreeMap<String, u32> {
     settled
 }
 
-/// Resolves with the next effect in the run's event stream.
+/// A script that waits until the run's event stream reports the next write of a job (`effect_settled`).
 const NEXT_EFFECT: &str = "const done = arguments[arguments.length - 1];
     const id = document.querySelector('.run-id').getAttribute('href').split('/').pop();
     fetch(`/api/runs/${id}/log`).then(answer => answer.json()).then(events => {

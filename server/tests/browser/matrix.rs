@@ -1,5 +1,5 @@
-//! Browser tests of the matrix page: predicting a result, measuring it, opening a matrix cell, and starting a strategy
-//! comparison (race).
+//! Browser tests of the failure matrix page: predicting a result, measuring it, opening a matrix cell, and comparing
+//! strategies.
 
 use std::time::{Duration, Instant};
 
@@ -22,7 +22,7 @@ async fn predict_reveal_and_race() {
     chrome.until("the table", "return document.querySelectorAll('.mc.un .say').length > 50").await;
     chrome.script("window.same = true").await;
 
-    // One prediction by mouse, one by keyboard, both without leaving the page.
+    // Predict one matrix cell by mouse and one by keyboard. Neither may reload the page.
     chrome.button("predict", "none/two-at-once/covered").await;
     chrome.until("the cell is predicted", &shows("none", "two-at-once", "run to reveal")).await;
     chrome.script("document.getElementById('c-none-two-at-once').focus()").await;
@@ -43,7 +43,7 @@ async fn predict_reveal_and_race() {
         )
         .await;
 
-    // The opened cell shows its timeline, and the event that proves the result.
+    // The opened matrix cell shows its run's timeline, and the event that proves the result.
     chrome.client.wait().for_element(Locator::Id("c-none-two-at-once")).await.unwrap().click().await.unwrap();
     chrome.until("the cell's timeline", "return document.querySelector('#cell svg .viol-solid') !== null").await;
     let run = chrome.script("return document.querySelector('#cell footer a').getAttribute('href')").await;
@@ -58,7 +58,7 @@ async fn predict_reveal_and_race() {
     chrome.client.back().await.unwrap();
     chrome.until("the cell is closed", "return document.getElementById('cell') === null").await;
 
-    // The matrix keeps separate results for each guard, and can export them.
+    // The matrix keeps separate results for each guard (a receiver's check against bad writes), and exports them.
     chrome.press("max-seen").await;
     chrome.until("no result for this guard", &shows("none", "two-at-once", "predict first")).await;
     chrome.press("none").await;
@@ -68,7 +68,7 @@ async fn predict_reveal_and_race() {
         .await;
     chrome.until("a table", "return window.table.includes('| Two replicas at once | not covered')").await;
 
-    // A strategy comparison (race) shows all strategies on one time axis, each with its verdict.
+    // A strategy comparison shows all strategies on one time axis, each with its verdict.
     open(&chrome, &lab, "?race=two-at-once&cell=none/two-at-once").await;
     let two = "return document.querySelectorAll('.race-v b').length === 2";
     chrome.until("the verdicts of the measured cells", two).await;
@@ -145,7 +145,7 @@ async fn refusal_is_shown_until_the_next_action() {
     let lab = Served::start();
     let chrome = Chrome::open(1440, 900).await;
     open(&chrome, &lab, "").await;
-    // Measure the cell through the API, as another tab would, so that this page becomes stale.
+    // Run the matrix cell through the API, as another tab would, so that this page becomes stale.
     measure(&chrome, "none/two-at-once").await;
     chrome.button("predict", "none/two-at-once/not-covered").await;
     chrome.until("the page has caught up", &shows("none", "two-at-once", "not covered")).await;

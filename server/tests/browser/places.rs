@@ -12,7 +12,7 @@ const RECORDED: &str = include_str!("../../../app/src/page/start/collision.json"
 /// Time limit for measuring a cell of the matrix.
 const MEASURED: Duration = Duration::from_secs(90);
 
-/// The URL-encoded actions that the page `/lab/moves` replays: fire a slot, then advance replica A by one step.
+/// The URL-encoded actions that the page `/lab/moves` replays: fire a job, then advance replica A by one step.
 const MOVES: &str = "fire+%3D+%7B+schedule+%3D+%22settle-invoices%22+%7D%3B+A";
 
 pub struct Place {

@@ -11,7 +11,7 @@ use crate::places::{measure, places};
 
 /// A desktop screen and a phone.
 const SIZES: [(&str, u32, u32); 2] = [("d", 1440, 900), ("m", 390, 844)];
-/// Time limit for events in the live lab.
+/// How long to wait for the live lab page to show an expected state.
 const SOON: Duration = Duration::from_secs(40);
 /// The timeout for slow operations: starting nine replicas, or running a strategy comparison.
 const LONG: Duration = Duration::from_secs(120);
@@ -75,7 +75,7 @@ async fn shoot_lab(chrome: &Chrome, lab: &Served) {
     chrome.shoot("lab-nine").await;
 }
 
-/// Takes screenshots of the matrix page with some results, an opened cell, and a strategy comparison (race).
+/// Takes screenshots of the failure matrix page with some results, an opened cell, and a strategy comparison.
 async fn shoot_matrix(chrome: &Chrome, lab: &Served) {
     for cell in ["pg-lease/pause-past-lease", "redlock/two-at-once", "pg-row-lock/crash-while-holding"] {
         measure(chrome, cell).await;

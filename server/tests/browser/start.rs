@@ -7,7 +7,8 @@ use crate::common::served::Served;
 
 const HYDRATED: &str = "return document.querySelector('#replay[data-hydrated]')";
 
-/// Records in `window.seen` each change in the visibility of the last caption, frame by frame.
+/// A script that checks the replay's last caption on every animation frame, and appends each change of its visibility
+/// to `window.seen`.
 const WATCH_LAST_CAPTION: &str = "window.seen = [];
     (function watch() {
       const caption = document.querySelector('.replay-captions li:last-child');

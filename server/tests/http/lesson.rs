@@ -49,14 +49,14 @@ fn prediction_is_stored_for_its_learner_only() {
         (3, "choice=three&predict=p1", "Choose one"),
         (3, "predict=p1", "Choose one"),
         (3, "choice=1&predict=p9", "no such question"),
-        (3, "open=m1@pg-lease", "no such stage"),
+        (3, "open=m1@pg-lease", "no such scenario"),
         (3, "scene=nine", "no such scene"),
         (3, "finish=a", "no such activity"),
         (8, "finish=d", "not done yet"),
         (3, "jump=high", "no such button"),
         (1, "choice=three&predict=p1", "Choose one"),
         (1, "predict=p1", "Choose one"),
-        (1, "open=m1@pg-lease", "no such stage"),
+        (1, "open=m1@pg-lease", "no such scenario"),
         (1, "seen=0", "Another run"),
         (1, "watch=both", "no result yet"),
         (1, "jump=high", "no such button"),
@@ -118,7 +118,7 @@ async fn result_counts_when_it_was_explained_and_seen() {
     let other = Learner::new(&lab);
     let import = |file: &str| other.ask("POST", "/api/lesson/progress", "application/json", file);
     for (wrong, says) in [
-        (file.replace("2/b/done", "2/x/done"), "no task with the mark"),
+        (file.replace("2/b/done", "2/x/done"), "no task goal with the id"),
         (file.replace("\"version\":1", "\"version\":7"), "has version 7"),
         ("[]".to_owned(), "not a progress file"),
         (file.replacen(run, "no run", 1), "has an invalid run id"),
@@ -130,7 +130,7 @@ async fn result_counts_when_it_was_explained_and_seen() {
         assert!(refused.body.contains(says), "{says}: {}", refused.body);
         assert!(other.page("/lesson").contains("0 of 3 tasks"));
     }
-    // Some editors write a byte order mark.
+    // The import must accept a byte order mark, because some editors write one.
     let taken = import(&format!("\u{feff}{file}"));
     assert_eq!(taken.status, 204, "{}", taken.body);
     assert!(other.page("/lesson").contains("1 of 3 tasks"));
@@ -191,8 +191,8 @@ async fn session_is_opened_even_if_the_client_disconnects() {
         body.len()
     )
     .unwrap();
-    // Disconnect as soon as the session starts, long before its script finishes. Detect the start by the replica
-    // processes, because the stores are started in advance.
+    // Disconnect as soon as the run starts, long before its scenario finishes. Detect the start by looking for replica
+    // processes. Store processes would not show it, because they are started in advance.
     let replicas = || processes_of(lab.data.path()).iter().any(|(_, command)| command.contains("aegis replica"));
     until("the session starts", PROVED, replicas).await;
     drop(connection);

@@ -1,4 +1,4 @@
-//! Tests of strategy comparisons (races), which replay a live session under every strategy.
+//! Tests of strategy comparisons, which replay a learner's recorded actions under every strategy.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -13,7 +13,7 @@ use crate::common::until;
 const SOON: Duration = Duration::from_secs(20);
 /// The timeout for replaying a session under all strategies.
 const RACE: Duration = Duration::from_secs(150);
-/// How often B may lose the race for the lock before the test gives up.
+/// The test gives up if replica B has not been the first to get the lock after this many tries.
 const MOST_ROUNDS: usize = 60;
 
 /// The maximum number of tries for a strategy comparison. It is retried if any of its runs is inconclusive.
@@ -148,7 +148,8 @@ async fn strategy_that_keeps_a_replica_out_has_a_result() {
     let session = Session::open(&lab, true);
     let step = |name: &str| session.act(json!({ "advance": { "replica": name } }));
     session.act(json!({ "fire": { "schedule": "settle-invoices", "to": ["A", "B"] } }));
-    // Step B and undo that step. Then step both replicas into the critical section, with long pauses between the steps.
+    // Advance replica B by one step and undo it. Then advance A and B into the critical section, with long pauses
+    // between the steps.
     session.is_at("B", "enter").await;
     step("B");
     session.is_at("B", "effect").await;

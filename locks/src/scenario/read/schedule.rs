@@ -1,4 +1,5 @@
-//! Reads `[[schedule]]` tables, and the values that they share with the actions `schedule` and `time`.
+//! Parses the `[[schedule]]` tables of a scenario file. The `schedule` and `time` actions reuse its parsers for single
+//! values, such as names and times.
 
 use std::collections::BTreeMap;
 

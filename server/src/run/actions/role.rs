@@ -1,5 +1,5 @@
-//! `role`: waits until some replica has a given role, such as lock holder. Later steps refer to that replica by the
-//! name given in the `role` step. This module also implements waiting for the end of a holder's lease.
+//! The `role` action waits until some replica is the lock holder, a waiter or idle, as requested. It gives that replica
+//! an alias for later scenario steps to use. This module also implements waiting for a holder's lease to end.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -39,9 +39,9 @@ pub(super) async fn run(env: &Environment, step: &RoleStep) -> Result<(), ActErr
     }
 }
 
-/// Finds a replica with the requested role. The first choice is `own`, the replica that the step's alias already refers
-/// to. The second is the replica that got the lock most recently. A replica with an active fault keeps its alias,
-/// because a later step uses that alias to end the fault.
+/// Finds a replica that is the holder, a waiter or idle, as `step` requests. Prefers `own`, the replica that currently
+/// has the step's alias, and then the replica that got the lock most recently. Never moves an alias to or from a
+/// replica with an active fault, because a later step ends the fault by that alias.
 fn find_replica(env: &Environment, roles: &Roles, step: &RoleStep, own: &str) -> Option<String> {
     let schedule = step.schedule.as_deref();
     let has_role = |name: &str| roles.role(name, schedule) == step.is;
@@ -55,13 +55,14 @@ fn find_replica(env: &Environment, roles: &Roles, step: &RoleStep, own: &str) ->
 }
 
 fn no_replica_has_role(step: &RoleStep) -> String {
-    let lock = step.schedule.as_deref().map_or(String::new(), |schedule| format!(" of {schedule}"));
+    let of_schedule = step.schedule.as_deref().map_or(String::new(), |schedule| format!(" of {schedule}"));
     let what = match step.is {
-        Role::Holder => format!("no replica got the lock{lock}"),
-        Role::Waiter => format!("no replica waited for the lock{lock}"),
-        Role::Idle => format!("no replica was idle (neither holding nor waiting for the lock{lock})"),
+        Role::Holder => format!("no replica got the lock{of_schedule}"),
+        Role::Waiter => format!("no replica waited for the lock{of_schedule}"),
+        Role::Idle => format!("no replica was idle (neither holding nor waiting for the lock{of_schedule})"),
     };
-    format!("{what} within {} ms, so the `role` step cannot assign the name {}", step.limit_ms, step.replica)
+    let (limit_ms, alias) = (step.limit_ms, &step.replica);
+    format!("the `role` step cannot choose a replica for the alias {alias}: {what} within {limit_ms} ms")
 }
 
 /// Waits until the store no longer lists the replica as a lock holder. If the strategy has no leases, sleeps until a
@@ -77,7 +78,7 @@ pub(super) async fn wait_for_lease_end(env: &Environment, replica: &str, limit_m
         sleep(left.min(Duration::from_millis(limit_ms))).await;
         return Ok(());
     }
-    // Refresh the lock state, because the previous step may have changed it.
+    // Read the locks again, because the previous scenario step may have changed them.
     env.observer.read_now().await?;
     let over = env.state_watch.until(Duration::from_millis(limit_ms), |state| {
         let holds = held().any(|(attempt, part)| {
@@ -95,7 +96,8 @@ pub(super) fn why_kept_out(env: &Environment, name: &str) -> Option<String> {
     let roles = current_roles(env);
     let (attempt, part) = roles.part(name, None)?;
     let holder = roles.holder_before(attempt)?;
-    Some(format!("{name} was kept out: {} has the lock {}", holder.replica, part.lock))
+    let (holder, lock) = (&holder.replica, &part.lock);
+    Some(format!("{name} was kept out of the critical section: {holder} has the lock {lock}"))
 }
 
 fn current_roles(env: &Environment) -> Roles {

@@ -1,4 +1,5 @@
-//! `schedule`: changes the catalog. Returns when every replica that can reach its stores has loaded the new catalog.
+//! The `schedule` action changes the catalog of cron schedules. It returns when every replica that can reach its stores
+//! has loaded the new catalog.
 
 use std::time::Duration;
 
@@ -24,7 +25,8 @@ pub(super) async fn run(env: &Environment, update: &CatalogUpdate) -> Result<(),
     env.replicas.wait_all_ready().await
 }
 
-/// Writes the catalog of `setup` to Postgres, and makes the replicas in `to` reload it. `None` means all replicas.
+/// Writes the cron schedules of `setup` to Postgres, and makes the replicas in `to` reload them. If `to` is `None`, all
+/// replicas reload.
 pub(super) async fn publish(env: &Environment, setup: &Setup, to: Option<&[String]>) -> Result<(), ActError> {
     let catalog = catalog::with_cadence(setup.catalog(), setup.every_s);
     env.observer.write_catalog(&catalog).await?;

@@ -19,16 +19,17 @@ use crate::run::log::Recorder;
 
 /// The reply of `PTTL` for a key that does not exist.
 pub(super) const GONE: i64 = -2;
-/// Longer values are shortened in the log.
+/// The maximum number of characters of a Redis value that the event log records.
 const LOGGED_CHARS: usize = 1000;
-/// The index of the last byte to read from a value, allowing four bytes per character. Values are truncated because a
-/// huge reply would fill the Redis node's memory, and the node would then refuse locks.
+/// The end index for reading a value: enough bytes for `LOGGED_CHARS` characters. A huge value is not read whole,
+/// because the reply would fill the Redis node's memory, and the node would then refuse to store locks.
 const LAST_BYTE: isize = 4 * LOGGED_CHARS as isize;
 /// The pause before a lost connection is opened again.
 const RETRY_DELAY: Duration = Duration::from_millis(20);
 
 /// Observes one Redis node until the task is aborted, and reconnects after an outage. Calls `on_change` with each
-/// changed key and the name of its keyspace event. Drops `subscribing` once the first subscription is active.
+/// changed key and the name of its keyspace event. Signals that the first subscription is active by dropping
+/// `subscribing`.
 pub(super) async fn observe(
     arena: Arc<Arena>,
     node: u8,

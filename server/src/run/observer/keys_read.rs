@@ -163,7 +163,7 @@ impl Reader {
         }
     }
 
-    /// Reads the epochs, which are in Postgres. If Postgres is down, the last known epochs stay.
+    /// Reads each lock's fencing token (epoch) from Postgres. If Postgres is down, keeps the last known values.
     async fn read_epochs(&mut self, known: &[LockName]) {
         let ask = sqlx::query("select name, epoch from lock_epochs where name = any($1)").bind(known);
         if let Ok(Ok(rows)) = timeout(ANSWER_LIMIT, ask.fetch_all(&self.pool)).await {
@@ -187,8 +187,8 @@ impl Reader {
             Some(token) => {
                 let mut ends: Vec<Option<Instant>> =
                     valid.iter().filter(|seen| seen.token == *token).map(|seen| seen.expires).collect();
-                // Latest expiry first, and keys that never expire before all others. The lock expires when fewer than a
-                // quorum of its keys are left.
+                // Sort by expiry, latest first, with keys that never expire at the front. The key at position `quorum`
+                // then gives the lock's expiry, because fewer than a quorum of keys outlive it.
                 ends.sort_by_key(|end| std::cmp::Reverse(end.map_or((1, now), |end| (0, end))));
                 (LockState::Held, ends.get(usize::from(quorum) - 1).copied().flatten())
             }
@@ -215,7 +215,7 @@ impl Reader {
         }
     }
 
-    /// The state of a lock that nobody holds: expired, or released.
+    /// Decides whether a lock that nobody holds has expired or is simply free.
     fn without_holder(&self, lock: &LockName, nodes: u8, now: Instant) -> LockState {
         let key = self.key_of(lock);
         match self.states.get(lock) {

@@ -57,7 +57,7 @@ struct Holder {
     attempt: Option<String>,
     /// When the lease ends, on the monotonic clock.
     ends_us: Option<i64>,
-    /// When the observer first saw that the holder's key or node was gone.
+    /// When the observer first saw that the holder's etcd key or ZooKeeper node was gone.
     gone_us: Option<u64>,
     /// The revision of a Kubernetes Lease, and the time when the observer first saw that revision. The time is in
     /// microseconds on the clock that the replicas use for leases.
@@ -92,7 +92,7 @@ impl Reader {
         if !watch.look(|run| run.store_runs(at)) {
             return Err(io::ErrorKind::NotConnected.into());
         }
-        // Refresh the epochs from Postgres. If Postgres is down, keep the last known epochs.
+        // Refresh the fencing tokens (epochs) from Postgres. If Postgres is down, keep the last known values.
         if watch.look(|run| run.has_epochs && run.store_runs(Endpoint::Postgres))
             && let Ok(rows) =
                 sqlx::query_as::<_, (String, i64)>("select name, epoch from lock_epochs").fetch_all(&self.pool).await
@@ -186,8 +186,8 @@ impl Reader {
     }
 }
 
-/// Reads a Kubernetes Lease object. etcd does not expire these objects. So, like an election candidate, the observer
-/// adds the lease duration to the time when it last saw the object change.
+/// Reads a Kubernetes Lease object. etcd does not expire these objects, so compute the expiry as Kubernetes clients do:
+/// the time when the object was last seen to change, plus the lease duration.
 async fn read_lease(admin: &mut Admin, lock: &str, holder: &mut Holder, watch: &StateWatch) -> io::Result<()> {
     let entry = admin.get(&format!("{LEASES}{lock}")).await?;
     let lease = entry.and_then(|entry| Some((entry.revision, LeaseObject::parse(&entry.value)?)));
@@ -221,8 +221,8 @@ async fn read_line(admin: &mut Admin, lock: &str, holder: &mut Holder, watch: &S
         });
         *holder = Holder { state: LockState::Held, token: Some(first.clone()), ends_us, ..Holder::default() };
     } else if let Some(token) = &holder.token {
-        // Neither store says why a key or node was removed. Treat the lock as expired unless its holder had released
-        // it.
+        // etcd and ZooKeeper do not say why a lock entry was removed. Treat the lock as expired unless its holder had
+        // released it.
         let gone_us = *holder.gone_us.get_or_insert_with(now_us);
         let has_resigned = |attempt| watch.look(|run| run.resigned_us.get(&attempt).is_some_and(|us| *us <= gone_us));
         holder.state = if attempt_of(token).is_none_or(has_resigned) { LockState::Free } else { LockState::Expired };

@@ -1,5 +1,5 @@
-//! Reads locks that are rows in Postgres with a token and an expiry time. One statement reads the row, the epoch and
-//! the database's clock, so that the database itself decides whether a lock has expired.
+//! Reads locks that are rows in Postgres with an owner token and an expiry time. One statement reads the row, the
+//! fencing token (epoch) and the database's clock, so that the database itself decides whether a lock has expired.
 
 use std::time::Duration;
 
@@ -33,7 +33,8 @@ select known.name,
   left join locks as held on held.name = known.name
   left join lock_epochs as published on published.name = known.name";
 
-/// Reads rows of `slot_claims`. A claim counts as held while its heartbeats continue.
+/// Reads the table `slot_claims`, in which a replica claims one firing of a job. A claim counts as a held lock until
+/// its last heartbeat is older than the lease.
 pub(super) const CLAIMS: &str = "\
 select known.name,
        held.picked_by as token,

@@ -50,7 +50,8 @@ select known.name, session.application_name as session, published.epoch
   left join pg_stat_activity as session on session.pid = held.pid
   left join lock_epochs as published on published.name = known.name";
 
-/// Reads the locks with one of the statements above. Also returns the time of the next poll, if one is needed.
+/// Reads the holders of the `known` row locks or advisory locks by running `statement`. Also returns the time of the
+/// next poll, if one is needed.
 pub(super) async fn read(
     pool: &PgPool,
     statement: &'static str,

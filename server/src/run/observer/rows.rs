@@ -1,6 +1,7 @@
-//! Turns notifications from Postgres triggers into events. Each changed row becomes a `row` event. An `audit` row also
-//! yields an `audited` event, and a `ledger` row an `effect_settled` event. These two events use the row's timestamp,
-//! because the notification only arrives after the commit.
+//! Turns notifications from Postgres triggers into events. Each changed row becomes a `row` event. A row of the `audit`
+//! table also yields an `audited` event. A row of the `ledger` table, which records a job's side effect, also yields an
+//! `effect_settled` event. These two events use the row's timestamp, because the notification only arrives after the
+//! commit.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -14,7 +15,7 @@ use serde_json::Value;
 
 use crate::clock;
 
-/// An event to record, as (timestamp, end of the time range if the exact time is unknown, source, kind).
+/// An event to record: (timestamp, latest possible timestamp if the exact time is unknown, source, kind).
 pub(super) type NewEvent = (u64, Option<u64>, Source, Kind);
 
 #[derive(Deserialize)]
@@ -50,7 +51,7 @@ struct Ledger {
 
 #[derive(Default)]
 pub(super) struct Rows {
-    /// How many effects of each slot the ledger has accepted.
+    /// For each slot, how many of the job's writes the `ledger` table has accepted.
     accepted: HashMap<Slot, u32>,
 }
 
@@ -107,7 +108,7 @@ fn parse<T: serde::de::DeserializeOwned>(row: Value) -> Option<T> {
         .ok()
 }
 
-/// Converts a wall-clock time to the monotonic clock. The arena's database uses the same wall clock.
+/// Converts a wall-clock time from Postgres to the monotonic clock. Postgres and this process share a wall clock.
 fn monotonic_us(at: DateTime<Utc>) -> u64 {
     let ago_us = (Utc::now() - at).num_microseconds().unwrap_or(0);
     clock::now_us().saturating_sub(u64::try_from(ago_us).unwrap_or(0))

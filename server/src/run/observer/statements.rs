@@ -1,5 +1,5 @@
-//! Runs SQL in the arena's Postgres on behalf of actions. Built-in statements have full privileges. Statements from
-//! scenario files are read-only.
+//! Runs SQL in the run's Postgres database for scenario actions. Built-in statements have full privileges. Statements
+//! from scenario files are read-only.
 
 use locks::event::Schedule;
 use serde_json::Value;
@@ -24,7 +24,7 @@ impl Observer {
         Ok(within(statement, query.execute(&self.pool)).await?.rows_affected())
     }
 
-    /// Replaces the catalog in one transaction, so that replicas never read half of a change.
+    /// Replaces all cron schedules in one transaction, so that replicas never read half of a change.
     pub async fn write_catalog(&self, catalog: &[Schedule]) -> Result<(), ActError> {
         const INSERT: &str = "insert into schedules (name, cron, time_zone, handler, work_ms, misfire, paused, position) \
                               values ($1, $2, $3, $4, $5, $6, $7, $8)";
@@ -53,7 +53,7 @@ impl Observer {
     pub async fn waits_for_a_lock(&self, replica: &str) -> Result<bool, ActError> {
         let sql = "select exists (select from pg_stat_activity \
                    where wait_event_type = 'Lock' and split_part(application_name, '/', 1) ~ $1)";
-        // The application name of a session begins with the replica's name and incarnation.
+        // A replica's Postgres connections have an `application_name` that begins with `<replica>.<process number>`.
         let pattern = format!("^{replica}[.][0-9]+$");
         let ask = sqlx::query_scalar(sql).bind(pattern).fetch_one(&self.pool);
         match timeout(READ_LIMIT, ask).await {

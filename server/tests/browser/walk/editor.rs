@@ -1,5 +1,5 @@
-//! Drives lesson step 7, in which learners run their own scenario: in the browser, on the command line, and with a
-//! seed.
+//! Drives lesson step 7, in which learners run their own scenario: in the browser, on the command line, and with seeded
+//! random faults.
 
 use std::process::Command;
 use std::time::Duration;
@@ -65,7 +65,7 @@ stale_effects = 0
 async fn run_own_test(one: &Learner, strategy: &str, outcome: &str) {
     one.choose("#editor select", strategy).await;
     one.submit("run", "own").await;
-    // Two runs can have the same outcome, so also wait for the link to the run to change.
+    // Two runs can have the same outcome, so also wait until the page links to a new run.
     let over = format!(
         "const of = document.getElementById('l-own'), run = of.querySelector('a')?.getAttribute('href');
          return of.textContent.includes('Under {strategy}: {outcome}') && run !== window.ownRun && (window.ownRun = run, true)"

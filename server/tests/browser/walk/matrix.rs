@@ -1,14 +1,14 @@
-//! Drives the activities of lesson steps 6 and 8 on the matrix page: comparing strategies, predicting matrix cells, and
-//! measuring cells with a guard.
+//! Drives the activities of lesson steps 6 and 8 on the failure matrix page: comparing strategies, predicting results,
+//! and measuring results when the receiver rejects bad writes (a guard).
 
 use std::time::Duration;
 
 use crate::learner::Learner;
 
-/// Timeout for measuring a few matrix cells, or for running one incident under several strategies.
+/// The timeout for measuring a few matrix cells, or for comparing several strategies under one fault.
 const MEASURED: Duration = Duration::from_secs(120);
 
-/// Runs a strategy comparison (race) for each of three faults. Before each one, predicts four strategies' results.
+/// Runs a strategy comparison for each of three faults. Before each one, predicts the results of four strategies.
 pub async fn races(one: &Learner) {
     for race in ["two-at-once", "crash-while-holding", "pause-past-lease"] {
         one.sees(".dock:not(:has([name=finish]))").await;

@@ -1,4 +1,5 @@
-//! Drives each run of a lesson scene through its phases: prediction, playback or stepping, key question, and result.
+//! Drives each run of a lesson scene as a learner would: predict the result, watch the run or step through it, answer
+//! the question at which playback pauses, and see the result.
 
 use app::scenes::data::{Question, SceneData};
 
@@ -11,7 +12,8 @@ const PAUSE: &str = "const button = document.querySelector('.dock .pause');
 
 pub async fn play(learner: &Learner, step: u8, scene: &SceneData) {
     let name = |moment: &str| format!("{step}-{}-{moment}", scene.id);
-    // An axe-core check takes seconds, so run it only for scenes with a key question. Those scenes cover all phases.
+    // An accessibility check takes seconds, so run it only for scenes that pause to ask a question. Those scenes show
+    // every state of the page.
     let with_axe = scene.key.is_some();
     learner.at_moment("predict").await;
     learner.inspect(&name("predict"), with_axe).await;
@@ -39,7 +41,7 @@ pub async fn play(learner: &Learner, step: u8, scene: &SceneData) {
     learner.inspect(&name("keep"), with_axe).await;
 }
 
-/// Answers wrongly, reloads the page, and answers correctly.
+/// Answers the scene's main question wrongly, reloads the page, and then answers it correctly.
 async fn key_question(learner: &Learner, key: &Question, name: &str) {
     learner.skip_to("stop").await;
     learner.sees(".lane.look").await;
@@ -56,8 +58,8 @@ async fn by_hand(learner: &Learner, scene: &SceneData, name: &impl Fn(&str) -> S
     match scene.id.as_str() {
         "alone" => learner.step("AAAA").await,
         "both" => {
-            // A takes the lock before B has checked it, so no overlap is possible. The page says so, and the learner
-            // undoes the move.
+            // The task is to make A and B overlap. If A takes the lock before B has checked it, that is impossible. The
+            // page says so, and the learner undoes the move.
             learner.step("AA").await;
             learner.reads(".dock .reply", "cannot work at the same time any more").await;
             learner.inspect(&name("step"), true).await;
