@@ -122,7 +122,7 @@ async fn a_process_is_killed_if_the_caller_gave_up() {
 async fn starting_another_program_as_warden_is_an_error() {
     let folder = data_dir();
     let error = Warden::start(Path::new("/bin/true"), &folder.path().join("processes")).await.unwrap_err().to_string();
-    assert_eq!(error, "the warden (/bin/true) could not be started: it did not report that it is ready");
+    assert_eq!(error, "the process supervisor (/bin/true) could not be started: it did not report that it is ready");
 }
 
 /// [`server_to_kill`] prints this prefix once all its processes are running.
