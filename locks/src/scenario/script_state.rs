@@ -268,7 +268,7 @@ impl ScriptState {
             && command != "release"
             && !self.setup.gated.closed_at(gate, false)
         {
-            let what = format!("gate `{gate}` is a disabled breakpoint in this set-up, so no replica stops there");
+            let what = format!("gate `{gate}` is disabled in this set-up, so no replica stops there");
             self.add_problem(&gate.to_string(), what, format!("`gated = [\"{command}\"]` in `[setup]`"));
         }
         for name in &advance.replica {

@@ -25,11 +25,7 @@ const REASONS: [Reason; 5] = [
         is_right: true,
         explanation: "the bank compares A's epoch with the epoch in the lock's row, which changed when B got the lock",
     },
-    Reason {
-        name: "renewal",
-        is_right: false,
-        explanation: "A is stopped at a breakpoint, so it does not renew its lease",
-    },
+    Reason { name: "renewal", is_right: false, explanation: "A waits at a gate, so it does not renew its lease" },
     Reason {
         name: "told",
         is_right: false,
@@ -186,8 +182,7 @@ fn scenario(part: &Part, moves: &[Move], problems: &mut Problems) -> Option<Scen
 fn allowed_moves(part: &Part) -> String {
     let mut forms = vec!["`A until effect`", "`A done`", "`pause A`", "`resume A`"];
     forms.extend(if part.can_elapse { &["`elapse`"][..] } else { &["`hold A 1 2`", "`jump 3`"][..] });
-    forms.join(", ")
-        + "; the replica can be `A` or `B`, and the breakpoint after `until` can be `enter`, `effect` or `leave`"
+    forms.join(", ") + "; the replica can be `A` or `B`, and the gate after `until` can be `enter`, `effect` or `leave`"
 }
 
 /// Translates a move such as `pause A` into a scenario step in TOML. Returns `None` if the move is malformed, or not

@@ -136,7 +136,7 @@ fn scenario(root: &Node, problems: &mut Problems) -> Option<Scenario> {
     let script = check_script(&setup, step_nodes, &steps, problems);
     if let Some(entry) = expect_entry {
         if setup.gated == Gated::No || timed {
-            let what = "`[expect]` needs a run with breakpoints, because other runs are not deterministic";
+            let what = "`[expect]` needs `gated = true`, because other runs are not deterministic";
             problems.add(&entry.span, what, "`gated = true` in `[setup]`, in a file without `timed = true`");
         }
         let named = expect.outcomes.keys().chain(expect.event.iter().filter_map(|event| event.event.replica.as_ref()));

@@ -279,7 +279,7 @@ pub(super) fn check_together(setup: &Setup, node: &Node, problems: &mut Problems
         problems.add(
             &at("cron"),
             "timers (`cron = true`) cannot be used in a gated run",
-            "`gated = false` to turn breakpoints off, or `cron = false` with `fire` steps to start the jobs",
+            "`gated = false` to let replicas run freely, or `cron = false` with `fire` steps to start the jobs",
         );
     }
 }

@@ -153,7 +153,7 @@ fn wrong_keys_and_values_name_what_is_allowed() {
     "#);
     assert_snapshot!(script("cron = true", &[FIRE]), @r#"
     bad.toml:4:1: timers (`cron = true`) cannot be used in a gated run
-        allowed: `gated = false` to turn breakpoints off, or `cron = false` with `fire` steps to start the jobs
+        allowed: `gated = false` to let replicas run freely, or `cron = false` with `fire` steps to start the jobs
     "#);
     assert_snapshot!(script("replicas = [\"A\", \"A\", \"b c\"]", &[FIRE]), @r#"
     bad.toml:4:18: `replicas` names A twice
@@ -329,7 +329,7 @@ fn impossible_steps_are_refused() {
         allowed: `A`
     "#);
     assert_snapshot!(steps(&["advance = { replica = \"A\", until = \"send:renew\" }"]), @r#"
-    bad.toml:8:36: gate `send:renew` is a disabled breakpoint in this set-up, so no replica stops there
+    bad.toml:8:36: gate `send:renew` is disabled in this set-up, so no replica stops there
         allowed: `gated = ["renew"]` in `[setup]`
     "#);
     assert_snapshot!(script("", &["wait = { lock = \"free\" }"]), @r#"
@@ -405,7 +405,7 @@ fn wrong_expectations_name_what_is_allowed() {
     "#);
     assert_snapshot!(
         file("name = \"bad\"\ntitle = \"Bad\"\ntimed = true\n[[step]]\npause = \"A\"\n[expect]\noverlaps = 0\n"), @r#"
-    bad.toml:6:2: `[expect]` needs a run with breakpoints, because other runs are not deterministic
+    bad.toml:6:2: `[expect]` needs `gated = true`, because other runs are not deterministic
         allowed: `gated = true` in `[setup]`, in a file without `timed = true`
     "#);
 }

@@ -111,7 +111,7 @@ async fn pass_gates_until(
             Some(_) if *until == Gate::Done => return Ok(Some(())),
             Some(outcome) if waiting.gate == Gate::Done && !has_next(env, name) => {
                 let outcome = outcome.name();
-                let text = format!("{name} cannot reach breakpoint {until}: its attempt has ended ({outcome})");
+                let text = format!("{name} cannot reach gate {until}: its attempt has ended ({outcome})");
                 return Err(ActError::NoFurther(text));
             }
             Some(_) => moving = None,
@@ -173,7 +173,7 @@ fn is_waiting_at(state: &RunState, name: &str, number: u64) -> bool {
 /// attempt is accepted.
 fn check_end(name: &str, until: &Gate, outcome: Outcome) -> Result<(), ActError> {
     if outcome == Outcome::Lost && matches!(until, Gate::Enter | Gate::Effect) {
-        return Err(ActError::Inconclusive(format!("{name} lost its lock before it reached breakpoint {until}")));
+        return Err(ActError::Inconclusive(format!("{name} lost its lock before it reached gate {until}")));
     }
     Ok(())
 }

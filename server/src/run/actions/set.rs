@@ -58,7 +58,7 @@ fn check_together(setup: &Setup) -> Result<(), ActError> {
     }
     if setup.cron && setup.gated != Gated::No {
         return Err(ActError::BadValue(
-            "cron timers cannot be combined with breakpoints; set gated = false".to_owned(),
+            "cron timers do not work while replicas wait at gates; set gated = false".to_owned(),
         ));
     }
     Ok(())
