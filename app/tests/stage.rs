@@ -159,6 +159,22 @@ fn killed_holder_still_holds_the_lock_in_the_store() {
 }
 
 #[test]
+fn caption_promises_a_takeover_only_if_the_lock_expires() {
+    let why = |log: &Log| {
+        let (stage, now) = at_end(log);
+        caption(&stage, SETTLE, now).why
+    };
+    let mut log = dead_holder();
+    assert!(why(&log).starts_with("Others can take over in"), "{}", why(&log));
+    for event in &mut log.events {
+        if let Kind::StoreSays { ttl_ms, .. } = &mut event.kind {
+            *ttl_ms = None;
+        }
+    }
+    assert!(why(&log).contains("no expiry"), "{}", why(&log));
+}
+
+#[test]
 fn stage_in_history_equals_the_stage_of_the_log_up_to_there() {
     let log = rejected_effect();
     let mut history = History::default();

@@ -121,10 +121,12 @@ pub fn caption(stage: &Stage, schedule: &str, now_us: u64) -> Caption {
             .filter(|(_, other, _)| other.busy > 0 && other.slot == attempt.slot)
             .map(|(n, ..)| *n)
             .collect();
-        let stopped = if *process == Process::Stopped {
-            "The replica is stopped, but its lease keeps counting down. "
-        } else {
-            ""
+        let stopped = match process {
+            Process::Stopped if lock.is_some_and(|lock| lock.expires_us.is_some()) => {
+                "The replica is stopped, but its lease keeps counting down. "
+            }
+            Process::Stopped => "The replica is stopped. ",
+            _ => "",
         };
         let refused = match busy.as_slice() {
             [] => String::new(),
@@ -147,10 +149,13 @@ pub fn caption(stage: &Stage, schedule: &str, now_us: u64) -> Caption {
         && let Some(owner) = &lock.owner
         && stage.replicas.get(&owner.replica).is_none_or(|replica| replica.process == Process::Dead)
     {
-        let left = lock.expires_us.map(|expires| expires.saturating_sub(now_us)).unwrap_or(0);
+        let why = match lock.expires_us {
+            Some(expires_us) => format!("Others can take over in {}.", words::ms(expires_us.saturating_sub(now_us))),
+            None => "The store reports no expiry, so others must wait until it frees the lock.".to_owned(),
+        };
         return plain(
             format!("{holder} is dead, but the store still lists it as the holder.", holder = owner.replica),
-            format!("Others can take over in {}.", words::ms(left)),
+            why,
         );
     }
     match (slot, settled.first()) {
