@@ -71,14 +71,15 @@ pub fn payments(film: &Film, _: &Record) -> RunResult {
     let refused = last.bank.payments.iter().filter(|payment| !payment.is_accepted).count();
     let words = match last.bank.most_per_slot() {
         0 => "not paid".to_owned(),
-        _ if missed > 0 => "one slot missed".to_owned(),
+        _ if missed == 1 => "one slot missed".to_owned(),
+        _ if missed > 1 => format!("{missed} slots missed"),
         1 if last.slots.len() > 1 => "each slot paid once".to_owned(),
         1 => "paid once".to_owned(),
         2 => "paid twice".to_owned(),
         times => format!("paid {times} times"),
     };
     let note = if missed > 0 && missed < last.slots.len() {
-        "the other was paid".to_owned()
+        if last.slots.len() - missed == 1 { "the other was paid" } else { "the others were paid" }.to_owned()
     } else if film.frames.iter().any(|frame| frame.inside() > 1) {
         "both worked at once".to_owned()
     } else if refused > 0 {

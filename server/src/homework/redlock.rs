@@ -112,8 +112,9 @@ async fn check_against_pause(lab: &Lab, answer: &Answer) -> Result<String, Box<F
         return Ok(not_played.to_owned());
     };
     let Some((granted, elapsed_ms)) = first_try(&finished.events) else { return Ok(not_played.to_owned()) };
-    let numbers =
-        format!("{granted} of 5 real nodes granted the lock to a replica that was paused for {elapsed_ms} ms");
+    let numbers = format!(
+        "{granted} of 5 real nodes granted the lock to a paused replica, which took {elapsed_ms} ms to ask them"
+    );
     if matches!(answer.holds(granted, LEASE_MS as i64, elapsed_ms), Ok(true)) {
         return Err(Box::new(Failure {
             schedule: "paused".to_owned(),

@@ -225,7 +225,7 @@ impl Shared {
             figures.limit_run = Some(self.run_store.save(Some(learner), &events).await?);
         }
         let run = if events.is_empty() { None } else { Some(self.run_store.save(Some(learner), &events).await?) };
-        let figures = serde_json::to_value(figures).map_err(|error| RunStoreError::Broken(error.to_string()))?;
+        let figures = serde_json::to_value(figures).map_err(|error| RunStoreError::Unstorable(error.to_string()))?;
         Ok(MeasuredRow { coverage: stored_name(coverage), why, figures: Some(figures), run, ..row })
     }
 }

@@ -72,6 +72,8 @@ pub enum RunStoreError {
     NotFound,
     #[error("the stored run cannot be read: {0}")]
     Broken(String),
+    #[error("the run cannot be stored: {0}")]
+    Unstorable(String),
     /// The database of the control plane failed.
     #[error(transparent)]
     Lab(#[from] LabError),
@@ -94,11 +96,12 @@ impl RunStore {
 
     /// Stores a run that has ended and returns its id. Storing it again changes nothing.
     pub async fn save(&self, owner: Option<&str>, events: &[Arc<Event>]) -> Result<RunId, RunStoreError> {
-        let broken = |what: &str| RunStoreError::Broken(what.to_owned());
-        let run = to_row(owner, events)
-            .ok_or_else(|| broken("a run's log must start with the event `began` and finish with the event `ended`"))?;
-        let log = journal::to_json_lines(events).map_err(|error| broken(&error.to_string()))?;
-        let log = String::from_utf8(log).map_err(|error| broken(&error.to_string()))?;
+        let unstorable = |what: &str| RunStoreError::Unstorable(what.to_owned());
+        let run = to_row(owner, events).ok_or_else(|| {
+            unstorable("a run's log must start with the event `began` and finish with the event `ended`")
+        })?;
+        let log = journal::to_json_lines(events).map_err(|error| unstorable(&error.to_string()))?;
+        let log = String::from_utf8(log).map_err(|error| unstorable(&error.to_string()))?;
         let control = self.lab.control().await?;
         if let Some(owner) = owner {
             control.see_learner(owner).await?;
