@@ -194,7 +194,8 @@ async fn session_is_opened_even_if_the_client_disconnects() {
     // Disconnect as soon as the run starts, long before its scenario finishes. Detect the start by looking for replica
     // processes. Store processes would not show it, because they are started in advance.
     let replicas = || processes_of(lab.data.path()).iter().any(|(_, command)| command.contains("aegis replica"));
-    until("the session starts", PROVED, replicas).await;
+    // On a busy machine, the whole run can pass between two looks.
+    until("the session starts", PROVED, || replicas() || !learned(&learner, 2)["run"].is_null()).await;
     drop(connection);
     until("the run reaches its question", PROVED, || learned(&learner, 2)["run"]["status"] == "Stopped").await;
     until("the session is closed", PROVED, || lab.get("/metrics").body.contains("aegis_live_sessions 0\n")).await;
