@@ -1,4 +1,6 @@
-//! Places the boxes of the states and the lines of the transitions. Coordinates are *along* the spine and *across* it.
+//! Lays out a state diagram in two rows. The first row (the spine) holds the states of a successful attempt, in order.
+//! The second row holds the other states. Coordinates are *along* the spine and *across* it.
+//!
 //! The picture is turned only when it is drawn, so the same rules work from left to right on wide screens and from top
 //! to bottom on phones:
 //!
@@ -219,9 +221,9 @@ fn ports(graph: &Graph, boxes: &[Box_], bands: &[Band], lanes: &[Lane]) -> Vec<(
                 return;
             }
             let level = lanes[lane].level as f64 + 1.0;
-            // The farther a line runs from the box, the nearer to the box's centre it attaches, so lines do not cross.
-            let leads_on = boxes[other].middle() > boxes[state].middle();
-            let towards = if leads_on { 1.0 / level } else { -1.0 / level };
+            let is_forward = boxes[other].middle() > boxes[state].middle();
+            // Attach lines of outer lanes nearer to the box's centre, so that they do not cross lines of inner lanes.
+            let towards = if is_forward { 1.0 / level } else { -1.0 / level };
             let outer = *band == Band::Outer;
             ports.push(Port { state, outer, lane, enters, towards });
         };

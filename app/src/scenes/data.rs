@@ -173,8 +173,8 @@ pub struct OwnRun {
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum OwnState {
-    /// The scenario was loaded from storage. Its last result is not known.
-    Kept,
+    /// The scenario was loaded from the database, and has not run since the server started.
+    NotRun,
     /// The scenario was rejected without being run. Contains the reason.
     Refused(String),
     Runs,

@@ -106,7 +106,6 @@ pub struct Stop {
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Cause {
     pub seq: u64,
-    /// When the user acted or the slot became due, in microseconds.
     pub at_us: u64,
     /// The cron schedule that the action or slot concerns. `None` if it concerns all schedules.
     pub schedule: Option<String>,

@@ -173,7 +173,7 @@ pub enum Kind {
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         params: Vec<Param>,
     },
-    /// The attempt continued from its gate, because a scenario step advanced it or the gate was disabled.
+    /// The attempt continued from a breakpoint (gate), because a scenario step advanced it or the gate was disabled.
     GatePassed {
         attempt: AttemptId,
         gate: Gate,

@@ -376,7 +376,7 @@ impl ScriptState {
         if self.setup.cron && self.setup.gated != Gated::No {
             self.add_problem(
                 "cron",
-                "timers (`cron = true`) cannot be used in a gated run".to_owned(),
+                "timers (`cron = true`) do not work while replicas wait for `advance` steps".to_owned(),
                 "`gated = false` in `[setup]`",
             );
         }

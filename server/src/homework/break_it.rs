@@ -54,7 +54,10 @@ pub(super) async fn grade(lab: &Lab, text: &str, progress: &Progress) -> Graded 
                 reason.name, reason.explanation
             ),
             expected: "Your answer names the reason why the bank rejects replica A's payment.".to_owned(),
-            observed: format!("You answered `{}`. Open the run to see the bank's reply to replica A.", reason.name),
+            observed: format!(
+                "Your answer `{}` is wrong. Open the run to see the bank's reply to replica A.",
+                reason.name
+            ),
             steps: guarded.to_toml(),
             at: last_rejected_effect(&events),
             evidence: cloned(&events),

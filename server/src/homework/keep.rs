@@ -27,7 +27,7 @@ pub(super) fn grade(text: &str) -> Graded {
         && let search::Outcome::Violation(_, trace) = search(&table)
     {
         let title = format!(
-            "Keep it, or let go: {} (a simulated counterexample, as the search found it; 1 tick = 1 s)",
+            "Exercise “Keep it, or let go”: {} (a counterexample from the model checker; 1 tick = 1 s)",
             failure.title
         );
         failure.evidence = Log::of(&table, &trace, title, &failure.schedule, &failure.why);

@@ -355,7 +355,7 @@ impl Play<'_> {
         if let Some(why) = starvation(pid, cpu_time) {
             return Stop::Lab(why);
         }
-        // If the backend survives this, closing the sandbox kills the whole Postgres cluster.
+        // Try to end only this backend. If that fails, closing the sandbox kills the whole Postgres server.
         let ended = self.sandbox.terminate(pid).await;
         let how = if ended { "its session was ended" } else { "its whole server was killed" };
         Stop::Mistake(Mistake {

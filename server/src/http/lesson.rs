@@ -230,9 +230,9 @@ async fn run_form(app: &App, learner: &str, step: &str, fields: &[(String, Strin
             _ => continue,
         };
     }
-    field("predict")
-        .map(drop)
-        .ok_or_else(|| TutorError::Bad("This page has no such button. Reload the page.".to_owned()))
+    field("predict").map(drop).ok_or_else(|| {
+        TutorError::Bad("The server does not know this button. The page may be outdated, so reload it.".to_owned())
+    })
 }
 
 async fn export(State(app): State<App>, learner: Learner) -> Result<impl IntoResponse, ApiError> {

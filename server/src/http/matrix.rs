@@ -196,7 +196,8 @@ async fn press_in_background(
 }
 
 fn command(fields: &[(String, String)]) -> Result<Command, ApiError> {
-    let unknown = || ApiError::Bad("This page has no such button. Reload the page.".to_owned());
+    let unknown =
+        || ApiError::Bad("The server does not know this button. The page may be outdated, so reload it.".to_owned());
     let [(name, value)] = fields else { return Err(unknown()) };
     Ok(match name.as_str() {
         "predict" => {

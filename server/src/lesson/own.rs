@@ -179,7 +179,7 @@ impl Tutor {
         Ok(text("script").zip(text("strategy")).map(|(script, strategy)| OwnRun {
             script,
             strategy,
-            state: OwnState::Kept,
+            state: OwnState::NotRun,
         }))
     }
 }

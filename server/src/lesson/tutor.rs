@@ -166,7 +166,8 @@ impl Tutor {
     pub async fn answer(&self, learner: &str, step: &Step, id: &str, values: &[&str]) -> Result<(), TutorError> {
         let text = text(step)?;
         let question = text.questions().find(|question| question.id == id);
-        let question = question.ok_or_else(|| bad("This page has no such question. Reload the page."))?;
+        let question = question
+            .ok_or_else(|| bad("The server does not know this question. The page may be outdated, so reload it."))?;
         if !question.takes(values) {
             return Err(bad("Choose one of the answers first."));
         }

@@ -101,7 +101,7 @@ impl Selection {
         if strategies.is_empty() {
             strategies = strategy::ALL.iter().map(|info| info.name.into()).collect();
         }
-        // Measure all user-supplied locks, unless --strategies selects some of them.
+        // If --strategies names no user-supplied lock, add all of them to the selection.
         if strategies.iter().all(|name| name.own().is_none()) {
             strategies.extend(programs.keys().map(|name| format!("own/{name}").into()));
         }

@@ -17,7 +17,7 @@ use super::session::postgres::{Call, Postgres, Settings};
 use super::session::{self, Session};
 use crate::clock::now_us;
 
-/// The session's name within the replica.
+/// The name under which the event log lists this Postgres connection.
 const SESSION: &str = "audit";
 /// The command's name in the event log.
 const NAME: &str = "audit";

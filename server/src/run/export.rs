@@ -185,7 +185,7 @@ mod tests {
     fn refusal(began: Kind, entered: u64) -> Option<String> {
         let mut events = vec![event(1, began)];
         for n in 1..=entered {
-            // Number the attempts in descending order, because the verdict takes longest to compute in that case.
+            // Test the worst case: the verdict takes longest to compute if attempt numbers descend.
             let attempt = format!("A.1.{}", entered - n + 1).parse().unwrap();
             let kind = Kind::Entered { attempt, lock: "s".to_owned(), epoch: None };
             let source = Source::Replica { name: "A".to_owned(), incarnation: 1 };

@@ -32,7 +32,7 @@ pub async fn ready(env: &Environment, node: u8) -> Result<(), ActError> {
     env.stores.record_start(Endpoint::RedisReplica(node)).await;
     follow(env, node).await?;
     let deadline = Instant::now() + COPY_LIMIT;
-    while !(has_copied(env, node).await? && is_counted(env, node).await?) {
+    while !(has_copied(env, node).await? && is_acknowledged(env, node).await?) {
         if Instant::now() > deadline {
             return Err(ActError::Lab(format!(
                 "the replica of redis-{node} did not finish its initial sync within {COPY_LIMIT:?}"
@@ -58,8 +58,8 @@ async fn has_copied(env: &Environment, node: u8) -> Result<bool, ActError> {
     Ok(info.lines().any(|line| line.trim() == "master_link_status:up"))
 }
 
-/// Whether the primary reports that its replica has acknowledged all writes.
-async fn is_counted(env: &Environment, node: u8) -> Result<bool, ActError> {
+/// Whether the Redis primary reports that its standby has acknowledged all writes.
+async fn is_acknowledged(env: &Environment, node: u8) -> Result<bool, ActError> {
     let mut primary = outsider::connect(env, Endpoint::Redis(node)).await?;
     let mut asked = redis::pipe();
     // Send `PING` first, because `WAIT` only covers writes made before this connection's previous command.

@@ -58,7 +58,7 @@ async fn table_exercise_fails_then_passes() {
     chrome.press("Open at event #").await;
     chrome.until("the run", "return location.pathname.startsWith('/runs/') && hydrated()").await;
     let both = "return document.querySelector('.caption.harm') !== null
-        && document.querySelector('.run-h h2').textContent.includes('as the search found it')";
+        && document.querySelector('.run-h h2').textContent.includes('from the model checker')";
     chrome.until("both inside", both).await;
     chrome.keep("homework-keep-run").await;
     chrome.client.back().await.unwrap();

@@ -156,7 +156,7 @@ fn invalid_text_is_refused_and_does_not_count_as_an_attempt() {
         ("keep", "text=a%00b&do=grade", "Byte 2 is 0"),
         ("keep", "text=%FF&do=grade", "not UTF-8"),
         ("keep", "text=%0D%0A&do=grade", "empty"),
-        ("keep", "text=a", "no such button"),
+        ("keep", "text=a", "does not know this button"),
     ] {
         let answer = learner.ask("POST", &format!("/homework/{exercise}"), FORM, body);
         assert_eq!(answer.status, 422, "{says}: {}", answer.body);

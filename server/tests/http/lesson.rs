@@ -48,18 +48,18 @@ fn prediction_is_stored_for_its_learner_only() {
     for (step, body, says) in [
         (3, "choice=three&predict=p1", "Choose one"),
         (3, "predict=p1", "Choose one"),
-        (3, "choice=1&predict=p9", "no such question"),
+        (3, "choice=1&predict=p9", "does not know this question"),
         (3, "open=m1@pg-lease", "no such scenario"),
         (3, "scene=nine", "no such scene"),
         (3, "finish=a", "no such activity"),
         (8, "finish=d", "not done yet"),
-        (3, "jump=high", "no such button"),
+        (3, "jump=high", "does not know this button"),
         (1, "choice=three&predict=p1", "Choose one"),
         (1, "predict=p1", "Choose one"),
         (1, "open=m1@pg-lease", "no such scenario"),
         (1, "seen=0", "Another run"),
         (1, "watch=both", "no result yet"),
-        (1, "jump=high", "no such button"),
+        (1, "jump=high", "does not know this button"),
     ] {
         let refused = learner.press(&format!("/lesson/{step}"), body);
         assert_eq!(refused.status, 422, "{step}: {body}");

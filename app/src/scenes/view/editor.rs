@@ -74,7 +74,7 @@ fn strategy_list(strategies: Vec<String>, selected: &str) -> AnyView {
 
 fn outcome(own: Option<OwnRun>) -> AnyView {
     match own.map(|own| (own.strategy, own.state)) {
-        None | Some((_, OwnState::Kept)) => {
+        None | Some((_, OwnState::NotRun)) => {
             view! { <p class="muted">"The verdict of your run will appear here."</p> }.into_any()
         }
         Some((strategy, OwnState::Runs)) => view! {

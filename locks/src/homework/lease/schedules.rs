@@ -35,7 +35,7 @@ pub fn schedules() -> Vec<Schedule> {
         Schedule::new("1", "the lock was never taken", vec![align_to_tenth(), take("A", 1, LEASE_MS)]),
         Schedule::new(
             "2",
-            "replicas ask for locks that are still held, two of them for only 600 ms and 1.5 s more",
+            "replicas ask for locks that are still held; two of these locks expire in 600 ms and 1.5 s",
             vec![
                 take("A", 1, LEASE_MS),
                 take("B", 2, LEASE_MS),

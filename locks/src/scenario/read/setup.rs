@@ -278,7 +278,7 @@ pub(super) fn check_together(setup: &Setup, node: &Node, problems: &mut Problems
     if setup.cron && setup.gated != Gated::No {
         problems.add(
             &at("cron"),
-            "timers (`cron = true`) cannot be used in a gated run",
+            "timers (`cron = true`) do not work while replicas wait for `advance` steps",
             "`gated = false` to let replicas run freely, or `cron = false` with `fire` steps to start the jobs",
         );
     }

@@ -152,7 +152,7 @@ fn wrong_keys_and_values_name_what_is_allowed() {
         allowed: `renew`, `release`, `mint`, `look`, `ensure`, `begin`, `rollback`, `reap`, `wait`
     "#);
     assert_snapshot!(script("cron = true", &[FIRE]), @r#"
-    bad.toml:4:1: timers (`cron = true`) cannot be used in a gated run
+    bad.toml:4:1: timers (`cron = true`) do not work while replicas wait for `advance` steps
         allowed: `gated = false` to let replicas run freely, or `cron = false` with `fire` steps to start the jobs
     "#);
     assert_snapshot!(script("replicas = [\"A\", \"A\", \"b c\"]", &[FIRE]), @r#"
@@ -349,7 +349,7 @@ fn impossible_steps_are_refused() {
         allowed: `fire` the schedule without `again` first
     "#);
     assert_snapshot!(steps(&["set = { cron = true }"]), @r#"
-    bad.toml:8:9: timers (`cron = true`) cannot be used in a gated run
+    bad.toml:8:9: timers (`cron = true`) do not work while replicas wait for `advance` steps
         allowed: `gated = false` in `[setup]`
     "#);
 }

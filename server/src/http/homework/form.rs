@@ -26,7 +26,7 @@ pub fn read(body: &[u8], exercise: &Exercise) -> Result<HomeworkForm, String> {
     let grade = match button.as_deref() {
         Some(b"grade") => true,
         Some(b"keep") => false,
-        _ => return Err("This page has no such button.".to_owned()),
+        _ => return Err("The server does not know this button. The page may be outdated, so reload it.".to_owned()),
     };
     let text = if grade { submission(&text, exercise) } else { draft(&text, exercise) }?;
     Ok(HomeworkForm { text, grade })
@@ -103,8 +103,8 @@ mod tests {
             ("text=%FF&do=grade", "byte 1 is not UTF-8"),
             ("text=a%00b&do=grade", "Byte 2 is 0"),
             ("text=%20%0D%0A&do=grade", "empty"),
-            ("text=a&do=fly", "no such button"),
-            ("text=a", "no such button"),
+            ("text=a&do=fly", "does not know this button"),
+            ("text=a", "does not know this button"),
             ("do=grade", "no field"),
             ("text=%4&do=grade", "not encoded"),
             ("text=%zz&do=grade", "not encoded"),
