@@ -1,17 +1,12 @@
 //! Injects every kind of fault through the menus, by mouse or by keyboard. Checks that each fault appears on the page
 //! and in the event log.
 
-use std::time::{Duration, Instant};
-
 use fantoccini::Locator;
 use fantoccini::actions::{InputSource, KeyAction, KeyActions, MOUSE_BUTTON_LEFT, MouseActions, PointerAction};
 use serde_json::Value;
 
 use crate::chrome::Chrome;
 use crate::common::served::Served;
-
-/// Time limit until a fault appears in the log.
-const LOG_LIMIT: Duration = Duration::from_secs(60);
 
 const DOWN: char = '\u{e015}';
 const ENTER: char = '\u{e007}';
@@ -159,11 +154,8 @@ async fn every_fault_can_be_set_by_menu_and_is_shown() {
 impl Chrome {
     /// Waits until the log has a fault of this kind. The page may show a fault before `fault_began` is logged.
     async fn until_logged(&self, what: &str) {
-        let end = Instant::now() + LOG_LIMIT;
         let began = |event: &Value| event["kind"] == "fault_began" && event["what"]["fault_kind"] == what;
-        while !self.log().await.iter().any(began) {
-            assert!(Instant::now() < end, "the log has no {what} within {LOG_LIMIT:?}");
-        }
+        self.find_in_log(what, |log| log.iter().any(began).then_some(())).await;
     }
 
     async fn set(&self, case: &Case) {

@@ -19,9 +19,10 @@ async fn machine_shows_the_state_at_an_event_and_can_be_stepped() {
     chrome.choose("Strategy", "pg-lease").await;
 
     // Each logged command names the state that sent it. Clicking that name highlights the state in the diagram.
-    chrome.until("a command of an attempt", "return document.querySelector('.wire [data-rep]') !== null").await;
-    chrome.script("window.sent = document.querySelector('.wire [data-rep]').textContent").await;
-    chrome.script("document.querySelector('.wire [data-rep]').click()").await;
+    // Read and click in one script, because new commands keep arriving.
+    let click = "const state = document.querySelector('.wire [data-rep]');
+        window.sent = state.textContent; state.click(); return true";
+    chrome.until("a command of an attempt", click).await;
     chrome
         .until("the command's state is marked", &format!("{LIT} return lit().length === 1 && lit()[0] === window.sent"))
         .await;

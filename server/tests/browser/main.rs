@@ -32,7 +32,7 @@ use std::time::Duration;
 
 use chrome::Chrome;
 use common::served::Served;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 /// A new visitor must see the first collision within this time.
 const FIRST_COLLISION: Duration = Duration::from_secs(10);
@@ -64,13 +64,18 @@ async fn visitor_sees_a_collision_then_a_lease_then_a_paused_holder() {
             "return [...document.querySelectorAll('.tl text')].some(t => t.textContent.includes('overlap'))",
         )
         .await;
+    chrome.until("the page is hydrated", "return hydrated()").await;
     chrome.tab("Rows").await;
     chrome.until("the audit has one slot several times", "return new Set(executed()).size < executed().length").await;
     chrome.keep("collision").await;
 
     // With a lease in Postgres, each of ten consecutive firings of the job takes effect exactly once.
     chrome.choose("Strategy", "pg-lease").await;
-    let switched = change_to_lease(&chrome.log().await).expect("the log should have the change of the strategy");
+    // A replica that asks after the holder's release would repeat the slot. So the work must outlast a replica's delay.
+    let run = chrome.script("return document.querySelector('.run-id').getAttribute('href')").await;
+    let actions = format!("/api{}/actions", run.as_str().unwrap());
+    chrome.fetched(&actions, "POST", r#"{"set":{"lease_ms":4000,"work_ms":2000}}"#).await;
+    let switched = chrome.until_set("work_ms", &json!(2000)).await;
     let mut settled = BTreeMap::new();
     while settled.len() < 10 {
         chrome.client.execute_async(NEXT_EFFECT, Vec::new()).await.unwrap();
@@ -93,9 +98,11 @@ async fn visitor_sees_a_collision_then_a_lease_then_a_paused_holder() {
     let explained = "return document.querySelector('.notices').textContent.includes('from 100 to 600000')";
     chrome.until("a lease of 0 is refused", explained).await;
     chrome.enter("Work", 9000).await;
-    let works = "const name = holder(); return name && belief(name).includes('holds') && name";
-    let holder = chrome.value("a replica that works", works).await;
-    let holder = holder.as_str().unwrap().to_owned();
+    // An attempt that began before this change has the shorter work, and could end before the pause.
+    let changed = chrome.until_set("work_ms", &json!(9000)).await;
+    let holder = chrome.find_in_log("a holder with the long work", |log| first_holder_since(log, changed)).await;
+    let works = format!("return state('{holder}') === 'Running' && belief('{holder}').includes('holds')");
+    chrome.until("the holder works", &works).await;
     chrome.to_replica(&holder, "Pause").await;
     chrome.until("the holder is paused", &format!("return card('{holder}').classList.contains('stopped')")).await;
     chrome
@@ -113,9 +120,17 @@ async fn visitor_sees_a_collision_then_a_lease_then_a_paused_holder() {
     chrome.close().await;
 }
 
-/// The number of the event that changed the strategy to `pg-lease`.
-fn change_to_lease(log: &[Value]) -> Option<u64> {
-    log.iter().find(|event| event["kind"] == "set" && event["change"]["strategy"] == "pg-lease")?["seq"].as_u64()
+/// The first replica that entered the critical section of `settle-invoices`, the schedule that the page shows. Includes
+/// only attempts that began after event `seq`.
+fn first_holder_since(log: &[Value], seq: u64) -> Option<String> {
+    let begun: Vec<&Value> = log
+        .iter()
+        .filter(|e| e["kind"] == "slot_due" && e["seq"].as_u64() > Some(seq))
+        .filter(|e| e["slot"].as_str().is_some_and(|slot| slot.starts_with("settle-invoices@")))
+        .map(|e| &e["attempt"])
+        .collect();
+    let entered = log.iter().find(|e| e["kind"] == "entered" && begun.contains(&&e["attempt"]))?;
+    entered["attempt"].as_str()?.split('.').next().map(str::to_owned)
 }
 
 /// Counts, for each slot, the job's writes that the receiver accepted. Includes only attempts that began after event

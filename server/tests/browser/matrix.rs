@@ -167,7 +167,11 @@ async fn matrix_works_without_scripts() {
     chrome.forbid_scripts().await;
     chrome.client.goto(&format!("{}/matrix", lab.url)).await.unwrap();
     chrome.button("predict", "none/two-at-once/covered").await;
+    chrome.client.wait().for_element(Locator::Css("button[name=run][value='none/two-at-once']")).await.unwrap();
+    // Wait for the page that answers the form, because an earlier reload would cancel the submission.
+    chrome.script("document.body.id = 'old'").await;
     chrome.button("run", "none/two-at-once").await;
+    chrome.client.wait().for_element(Locator::Css("body:not(#old) #main")).await.unwrap();
     let end = Instant::now() + RUNS;
     let cell = Locator::Css("#c-none-two-at-once[href]");
     while chrome.client.find(cell).await.is_err() {

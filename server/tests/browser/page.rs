@@ -1,9 +1,11 @@
 //! Helpers that drive the `/lab` page as a learner would.
 
-use fantoccini::Locator;
-use serde_json::Value;
+use std::time::Instant;
 
-use crate::chrome::Chrome;
+use fantoccini::Locator;
+use serde_json::{Value, json};
+
+use crate::chrome::{Chrome, PATIENCE};
 
 impl Chrome {
     /// Press the link or button that contains this text.
@@ -15,11 +17,13 @@ impl Chrome {
         found.click().await.unwrap();
     }
 
-    /// Selects a value in the set-up dropdown with this label, and waits until the page shows the value.
+    /// Selects a value in the set-up dropdown with this label, and waits until the run has applied it.
     pub async fn choose(&self, label: &str, value: &str) {
         let path = format!("//label[span='{label}']/select");
         let select = self.client.wait().for_element(Locator::XPath(&path)).await.expect(label);
         select.select_by_value(value).await.expect(value);
+        let logged = if label == "Guard" { json!([value]) } else { json!(value) };
+        self.until_set(&label.to_lowercase(), &logged).await;
         let shown = format!("{} return select.value === '{value}'", select_of(label));
         self.until(&format!("{label} shows {value}"), &shown).await;
     }
@@ -46,6 +50,26 @@ impl Chrome {
     pub async fn tab(&self, name: &str) {
         let path = format!("//*[@role='tab'][contains(., '{name}')]");
         self.client.wait().for_element(Locator::XPath(&path)).await.expect(name).click().await.unwrap();
+    }
+
+    /// Waits until all replicas have applied this value of a setting. Returns the number of the event that says so.
+    pub async fn until_set(&self, key: &str, value: &Value) -> u64 {
+        self.find_in_log(&format!("{key} = {value}"), |log| {
+            let set = log.iter().rposition(|event| event["kind"] == "set" && event["change"][key] == *value)?;
+            log[set..].iter().find(|event| event["kind"] == "step_ended")?["seq"].as_u64()
+        })
+        .await
+    }
+
+    /// Reads the log until `find` returns something.
+    pub async fn find_in_log<T>(&self, what: &str, find: impl Fn(&[Value]) -> Option<T>) -> T {
+        let end = Instant::now() + PATIENCE;
+        loop {
+            if let Some(found) = find(&self.log().await) {
+                return found;
+            }
+            assert!(Instant::now() < end, "timed out after {PATIENCE:?}, waiting for the log to show: {what}");
+        }
     }
 
     /// All events of the run so far, from the API.

@@ -174,10 +174,13 @@ fn invalid_text_is_refused_and_does_not_count_as_an_attempt() {
 fn submissions_have_a_rate_limit() {
     let lab = Served::start();
     let learner = Learner::new(&lab);
-    let answers: Vec<u16> = (0..16)
-        .map(|_| learner.ask("POST", "/homework/keep", FORM, &form(keep::EXERCISE.starter, "grade")).status)
-        .collect();
-    assert_eq!(answers.first(), Some(&303));
+    let submit = || learner.ask("POST", "/homework/keep", FORM, &form(keep::EXERCISE.starter, "grade")).status;
+    assert_eq!(submit(), 303);
+    // Submit concurrently. One after the other, slow gradings could keep the rate below the limit.
+    let answers: Vec<u16> = std::thread::scope(|scope| {
+        let clicks: Vec<_> = (0..15).map(|_| scope.spawn(submit)).collect();
+        clicks.into_iter().map(|click| click.join().unwrap()).collect()
+    });
     assert!(answers.contains(&429), "{answers:?}");
     // The rate limit on submissions does not block page loads.
     learner.page("/homework/keep");

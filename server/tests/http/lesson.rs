@@ -214,7 +214,9 @@ fn own_scenario_is_saved_unchanged() {
 async fn only_one_own_scenario_runs_at_a_time() {
     let lab = Served::start();
     let learner = Learner::new(&lab);
-    let script = "name = \"own\"\ntitle = \"t\"\n[setup]\nreplicas = [\"A\"]\n[[step]]\nwait = { ms = 700 }\n[expect]\noverlaps = 0\n";
+    // The run must still go on when the slowest of the six requests arrives.
+    let script = "name = \"own\"\ntitle = \"t\"\n[setup]\nreplicas = [\"A\"]\n\
+                  [[step]]\nwait = { ms = 4000 }\n[expect]\noverlaps = 0\n";
     let coded: String = script.bytes().map(|byte| format!("%{byte:02X}")).collect();
     let body = format!("run=own&strategy=pg-lease&script={coded}");
     let elsewhere = learner.press("/lesson/3", &body);

@@ -146,9 +146,12 @@ async fn stream_notifies_of_changes_and_a_race_runs_every_strategy() {
     let mut connection = lab.connect();
     let (host, cookie) = (format!("localhost:{}", lab.port), &learner.cookie);
     write!(connection, "GET /api/matrix/events HTTP/1.1\r\nHost: {host}\r\nCookie: {cookie}\r\n\r\n").unwrap();
+    // The stream reports only later changes, so wait until it is open.
+    let mut lines = BufReader::new(connection).lines();
+    let status = lines.next().unwrap().unwrap();
+    assert!(status.contains("200"), "{status}");
     let begun = learner.post("/api/matrix/runs", &json!({ "cell": "pg-lease/two-at-once" }));
     assert_eq!(begun.status, 202, "{}", begun.body);
-    let mut lines = BufReader::new(connection).lines();
     assert!(lines.any(|line| line.is_ok_and(|line| line == "event: changed")));
     let run = learner.measured("pg-lease/two-at-once").await["run"].as_str().unwrap().to_owned();
 

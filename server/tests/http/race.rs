@@ -96,17 +96,18 @@ async fn fault_on_the_holder_hits_the_holder_with_every_strategy() {
     let lab = Served::start();
     let session = Session::open(&lab, false);
     session.act(json!({ "set": { "cron": false, "strategy": "pg-lease", "lease_ms": 4000, "work_ms": 3000 } }));
-    session.act(json!({ "set": { "store_timeout_ms": 2000, "node_timeout_ms": 500 } }));
+    session.act(json!({ "set": { "store_timeout_ms": 2000, "node_timeout_ms": 2000 } }));
     let fire = json!({ "fire": { "schedule": "settle-invoices" } });
-    // Let all replicas compete for the lock until B gets it.
+    // Let all replicas compete for the lock until B gets it. Wait for `entered`, because a pause right after
+    // `granted` could stop B outside its critical section.
     for round in 0.. {
         assert!(round < MOST_ROUNDS, "B never was the first of three");
         session.act(json!({ "reset": true }));
-        let before = session.count(|event| event["kind"] == "granted");
+        let before = session.count(|event| event["kind"] == "entered");
         session.act(fire.clone());
-        until("somebody has the lock", SOON, || session.count(|event| event["kind"] == "granted") > before).await;
+        until("somebody is inside", SOON, || session.count(|event| event["kind"] == "entered") > before).await;
         let log = session.log(&session.run);
-        if log.iter().rfind(|event| event["kind"] == "granted").is_some_and(|event| is(event, "granted", "B")) {
+        if log.iter().rfind(|event| event["kind"] == "entered").is_some_and(|event| is(event, "entered", "B")) {
             break;
         }
     }
