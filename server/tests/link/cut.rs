@@ -32,6 +32,7 @@ async fn time_behind_a_cut_counts_as_kept() {
     let (mut client, mut peer) = harness.pair().await;
     harness.links.cut(A, STORE).unwrap();
     send(&mut client, b"request").await;
+    harness.wait_until_noticed().await;
     peer.expect_nothing().await;
     harness.links.heal(A, STORE, false).unwrap();
     peer.expect_bytes(b"request").await;

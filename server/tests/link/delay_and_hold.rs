@@ -48,6 +48,7 @@ async fn a_hold_on_replies_holds_the_reply_to_the_next_request() {
     harness.links.hold(A, STORE, Reply).unwrap();
     send(&mut client, b"second").await;
     peer.expect_bytes(b"second").await;
+    harness.wait_until_noticed().await;
     expect_no_reply(&mut client).await;
     let mut seen = Vec::new();
     for _ in 0..3 {

@@ -149,6 +149,15 @@ impl Harness {
         (client, connection)
     }
 
+    /// Waits until the proxies have noticed all bytes that were sent so far, and so count the time that they keep them.
+    /// All proxies share one thread. It notices the bytes at the latest together with a first new connection, and has
+    /// handled them when it forwards a second one. These connections carry no bytes, so they cause no reports.
+    pub async fn wait_until_noticed(&mut self) {
+        for _ in 0..2 {
+            self.pair_of(Endpoint::Bank).await;
+        }
+    }
+
     /// Waits until a proxy reports the next forwarded message.
     pub async fn next_passed(&mut self) -> Passed {
         timeout(LIMIT, self.passed.recv()).await.expect("a message should pass in time").expect("the links should run")

@@ -50,10 +50,11 @@ async fn a_held_reply_belongs_to_the_next_command_of_the_session() {
     let (sender, mut passed) = mpsc::unbounded_channel();
     let links = Links::start(|_| Upstream::Unix(folder.path().join("redis")), sender).unwrap();
     let node = Endpoint::Redis(3);
-    let port = links.add(A).unwrap()[&node];
-    let client = redis::Client::open(("127.0.0.1", port)).unwrap();
-    // Turn off the client library's timeout, because the proxy will hold back a reply.
-    let config = redis::AsyncConnectionConfig::new().set_response_timeout(None);
+    let ports = links.add(A).unwrap();
+    let client = redis::Client::open(("127.0.0.1", ports[&node])).unwrap();
+    // The client library's own timeouts are too short for a held reply, and for a busy machine.
+    let config =
+        redis::AsyncConnectionConfig::new().set_response_timeout(Some(LIMIT)).set_connection_timeout(Some(LIMIT));
     let mut connection = client.get_multiplexed_async_connection_with_config(&config).await.unwrap();
     redis::cmd("CLIENT").arg("SETNAME").arg("A.1/x/lock").exec_async(&mut connection).await.unwrap();
     // Wait for the proxy's report of the reply, which may arrive after the client has read the reply.
@@ -72,14 +73,24 @@ async fn a_held_reply_belongs_to_the_next_command_of_the_session() {
     });
     let request = timeout(LIMIT, passed.recv()).await.unwrap().unwrap();
     assert_eq!((request.direction, request.session.as_deref()), (Direction::Request, Some("A.1/x/lock")));
-    assert!(timeout(SILENCE, &mut held).await.is_err(), "the reply is held");
     let direct = redis::Client::open(format!("unix://{}", folder.path().join("redis").display())).unwrap();
-    let mut direct = direct.get_multiplexed_async_connection().await.unwrap();
+    let mut direct = direct.get_multiplexed_async_connection_with_config(&config).await.unwrap();
     let value: String = redis::cmd("GET").arg("lock").query_async(&mut direct).await.unwrap();
     assert_eq!(value, "token", "the command was executed, only its reply waits");
+    // All proxies share one thread. After a round trip through another one, it has received the held reply, and counts
+    // the time that it keeps it.
+    let other = redis::Client::open(("127.0.0.1", ports[&Endpoint::Redis(1)])).unwrap();
+    let mut other = other.get_multiplexed_async_connection_with_config(&config).await.unwrap();
+    redis::cmd("PING").exec_async(&mut other).await.unwrap();
+    assert!(timeout(SILENCE, &mut held).await.is_err(), "the reply is held");
     links.let_go(A, node, Direction::Reply).unwrap();
     assert_eq!(timeout(LIMIT, held).await.unwrap().unwrap().unwrap(), "OK");
-    let reply = timeout(LIMIT, passed.recv()).await.unwrap().unwrap();
+    let reply = loop {
+        let seen = timeout(LIMIT, passed.recv()).await.unwrap().unwrap();
+        if seen.endpoint == node {
+            break seen;
+        }
+    };
     assert_eq!((reply.direction, reply.connection), (Direction::Reply, request.connection));
     assert!(reply.at_us > request.at_us && reply.kept_us >= 50_000);
 }

@@ -57,7 +57,7 @@ async fn a_slot_is_skipped_while_the_previous_one_is_running() {
 #[tokio::test]
 async fn an_expired_grant_is_not_entered_after_gate_enter() {
     let harness = Harness::open(&[]).await;
-    let mut a = harness.replica("A", &Setup { lease_ms: 1_500, ..gated() }).await;
+    let mut a = harness.replica("A", &Setup { lease_ms: 3_000, ..gated() }).await;
     a.fire(1_000).await;
     a.advance_to(1, Gate::Enter).await;
     a.wait_until_grant_expires().await;

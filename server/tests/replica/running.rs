@@ -13,7 +13,7 @@ use crate::common::aegis;
 use crate::replica::harness::{Harness, Replica, SCHEDULE};
 
 fn setup(strategy: &str) -> Setup {
-    Setup { strategy: strategy.into(), work_ms: 30, store_timeout_ms: 2_000, ..Setup::live() }
+    Setup { strategy: strategy.into(), work_ms: 30, lease_ms: 60_000, store_timeout_ms: 5_000, ..Setup::live() }
 }
 
 fn every_second(harness: &Harness) -> impl Future<Output = i64> + '_ {
@@ -74,7 +74,10 @@ async fn changes_of_strategy_and_catalog_apply_to_new_attempts() {
     assert_eq!(granted, [2]);
     // Turn on the cron timers, so that every schedule fires once per second.
     every_second(&harness).await;
+    let before = a.events.len();
     a.send(&Control::Rebind).await;
+    // The replica loads the catalog in the background. Until then, its timers would follow the old one.
+    a.wait_for_from(before, |kind| matches!(kind, Kind::CatalogBound { .. })).await;
     a.send(&Control::Set { setup: Box::new(Setup { cron: true, ..setup }) }).await;
     let slots = next_slots(&mut a, 2).await;
     assert_eq!(slots[1].fire_ms - slots[0].fire_ms, 1_000);
@@ -100,7 +103,7 @@ async fn a_clock_set_ahead_runs_one_slot_late_and_reports_the_others() {
 #[tokio::test]
 async fn a_replica_releases_its_locks_on_shutdown() {
     let harness = Harness::open(&[]).await;
-    let setup = Setup { gated: Gated::Yes(Vec::new()), cron: false, lease_ms: 60_000, ..setup("pg-lease") };
+    let setup = Setup { gated: Gated::Yes(Vec::new()), cron: false, ..setup("pg-lease") };
     let mut a = harness.replica("A", &setup).await;
     a.fire(1_000).await;
     a.advance_to(1, locks::ids::Gate::Effect).await;

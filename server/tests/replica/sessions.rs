@@ -15,7 +15,7 @@ use crate::replica::harness::{Harness, LIMIT, Replica};
 const POSTGRES: Endpoint = Endpoint::Postgres;
 const LOCK: &str = "settle-invoices/lock";
 /// The timeout is short because some tests wait for it to expire, but long enough for a busy machine.
-const STORE_TIMEOUT_MS: u64 = 1_000;
+const STORE_TIMEOUT_MS: u64 = 2_500;
 
 fn gated() -> Setup {
     Setup {
@@ -63,7 +63,7 @@ async fn a_command_is_executed_although_its_reply_is_held() {
 #[tokio::test]
 async fn a_reply_that_arrives_during_a_pause_counts() {
     // Use a long timeout, so that the test can pause the replica before the timeout expires, even on a busy machine.
-    let store_timeout_ms = 5 * STORE_TIMEOUT_MS;
+    let store_timeout_ms = 2 * STORE_TIMEOUT_MS;
     let harness = Harness::open(&[]).await;
     let mut a = harness.replica("A", &Setup { store_timeout_ms, ..gated() }).await;
     a.fire(1_000).await;
@@ -177,7 +177,8 @@ async fn a_command_on_a_closed_session_is_not_sent() {
 #[tokio::test]
 async fn an_effect_without_a_reply_has_an_unknown_result() {
     let harness = Harness::open(&[]).await;
-    let mut a = harness.replica("A", &Setup { store_timeout_ms: 500, ..gated() }).await;
+    // The replica waits ten store timeouts for the bank's reply, which must stay well below `LIMIT`.
+    let mut a = harness.replica("A", &Setup { store_timeout_ms: 1_500, ..gated() }).await;
     a.fire(1_000).await;
     a.advance_to(1, Gate::Effect).await;
     harness.links.hold("A", Endpoint::Bank, Direction::Reply).unwrap();
@@ -194,7 +195,7 @@ async fn an_effect_without_a_reply_has_an_unknown_result() {
 #[tokio::test]
 async fn sessions_use_the_time_zone_and_isolation_of_the_set_up() {
     let harness = Harness::open(&[]).await;
-    let mut setup = Setup { gated: Gated::No, strategy: "pg-lease".into(), ..Setup::default() };
+    let mut setup = Setup { gated: Gated::No, ..gated() };
     let own = setup.replica.entry("A".to_owned()).or_default();
     own.time_zone = Some("Asia/Tokyo".to_owned());
     own.isolation = Some("serializable".to_owned());

@@ -26,7 +26,10 @@ advance = {{ replica = "A" }}
 [[step]]
 wait = {{ event = {{ kind = "effect_sent", replica = "A" }} }}
 [[step]]
-# A logs the effect before it sends it. No event shows when the link has received it, so give it plenty of time.
+# A logs the effect before it sends it. This step waits for an answer from A, so A cannot be stalled between the two.
+clock = {{ replica = "A", shift_ms = 1 }}
+[[step]]
+# No event shows when the link has received the effect, so give it plenty of time.
 wait = {{ ms = 1000 }}
 [[step]]
 {then}

@@ -70,7 +70,8 @@ title = "A is cut off before it asks for the lock"
 strategy = "pg-lease"
 # A tries to release its lock until the lease is over.
 lease_ms = 5000
-store_timeout_ms = 1000
+# A waits for this timeout, but B must get its answers in time on a busy machine.
+store_timeout_ms = 3000
 work_ms = 20
 [[step]]
 fire = { schedule = "settle-invoices" }

@@ -15,8 +15,8 @@ use server::run::log::Log;
 use server::run::store::RunStore;
 use tokio::time::timeout;
 
-use super::LIMIT;
 use super::common::{data_dir, lab, until};
+use super::{LIMIT, count};
 
 const OWNER: &str = "learner-1";
 
@@ -25,9 +25,9 @@ fn sessions(lab: &Arc<Lab>, limits: Limits) -> (Sessions, RunStore) {
     (Sessions::new(lab.clone(), run_store.clone(), limits), run_store)
 }
 
-/// A set-up without cron timers and with a short handler. The store timeout is long enough for a busy machine.
+/// A set-up without cron timers and with a short handler. Lease and store timeout suit a busy machine.
 fn quiet() -> Setup {
-    Setup { cron: false, work_ms: 50, store_timeout_ms: 20_000, ..Setup::live() }
+    Setup { cron: false, work_ms: 50, lease_ms: 60_000, store_timeout_ms: 20_000, ..Setup::live() }
 }
 
 async fn wait_for_event(log: &Log, what: &str, matches: impl Fn(&Kind) -> bool) {
@@ -160,15 +160,16 @@ async fn a_long_session_continues_in_a_new_log_segment() {
     let live = sessions.open_with(OWNER, quiet()).await.unwrap();
     let _watching = live.watch();
     let (first, first_id) = (live.log(), live.id());
-    let finished = || first.after(0).iter().filter(|event| matches!(event.kind, Kind::Finished { .. })).count();
+    let finished_in = |log: &Log| count(&log.after(0), |kind| matches!(kind, Kind::Finished { .. }));
+    let finished = || finished_in(&first) + if first.is_ended() { finished_in(&live.log()) } else { 0 };
     for fired in 1.. {
         if first.is_ended() {
             break;
         }
         fire(&live).await;
         // Let each slot finish before firing the next. Otherwise a backlog of events could fill a second log segment,
-        // and the test expects only one rollover.
-        until("all replicas have finished the slot", LIMIT, || first.is_ended() || finished() == 3 * fired).await;
+        // and the test expects only one rollover. Wait across the rollover too, because a busy replica skips a slot.
+        until("all replicas have finished the slot", LIMIT, || finished() == 3 * fired).await;
     }
     assert!(matches!(first.after(0).last().unwrap().kind, Kind::Ended { why: EndReason::Segment }));
     assert_ne!(live.id(), first_id);

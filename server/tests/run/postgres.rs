@@ -67,7 +67,8 @@ title = "Postgres is paused when A asks"
 strategy = "pg-lease"
 # A tries to release its lock until the lease is over.
 lease_ms = 5000
-store_timeout_ms = 1000
+# A waits for this timeout, but B must get its answers in time on a busy machine.
+store_timeout_ms = 3000
 [[step]]
 fire = { schedule = "settle-invoices", to = "A" }
 [[step]]
@@ -78,6 +79,9 @@ postgres = "pause"
 advance = { replica = "A", until = "done" }
 [[step]]
 postgres = "resume"
+[[step]]
+# Postgres may still execute A's old request. End A's backends, so that it cannot do so after the lock was seen free.
+terminate_backend = "A"
 [[step]]
 fire = { schedule = "settle-invoices", to = "B" }
 [[step]]

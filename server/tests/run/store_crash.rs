@@ -33,7 +33,9 @@ async fn a_live_session_reports_the_crash_and_works_again_after_a_restart_of_the
     let data = data_dir();
     let lab = lab(data.path()).await;
     let sessions = Sessions::new(lab.clone(), RunStore::new(lab.clone()), Limits::default());
-    let live = sessions.open_with("learner-1", Setup { cron: false, ..Setup::live() }).await.unwrap();
+    // The store timeout also limits each round trip of a reconnect, so it must be long enough for a busy machine.
+    let setup = Setup { cron: false, store_timeout_ms: 5_000, ..Setup::live() };
+    let live = sessions.open_with("learner-1", setup).await.unwrap();
     let _watching = live.watch();
     let log = live.log();
     kill(pid_of(&log, Endpoint::Postgres), Signal::SIGKILL).unwrap();

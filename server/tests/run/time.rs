@@ -81,6 +81,9 @@ fire = { schedule = "settle-invoices" }
 [[step]]
 advance = { replica = "A", until = "effect" }
 [[step]]
+# B must have begun its attempt before it is paused.
+advance = { replica = "B", until = "send:acquire" }
+[[step]]
 pause = "B"
 [[step]]
 cut = { replica = "A", endpoint = "postgres" }
