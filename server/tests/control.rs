@@ -42,7 +42,7 @@ async fn runs_and_progress_survive_a_restart_of_the_lab() {
     let data = data_dir();
     let first = lab(data.path()).await;
     let control = first.control().await.unwrap();
-    control.ping().await.unwrap();
+    until_asked("the control plane answers", LIMIT, async || control.ping().await.is_ok()).await;
     control.see_learner("ann").await.unwrap();
     control.set_progress("ann", "step", &json!(1)).await.unwrap();
     control.set_progress("ann", "step", &json!(2)).await.unwrap();
@@ -84,7 +84,7 @@ async fn second_server_cannot_use_the_control_plane_but_can_run_scenarios() {
     arena.close().await;
     first.close().await;
     // The first lab has closed, so the second lab can now open the control plane's database.
-    second.control().await.unwrap().ping().await.unwrap();
+    assert_eq!(second.control().await.unwrap().progress("ann").await.unwrap(), []);
     second.close().await;
 }
 
@@ -118,8 +118,13 @@ async fn crashed_control_plane_is_restarted_with_its_data() {
         let all = processes_of(&folder).into_iter();
         all.filter(|(_, command)| command.contains(" -D ")).map(|(pid, _)| pid).collect::<Vec<_>>()
     };
-    let first = postmaster();
-    assert_eq!(first.len(), 1);
+    // A new child of Postgres has its parent's command line until it sets its own.
+    let mut first = Vec::new();
+    until("exactly one Postgres runs", LIMIT, || {
+        first = postmaster();
+        first.len() == 1
+    })
+    .await;
     kill(Pid::from_raw(i32::try_from(first[0]).unwrap()), Signal::SIGKILL).unwrap();
     let another = || postmaster().iter().any(|pid| *pid != first[0]);
     until("another Postgres runs", LIMIT, another).await;

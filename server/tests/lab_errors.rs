@@ -104,7 +104,7 @@ async fn a_deep_data_folder_works() {
         other => panic!("{other:?}"),
     };
     arena.close().await;
-    lab.control().await.unwrap().ping().await.unwrap();
+    assert_eq!(lab.control().await.unwrap().progress("ann").await.unwrap(), []);
     lab.close().await;
     drop(arena);
     assert!(!sockets.exists(), "{} still exists", sockets.display());

@@ -156,8 +156,8 @@ async fn faults_on_store_processes_are_not_applicable() {
         .await
         .unwrap();
     let scenario = |steps: &str| {
-        let head =
-            "name = \"shared\"\ntitle = \"On shared stores\"\n[setup]\nstrategy = \"pg-lease\"\nlease_ms = 20000\n";
+        let head = "name = \"shared\"\ntitle = \"On shared stores\"\n\
+            [setup]\nstrategy = \"pg-lease\"\nlease_ms = 20000\nstore_timeout_ms = 2000\n";
         Scenario::parse(&format!("{head}{steps}")).unwrap_or_else(|problems| panic!("{problems:#?}"))
     };
     let restart = "[[step]]\nfire = { schedule = \"settle-invoices\", to = \"A\" }\n\
@@ -230,7 +230,8 @@ async fn unsuitable_settings_of_nodes_are_reported_with_the_fix_and_not_changed(
         .unwrap();
     let fire = "[[step]]\nfire = { schedule = \"settle-invoices\" }\n[[step]]\nadvance = { replica = \"A\", until = \"done\" }\n";
     let played = async |strategy: &str| {
-        let head = format!("name = \"x\"\ntitle = \"X\"\n[setup]\nstrategy = \"{strategy}\"\n");
+        let head =
+            format!("name = \"x\"\ntitle = \"X\"\n[setup]\nstrategy = \"{strategy}\"\nstore_timeout_ms = 2000\n");
         let scenario = Scenario::parse(&format!("{head}{fire}[expect]\noverlaps = 0\n")).unwrap();
         run(&guest, &scenario, None).await.outcome
     };

@@ -4,10 +4,11 @@ use crate::common;
 
 use std::path::PathBuf;
 use std::process::Command;
+use std::time::Duration;
 
 use common::learner::Learner;
 use common::served::{Served, serve};
-use common::{data_dir, lab};
+use common::{data_dir, lab, until};
 use locks::event::Event;
 use locks::judge;
 use locks::scenario::Scenario;
@@ -66,7 +67,10 @@ async fn data_of_the_first_release_is_complete() {
     let opened = json(&learner.page(&format!("/api/runs/{RUN}/export")));
     assert_eq!(events(&opened).len(), EVENTS);
     assert!(events(&opened) == events(&written), "events were changed");
-    let listed = json(&learner.page("/api/runs"));
+    // The list waits only briefly for the new verdict, which is then finished in the background.
+    let list = || json(&learner.page("/api/runs"));
+    until("the run is judged again", Duration::from_secs(30), || list()[0]["judged"] == true).await;
+    let listed = list();
     assert_eq!((listed[0]["id"].as_str(), listed[0]["judged"].as_bool()), (Some(RUN), Some(true)), "{listed}");
     assert!(listed[0]["counted"]["effects_per_slot"].as_u64() > Some(1), "{listed}");
     let judged = Control::at(&url).await.unwrap().load_run(RUN).await.unwrap().unwrap();

@@ -1,9 +1,11 @@
 //! Tests that the first release's routes keep their methods, query parameters, form fields and status codes.
 
 use std::io::{BufRead, BufReader, Write};
+use std::time::Duration;
 
 use crate::common::learner::{FORM, Learner, form};
 use crate::common::served::Served;
+use crate::common::until;
 
 /// Sends requests in order. Each line is `STATUS METHOD PATH [BODY]`, with a form or JSON as the body.
 fn check(learner: &Learner, requests: &str) {
@@ -28,8 +30,8 @@ fn check_event_stream(learner: &Learner, path: &str) {
     assert!(head.starts_with("HTTP/1.1 200") && head.contains("text/event-stream"), "{path}: {head}");
 }
 
-#[test]
-fn lab_and_runs() {
+#[tokio::test]
+async fn lab_and_runs() {
     let lab = Served::start();
     let learner = Learner::new(&lab);
     check(&learner, "303 POST /lab gated=true");
@@ -38,8 +40,9 @@ fn lab_and_runs() {
     let part = learner.page(&format!("/api/runs/{run}/log?after=1&limit=2"));
     let part: Vec<locks::event::Event> = serde_json::from_str(&part).unwrap();
     assert_eq!(part.iter().map(|event| event.seq).collect::<Vec<_>>(), [2, 3]);
+    // The health check gives the database only a second.
+    until("/healthz answers with 200", Duration::from_secs(30), || lab.get("/healthz").status == 200).await;
     let requests = r#"200 GET /
-        200 GET /healthz
         200 GET /metrics
         404 GET /api/unknown
         202 POST /api/runs/RUN/actions {"fire":{"schedule":"settle-invoices"}}
