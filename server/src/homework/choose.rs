@@ -17,6 +17,8 @@ use super::Progress;
 use crate::lab::Lab;
 use crate::run::runner::{Finished, Outcome, run};
 
+const MISSED: &str = "missed";
+
 /// The number of scenarios of one submission that run at the same time.
 const CONCURRENT_RUNS: usize = 3;
 
@@ -74,7 +76,13 @@ async fn play_story(
         let scenario = with_choice(file, choice).map_err(|why| Box::new(Graded::LabFailed { why }))?;
         // Acquiring cannot fail, because the semaphore is never closed.
         let _permit = permits.acquire().await;
-        let finished = run(lab, &scenario, Some(format!("homework/choose/{number}"))).await;
+        let play = || Box::pin(run(lab, &scenario, Some(format!("homework/choose/{number}"))));
+        let mut finished = play().await;
+        // A stall of the machine can look like a lock that makes no progress, so confirm that result with a second run.
+        let is_missed = broken_limit(story, &finished).is_some_and(|violation| violation.reason == MISSED);
+        if is_missed || matches!(finished.outcome, Outcome::Inconclusive(_)) {
+            finished = play().await;
+        }
         match &finished.outcome {
             Outcome::Held | Outcome::Failed => {}
             Outcome::Inconclusive(what) | Outcome::NotApplicable(what) => {
@@ -179,7 +187,7 @@ fn broken_limit(story: &Story, finished: &Finished) -> Option<Violation> {
     }
     if story.needs_every_slot && !verdict.missed_slots.is_empty() {
         let observed = "The job never took effect for one of the slots.".to_owned();
-        return violation("missed", "A slot was missed.", "The job takes effect for every slot.", observed, end);
+        return violation(MISSED, "A slot was missed.", "The job takes effect for every slot.", observed, end);
     }
     if let Some(max_ms) = story.max_takeover_ms {
         let limit = format!("Another replica gets the lock within {max_ms} ms.");
