@@ -17,9 +17,7 @@ fn example() -> Scenario {
 async fn example_holds_with_the_guard_and_fails_without() {
     let data = common::data_dir();
     let lab = common::lab(data.path()).await;
-    let mut guarded = example();
-    // Each replica asks for the lock only once, so a slow store must not make it give up.
-    guarded.setup.store_timeout_ms = 2000;
+    let guarded = example();
     assert_eq!(guarded.setup.guard, [Guard::CurrentEpoch]);
     let finished = run(&lab, &guarded, None).await;
     assert_eq!(finished.outcome, Outcome::Held, "{:#?}", finished.checks);
