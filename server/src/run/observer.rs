@@ -277,10 +277,12 @@ async fn read_locks(
                     let before = last.get(&reading.lock);
                     if nodes.own_lock.is_some() {
                         reading.owner = owner::of_own_lock(&reading, before, &state_watch);
-                    } else if let (LockAt::Keys { .. }, Some(token)) = (lock_at, &reading.token)
-                        && before.is_none_or(|before| before.token != reading.token)
-                    {
-                        owner::wait_for_sender(token, &state_watch).await;
+                    } else if matches!(lock_at, LockAt::Keys { .. }) {
+                        reading.owner = owner::of_key(&reading, before, &state_watch).await;
+                        if reading.token.is_some() && reading.owner.is_none() {
+                            // The replica's event may still arrive, so read the lock again soon.
+                            expiry = expiry.into_iter().chain([Instant::now() + owner::EVENT_LIMIT]).min();
+                        }
                     }
                     if before.is_none_or(|before| before.differs(&reading)) {
                         reading.record(&recorder, &state_watch);

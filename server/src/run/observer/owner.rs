@@ -8,7 +8,7 @@ use super::locks_read::Reading;
 use crate::run::state_watch::StateWatch;
 
 /// How long to wait for a replica's event that names a new token. A token that a scenario wrote never gets one.
-const EVENT_LIMIT: Duration = Duration::from_millis(250);
+pub(super) const EVENT_LIMIT: Duration = Duration::from_millis(250);
 
 /// Returns the owner of a lock that an adapter took. `before` is the previous reading of the same lock.
 pub(super) fn of_own_lock(reading: &Reading, before: Option<&Reading>, state_watch: &StateWatch) -> Option<String> {
@@ -18,17 +18,27 @@ pub(super) fn of_own_lock(reading: &Reading, before: Option<&Reading>, state_wat
     })
 }
 
+/// Returns the owner of a built-in strategy's Redis key. Waits only for a token that is new since `before`.
+pub(super) async fn of_key(reading: &Reading, before: Option<&Reading>, state_watch: &StateWatch) -> Option<String> {
+    let token = reading.token.as_ref()?;
+    match before.filter(|before| before.token == reading.token) {
+        Some(Reading { owner: Some(known), .. }) => Some(known.clone()),
+        Some(_) => sender(token, Duration::ZERO, state_watch).await,
+        None => sender(token, EVENT_LIMIT, state_watch).await,
+    }
+}
+
 /// Waits until the log names the attempt that sent `token`. Redis can report a new key before the replica's event about
-/// its command has reached the log, and the lock would then be logged without an owner.
-pub(super) async fn wait_for_sender(token: &str, state_watch: &StateWatch) {
+/// its command has reached the log.
+async fn sender(token: &str, limit: Duration, state_watch: &StateWatch) -> Option<String> {
     let token = Token(token.to_owned());
-    state_watch.until(EVENT_LIMIT, |run| run.owners.contains_key(&token).then_some(())).await;
+    state_watch.until(limit, |run| Some(run.owners.get(&token)?.to_string())).await
 }
 
 #[cfg(test)]
 mod tests {
     use std::pin::pin;
-    use std::task::{Context, Waker};
+    use std::task::{Context, Poll, Waker};
 
     use locks::event::{Kind, Source};
 
@@ -40,7 +50,7 @@ mod tests {
         let recorder = Recorder::default();
         let state_watch = StateWatch::new(recorder.clone());
         let mut context = Context::from_waker(Waker::noop());
-        let mut waiting = pin!(wait_for_sender("t", &state_watch));
+        let mut waiting = pin!(sender("t", Duration::from_secs(60), &state_watch));
         assert!(waiting.as_mut().poll(&mut context).is_pending());
 
         let granted = Kind::Granted {
@@ -52,6 +62,6 @@ mod tests {
             nodes: Vec::new(),
         };
         recorder.record(1, None, Source::Replica { name: "A".to_owned(), incarnation: 1 }, granted);
-        assert!(waiting.poll(&mut context).is_ready());
+        assert_eq!(waiting.poll(&mut context), Poll::Ready(Some("A.1.1".to_owned())));
     }
 }
