@@ -141,7 +141,7 @@ fn result_of_an_older_script_is_marked() {
     let html = render(with_opened(Cell { measured: Some(old), ..cell("pg-row-lock") }));
     assert!(row(&html)[OPENED].contains("older script") && row(&html)[OPENED].contains("class=\"mc inc"));
     let opened = html.split("id=\"cell\"").nth(1).unwrap();
-    assert!(opened.contains("script or the lock has changed") && !opened.contains("tr2 cut harm"), "{opened}");
+    assert!(opened.contains("scenario or the lock has changed") && !opened.contains("tr2 cut harm"), "{opened}");
 }
 
 #[test]

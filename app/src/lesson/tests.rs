@@ -164,7 +164,7 @@ fn an_invalid_text_is_reported() {
         ("[maybe](matrix:pg-lease/pause)", "a claim must be"),
         ("a <b>b</b>", "raw HTML"),
         (":::scene nine | T\nText.\n+ alone | A\n= End.\n:::", "SCENES"),
-        (":::activity a | T\nText.\n= End.\n:::", "no event log"),
+        (":::activity a | T\nText.\n= End.\n:::", "matrix, editor or quiz task"),
         (":::task a | T\nText.\n? x :: one :: two\n:::", "three hints"),
         (":::prediction p\nWhat?\n- a | b\n:::", "lacks"),
     ] {

@@ -61,7 +61,7 @@ fn strategy_variant_guard_and_sink_decide_which_harm_is_possible() {
 fn work_longer_than_the_lease_is_lost_without_a_fault_unless_the_lease_is_renewed() {
     let long = Setup { lease_ms: 20_000, work_ms: 60_000, ..setup("pg-lease", &[], Bank) };
     assert!(Scope::of(&long).unwrap().describe().concat().contains("lease 3000 ms, work 6000 ms"));
-    assert!(way(&long, Harm::Lost).unwrap().moves.iter().all(|text| text.contains("gives up")));
+    assert!(way(&long, Harm::Lost).unwrap().moves.iter().all(|text| text.contains("stops working")));
     assert!(way(&Setup { renew: true, ..long }, Harm::Lost).unwrap().moves.contains(&"A crashes.".to_owned()));
 }
 

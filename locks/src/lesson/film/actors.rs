@@ -195,7 +195,7 @@ impl Actors {
         };
         replica.says = says.to_owned();
         let highlight = match says {
-            NO_ANSWER | NO_ANSWER_FROM_BANK => "got no answer",
+            NO_ANSWER | NO_ANSWER_FROM_BANK => "timed out",
             RELEASES_IN_CASE => "sent a release, just in case",
             NOT_ITS_OWN => "its release changed nothing",
             _ => return,

@@ -123,7 +123,7 @@ fn zero_rows_mean_a_lost_lease_but_not_a_lost_row_lock() {
     for (strategy, is_lost) in [("pg-lease", true), ("pg-row-lock", false)] {
         let mut log = Log::new("lesson/6/x", Setup { strategy: strategy.into(), ..Setup::default() });
         log.due(10, "A.1.1", 1).command(30, "A.1.1", "release", Reply::Rows { affected: 0, row: Vec::new() });
-        assert_eq!(captions(&log).concat().contains("not its own"), is_lost, "{strategy}");
+        assert_eq!(captions(&log).concat().contains("no longer held"), is_lost, "{strategy}");
     }
 }
 
@@ -137,7 +137,7 @@ fn timeout_and_precautionary_release_stay_visible() {
     let mut log = Log::new("lesson/4/x", Setup { strategy: "redis-set-nx".into(), ..Setup::default() });
     log.due(10, "A.1.1", 1).command(20, "A.1.1", "acquire", Reply::Unknown).says(25, LockState::Held, Some("A.1.1"));
     log.command(30, "A.1.1", "release", Reply::Redis(Param::Int(1))).finished(40, "A.1.1", 1, Outcome::Skipped);
-    assert_eq!(highlights(&log), ["A: got no answer", "A: sent a release, just in case"]);
+    assert_eq!(highlights(&log), ["A: timed out", "A: sent a release, just in case"]);
 }
 
 #[test]
