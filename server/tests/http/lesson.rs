@@ -57,7 +57,7 @@ fn prediction_is_stored_for_its_learner_only() {
         (1, "choice=three&predict=p1", "Choose one"),
         (1, "predict=p1", "Choose one"),
         (1, "open=m1@pg-lease", "no such scenario"),
-        (1, "seen=0", "Another run"),
+        (1, "seen=0", "in another tab"),
         (1, "watch=both", "no result yet"),
         (1, "jump=high", "does not know this button"),
     ] {
@@ -122,7 +122,7 @@ async fn result_counts_when_it_was_explained_and_seen() {
         (file.replace("\"version\":1", "\"version\":7"), "has version 7"),
         ("[]".to_owned(), "not a progress file"),
         (file.replacen(run, "no run", 1), "has an invalid run id"),
-        (file.replace("m2@pg-lease", "m9"), "has no run"),
+        (file.replace("m2@pg-lease", "m9"), "has no scenario named"),
         (file.replace("paid twice", "\\u0000"), "is damaged"),
     ] {
         let refused = import(&wrong);
