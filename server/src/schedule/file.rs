@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use locks::catalog::{self, Change, Schedule};
 use locks::scenario::{MAX_BYTES, Problem};
-use toml_edit::{ArrayOfTables, DocumentMut, Item, Table, TomlError};
+use toml_edit::{ArrayOfTables, DocumentMut, Item, Table};
 
 use crate::command::read_text;
 
@@ -32,9 +32,8 @@ impl CatalogFile {
     pub(super) fn save(&mut self, changes: &[Change]) -> Result<(), String> {
         let name = self.path.display();
         let schedules = catalog::apply(self.schedules.clone(), changes).map_err(|error| format!("{name}: {error}"))?;
-        let mut text = with_schedules(&self.text, &schedules).map_err(|error| {
-            format!("{name} can only be edited if it is strict TOML, with straight quotes: {error}")
-        })?;
+        let mut text =
+            with_schedules(&self.text, &schedules).map_err(|why| format!("{name} cannot be edited, because {why}"))?;
         if self.text.contains("\r\n") {
             text = text.replace("\r\n", "\n").replace('\n', "\r\n");
         }
@@ -48,30 +47,55 @@ fn parse(text: &str, path: &Path) -> Result<Vec<Schedule>, String> {
     catalog::parse(text).map_err(|problems| Problem::render_all(&problems, &path.display().to_string()))
 }
 
-fn with_schedules(text: &str, schedules: &[Schedule]) -> Result<String, TomlError> {
-    let mut document: DocumentMut = text.parse()?;
-    let old = take_schedules(&mut document);
-    let name = |table: &Table| Some(table.get("name")?.as_str()?.to_ascii_lowercase());
+fn with_schedules(text: &str, schedules: &[Schedule]) -> Result<String, String> {
+    let parse = |text: &str| {
+        text.parse::<DocumentMut>().map_err(|error| {
+            format!("it is not strict TOML. Remove curly quotes, no-break spaces and Markdown fences. {error}")
+        })
+    };
+    let mut document = parse(text)?;
+    let old = take_schedules(&mut document)?;
+    let name = |table: &Table| Some(table.get(&key_in(table, "name")?)?.as_str()?.to_ascii_lowercase());
     let mut tables = ArrayOfTables::new();
-    for new in take_schedules(&mut catalog::to_toml(schedules).parse()?) {
-        let mut table = old.iter().find(|old| name(old) == name(&new)).cloned().unwrap_or_default();
-        table.retain(|key, _| new.contains_key(key));
-        for (key, mut item) in new {
-            // Preserve the old value's trailing comment.
-            if let (Some(value), Some(old)) = (item.as_value_mut(), table.get(&key).and_then(Item::as_value)) {
-                value.decor_mut().clone_from(old.decor());
-            }
-            table[key.as_str()] = item;
-        }
-        tables.push(table);
+    for new in take_schedules(&mut parse(&catalog::to_toml(schedules))?)? {
+        let table = old.iter().find(|old| name(old) == name(&new)).cloned().unwrap_or_default();
+        tables.push(with_values(table, new));
     }
+    // Keep a comment at the top of the file, even if the schedule below it is deleted.
+    let deleted = old.get(0).filter(|first| tables.iter().all(|table| name(table) != name(first)));
+    let above_deleted = deleted.and_then(|table| table.decor().prefix()?.as_str());
+    let header = above_deleted.filter(|comment| text.trim_start_matches('\u{feff}').starts_with(comment));
     document.insert("schedule", Item::ArrayOfTables(tables));
-    Ok(document.to_string())
+    Ok(format!("{}{document}", header.unwrap_or_default()))
 }
 
-fn take_schedules(document: &mut DocumentMut) -> ArrayOfTables {
-    let key = document.iter().map(|(key, _)| key.to_owned()).find(|key| key.eq_ignore_ascii_case("schedule"));
-    key.and_then(|key| document.remove(&key)?.into_array_of_tables().ok()).unwrap_or_default()
+/// Gives `table` the keys and values of `new`. Keys that exist keep their spelling and their comments.
+fn with_values(mut table: Table, new: Table) -> Table {
+    table.retain(|key, _| key_in(&new, key).is_some());
+    for (key, mut item) in new {
+        let key = key_in(&table, &key).unwrap_or_else(|| key.to_string());
+        if let (Some(value), Some(old)) = (item.as_value_mut(), table.get(&key).and_then(Item::as_value)) {
+            value.decor_mut().clone_from(old.decor());
+        }
+        table[key.as_str()] = item;
+    }
+    table
+}
+
+/// Returns `key` as it is spelled in `table`. Keys may be written with capitals.
+fn key_in(table: &Table, key: &str) -> Option<String> {
+    table.iter().map(|(other, _)| other).find(|other| other.eq_ignore_ascii_case(key)).map(str::to_owned)
+}
+
+fn take_schedules(document: &mut DocumentMut) -> Result<ArrayOfTables, String> {
+    let has_comments = document.to_string().contains('#');
+    match key_in(document, "schedule").and_then(|key| document.remove(&key)) {
+        Some(Item::Value(_)) if has_comments => {
+            Err("its comments would be lost. Write each schedule as a `[[schedule]]` table".to_owned())
+        }
+        Some(Item::Table(table)) => Ok([table].into_iter().collect()),
+        item => Ok(item.and_then(|item| item.into_array_of_tables().ok()).unwrap_or_default()),
+    }
 }
 
 /// Writes a temporary file and renames it, so that a failed write leaves the old file whole.

@@ -55,3 +55,25 @@ fn edits_keep_comments_and_never_leave_an_invalid_file() {
     assert!(status == 2 && output.contains("no schedule is called `a`"), "{output}");
     assert_eq!(fs::read_to_string(&file).unwrap(), edited);
 }
+
+#[test]
+fn edits_keep_the_comments_of_a_file_typed_by_hand() {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("x.toml");
+    let edit = |text: &str, args: &str| {
+        fs::write(&file, text).unwrap();
+        let (status, _) = schedule(folder.path(), &args.split(' ').collect::<Vec<_>>());
+        (status, fs::read_to_string(&file).unwrap())
+    };
+    for header in ["[[schedule]]", "[[Schedule]]", "[schedule]"] {
+        let text = format!("# my jobs\r\n{header}\r\nName = 'a' # owner\r\n# above\r\nCron = '@daily' # ticket\r\n");
+        for args in ["add x.toml b --cron @hourly", "pause x.toml a"] {
+            let (status, edited) = edit(&text, args);
+            assert_eq!((status, edited.matches('#').count()), (0, 4), "{args}: {edited}");
+        }
+    }
+    let two = "# my jobs\n[[schedule]]\nname = 'a'\ncron = '@daily'\n\n[[schedule]]\nname = 'b'\ncron = '@daily'\n";
+    assert!(edit(two, "delete x.toml a").1.starts_with("# my jobs\n"));
+    let inline = "schedule = [\n  { name = 'a', cron = '@daily' }, # owner\n]\n";
+    assert_eq!(edit(inline, "pause x.toml a"), (2, inline.to_owned()));
+}
