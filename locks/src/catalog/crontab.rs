@@ -75,6 +75,9 @@ impl Reader<'_> {
         let is_variable = |name: &str| name.trim().chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
         match line.split_once('=') {
             _ if line.is_empty() || line.starts_with('#') => Ok(()),
+            _ if line.eq_ignore_ascii_case("[[schedule]]") => {
+                Err("this file is a catalog, not a crontab; choose the output of `crontab -l`".to_owned())
+            }
             Some((name, value)) if is_variable(name) => self.variable(name.trim(), unquoted(value.trim())),
             _ => self.job(&line.split_whitespace().collect::<Vec<_>>()),
         }
@@ -96,6 +99,8 @@ impl Reader<'_> {
         let fields = match words {
             [first, _, ..] if first.eq_ignore_ascii_case("@every") => 2,
             [first, ..] if first.starts_with('@') => 1,
+            // A space in a list adds a field. Pass it on to the cron parser, which names that mistake.
+            [_, _, _, _, _, _, ..] if words[..5].iter().any(|word| word.ends_with(',')) => 6,
             [_, _, _, _, _, sixth, ..] if is_field(sixth) => {
                 return Err(
                     "this line has six time fields, but a crontab has five; add the schedule by hand".to_owned()

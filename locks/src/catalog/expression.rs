@@ -60,6 +60,14 @@ impl Expression {
 fn six_fields(text: &str) -> Result<[&str; 6], InvalidSchedule> {
     let words: Vec<&str> = text.split_whitespace().collect();
     let has_command = |fields: usize| InvalidSchedule::HasCommand(words[..fields].join(" "));
+    let time_fields = || words.iter().take(if text.trim_start().starts_with('@') { 1 } else { 5 });
+    if let Some(character) = time_fields().flat_map(|word| word.chars()).find(|c| "–—−“”‘’\"'".contains(*c))
+    {
+        return Err(InvalidSchedule::Character(character));
+    }
+    if let Some(word) = time_fields().find(|word| words.len() > 5 && word.ends_with(',')) {
+        return Err(InvalidSchedule::SpaceInList((*word).to_owned()));
+    }
     match words[..] {
         [name, ..] if name.eq_ignore_ascii_case("@reboot") => Err(InvalidSchedule::Reboot),
         [name, ..] if name.starts_with('@') => {

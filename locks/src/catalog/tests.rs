@@ -31,6 +31,10 @@ fn errors_name_the_mistake() {
         ("0 24 * * *", "UTC", "`24` is not a valid hour"),
         (", * * * *", "UTC", "`,` is not a valid minute"),
         ("*/0 * * * *", "UTC", "`*/0` is not a valid minute"),
+        ("0 9 * * 1, 3", "UTC", "remove the space after `1,`"),
+        ("0 9 * * 1–5", "UTC", "the character – is not allowed"),
+        ("“0 9 * * *”", "UTC", "the character “ is not allowed"),
+        ("@every 1d", "UTC", "the unit s, m or h"),
         ("* * * *", "UTC", "this one has 4"),
         ("@reboot", "UTC", "no fire times"),
         ("@DAILY", "Tokyo", "did you mean `Asia/Tokyo`"),
@@ -49,6 +53,14 @@ fn crontab_from_windows_is_imported_and_skipped_lines_are_listed() {
     assert_eq!(schedules, [Schedule::new("backup-2", "0 1 * * *"), mail]);
     assert_eq!(skipped.iter().map(|(line, _)| *line).collect::<Vec<_>>(), [6, 8]);
     assert_eq!(crontab::read(text, "UTC", &schedules).schedules, [], "a second import must add nothing");
+}
+
+#[test]
+fn skipped_crontab_lines_name_the_mistake() {
+    for (line, message) in [("0 9 1, 15 * * job.sh", "remove the space"), ("[[schedule]]", "is a catalog")] {
+        let skipped = crontab::read(line, "UTC", &[]).skipped;
+        assert!(skipped[0].1.contains(message), "{skipped:?}");
+    }
 }
 
 #[test]

@@ -28,6 +28,10 @@ pub enum InvalidSchedule {
         "`{text}` is not a valid {field}; use {values}, a list (1,5), an ascending range (1-5), `*` or a step (*/5)"
     )]
     Field { text: String, field: &'static str, values: &'static str },
+    #[error("a list must not contain spaces; remove the space after `{0}`")]
+    SpaceInList(String),
+    #[error("the character {0} is not allowed; type ranges with a plain hyphen (-), and leave out quotes")]
+    Character(char),
     #[error("this looks like a crontab line with its command; leave the command out and write only `{0}`")]
     HasCommand(String),
     #[error(

@@ -57,7 +57,10 @@ pub(super) fn CrontabImport() -> impl IntoView {
 }
 
 fn summary(Imported { schedules, skipped }: Imported) -> AnyView {
-    let counts = format!("Schedules added: {}. Lines not imported: {}.", schedules.len(), skipped.len());
+    let counts = match (schedules.len(), skipped.len()) {
+        (0, 0) => "This file has no job. A job looks like “0 6 * * * backup.sh”.".to_owned(),
+        (added, skipped) => format!("Schedules added: {added}. Lines not imported: {skipped}."),
+    };
     let lines = skipped.into_iter().map(|(line, reason)| view! { <li>{format!("Line {line}: {reason}")}</li> });
     view! { <p class="b">{counts}</p><ul>{lines.collect_view()}</ul> }.into_any()
 }
