@@ -79,14 +79,19 @@ pub struct Mistake {
 }
 
 impl Mistake {
-    /// Adds a hint if the failing line contains a curly quote. If that line is unknown, searches the whole submission.
-    /// Editors often insert curly quotes, but SQL and Lua accept only straight ones.
-    pub fn explain_curly_quotes(mut self, answer: &str) -> Mistake {
-        let lines = (1..).zip(answer.lines()).filter(|(number, _)| self.line.is_none_or(|line| line == *number));
-        let mut quotes = lines.filter_map(|(number, line)| Some((number, line.chars().find(|c| "‘’“”".contains(*c))?)));
-        if let Some((number, quote)) = quotes.next() {
-            let straight = if "‘’".contains(quote) { '\'' } else { '"' };
-            self.message += &format!(". Line {number} has the curly quote {quote}; type {straight} instead");
+    /// Adds a hint if the failing line contains a curly quote or a no-break space. If that line is unknown, searches the
+    /// whole submission. Editors and web pages insert these characters, but SQL and Lua do not accept them.
+    pub fn explain_typography(mut self, answer: &str) -> Mistake {
+        let hint = |character| match character {
+            '‘' | '’' => Some(format!("the curly quote {character}; type ' instead")),
+            '“' | '”' => Some(format!("the curly quote {character}; type \" instead")),
+            '\u{a0}' | '\u{202f}' => Some("a no-break space; type a plain space instead".to_owned()),
+            _ => None,
+        };
+        let mut lines = (1..).zip(answer.lines()).filter(|(number, _)| self.line.is_none_or(|line| line == *number));
+        if let Some((number, hint)) = lines.find_map(|(number, line)| Some((number, line.chars().find_map(hint)?))) {
+            // Lua quotes only the first byte of such a character, which is not valid text.
+            self.message = format!("{}. Line {number} has {hint}", self.message.replace(" near '\u{fffd}'", ""));
         }
         self
     }
@@ -142,13 +147,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn curly_quotes_in_the_line_of_an_error_are_named() {
+    fn curly_quotes_and_no_break_spaces_in_the_line_of_an_error_are_named() {
         let mistake = |line| Mistake { message: "syntax error".to_owned(), line, ..Mistake::default() };
-        let explained = |line, text: &str| mistake(line).explain_curly_quotes(text).message;
+        let explained = |line, text: &str| mistake(line).explain_typography(text).message;
         let curly = "-- it’s mine\nreturn redis.call(“GET”)";
         assert_eq!(explained(Some(2), curly), "syntax error. Line 2 has the curly quote “; type \" instead");
         assert_eq!(explained(None, curly), "syntax error. Line 1 has the curly quote ’; type ' instead");
         assert_eq!(explained(Some(3), curly), "syntax error");
+        assert!(explained(None, "select\u{a0}1").contains("Line 1 has a no-break space"));
     }
 
     #[test]

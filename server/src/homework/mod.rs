@@ -111,7 +111,7 @@ pub async fn grade_with_progress(
         Err(mistake) => return Graded::YourError(mistake),
     };
     match grade_text(lab, exercise, text, progress).await {
-        Graded::YourError(mistake) => Graded::YourError(mistake.explain_curly_quotes(text)),
+        Graded::YourError(mistake) => Graded::YourError(mistake.explain_typography(text)),
         graded => graded,
     }
 }
