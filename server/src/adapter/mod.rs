@@ -8,6 +8,7 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use locks::strategy::own::protocol::Answer;
+use nix::errno::Errno;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde_json::{Map, Value};
@@ -36,7 +37,7 @@ const EXIT_LIMIT: Duration = Duration::from_secs(3);
 /// How an adapter broke the protocol. Each message continues the sentence "The adapter ...".
 #[derive(Debug, thiserror::Error)]
 pub enum Failure {
-    #[error("cannot be started: {0}: {1}")]
+    #[error("cannot be started: {0}: {1}.{remedy}", remedy = start_remedy(.1))]
     Start(String, std::io::Error),
     #[error("exited by itself ({0})")]
     Exited(std::process::ExitStatus),
@@ -50,6 +51,20 @@ pub enum Failure {
     OutOfTurn(String),
     #[error("gave a wrong answer to {op}, or answered out of turn: {line} (expected {expected})")]
     WrongAnswer { op: &'static str, line: String, expected: String },
+}
+
+fn start_remedy(error: &std::io::Error) -> &'static str {
+    match error.raw_os_error().map(Errno::from_raw) {
+        Some(Errno::ENOENT) => {
+            " Name a program on the PATH, as in `python3 adapter.py`. No shell runs the command, so `cd` and `&&` do not \
+             work."
+        }
+        Some(Errno::EACCES) => {
+            " Make it executable with `chmod +x`, or name its interpreter, as in `python3 adapter.py`."
+        }
+        Some(Errno::ENOEXEC) => " The file does not start with `#!`. Name its interpreter, as in `python3 adapter.py`.",
+        _ => "",
+    }
 }
 
 pub enum Message {

@@ -56,6 +56,19 @@ fn example_passes_the_check() {
     assert!(folder.run(0, "lock check -- python3 mine.py").contains("late release leaves B's lock alone"));
 }
 
+#[test]
+fn check_explains_common_mistakes_of_a_first_adapter() {
+    let folder = Folder::new();
+    fs::write(folder.0.path().join("repr.py"), "while input(): print({'ok': True}, flush=True)").unwrap();
+    for (command, remedy) in
+        [("repr.py", "a program on the PATH"), ("./repr.py", "chmod +x"), ("python3 repr.py", "not valid JSON")]
+    {
+        let output = folder.command(&format!("lock check -- {command}")).output().unwrap();
+        let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+        assert!(!output.status.success() && text.contains(remedy), "{command}: {text}");
+    }
+}
+
 const DEFECTS: [(&str, &str); 5] = [
     ("hangs", "hangs"),
     ("exits", "exited by itself"),

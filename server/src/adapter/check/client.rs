@@ -67,6 +67,9 @@ impl Client {
                 return Err(self.mistake(text, &expected));
             }
             Ok(Err(failure)) => format!("The adapter {failure}"),
+            Err(_) if self.output.iter().any(|line| is_broken_json(line)) => {
+                "The adapter's answer is not valid JSON. Use a JSON library, such as `json.dumps` in Python.".to_owned()
+            }
             Err(_) => format!(
                 "The adapter hangs: it did not answer {op} within {limit:?}. Write each answer as one line of JSON, and flush the output."
             ),
@@ -94,6 +97,10 @@ impl Client {
         let output: String = output.iter().map(|line| format!("\n    output:   {line}")).collect();
         format!("{text}\n    sent:     {sent}\n    received: {received}\n    expected: {expected}{output}")
     }
+}
+
+fn is_broken_json(line: &str) -> bool {
+    line.starts_with('{') && serde_json::from_str::<serde::de::IgnoredAny>(line).is_err()
 }
 
 fn lock() -> Param {
