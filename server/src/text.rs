@@ -3,6 +3,8 @@
 
 use std::borrow::Cow;
 
+use serde_json::error::Category;
+
 /// Decodes a UTF-8 or UTF-16 file. The error message suggests a fix and, for UTF-8, names the invalid line.
 pub(crate) fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, String> {
     let utf16 = |bytes: &[u8], order: fn([u8; 2]) -> u16| {
@@ -30,8 +32,20 @@ pub(crate) fn shortened(text: &str, max_chars: usize) -> String {
     if chars.next().is_some() { start + "…" } else { start }
 }
 
+/// Explains why a JSON file that the lab wrote cannot be imported.
+pub(crate) fn json_problem(error: &serde_json::Error) -> String {
+    match error.classify() {
+        Category::Eof => "it is empty or cut off".to_owned(),
+        Category::Syntax | Category::Io => format!("it is not valid JSON in line {}", error.line()),
+        Category::Data => format!("it has other fields ({error})"),
+    }
+}
+
 fn utf8(bytes: &[u8]) -> Result<Cow<'_, str>, String> {
     str::from_utf8(bytes).map(Cow::Borrowed).map_err(|error| {
+        if bytes.contains(&0) {
+            return "this is a binary file, such as a picture or an archive; choose a text file".to_owned();
+        }
         let (before, wrong) = bytes.split_at(error.valid_up_to());
         let line = before.iter().filter(|byte| **byte == b'\n').count() + 1;
         let byte = wrong.first().copied().unwrap_or_default();
@@ -63,6 +77,7 @@ mod tests {
     fn other_encodings_are_refused_with_the_line() {
         let why = decode(b"a\nb\nf\xfcr").unwrap_err();
         assert_eq!(why, "line 3 is not valid UTF-8 (byte 0xfc); save the file as UTF-8");
+        assert!(decode(b"\x89PNG\r\n\x1a\n\0").unwrap_err().contains("binary file"));
         assert!(decode(b"\xff\xfea\0b").unwrap_err().contains("UTF-16"));
     }
 }

@@ -184,7 +184,7 @@ fn decode<'a>(exercise: &Exercise, submission: &'a [u8]) -> Result<&'a str, Mist
     // Strip the byte order mark that some editors write.
     let submission = submission.strip_prefix(b"\xef\xbb\xbf").unwrap_or(submission);
     if submission.len() > max {
-        return refused(format!("the answer is too long: {} bytes, and at most {max} are allowed", submission.len()));
+        return refused(format!("the answer is too long; at most {max} bytes are allowed"));
     }
     let text = match std::str::from_utf8(submission) {
         Ok(text) => text,

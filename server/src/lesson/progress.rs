@@ -81,7 +81,10 @@ impl File {
             version: u32,
         }
         // The version is checked first: another version may have other fields.
-        let invalid = |error: serde_json::Error| BadFile(format!("This is not a progress file: {error}."));
+        let invalid = |error| {
+            let why = crate::text::json_problem(&error);
+            BadFile(format!("This is not a progress file, because {why}. Export your progress again."))
+        };
         let Header { version } = serde_json::from_slice(bytes).map_err(invalid)?;
         if version != VERSION {
             return Err(BadFile(format!(
@@ -240,6 +243,7 @@ mod tests {
         let other = File { version: 2, ..file("1/p1", "1/a/done") };
         assert!(read(&other).unwrap_err().to_string().contains("version 2"));
         let error = |text: &str| File::read(text.as_bytes()).unwrap_err().to_string();
+        assert!(error(r#"{"version":1,"ans"#).contains("cut off"));
         assert!(error("a picture").contains("not a progress file"));
         assert!(error(r#"{"version":1,"answers":[]}"#).contains("proofs"));
         let mut nameless = file("1/p1", "1/a/done");

@@ -45,7 +45,10 @@ pub struct Export {
 /// Why a file cannot be imported.
 #[derive(Debug, thiserror::Error)]
 pub enum ImportError {
-    #[error("the file is not an exported run: {0}")]
+    #[error(
+        "the file is not an exported run, because {}. Export the run from its page, or with `aegis run --record`",
+        crate::text::json_problem(.0)
+    )]
     Shape(#[from] serde_json::Error),
     #[error("this run has the file format {0:?}, but only {FORMAT:?} can be read")]
     Format(String),

@@ -36,7 +36,7 @@ impl Scenario {
     pub fn parse(text: &str) -> Result<Scenario, Vec<Problem>> {
         let mut problems = Problems::default();
         if text.len() > MAX_BYTES {
-            let what = format!("the file is too long: {} bytes", text.len());
+            let what = "the file is too long".to_owned();
             let end = text.floor_char_boundary(MAX_BYTES);
             problems.add(&(end..end), what, format!("{MAX_BYTES} bytes at most"));
             return Err(problems.in_text(text));
