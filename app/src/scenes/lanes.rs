@@ -137,10 +137,15 @@ fn replica_lane(shown: &[Frame], replica: &Replica) -> Lane {
 
 fn store_lane(shown: &[Frame], store: &Store) -> Lane {
     let mark = |frame: &Frame| {
-        let holders = frame.store.as_ref().map_or(&[][..], |store| &store.holders);
-        let empty = if frame.store.as_ref().is_some_and(|store| store.is_expired) { "expired" } else { "free" };
-        let class = holders.first().map_or(empty.to_owned(), |first| format!("held {}", hue(first)));
-        Mark { class, label: holders.join("+") }
+        let (class, label) = match &frame.store {
+            Some(Store { holders, .. }) if !holders.is_empty() => {
+                (format!("held {}", hue(&holders[0])), holders.join("+"))
+            }
+            Some(Store { is_expired: true, .. }) => ("expired".to_owned(), String::new()),
+            Some(Store { has_done_claim: true, .. }) => ("held kept".to_owned(), "done".to_owned()),
+            _ => ("free".to_owned(), String::new()),
+        };
+        Mark { class, label }
     };
     Lane {
         id: "store".to_owned(),

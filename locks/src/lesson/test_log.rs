@@ -113,6 +113,18 @@ impl Log {
         self.add(ms, by(attempt), kind)
     }
 
+    pub(super) fn paying(&mut self, ms: u64, attempt: &str, n: i64) -> &mut Self {
+        let sent = Kind::EffectSent {
+            attempt: id(attempt),
+            slot: slot(n),
+            sink: SinkName::Bank,
+            epoch: None,
+            within: None,
+            text: String::new(),
+        };
+        self.add(ms, by(attempt), sent)
+    }
+
     pub(super) fn settled(&mut self, ms: u64, attempt: &str, n: i64, answer: EffectAnswer) -> &mut Self {
         let lock = SCHEDULE.to_owned();
         let kind = Kind::EffectSettled { attempt: id(attempt), lock, slot: slot(n), epoch: None, answer, nth: 1 };

@@ -10,11 +10,18 @@ use crate::stage::view::{hue, words};
 
 /// The legend's entries: the first lesson step that uses the symbol, then the symbol's swimlane, CSS classes and
 /// meaning.
-const LEGEND: [(u8, &str, &str, &str); 8] = [
+const LEGEND: [(u8, &str, &str, &str); 10] = [
     (2, "A", "asks a from", "A ring and dots: A asks for the lock."),
-    (1, "A", "works a from to", "A bar: A believes it may run the job, and is working. Lengths are not to scale."),
+    (
+        1,
+        "A",
+        "works a from to",
+        "A bar: A believes it may run the job, and is working. Lengths are not to scale, so long waits get a label.",
+    ),
     (5, "A", "works a from to halt", "Lines below a bar: A is paused, and notices nothing."),
+    (5, "A", "dead a from", "A dashed line: A was killed."),
     (2, "store", "held a from to", "A block: the store says that A has the lock."),
+    (2, "store", "held kept from to", "A grey block: the store remembers that the slot is done."),
     (5, "store", "expired from", "A cross: the lease has run out."),
     (1, "bank", "paid a", "A diamond: the bank took a payment from A. A red ring: the slot is paid twice."),
     (1, "bank", "refused a", "A crossed-out diamond: the bank refused a payment."),
@@ -61,9 +68,11 @@ fn chip(state: SceneState) -> AnyView {
         (Moment::Step, _) => ("chip", "Waits for you".to_owned()),
         (Moment::Stop, Some(time)) => ("chip chip-solid", format!("Stopped at {time}")),
         (Moment::Keep | Moment::Retry, Some(time)) => ("chip", format!("Over after {time}")),
-        (_, Some(time)) => ("chip", format!("{time} · shown event by event")),
+        (_, Some(time)) => ("chip", time),
     };
-    view! { <span class=class>{text}</span> }.into_any()
+    let pace =
+        (state.moment() == Moment::Watch).then(|| view! { <span class="hide-s">" · shown event by event"</span> });
+    view! { <span class=class><span>{text} {pace}</span></span> }.into_any()
 }
 
 fn lanes_view(state: SceneState) -> AnyView {

@@ -14,13 +14,13 @@ pub(super) fn predict(state: SceneState) -> AnyView {
     let run = learned.next_run(&scene).cloned().unwrap_or_default();
     let is_open = |question: &Question| !learned.answers.contains_key(&question.id) && !learned.has_result(&scene);
     let start = match scene.prediction.clone().filter(is_open) {
-        Some(question) => prediction(state, question, &run.stage),
+        Some(question) => prediction(state, question, &scene, &run.stage),
         None => actions(state, vec![submit(MAIN, "open", &run.stage, &format!("Run: {}", run.label))]),
     };
     (heading("Before it runs", &scene.title), prose(&scene.html), start).into_any()
 }
 
-fn prediction(state: SceneState, question: Question, stage: &str) -> AnyView {
+fn prediction(state: SceneState, question: Question, scene: &SceneData, stage: &str) -> AnyView {
     let Question { id, html, several, choices, .. } = question;
     let choices = choices.into_iter().map(|Choice { value, html, note, .. }| {
         view! {
@@ -31,7 +31,11 @@ fn prediction(state: SceneState, question: Question, stage: &str) -> AnyView {
         }
         .into_any()
     });
-    let note = if several { "Choose one or more." } else { "A wrong guess costs nothing." };
+    let html = if several { format!("{html} Choose one or more.") } else { html };
+    let note = match (scene.runs.len(), &scene.predicted_run) {
+        (runs @ 2.., None) => format!("The answer comes after {runs} runs."),
+        _ => "A wrong guess costs nothing.".to_owned(),
+    };
     view! {
         <form id="prediction" method="post" action=state.address()>
             <fieldset>

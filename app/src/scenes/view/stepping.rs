@@ -64,7 +64,7 @@ fn help(hints: Option<Hints>, can_step: bool) -> AnyView {
             .into_any(),
         Some(hints) if hints.is_too_late => open_hints(&hints),
         Some(Hints { texts: [nudge, pointer, moves], .. }) => {
-            (hint("A nudge", &nudge), hint("A pointer", &pointer), hint("The moves", &moves)).into_any()
+            (hint("A hint", &nudge), hint("A clearer hint", &pointer), hint("The solution", &moves)).into_any()
         }
     }
 }
@@ -72,6 +72,6 @@ fn help(hints: Option<Hints>, can_step: bool) -> AnyView {
 /// Renders the three hints, with the first visible and the others collapsed.
 pub(super) fn open_hints(hints: &Hints) -> AnyView {
     let [nudge, pointer, moves] = &hints.texts;
-    view! { <p class="reply" inner_html=nudge.clone()></p> {hint("A pointer", pointer)} {hint("The moves", moves)} }
+    view! { <p class="reply" inner_html=nudge.clone()></p> {hint("A clearer hint", pointer)} {hint("The solution", moves)} }
         .into_any()
 }

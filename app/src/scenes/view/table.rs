@@ -65,7 +65,7 @@ fn answers(scene: &SceneData, learned: &Learned) -> String {
         Some(guess) if learned.is_partly_right(guess) => "Partly right",
         Some(_) => "Wrong guess",
     };
-    let answer = given("At the stop", scene.key.as_ref().filter(|key| learned.is_right(key)));
+    let answer = given("Right answer", scene.key.as_ref().filter(|key| learned.is_right(key)));
     given(label, scene.prediction.as_ref()).into_iter().chain(answer).collect::<Vec<_>>().join(" · ")
 }
 
@@ -80,6 +80,7 @@ fn cell(state: SceneState, scene: &str, run: RunData) -> AnyView {
         (Some(result), _) => result_view(result),
         (None, Some(Moment::Stop)) => view! { <b>"stopped"</b> }.into_any(),
         (None, Some(Moment::Watch | Moment::Step)) => view! { <b>"runs"</b> }.into_any(),
+        (None, Some(Moment::Retry)) => view! { <b>"does not count"</b> }.into_any(),
         (None, _) => view! { <b class="muted">"not run"</b> }.into_any(),
     };
     view! {

@@ -12,6 +12,11 @@ use crate::machine::Outcome;
 
 /// The status text of a replica after the store has refused it the lock.
 const TAKEN: &str = "was told that the lock is taken";
+const LOOKS: &str = "asks whether the lock is free";
+const ASKS: &str = "asks for the lock";
+const WORKS: &str = "works, and believes that it has the lock";
+const PAYS: &str = "sends its payment";
+const STOPS_WAITING: &str = "stops, because its lease is ending; the bank has not answered";
 const RELEASES_IN_CASE: &str = "releases the lock as a precaution";
 const NOT_ITS_OWN: &str = "finds that it no longer held the lock";
 
@@ -88,6 +93,7 @@ impl Actors {
                 replica.says = if replica.is_about_to_pay {
                     "is paused after its last check"
                 } else if is_granted && !replica.is_inside {
+                    replica.is_asking = false;
                     "is paused, right after it got the lock"
                 } else if replica.is_asking {
                     "is paused while it asks for the lock"
@@ -127,6 +133,7 @@ impl Actors {
         // A release that changes nothing means that the lock was lost, but only for a lease in a single store. A row
         // lock is released by a commit, which always reports zero changed rows.
         let has_single_lease = self.store.has_lease && !is_quorum;
+        let (is_granted, has_link_fault) = (self.granted.contains_key(name), self.links.has_fault());
         let replica = self.replica(name);
         let says = match kind {
             Kind::SlotFired { slot, .. } | Kind::SlotDue { slot, .. } => {
@@ -137,7 +144,7 @@ impl Actors {
             Kind::Sent { command, .. } => match command.name.as_str() {
                 "look" if !replica.is_asking => {
                     replica.is_asking = true;
-                    "asks whether the lock is free"
+                    LOOKS
                 }
                 "acquire" if replica.was_told_free => {
                     replica.was_told_free = false;
@@ -146,10 +153,10 @@ impl Actors {
                 // Retries for a busy lock do not change the status text.
                 "acquire" if !replica.is_inside && replica.says != TAKEN => {
                     replica.is_asking = true;
-                    "asks for the lock"
+                    ASKS
                 }
+                "release" if replica.says == NO_ANSWER && !is_granted => RELEASES_IN_CASE,
                 "release" if !replica.is_asking => "gives the lock back",
-                "release" if replica.says == NO_ANSWER => RELEASES_IN_CASE,
                 _ => return,
             },
             Kind::Answered { name, reply, .. } => match (name.as_str(), reply) {
@@ -158,10 +165,13 @@ impl Actors {
                     "was told that the lock is free"
                 }
                 ("look", Reply::Redis(_)) => TAKEN,
-                ("acquire" | "effect", Reply::Unknown) if !is_quorum => NO_ANSWER,
+                ("acquire" | "effect", Reply::Unknown) if !is_quorum => {
+                    replica.is_asking = false;
+                    NO_ANSWER
+                }
                 ("acquire", reply) if !is_quorum && is_busy(reply) => TAKEN,
                 ("release", Reply::Redis(Param::Int(0)) | Reply::Rows { affected: 0, .. })
-                    if has_single_lease && !replica.is_asking =>
+                    if has_single_lease && is_granted =>
                 {
                     NOT_ITS_OWN
                 }
@@ -169,7 +179,7 @@ impl Actors {
             },
             Kind::Entered { .. } => {
                 (replica.is_inside, replica.is_asking) = (true, false);
-                if has_lock { "works, and believes that it has the lock" } else { "works" }
+                if has_lock { WORKS } else { "works" }
             }
             Kind::GateReached { gate, .. } if replica.is_inside && gate.to_string() == "effect" => {
                 replica.is_about_to_pay = true;
@@ -178,12 +188,16 @@ impl Actors {
             Kind::StopAsked { .. } if replica.is_inside && !replica.is_about_to_pay => "can no longer trust its lock",
             Kind::EffectSent { .. } => {
                 replica.is_about_to_pay = false;
-                "sends its payment"
+                PAYS
             }
             Kind::EffectAnswered { answer: EffectAnswer::Unknown, .. } => NO_ANSWER_FROM_BANK,
-            Kind::Left { .. } => {
+            Kind::Left { why, .. } => {
                 (replica.is_inside, replica.is_about_to_pay) = (false, false);
-                "stops working"
+                if has_link_fault && replica.says == PAYS && why == "grant expired" {
+                    STOPS_WAITING
+                } else {
+                    "stops working"
+                }
             }
             Kind::Finished { outcome, why, .. } => {
                 (replica.is_inside, replica.is_asking) = (false, false);
@@ -195,9 +209,11 @@ impl Actors {
         };
         replica.says = says.to_owned();
         let highlight = match says {
-            NO_ANSWER | NO_ANSWER_FROM_BANK => "timed out",
+            NO_ANSWER => "timed out",
+            NO_ANSWER_FROM_BANK => "its payment timed out",
+            STOPS_WAITING => "its lease ended while it waited",
             RELEASES_IN_CASE => "sent a release, just in case",
-            NOT_ITS_OWN => "its release changed nothing",
+            NOT_ITS_OWN => "its release answered 0: no change",
             _ => return,
         };
         self.highlight(name, highlight.to_owned());
@@ -205,10 +221,11 @@ impl Actors {
 
     /// Builds the frame that shows the state after `event`. `at_us` is the time since the run's first slot was fired.
     pub(super) fn frame(&self, event: &Event, at_us: u64) -> Frame {
+        let in_words = |replica| if self.store.is_claim() { in_words_of_claims(replica) } else { replica };
         Frame {
             seq: event.seq,
             at_us,
-            replicas: self.replicas.values().cloned().collect(),
+            replicas: self.replicas.values().cloned().map(in_words).collect(),
             store: self.store.lane(),
             links: self.links.lane(self.store.is_quorum()),
             bank: self.bank(),
@@ -247,6 +264,18 @@ impl Actors {
 
 fn idle(name: &str) -> Replica {
     Replica { name: name.to_owned(), says: "has nothing to do".to_owned(), ..Replica::default() }
+}
+
+/// Says "claim" instead of "lock", because the lesson contrasts a claim on one slot with a lock on the whole job.
+fn in_words_of_claims(replica: Replica) -> Replica {
+    let says = match replica.says.as_str() {
+        LOOKS => "looks whether the slot is claimed",
+        ASKS => "tries to claim the slot",
+        TAKEN => "was told that the slot is claimed",
+        WORKS => "works on the slot that it claimed",
+        _ => return replica,
+    };
+    Replica { says: says.to_owned(), ..replica }
 }
 
 fn is_busy(reply: &Reply) -> bool {

@@ -18,6 +18,10 @@ pub(super) struct LinkState {
 }
 
 impl LinkState {
+    pub(super) fn has_fault(&self) -> bool {
+        !self.faults.is_empty()
+    }
+
     pub(super) fn apply(&mut self, kind: &Kind) {
         match kind {
             Kind::FaultBegan { fault, what } => {

@@ -31,7 +31,32 @@ pub(super) fn in_order<'a>(events: impl IntoIterator<Item = &'a Event>) -> Vec<(
         }
     }
     timed.sort_by_key(|(at_us, _)| *at_us);
+    for index in 0..timed.len() {
+        if let Some(sent) = undisturbed_send(&timed[..=index]) {
+            timed[index].0 = timed[sent].0;
+            timed[sent + 1..=index].rotate_right(1);
+        }
+    }
     timed
+}
+
+/// If the last event is a payment that the bank settled, returns the index at which the replica sent it. A replica with
+/// an expired lease does not wait for the bank, and would otherwise seem to pay after its release. Returns `None` if the
+/// payment was delayed, or if its order matters because another replica, the lock or a fault changed in between.
+fn undisturbed_send(timed: &[(u64, &Event)]) -> Option<usize> {
+    let ((settled_us, settled), before) = timed.split_last()?;
+    let Kind::EffectSettled { attempt, .. } = &settled.kind else { return None };
+    let matters = |event: &Event| match &event.source {
+        Source::Replica { name, .. } => *name != attempt.replica || matches!(event.kind, Kind::EffectSent { .. }),
+        _ => {
+            is_reading(event)
+                || matches!(event.kind, Kind::EffectSettled { .. } | Kind::FaultBegan { .. } | Kind::FaultEnded { .. })
+        }
+    };
+    let index = before.iter().rposition(|(_, event)| matters(event))?;
+    let (sent_us, event) = before[index];
+    let is_send = matches!(&event.kind, Kind::EffectSent { attempt: sender, .. } if sender == attempt);
+    (is_send && settled_us - sent_us <= MAX_LAG_US).then_some(index)
 }
 
 fn is_reading(event: &Event) -> bool {

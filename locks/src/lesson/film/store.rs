@@ -19,6 +19,8 @@ pub struct Store {
     pub nodes: Vec<Node>,
     /// Whether the last lease ran out, and nobody has taken the lock since.
     pub is_expired: bool,
+    /// Whether the store keeps the claim of a finished slot, marked as done.
+    pub has_done_claim: bool,
     pub says: String,
 }
 
@@ -41,6 +43,8 @@ pub(super) struct StoreState {
     locks: BTreeMap<LockName, LockReading>,
     /// The locks that were released. For a lock on one slot (a claim), this means that the slot is marked as done.
     released: BTreeSet<LockName>,
+    /// The replica that held a lock most recently.
+    last_holder: Option<String>,
     nodes: BTreeMap<u8, Node>,
     /// Maps each lock token to the replica that sent it in an `acquire` command.
     senders: BTreeMap<String, String>,
@@ -54,6 +58,11 @@ impl StoreState {
     /// Whether the lock is kept on several nodes, so that the answer of a single node decides nothing.
     pub(super) fn is_quorum(&self) -> bool {
         !self.nodes.is_empty()
+    }
+
+    /// Whether each slot has its own lock (a claim), which also records whether the slot is done.
+    pub(super) fn is_claim(&self) -> bool {
+        self.lock_at == Some(LockAt::SlotRow)
     }
 
     pub(super) fn apply(&mut self, event: &Event) {
@@ -92,6 +101,9 @@ impl StoreState {
             }
             _ => {
                 let Some(reading) = LockReading::of(event) else { return };
+                if let Some(owner) = &reading.owner {
+                    self.last_holder = Some(owner.replica.clone());
+                }
                 let is_free = reading.state == LockState::Free;
                 let before = self.locks.insert(reading.lock.clone(), reading);
                 let released = before.filter(|before| is_free && before.state == LockState::Held);
@@ -103,7 +115,7 @@ impl StoreState {
     pub(super) fn lane(&self) -> Option<Store> {
         Some(match self.lock_at? {
             LockAt::Keys { nodes: 2.., quorum } => self.quorum_lane(usize::from(quorum)),
-            lock_at => self.single_lane(lock_at == LockAt::SlotRow),
+            _ => self.single_lane(),
         })
     }
 
@@ -111,7 +123,7 @@ impl StoreState {
     pub(super) fn highlight(&self) -> Option<String> {
         let store = self.lane()?;
         match store.holders.len() {
-            0 if store.is_expired => Some("the lease ran out".to_owned()),
+            0 if store.is_expired => Some(format!("{}'s lease ran out", self.last_holder.as_ref()?)),
             2.. => Some("each slot has its own claim".to_owned()),
             _ => None,
         }
@@ -120,7 +132,7 @@ impl StoreState {
     /// Returns the other replica whose lock a release by `replica` could free. That can only happen with a lease that
     /// is kept in a single store and covers all slots of a job. Returns `None` for other locks.
     pub(super) fn other_holder(&self, replica: &str) -> Option<String> {
-        let applies = self.has_lease && !self.is_quorum() && self.lock_at != Some(LockAt::SlotRow);
+        let applies = self.has_lease && !self.is_quorum() && !self.is_claim();
         self.lane().filter(|_| applies)?.holders.pop().filter(|holder| holder != replica)
     }
 
@@ -135,9 +147,9 @@ impl StoreState {
         self.locks.values().filter(move |reading| reading.state == state)
     }
 
-    /// Builds the displayed state of a lock kept in a single store. `is_claim` means that each slot has its own lock,
-    /// which also records whether the slot is done.
-    fn single_lane(&self, is_claim: bool) -> Store {
+    /// Describes a lock that a single store keeps.
+    fn single_lane(&self) -> Store {
+        let is_claim = self.is_claim();
         let owners = |state| self.readings(state).filter_map(|reading| Some(reading.owner.as_ref()?.replica.clone()));
         let holders: Vec<String> = owners(LockState::Held).collect();
         let says = match (holders.as_slice(), owners(LockState::Expired).next()) {
@@ -154,7 +166,8 @@ impl StoreState {
             ([], None) => "nobody holds the lock".to_owned(),
             (several, _) => format!("{} have claimed one slot each", several.join(" and ")),
         };
-        Store { holders, nodes: Vec::new(), is_expired: self.readings(LockState::Expired).next().is_some(), says }
+        let is_expired = self.readings(LockState::Expired).next().is_some();
+        Store { holders, nodes: Vec::new(), is_expired, has_done_claim: is_claim && !self.released.is_empty(), says }
     }
 
     fn quorum_lane(&self, quorum: usize) -> Store {
@@ -174,6 +187,7 @@ impl StoreState {
             holders: counts.iter().filter(|(_, count)| **count >= quorum).map(|(name, _)| (*name).clone()).collect(),
             nodes: self.nodes.values().cloned().collect(),
             is_expired: false,
+            has_done_claim: false,
             says: if facts.is_empty() { "all nodes are free".to_owned() } else { facts.join(", ") },
         }
     }

@@ -70,6 +70,7 @@ fn a_claim_remembers_that_its_slot_is_done() {
     let film = Film::of(&log.events);
     let captions: Vec<&str> = film.frames.iter().skip(1).map(|frame| frame.caption.as_str()).collect();
     assert_eq!(captions, ["The store: A has claimed the slot.", "The store: the slot is marked as done."]);
+    assert!(film.frames.last().unwrap().store.as_ref().unwrap().has_done_claim);
 }
 
 #[test]
@@ -122,7 +123,8 @@ fn a_late_reading_is_shown_before_the_answer_that_it_confirms() {
 fn zero_rows_mean_a_lost_lease_but_not_a_lost_row_lock() {
     for (strategy, is_lost) in [("pg-lease", true), ("pg-row-lock", false)] {
         let mut log = Log::new("lesson/6/x", Setup { strategy: strategy.into(), ..Setup::default() });
-        log.due(10, "A.1.1", 1).command(30, "A.1.1", "release", Reply::Rows { affected: 0, row: Vec::new() });
+        log.due(10, "A.1.1", 1).granted(20, "A.1.1", &[Endpoint::Postgres]);
+        log.command(30, "A.1.1", "release", Reply::Rows { affected: 0, row: Vec::new() });
         assert_eq!(captions(&log).concat().contains("no longer held"), is_lost, "{strategy}");
     }
 }
@@ -142,11 +144,26 @@ fn timeout_and_precautionary_release_stay_visible() {
 
 #[test]
 fn late_release_names_the_holder_whose_lock_it_freed() {
-    for (affected, expected) in [(1, "A: freed B's lock"), (0, "A: its release changed nothing")] {
+    for (affected, expected) in [(1, "A: freed B's lock"), (0, "A: its release answered 0: no change")] {
         let mut log = Log::new("lesson/5/x", Setup { strategy: "pg-lease".into(), ..Setup::default() });
-        log.due(10, "A.1.1", 1).says(20, LockState::Held, Some("A.1.1")).says(30, LockState::Expired, Some("A.1.1"));
+        log.due(10, "A.1.1", 1).granted(20, "A.1.1", &[Endpoint::Postgres]);
+        log.says(20, LockState::Held, Some("A.1.1")).says(30, LockState::Expired, Some("A.1.1"));
         log.says(40, LockState::Held, Some("B.1.1"));
         log.command(50, "A.1.1", "release", Reply::Rows { affected, row: Vec::new() });
-        assert_eq!(highlights(&log), ["store: the lease ran out", expected]);
+        assert_eq!(highlights(&log), ["store: A's lease ran out", expected]);
     }
+}
+
+#[test]
+fn payment_is_shown_right_after_its_sending_unless_another_replica_acted_in_between() {
+    let last_caption = |is_disturbed| {
+        let mut log = Log::new("lesson/5/x", Setup { strategy: "pg-lease".into(), ..Setup::default() });
+        log.due(10, "A.1.1", 1).entered(20, "A.1.1").paying(30, "A.1.1", 1).left(31, "A.1.1");
+        if is_disturbed {
+            log.due(32, "B.1.1", 1);
+        }
+        log.settled(33, "A.1.1", 1, EffectAnswer::Accepted);
+        captions(&log).pop().unwrap()
+    };
+    assert_eq!([false, true].map(last_caption), ["A stops working.", "The bank: one payment, from A."]);
 }
