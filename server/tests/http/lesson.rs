@@ -58,7 +58,7 @@ fn prediction_is_stored_for_its_learner_only() {
         (1, "predict=p1", "Choose one"),
         (1, "open=m1@pg-lease", "no such scenario"),
         (1, "seen=0", "in another tab"),
-        (1, "watch=both", "no result yet"),
+        (1, "watch=both", "no result to replay yet"),
         (1, "jump=high", "does not know this button"),
     ] {
         let refused = learner.press(&format!("/lesson/{step}"), body);

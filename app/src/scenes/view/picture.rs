@@ -19,7 +19,7 @@ const LEGEND: [(u8, &str, &str, &str); 10] = [
         "A bar: A believes it may run the job, and is working. Lengths are not to scale, so long waits get a label.",
     ),
     (5, "A", "works a from to halt", "Lines below a bar: A is paused, and notices nothing."),
-    (5, "A", "dead a from", "A dashed line: A was killed."),
+    (5, "A", "dead a from", "A thin line: A is dead."),
     (2, "store", "held a from to", "A block: the store says that A has the lock."),
     (2, "store", "held kept from to", "A grey block: the store remembers that the slot is done."),
     (5, "store", "expired from", "A cross: the lease has run out."),
@@ -174,7 +174,7 @@ fn legend_popover(step: u8) -> AnyView {
         <section id="legend" class="panel explanation" popover="auto" aria-label=LEGEND_TITLE>
             <header>
                 <h2>{LEGEND_TITLE}</h2>
-                <button class="btn btn-s" popovertarget="legend" popovertargetaction="hide" autofocus>"Close"</button>
+                <button class="btn btn-s" popovertarget="legend" popovertargetaction="hide">"Close"</button>
             </header>
             {legend(step)}
         </section>

@@ -65,7 +65,7 @@ fn answers(scene: &SceneData, learned: &Learned) -> String {
         Some(guess) if learned.is_partly_right(guess) => "Partly right",
         Some(_) => "Wrong guess",
     };
-    let answer = given("Right answer", scene.key.as_ref().filter(|key| learned.is_right(key)));
+    let answer = given("✓ At the stop", scene.key.as_ref().filter(|key| learned.is_right(key)));
     given(label, scene.prediction.as_ref()).into_iter().chain(answer).collect::<Vec<_>>().join(" · ")
 }
 

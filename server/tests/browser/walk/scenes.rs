@@ -41,10 +41,14 @@ pub async fn play(learner: &Learner, step: u8, scene: &SceneData) {
     learner.inspect(&name("keep"), with_axe).await;
 }
 
-/// Answers the scene's main question wrongly, reloads the page, and then answers it correctly.
+/// Opens the legend, answers the scene's main question wrongly, reloads the page, and then answers it correctly.
 async fn key_question(learner: &Learner, key: &Question, name: &str) {
     learner.skip_to("stop").await;
     learner.sees(".lane.look").await;
+    learner.press("Legend").await;
+    learner.reads("#legend:popover-open", "A bar: A believes").await;
+    learner.press_by("#legend button").await;
+    learner.sees("#legend:not(:popover-open) + a").await;
     learner.answer(key, false).await;
     learner.reload().await;
     learner.sees(".dock:not(:has([name=go_on])) .reply").await;
