@@ -280,7 +280,7 @@ impl ScriptState {
                 Some(Status::Running) if !self.has_slot.contains(name) && self.setup.start_time.is_none() => {
                     self.add_problem(
                         name,
-                        format!("`{name}` cannot advance, because no slot was fired for it"),
+                        format!("replica `{name}` cannot advance, because no slot was fired for it"),
                         "`fire` first",
                     );
                 }

@@ -24,7 +24,7 @@ pub struct StoredRun {
     pub title: String,
     /// The lesson step, exercise or matrix cell that the run belongs to.
     pub tag: Option<String>,
-    /// SHA-256 of the scenario, hexadecimal.
+    /// SHA-256 of the scenario that the run began with, hexadecimal.
     pub script: String,
     /// The lock strategies and guards that the run used, in the order of use. Example: `none, then pg-lease`.
     pub strategy: String,

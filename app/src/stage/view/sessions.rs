@@ -11,7 +11,7 @@ use serde_json::Value;
 /// One step of a grading run, with its results.
 #[derive(Clone, Debug, PartialEq, BorshSerialize, BorshDeserialize)]
 pub struct Step {
-    /// The `seq` of the event that began the step.
+    /// The `seq` of the event that began this step of the grading run.
     pub seq: u64,
     /// The name of the database client that ran the step. `None` if the grader ran the step itself.
     pub session: Option<String>,

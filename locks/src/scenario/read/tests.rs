@@ -312,7 +312,7 @@ fn impossible_steps_are_refused() {
         allowed: `start` it first
     "#);
     assert_snapshot!(steps(&["kill = \"A\"", "start = \"A\"", advance]), @r#"
-    bad.toml:12:23: `A` cannot advance, because no slot was fired for it
+    bad.toml:12:23: replica `A` cannot advance, because no slot was fired for it
         allowed: `fire` first
     "#);
     assert_snapshot!(steps(&["heal = { replica = \"A\", endpoint = \"postgres\" }"]), @r#"bad.toml:8:36: the link of `A` to postgres is not cut"#);
@@ -337,7 +337,7 @@ fn impossible_steps_are_refused() {
         allowed: `fire` first
     "#);
     assert_snapshot!(script("", &[advance]), @r#"
-    bad.toml:6:23: `A` cannot advance, because no slot was fired for it
+    bad.toml:6:23: replica `A` cannot advance, because no slot was fired for it
         allowed: `fire` first
     "#);
     assert_snapshot!(script("gated = false", &[FIRE, advance]), @r#"

@@ -1,4 +1,5 @@
-//! `remove`: shuts replicas down gracefully, so that they release their locks, and removes them from the run.
+//! `remove`: shuts replicas down gracefully, so that they release their locks, and removes them from the run. A
+//! replica that is paused, or too slow to exit, is killed.
 
 use crate::run::environment::Environment;
 use crate::run::error::ActError;

@@ -6,8 +6,8 @@
 //! | `create -p PATH` | the latest transaction id; creates the node and its parents if they are missing |
 //! | `create -e -s PATH` | the name of the new ephemeral, numbered node, and its transaction id |
 //! | `ls PATH` | the names of the children, sorted by their numbers |
-//! | `stat PATH`, `delete PATH`, `close` | none |
-//! | `stat -w PATH MS`, `ls -w PATH MS` | none; waits up to `MS` for a change, after which `affected` is 0 |
+//! | `stat PATH`, `delete PATH`, `close` | a status such as "OK" or "no node" |
+//! | `stat -w PATH MS`, `ls -w PATH MS` | waits up to `MS` for a change: "changed" (`affected` 0) or "no news" (1) |
 //!
 //! If the connection was lost, the next command reconnects and resumes the same session.
 
