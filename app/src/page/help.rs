@@ -8,7 +8,7 @@ use crate::components::icons::Icon;
 use crate::stage::view::{figures, words};
 
 const KEYS: [(&str, &str); 20] = [
-    ("f", "trigger the current cron job on all replicas"),
+    ("f", "fire a slot: run the selected job on all replicas"),
     ("1 … 9", "select a replica; in a step-by-step run, let it take one step; in the lesson, answer a question"),
     ("z", "in a step-by-step run: undo the last step"),
     ("p", "pause the selected replica (SIGSTOP)"),
