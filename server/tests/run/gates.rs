@@ -156,6 +156,55 @@ overlaps = 0
 }
 
 #[tokio::test]
+async fn a_missed_gate_is_reported_with_what_the_replica_waits_for() {
+    for (endpoint, gate, sent, cause) in [
+        ("postgres", "send:acquire", r#""sent", name = "acquire""#, "for postgres to answer `acquire`"),
+        ("bank", "effect", r#""effect_sent""#, "for the answer to its effect"),
+    ] {
+        let finished = run_text(&format!(
+            r#"
+name = "no-reply"
+title = "A reply is held back"
+[setup]
+strategy = "pg-lease"
+replicas = ["A"]
+lease_ms = 60000
+store_timeout_ms = 20000
+[[step]]
+fire = {{ schedule = "settle-invoices" }}
+[[step]]
+advance = {{ replica = "A", until = "{gate}" }}
+[[step]]
+hold = {{ replica = "A", endpoint = "{endpoint}", what = "reply" }}
+[[step]]
+advance = {{ replica = "A" }}
+[[step]]
+wait = {{ event = {{ kind = {sent} }} }}
+[[step]]
+advance = {{ replica = "A", until = "done", limit_ms = 100 }}
+[expect]
+overlaps = 0
+"#
+        ))
+        .await;
+        let Outcome::Inconclusive(why) = finished.outcome else { panic!("{:?}", finished.outcome) };
+        assert!(why.contains("A did not reach gate done") && why.contains(cause), "{why}");
+    }
+}
+
+#[tokio::test]
+async fn the_lessons_race_for_one_claim_does_not_depend_on_who_reads_first() {
+    for slow in ["A", "B"] {
+        let delay =
+            format!("[[step]]\ndelay = {{ replica = \"{slow}\", endpoint = \"postgres\", ms = 150 }}\n[[step]]");
+        let stage = locks::lesson::stage("m1").unwrap().replacen("[[step]]", &delay, 1);
+        let stage = stage.replace("[setup]", "[setup]\nstrategy = \"pg-claim\"");
+        let expect = r#"outcomes = { A = ["executed"], B = ["skipped"] }"#;
+        assert_held(&run_text(&format!("{stage}\n[expect]\n{expect}")).await);
+    }
+}
+
+#[tokio::test]
 async fn a_wrong_assertion_is_a_failed_expectation() {
     let finished = run_text(
         r#"

@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use locks::action::Advance;
+use locks::event::{Kind, Source};
 use locks::ids::{AttemptId, Gate};
 use locks::machine::Outcome;
 use locks::setup::Gated;
@@ -187,6 +188,29 @@ fn missed_gate(env: &Environment, name: &str, advance: &Advance) -> ActError {
         replica.attempts.values().find_map(|attempt| attempt.at.front().map(|(gate, _)| gate.to_string()))
     });
     let wanted = advance.until.as_ref().map_or("any gate".to_owned(), |gate| format!("gate {gate}"));
-    let at = at.map_or(String::new(), |gate| format!("; its last gate was {gate}"));
-    ActError::Inconclusive(format!("{name} did not reach {wanted} within {} ms{at}", advance.limit_ms))
+    let detail = at.map(|gate| format!("its last gate was {gate}")).or_else(|| activity(env, name));
+    let detail = detail.map_or(String::new(), |detail| format!("; {detail}"));
+    ActError::Inconclusive(format!("{name} did not reach {wanted} within {} ms{detail}", advance.limit_ms))
+}
+
+/// Describes what a replica is doing between two gates, according to its latest events.
+fn activity(env: &Environment, replica: &str) -> Option<String> {
+    let events = env.recorder.log().after(0);
+    events.iter().rev().find_map(|event| {
+        let is_own = matches!(&event.source, Source::Replica { name, .. } if name == replica);
+        Some(match &event.kind {
+            Kind::SlotFired { to, .. } if to.iter().any(|name| name == replica) => {
+                "it has not started the fired slot".to_owned()
+            }
+            _ if !is_own => return None,
+            Kind::Sent { attempt: Some(_), command, .. } => {
+                format!("it waits for {} to answer `{}`", command.to, command.name)
+            }
+            Kind::Answered { attempt: Some(_), name, .. } => format!("its last command was `{name}`"),
+            Kind::Entered { .. } => "its job is still running".to_owned(),
+            Kind::EffectSent { .. } => "it waits for the answer to its effect".to_owned(),
+            Kind::Finished { .. } => "its attempt has ended".to_owned(),
+            _ => return None,
+        })
+    })
 }
