@@ -74,7 +74,7 @@ fn advance(state: SceneState) -> bool {
     }
     let can_keep = state.status() == Some(RunStatus::Ended) && state.error.read().is_none();
     if let Some(run) = state.run_id().filter(|_| can_keep) {
-        state.send(vec![("seen".to_owned(), run)]);
+        state.save_result(run);
     }
     can_keep
 }

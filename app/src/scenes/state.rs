@@ -38,6 +38,10 @@ pub(crate) struct SceneState {
     pub is_skipping: RwSignal<bool>,
     /// Whether a form submission is in flight.
     pub is_busy: RwSignal<bool>,
+    /// Whether the submission in flight was sent by the page itself, to save a result.
+    is_saving: StoredValue<bool>,
+    /// A form that the learner submitted while a result was being saved.
+    queued: StoredValue<Option<Fields>>,
     /// The error from the latest form submission.
     pub error: RwSignal<Option<String>>,
     /// Whether the latest refresh failed.
@@ -59,6 +63,8 @@ impl SceneState {
             is_paused: RwSignal::new(false),
             is_skipping: RwSignal::new(false),
             is_busy: RwSignal::new(false),
+            is_saving: StoredValue::new(false),
+            queued: StoredValue::new(None),
             error: RwSignal::new(None),
             is_offline: RwSignal::new(false),
             request: StoredValue::new(0),
@@ -143,9 +149,21 @@ impl SceneState {
         self.is_skipping.set(false);
     }
 
-    /// Posts a form and displays the returned state. Does nothing while another submission is in flight.
+    /// Asks the server to save the result of a run that the learner has watched to its end.
+    pub(crate) fn save_result(self, run: String) {
+        if !self.is_busy.get_untracked() {
+            self.send(vec![("seen".to_owned(), run)]);
+            self.is_saving.set_value(true);
+        }
+    }
+
+    /// Posts a form and displays the returned state. While a result is being saved, the form is posted afterwards.
+    /// While another form is in flight, it is ignored as a double click.
     pub(crate) fn send(self, fields: Fields) {
         if self.is_busy.get_untracked() {
+            if self.is_saving.get_value() {
+                self.queued.set_value(Some(fields));
+            }
             return;
         }
         self.is_busy.set(true);
@@ -161,6 +179,10 @@ impl SceneState {
             }
             self.error.set(error.map(|Notice { title, detail }| if detail.is_empty() { title } else { detail }));
             self.is_busy.set(false);
+            self.is_saving.set_value(false);
+            if let Some(fields) = self.queued.try_update_value(Option::take).flatten() {
+                self.send(fields);
+            }
             self.refresh_if_stale();
         });
     }

@@ -43,6 +43,29 @@ async fn terms_and_explanation_open_in_place() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the page and a browser: scripts/test runs it"]
+async fn click_while_a_result_is_saved_is_not_lost() {
+    let lab = Served::start();
+    let one = Learner::open(Hand::Keyboard, 1440, 900).await;
+    one.to_step(&lab, 1).await;
+    let hold_saving = "const send = window.fetch;
+        window.fetch = async (...request) => {
+            const form = await new Request(...request).clone().text();
+            if (form.includes('seen')) await new Promise(go => window.letGo = go);
+            return send(...request);
+        }";
+    one.script(hold_saving).await;
+    one.press("Run without an answer").await;
+    one.until("the result is being saved", "return window.letGo").await;
+    let next = &Lesson::step(1).unwrap().page.scenes[1].id;
+    one.press_by(&format!("button[name=scene][value={next}]")).await;
+    one.script("window.letGo()").await;
+    one.at_moment("predict").await;
+    one.sees(".cell[name=watch][value=alone]").await;
+    one.close().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the page and a browser: scripts/test runs it"]
 async fn scene_with_moves_and_a_question_works_without_scripts() {
     let lab = Served::start();
     let one = Learner::open(Hand::Mouse, 1440, 900).await;
