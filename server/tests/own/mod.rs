@@ -60,9 +60,13 @@ fn example_passes_the_check() {
 fn check_explains_common_mistakes_of_a_first_adapter() {
     let folder = Folder::new();
     fs::write(folder.0.path().join("repr.py"), "while input(): print({'ok': True}, flush=True)").unwrap();
-    for (command, remedy) in
-        [("repr.py", "a program on the PATH"), ("./repr.py", "chmod +x"), ("python3 repr.py", "not valid JSON")]
-    {
+    fs::write(folder.0.path().join("crlf.py"), "#!/usr/bin/env python3\r\npass\r\n").unwrap();
+    for (command, remedy) in [
+        ("repr.py", "a program on the PATH"),
+        ("./repr.py", "chmod +x"),
+        ("python3 repr.py", "not valid JSON"),
+        ("./crlf.py", "Unix line ends"),
+    ] {
         let output = folder.command(&format!("lock check -- {command}")).output().unwrap();
         let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
         assert!(!output.status.success() && text.contains(remedy), "{command}: {text}");
