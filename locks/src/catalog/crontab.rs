@@ -113,6 +113,9 @@ impl Reader<'_> {
         let zone = self.variables.get("CRON_TZ").filter(|zone| !zone.is_empty()).map_or(self.time_zone, String::as_str);
         let zone = timetable::zone(zone).map_err(|error| format!("CRON_TZ above this line: {error}"))?.name();
         Timetable::new(&cron, zone).map_err(|error| error.to_string())?;
+        if command.is_empty() {
+            return Err("this line has no command to name the schedule after; add one, such as backup.sh".to_owned());
+        }
         let name = self.job_name(command);
         let is_same_job = |old: &&Schedule| {
             let has_name = old
