@@ -44,7 +44,8 @@ const PER_SECOND: u64 = 10;
 const BURST: u32 = 40;
 
 /// The largest progress file, in bytes. It contains homework submissions.
-const PROGRESS_LIMIT: usize = 16 * 1024 * 1024;
+pub(super) const PROGRESS_LIMIT: usize = 16 * 1024 * 1024;
+pub(super) const PROGRESS_PATH: &str = "/api/lesson/progress";
 
 /// The header of requests that expect an HTML fragment instead of a redirect.
 const PARTS: &str = "x-parts";
@@ -53,7 +54,7 @@ pub fn router() -> Router<App> {
     let changes = Router::new()
         .route("/lesson/{step}", post(press))
         .route("/lesson/guide", post(decide))
-        .route("/api/lesson/progress", post(import).layer(DefaultBodyLimit::max(PROGRESS_LIMIT)));
+        .route(PROGRESS_PATH, post(import).layer(DefaultBodyLimit::max(PROGRESS_LIMIT)));
     let limit = GovernorConfigBuilder::default().per_millisecond(1000 / PER_SECOND).burst_size(BURST).finish();
     let changes = match limit {
         Some(limit) => changes.layer(GovernorLayer::new(limit).error_handler(too_many)),
@@ -67,7 +68,7 @@ pub fn router() -> Router<App> {
         .route("/api/lesson/steps/{step}", get(learned))
         .route("/lesson/{step}", get(step))
         .route("/lesson/{step}/parts", get(parts))
-        .route("/api/lesson/progress", get(export))
+        .route(PROGRESS_PATH, get(export))
         .merge(changes)
 }
 

@@ -32,7 +32,8 @@ use crate::text;
 const PAGE: usize = 5_000;
 /// The largest file that can be imported, in bytes. Exports of live sessions stay below it, because a session starts a
 /// new event log after 50,000 events.
-const IMPORT_LIMIT: usize = 64 * 1024 * 1024;
+pub(super) const IMPORT_LIMIT: usize = 64 * 1024 * 1024;
+pub(super) const IMPORT_PATH: &str = "/api/runs/import";
 
 /// Limits the number of concurrent imports. Further requests wait for a permit.
 static IMPORTS: Semaphore = Semaphore::const_new(2);
@@ -48,7 +49,7 @@ pub fn router() -> Router<App> {
         .route("/api/runs/{id}/moves", get(moves))
         .route("/api/runs/{id}/scenario", get(scenario))
         .route("/api/runs/{id}/export", get(export))
-        .route("/api/runs/import", post(import).layer(DefaultBodyLimit::max(IMPORT_LIMIT)))
+        .route(IMPORT_PATH, post(import).layer(DefaultBodyLimit::max(IMPORT_LIMIT)))
 }
 
 /// The log of a live or stored run.

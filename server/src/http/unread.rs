@@ -5,19 +5,22 @@ use axum::body::to_bytes;
 use axum::extract::Request;
 use axum::http::{HeaderMap, Method, StatusCode, header};
 use axum::middleware::Next;
-use axum::response::{IntoResponse, Response};
+use axum::response::Response;
 use locks::event::Whose;
 
-use super::pages;
-use super::problem::{ApiError, PROBLEM, respond};
+use super::problem::{PROBLEM, respond};
+use super::{BODY_LIMIT, lesson, pages, runs};
 
 /// The maximum length of the framework's error text, in bytes. Longer text is ignored.
 const MAX_TEXT: usize = 2048;
+
+const NOTHING_HERE: &str = "There is nothing at this address. GET /api/runs lists your runs.";
 
 /// Rewrites the framework's plain-text or empty error responses. Browser navigations get an HTML page. All other
 /// requests get JSON problem details.
 pub async fn explain(request: Request, next: Next) -> Response {
     let page = wants_page(request.method(), request.uri().path(), request.headers());
+    let uri = request.uri().clone();
     let response = next.run(request).await;
     let kind = response.headers().get(header::CONTENT_TYPE).and_then(|kind| kind.to_str().ok()).unwrap_or_default();
     if kind.starts_with(PROBLEM) || kind.starts_with("text/html") {
@@ -35,7 +38,10 @@ pub async fn explain(request: Request, next: Next) -> Response {
     };
     let (mut parts, body) = response.into_parts();
     let text = to_bytes(body, MAX_TEXT).await.unwrap_or_default();
-    let detail = detail(parts.status, String::from_utf8_lossy(&text).trim());
+    let detail = match parts.status {
+        StatusCode::PAYLOAD_TOO_LARGE => too_long(uri.path()),
+        status => detail(status, String::from_utf8_lossy(&text).trim()),
+    };
     let answer = match page {
         true => pages::refused(parts.status, title, detail, whose),
         false => respond(parts.status, title, detail, whose),
@@ -54,15 +60,23 @@ pub(super) fn wants_page(method: &Method, path: &str, headers: &HeaderMap) -> bo
     method == Method::GET && !path.starts_with("/api/") && accepts.contains("text/html")
 }
 
+fn too_long(path: &str) -> String {
+    match path {
+        runs::IMPORT_PATH => {
+            format!("This file is larger than {} MB. Choose a run that Aegis exported.", runs::IMPORT_LIMIT >> 20)
+        }
+        lesson::PROGRESS_PATH => {
+            format!("This file is larger than {} MB. Choose an exported progress file.", lesson::PROGRESS_LIMIT >> 20)
+        }
+        _ => format!("The text or file is larger than {} kB. Shorten it.", BODY_LIMIT >> 10),
+    }
+}
+
 fn detail(status: StatusCode, text: &str) -> String {
     match status {
-        StatusCode::NOT_FOUND => "There is nothing at this address. GET /api/runs lists your runs.".to_owned(),
+        StatusCode::NOT_FOUND => NOTHING_HERE.to_owned(),
         StatusCode::METHOD_NOT_ALLOWED => {
             "This address does not support this method. The header `Allow` lists the supported ones.".to_owned()
-        }
-        StatusCode::PAYLOAD_TOO_LARGE => {
-            "The body is too long. The limit is 64 MB for a run, 16 MB for a progress file, and 64 kB otherwise."
-                .to_owned()
         }
         StatusCode::UNSUPPORTED_MEDIA_TYPE => {
             "Send the body as JSON, with the header `Content-Type: application/json`.".to_owned()
@@ -75,5 +89,5 @@ fn detail(status: StatusCode, text: &str) -> String {
 
 /// The response for unknown addresses below `/api/`.
 pub async fn unknown_address() -> Response {
-    ApiError::NotFound("address. GET /api/runs lists your runs").into_response()
+    respond(StatusCode::NOT_FOUND, "Not found", NOTHING_HERE.to_owned(), Whose::Yours)
 }

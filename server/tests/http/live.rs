@@ -237,12 +237,13 @@ fn errors_of_the_framework_are_problem_details() {
     let lab = Served::start();
     let host = format!("localhost:{}", lab.port);
     let json = ("Content-Type", "application/json");
-    let long = "x".repeat(70_000);
+    let (long, huge) = ("x".repeat(70_000), "x".repeat((16 << 20) + 1));
     let actions = "/api/runs/00000000000000000000000000000000/actions";
     let cases = [
         ("POST", actions, Some(json), "{", 400, "address and body"),
         ("POST", actions, None, "{}", 415, "application/json"),
         ("POST", actions, Some(json), long.as_str(), 413, "64 kB"),
+        ("POST", "/api/lesson/progress", Some(json), huge.as_str(), 413, "16 MB. Choose an exported progress file"),
         ("DELETE", "/api/runs", None, "", 405, "Allow"),
         ("GET", "/api/nothing", None, "", 404, "/api/runs"),
         ("GET", "/api/runs/0/log?after=x", None, "", 400, "address and body"),
