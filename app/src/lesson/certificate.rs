@@ -87,7 +87,7 @@ fn homework(standing: &Standing) -> Option<AnyView> {
 fn evidence(proved: &Proved, ProofAt { run, event }: &ProofAt, check: Check) -> AnyView {
     let id = view! { <code>{run.clone()}</code> };
     match (event, check) {
-        (0, Check::Log(_)) => "completed in a run whose name is not known".into_any(),
+        (0, Check::Log(_)) => "completed, but the id of the run was not saved".into_any(),
         (0, Check::Matrix(_)) => "predicted or measured on the failure matrix".into_any(),
         (0, Check::OwnRuns(_)) => "by running your own scenario".into_any(),
         (0, Check::Quiz(_)) => "answered in the quiz".into_any(),

@@ -34,7 +34,7 @@ static FIELDS: [Field; 5] = [
     Field {
         name: "cost",
         question: "What does it cost if the job runs twice? And if it does not run?",
-        example: "a second run pays twice; a missed run pays a day late",
+        example: "suppliers are paid twice, or a day late",
         label: "Cost of a duplicate or missed run",
     },
     Field {

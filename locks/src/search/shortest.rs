@@ -92,12 +92,12 @@ impl Searched {
         match (&self.way, self.was_stopped) {
             (Some(_), _) => "The shortest way in the model:".to_owned(),
             (None, false) => format!(
-                "The model checker found no way with up to {safe_moves} moves to cause this failure ({states} states \
+                "The model checker could not cause this failure in up to {safe_moves} moves ({states} states \
                  checked)."
             ),
             (None, true) => format!(
-                "The search reached its limit of time or memory after {states} states. It found no way to \
-                 cause this failure with up to {safe_moves} moves; longer ways were not checked."
+                "The search reached its limit of time or memory after {states} states. It could not \
+                 cause this failure in up to {safe_moves} moves; longer sequences were not checked."
             ),
         }
     }

@@ -83,7 +83,7 @@ fn every_strategy_and_variant_has_a_way_that_is_a_valid_scenario() {
 fn a_stopped_search_claims_only_the_depth_that_it_finished() {
     let scope = Scope::of(&setup("pg-lease", &[], Bank)).unwrap();
     let summary = search(&scope, Harm::TwoHolders, &|states| states > 0).unwrap().summary();
-    assert!(summary.contains("up to 1 moves; longer ways were not checked"), "{summary}");
+    assert!(summary.contains("up to 1 moves; longer sequences were not checked"), "{summary}");
 }
 
 #[test]

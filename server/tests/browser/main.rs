@@ -98,7 +98,7 @@ async fn visitor_sees_a_collision_then_a_lease_then_a_paused_holder() {
     let explained = "return document.querySelector('.notices').textContent.includes('from 100 to 600000')";
     chrome.until("a lease of 0 is refused", explained).await;
     chrome.enter("Work", 9000).await;
-    // An attempt that began before this change has the shorter work, and could end before the pause.
+    // Skip attempts that began before the work was set to 9 s: they could end before the test pauses them.
     let changed = chrome.until_set("work_ms", &json!(9000)).await;
     let holder = chrome.find_in_log("a holder with the long work", |log| first_holder_since(log, changed)).await;
     let works = format!("return state('{holder}') === 'Running' && belief('{holder}').includes('holds')");

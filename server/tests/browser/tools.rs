@@ -78,7 +78,7 @@ async fn search_follows_the_setup_and_links_to_the_real_run() {
     chrome.press("How can this break?").await;
     says("double", "B gets the slot, does the work, makes a second payment").await;
     says("two-holders", "Confirmed on real stores. The run's log shows 2 payments").await;
-    says("lost", "no way with up to 8 moves").await;
+    says("lost", "could not cause this failure in up to 8 moves").await;
     assert_eq!(chrome.accessibility_problems(None).await, Vec::<String>::new());
     let link = chrome.value("the link to the run", "return document.querySelector('#search-double a').href").await;
 
@@ -87,8 +87,8 @@ async fn search_follows_the_setup_and_links_to_the_real_run() {
     let has_guard = "return document.querySelector('.runbar').textContent.includes('guard unique-slot')";
     chrome.until("the run has the guard", has_guard).await;
     chrome.press("How can this break?").await;
-    says("double", "no way with up to 8 moves").await;
-    says("lost", "no way with up to 8 moves").await;
+    says("double", "could not cause this failure in up to 8 moves").await;
+    says("lost", "could not cause this failure in up to 8 moves").await;
 
     chrome.client.goto(link.as_str().unwrap()).await.unwrap();
     shows(&chrome, "How can this break? Double payment").await;

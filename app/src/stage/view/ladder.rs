@@ -75,7 +75,7 @@ pub fn ladder(stage: &Stage, schedule: &str, now_us: u64) -> Option<Ladder> {
             None => Decision::Accepts,
         };
         let why = if decision == Decision::Unknown {
-            "this guard was off, so no epoch was sent".to_owned()
+            "no epoch was sent, because this guard was turned off".to_owned()
         } else {
             why(guard, subject.epoch, &seen)
         };

@@ -261,7 +261,7 @@ impl State {
                 let is_deadline_over = self.is_deadline_over && deadline == self.deadline;
                 State { deadline, is_deadline_over, ..self.go(Target::Holding, table) }
             }
-            // The model tracks at most two calls in flight. Older calls count as lost.
+            // The model tracks the new renewal and at most one earlier, unanswered call. Older calls count as lost.
             Target::Renewing => State {
                 a: Phase::Renewing,
                 call: Call::Asked,

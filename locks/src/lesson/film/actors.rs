@@ -18,7 +18,7 @@ const WORKS: &str = "works, and believes that it has the lock";
 const PAYS: &str = "sends its payment";
 const STOPS_WAITING: &str = "stops, because its lease is ending; the bank has not answered";
 const RELEASES_IN_CASE: &str = "releases the lock as a precaution";
-const NOT_ITS_OWN: &str = "finds that it no longer held the lock";
+const NOT_ITS_OWN: &str = "finds out that it had already lost the lock";
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Actors {
@@ -269,7 +269,7 @@ fn idle(name: &str) -> Replica {
 /// Says "claim" instead of "lock", because the lesson contrasts a claim on one slot with a lock on the whole job.
 fn in_words_of_claims(replica: Replica) -> Replica {
     let says = match replica.says.as_str() {
-        LOOKS => "looks whether the slot is claimed",
+        LOOKS => "checks whether the slot is claimed",
         ASKS => "tries to claim the slot",
         TAKEN => "was told that the slot is claimed",
         WORKS => "works on the slot that it claimed",
@@ -289,7 +289,7 @@ fn end(outcome: Outcome, why: &str) -> String {
         Outcome::Skipped => match why {
             "busy" | "no quorum" => "skips the slot".to_owned(),
             "grant expired before entering" | "granted too late" => {
-                "sees its lease is over, and does not start".to_owned()
+                "sees that its lease has ended, and does not start".to_owned()
             }
             "already done" => "skips the slot, because it is done".to_owned(),
             why => format!("skips the slot: {why}"),

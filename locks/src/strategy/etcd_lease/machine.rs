@@ -81,7 +81,7 @@ impl Recipe for EtcdRecipe {
             (EtcdAction::Look, _) if has_worked => Next::Busy("busy"),
             (EtcdAction::LookUnchecked, [_, _, Param::Int(first)]) if *first < self.revision => Next::Busy("busy"),
             (EtcdAction::LookUnchecked, _) => self.granted(answer.sent),
-            _ => Next::Failed("its lease ended before its turn"),
+            _ => Next::Failed("the lease expired while waiting for the lock"),
         }
     }
 

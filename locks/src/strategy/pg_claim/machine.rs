@@ -21,7 +21,7 @@ pub(super) const SESSION: Session = Session("lock");
 /// The maximum number of immediate retries if reading the slot's row returns nothing.
 const MOST_EMPTY_LOOKS: u16 = 3;
 /// The outcome when an earlier holder may already have sent the effect. Such a slot is never run again.
-const IN_DOUBT: AttemptEnd = (Outcome::Skipped, "in doubt: the slot never runs again");
+const IN_DOUBT: AttemptEnd = (Outcome::Skipped, "the effect may have been sent, so the slot is not run again");
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct PgClaim {
@@ -340,7 +340,7 @@ impl PgClaim {
                 }
                 match ObservedClaim::of(reply) {
                     Some(claim) if claim.picked_by.as_ref() != Some(&attempt.token) => {
-                        return Some((Outcome::Skipped, "no answer, and the claim failed"));
+                        return Some((Outcome::Skipped, "the claim timed out and did not take effect"));
                     }
                     Some(ObservedClaim { state: SlotState::Claimed, version, .. }) => {
                         attempt.version = version;

@@ -60,9 +60,10 @@ fn empty_look_is_repeated() {
 
 #[test]
 fn ended_slot_never_runs_again() {
-    for (state, end) in
-        [("done", "skipped: already done"), ("doubtful", "skipped: in doubt: the slot never runs again")]
-    {
+    for (state, end) in [
+        ("done", "skipped: already done"),
+        ("doubtful", "skipped: the effect may have been sent, so the slot is not run again"),
+    ] {
         let mut driver = new_driver(None);
         driver.due();
         assert_eq!(short(&driver.reply(slot_row(state, 3, Some("x"), true))), [end]);
@@ -119,7 +120,10 @@ fn dead_claim_with_a_key_ends_as_doubtful() {
     driver.reply(slot_row("sending", 1, Some("x"), true));
     driver.at(2000).tick();
     driver.reply(slot_row("sending", 1, Some("x"), true));
-    assert_eq!(short(&driver.reply(rescued(2, "doubtful"))), ["skipped: in doubt: the slot never runs again"]);
+    assert_eq!(
+        short(&driver.reply(rescued(2, "doubtful"))),
+        ["skipped: the effect may have been sent, so the slot is not run again"]
+    );
 }
 
 #[test]
@@ -127,9 +131,9 @@ fn unanswered_claim_is_looked_up() {
     let ours = |state: &str| slot_row(state, 1, Some("token-1"), false);
     let cases = [
         (ours("claimed"), vec!["enter until 3950"]),
-        (ours("doubtful"), vec!["skipped: in doubt: the slot never runs again"]),
-        (slot_row("claimed", 1, Some("another"), false), vec!["skipped: no answer, and the claim failed"]),
-        (slot_row("due", 0, None, false), vec!["skipped: no answer, and the claim failed"]),
+        (ours("doubtful"), vec!["skipped: the effect may have been sent, so the slot is not run again"]),
+        (slot_row("claimed", 1, Some("another"), false), vec!["skipped: the claim timed out and did not take effect"]),
+        (slot_row("due", 0, None, false), vec!["skipped: the claim timed out and did not take effect"]),
     ];
     for (row, end) in cases {
         let mut driver = new_driver(None);

@@ -217,7 +217,7 @@ impl PgRowLock {
             Reply::Busy if self.dies_of_errors() => {
                 self.is_dead = true;
                 out.push(Output::Discard { session: SESSION });
-                Some((Outcome::Skipped, "unhandled error: the loop has ended"))
+                Some((Outcome::Skipped, "an unhandled error stopped the scheduler"))
             }
             Reply::Busy => self.roll_back(attempt, None, "busy", out),
             Reply::Unknown | Reply::Adapter { .. } => failure(reply),

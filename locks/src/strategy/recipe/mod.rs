@@ -33,7 +33,7 @@ macro_rules! transitions {
             ("acquiring", "busy, refused or no answer", "idle"),
             ("acquiring", "granted too late, or cancelled", "releasing"),
             ("waiting", "cancelled", "idle"),
-            ("publishing", "epoch stale or late, or cancelled", "releasing"),
+            ("publishing", "epoch not published in time, or cancelled", "releasing"),
             ("publishing", "session lost", "idle"),
             ("entering", "idle limit reached, or cancelled", "releasing"),
             ("entering", "refused, and session lost", "idle"),

@@ -11,7 +11,7 @@ pub type ZooKeeper = RecipeMachine<NodeRecipe>;
 /// A waiter blocks this long at most, so that it notices when it is cancelled.
 const LONGEST_WAIT_MS: u64 = 1000;
 
-const EXPIRED: &str = "its session ended before its turn";
+const EXPIRED: &str = "the session expired while waiting for the lock";
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct NodeRecipe {

@@ -159,7 +159,7 @@ fn involved(main: &Attempt, all: &[Attempt]) -> Vec<Attempt> {
     // If `main`'s slot had fewer than two lock holders, also look for an attempt that held the lock during `main`.
     let rival = all.iter().find(|other| is_concurrent(other));
     let rival = rival.filter(|_| holders < 2);
-    // If there were several holders, omit the attempts that never got the lock.
+    // If several attempts held the lock, keep only those and `main`.
     if holders > 1 || rival.is_some() {
         attempts.retain(|attempt| attempt.id == main.id || got_lock(attempt).is_some());
     }

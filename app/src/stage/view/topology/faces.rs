@@ -146,7 +146,7 @@ fn in_redis(view: &MapView<'_>, endpoint: Endpoint) -> Option<Face> {
     Some(Face { of: owner_of_token(view, &key.value), text, ..Face::default() })
 }
 
-/// The replica that owns a lock token, or `None` if the log does not tell.
+/// The replica that owns a lock token, or `None` if no event in the log names its owner.
 fn owner_of_token(view: &MapView<'_>, token: &str) -> Option<String> {
     let stage = view.stage;
     let by_lock = stage.locks.values().filter(|lock| lock.token.as_ref().is_some_and(|known| known.0 == token));
