@@ -33,11 +33,10 @@ pub enum Heading {
     },
     /// Title, strategies and verdict of a run that has ended.
     Verdict {
-        /// The slug of the exercise that the run was graded for, if any.
+        /// If the run is part of grading a homework exercise, the slug of that exercise.
         exercise: Option<String>,
     },
-    /// The steps of a test case that graded a homework submission. Such a run has no replicas, so most panels are
-    /// hidden.
+    /// The steps of one homework test case. The run of a test case has no replicas, so most panels are hidden.
     Homework {
         exercise: Option<String>,
         steps: Vec<StepLine>,

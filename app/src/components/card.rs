@@ -79,8 +79,8 @@ fn CardView(name: String) -> impl IntoView {
 #[component]
 fn CardHeader(name: String, card: Memo<card::Card>) -> impl IntoView {
     let is_halted = move || matches!(card.read().process, Process::Stopped | Process::Dead);
-    // An expanded card has two `=`/`≠` signs that compare its rows, but a collapsed card has room for only one. Prefer
-    // the sign that shows a mismatch between replica and store.
+    // An expanded card shows two `=`/`≠` signs, but a collapsed card has room for only one. Show the first sign if the
+    // replica and the store disagree. Otherwise show the second sign.
     let joint =
         Memo::new(move |_| card.with(|card| if card.first.is_disagreement() { card.first } else { card.second }));
     view! {

@@ -6,7 +6,7 @@ use super::view_state::ViewState;
 
 #[component]
 pub(crate) fn EventLink(seq: u64) -> impl IntoView {
-    // The context is optional, because the server also renders links in a state machine outside any run view.
+    // The context may be missing: the server also renders state machines, with their links, outside of a run view.
     let state = use_context::<ViewState>();
     let show = move |_| {
         if let Some(state) = state {

@@ -110,8 +110,8 @@ fn Popover(opened: Opened) -> impl IntoView {
 fn MenuHeader(target: Target) -> impl IntoView {
     let state = view_state();
     let replica = match &target {
-        // Only replicas have a badge, and a connection can also start at a store. Store names are recognized by their
-        // hyphen, as in `redis-1`.
+        // A connection starts at a replica or at a store, but only replicas have a badge. A name with a hyphen, such as
+        // `redis-1`, belongs to a store.
         Target::Replica(name) | Target::Link(name, _) if !name.contains('-') => Some(name.clone()),
         _ => None,
     };

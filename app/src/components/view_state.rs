@@ -303,7 +303,8 @@ pub(crate) fn view_state() -> ViewState {
     expect_context()
 }
 
-/// Returns the `ViewState` from the Leptos context, for views that update only when the panel `part` is redrawn.
+/// Returns the `ViewState` from the Leptos context, tied to the panel `part`. Views that use the returned handle update
+/// only when that panel is redrawn.
 pub(crate) fn view_state_of(part: Part) -> ViewState {
     view_state().for_part(part)
 }

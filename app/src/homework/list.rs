@@ -18,9 +18,9 @@ pub(crate) fn main(standing: &Standing) -> AnyView {
         <main class="plain agenda" id="main">
             <h1>"Homework"</h1>
             <p class="ink2">
-                "Write a lock, and test it with forced races on real Postgres and Redis, with every interleaving of a \
-                 model, and with faults. The result is either “no violation in N schedules”, or the schedule (the order \
-                 of events) that broke your lock."
+                "Write a lock and have it tested. The tests force races on real Postgres and Redis, explore every \
+                 interleaving of a model, and inject faults. The result is either “no violation in N schedules”, or \
+                 the schedule (the order of events) that broke your lock."
             </p>
             <p class="row">
                 {next}

@@ -13,7 +13,8 @@ use crate::stage::wire::{Answer, WireRow};
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 pub struct StepLine {
-    /// The sequence number of the step's last event, at which the inspector shows the step's reply and changes.
+    /// The sequence number of the step's last event. At that event, the inspector shows the step's reply and the
+    /// changes that the step made.
     pub seq: u64,
     /// The replica that performed this step. `None` if the grader performed it.
     pub replica: Option<String>,
@@ -46,7 +47,7 @@ pub fn steps<'a>(events: impl Iterator<Item = &'a Event> + Clone) -> Option<Vec<
     Some(lines.collect())
 }
 
-/// The slug of the exercise that a run was graded for, from the run's first event.
+/// If the run is part of grading a homework exercise, returns that exercise's slug. `first` is the run's first event.
 pub(crate) fn exercise_of(first: &Event) -> Option<String> {
     let Kind::Began { tag: Some(tag), .. } = &first.kind else { return None };
     tag.strip_prefix("homework/")?.split('/').next().map(str::to_owned)

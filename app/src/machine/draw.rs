@@ -86,8 +86,8 @@ fn path(corners: &[(f64, f64)]) -> String {
     d
 }
 
-/// The point where the rounding of the corner `here` ends, on the line toward `there`. It is one corner radius from
-/// `here`, but at most halfway to `there`.
+/// Returns the point on the line from `here` to `there` where the rounded corner at `here` ends. The point is one
+/// corner radius from `here`, but at most halfway to `there`.
 fn toward(here: (f64, f64), there: (f64, f64)) -> (f64, f64) {
     let (dx, dy) = (there.0 - here.0, there.1 - here.1);
     let length = dx.abs().max(dy.abs());

@@ -103,8 +103,8 @@ struct Port {
 }
 
 impl Layout {
-    /// Computes the layout of a graph. `length` gives each box's size along the main path. `breadth` is the size of
-    /// every box across it.
+    /// Computes the layout of a graph. `length` gives each box's size parallel to the main path. `breadth` is the size
+    /// perpendicular to the main path, and is the same for all boxes.
     pub fn new(graph: &Graph, length: impl Fn(usize) -> f64, breadth: f64) -> Layout {
         let boxes = boxes(graph, length, breadth);
         let bands: Vec<Band> = graph.edges.iter().map(|e| band(graph.spots[e.from], graph.spots[e.to])).collect();
@@ -199,7 +199,8 @@ fn lanes(graph: &Graph, boxes: &[Box_], bands: &[Band]) -> Vec<Lane> {
     for at in 0..lanes.len() {
         let (before, rest) = lanes.split_at_mut(at);
         let lane = &mut rest[0];
-        // A transition may attach anywhere along its target box, so add half the box's length when testing for overlap.
+        // A lane's ends are measured at box centres, but a line may attach anywhere along its target box. So the
+        // overlap test extends the other lane by half the length of that lane's target box.
         let meets = |other: &&Lane| {
             let reach = APART + boxes[other.to].length / 2.0;
             other.band == lane.band && other.from - reach < lane.until && lane.from < other.until + reach
@@ -222,7 +223,8 @@ fn ports(graph: &Graph, boxes: &[Box_], bands: &[Band], lanes: &[Lane]) -> Vec<(
             }
             let level = lanes[lane].level as f64 + 1.0;
             let is_forward = boxes[other].middle() > boxes[state].middle();
-            // Attach lines of outer lanes nearer to the box's centre, so that they do not cross lines of inner lanes.
+            // The farther a lane is from the box, the nearer its port is to the box's centre. This keeps the lines of
+            // different lanes from crossing.
             let towards = if is_forward { 1.0 / level } else { -1.0 / level };
             let outer = *band == Band::Outer;
             ports.push(Port { state, outer, lane, enters, towards });

@@ -117,7 +117,7 @@ impl Trace {
 }
 
 impl Who {
-    /// The name of the replica's current state, or the initial state `first` if no transition was taken yet.
+    /// Returns the name of the replica's current state. Before any transition, returns `first`, the initial state.
     pub fn key<'a>(&'a self, first: &'a str) -> &'a str {
         self.way.as_ref().map_or(first, |way| if way.at.is_empty() { first } else { &way.at })
     }

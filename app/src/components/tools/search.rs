@@ -69,7 +69,7 @@ fn ask(body: String, answers: Answers) {
     leptos::task::spawn_local(async move {
         for harm in Harm::ALL {
             let answer = http::json("POST", &format!("/api/search/{}", harm.name()), Body::Json(&body)).await;
-            // Stop searching if the set-up has changed, which disposes of the `answers` signal.
+            // A change of the set-up disposes of the `answers` signal. In that case, stop searching.
             if answers.try_update(|answers| answers.push(answer)).is_none() {
                 break;
             }
@@ -112,8 +112,8 @@ fn results(setup: &Setup) -> AnyView {
 }
 
 fn part(harm: Harm, index: usize, answers: Answers) -> AnyView {
-    // Memoize, so that the results of later searches do not rerender this one. A rerender would lose the keyboard
-    // focus.
+    // The memo keeps this search's result from rerendering when later results arrive. A rerender would lose the
+    // keyboard focus.
     let turn = Memo::new(move |_| answers.read().len().cmp(&index));
     let content = move || {
         let is_next = turn.get().is_eq();

@@ -104,7 +104,7 @@ fn CodeArea(session: Session, area: NodeRef<Textarea>) -> impl IntoView {
             ></textarea>
         </div>
         <p class="sr" id="h-keys">
-            "Tab indents. To leave the editor with Tab, press Escape first. Control and Enter submit the answer."
+            "Tab indents. To leave the editor with Tab, press Escape first. Control+Enter submits the answer."
         </p>
     }
     .into_any()

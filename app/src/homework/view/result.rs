@@ -36,7 +36,7 @@ pub(super) fn ResultPanel(session: Session) -> impl IntoView {
 fn progress(Grading { running, done, total, is_reducing }: Grading) -> AnyView {
     let activity = match running.first() {
         _ if is_reducing => {
-            "A randomly generated test failed. Removing the steps that do not affect the failure …".to_owned()
+            "A randomly generated test failed. The grader is removing steps that do not affect the failure …".to_owned()
         }
         Some(schedule) => format!("Running: {}", schedule.title),
         None if done == 0 => "Waiting for the stores …".to_owned(),

@@ -42,7 +42,7 @@ fn row(step: StepLine, links_events: bool) -> AnyView {
         changes.push(format!("and {hidden} more"));
     }
     let class = if violation.is_some() { "fail" } else { "" };
-    // Omit the explanation on the exercise's page, which already shows it above the table.
+    // The exercise's page already explains the violation above the table, so there the row only marks the step.
     let violation =
         violation.map(|why| with_code(if links_events { &why } else { "The grader found the mistake here." }));
     let violation = violation.map(|why| view! { <p class="viol"><Icon name="oct" small=true /><span>{why}</span></p> });
