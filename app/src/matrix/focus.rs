@@ -20,8 +20,8 @@ pub(super) fn move_to_next_cell(page: &MatrixPage, from: (usize, usize), step: (
     next.is_some_and(|control| control.focus().is_ok())
 }
 
-/// Remembers the focused element across a rerender. If the rerender removes the element, the focus moves to the id in
-/// the nearest `data-focus-fallback` attribute.
+/// Remembers the focused element across a rerender. If the rerender removes the element, a fallback element gets the
+/// focus. The nearest `data-focus-fallback` attribute holds the fallback's id.
 pub(super) struct SavedFocus {
     element: HtmlElement,
     fallback_id: String,

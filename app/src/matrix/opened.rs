@@ -38,8 +38,8 @@ fn certain(findings: &[Finding]) -> impl Iterator<Item = &Finding> {
     findings.iter().filter(|finding| finding.certain)
 }
 
-/// Finds the event that proves that the lock failed. Prefers the last event of the first stale effect or overlap, and
-/// falls back to the first duplicate effect.
+/// Finds the event that proves that the lock failed. The proof is the first stale effect, or else the first overlap, or
+/// else the first duplicate effect. If the proof consists of several events, returns the last one.
 fn proof(stage: &Stage) -> Option<u64> {
     let verdict = &stage.verdict;
     let finding = certain(&verdict.stale_effects).chain(certain(&verdict.overlaps)).next();

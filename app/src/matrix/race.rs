@@ -17,8 +17,8 @@ use crate::stage::view::words;
 const WIDTHS: [f64; 2] = [1032.0, 326.0];
 
 impl Race {
-    /// Builds the strategy comparison. `cells` has one entry per strategy: its matrix cell and, if still stored, the
-    /// run behind that cell.
+    /// Builds the strategy comparison. `cells` has one entry per strategy: the strategy's matrix cell, and the run that
+    /// produced the cell's result. The run is `None` if it is not stored.
     pub fn new(script: String, title: String, setup: String, cells: &[(Cell, Option<Arc<FinishedRun>>)]) -> Race {
         let runs = || cells.iter().filter_map(|(_, run)| run.as_deref());
         let scales = WIDTHS.map(|width| RaceScale::new(runs(), width));

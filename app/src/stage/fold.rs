@@ -246,8 +246,8 @@ impl Stage {
             Kind::Entered { attempt: id, lock, epoch } => {
                 let Some(attempt) = self.attempt_mut(id) else { return };
                 attempt.entered_us = Some(at);
-                // The replica reports `Running` only in its next event. Switch now, because clicking an overlap in the
-                // UI seeks to this `Entered` event, where the task must already appear as running.
+                // The replica reports `Running` only in its next event, but the task must already appear as running
+                // here. The reason is that a click on an overlap seeks to this `Entered` event.
                 attempt.move_to(TaskState::Running, at);
                 let (schedule, began_us) = (attempt.slot.schedule.clone(), attempt.began_us);
                 let elsewhere = began_us < self.store_us;

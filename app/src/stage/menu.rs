@@ -64,7 +64,8 @@ pub enum EntryKind {
     Action(Value),
     /// Opens a submenu.
     Submenu(Vec<Entry>),
-    /// A disabled entry. The action needs a store process that the lab manages, or a Redis replica that does not exist.
+    /// A disabled entry. Either the lab does not manage the store's process, or the action needs a Redis replica and
+    /// the run has none.
     Unavailable,
 }
 

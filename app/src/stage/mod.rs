@@ -124,9 +124,9 @@ impl Stage {
         self.judge.verdict()
     }
 
-    /// Picks the event at which a finished run opens: the first violation, or else the first critical section. For an
-    /// overlap, picks the last event before the overlap ends. Returns `None` to open at the end of the run, as happens
-    /// if the only violation is a missed slot.
+    /// Picks the event that the page of a finished run shows first: the first violation, or else the first critical
+    /// section. For an overlap, picks the last event before the overlap ends. `None` means that the page shows the end
+    /// of the run, for example if the only violation is a missed slot.
     pub fn opening<'a>(&self, events: impl IntoIterator<Item = &'a Event>) -> Option<u64> {
         let verdict = self.whole_verdict();
         let certain = |found: &&Finding| found.certain;

@@ -92,13 +92,13 @@ pub struct AttemptView {
     pub since_us: u64,
     /// The current state in the strategy's state machine. Empty before the first transition.
     pub machine: String,
-    /// How many times the attempt tried to get the lock. Asking several nodes at once is one try.
+    /// The number of acquire rounds in this attempt. Requests sent to several nodes at once are one round.
     pub asked: u32,
-    /// How many tries to acquire the lock failed because another attempt held it.
+    /// The number of acquire rounds that failed because another attempt held the lock.
     pub busy: u32,
-    /// Whether an acquire request is pending. Further requests sent meanwhile count as the same try.
+    /// Whether an acquire request is pending. Further requests sent meanwhile belong to the same round.
     is_asking: bool,
-    /// Whether any store replied "busy" during the current try to acquire the lock.
+    /// Whether any store replied "busy" in the current acquire round.
     is_busy: bool,
     pub gate: Option<Gate>,
     /// The command or effect that the attempt will send when it continues from its breakpoint.
@@ -174,7 +174,7 @@ impl AttemptView {
         self.asked == 1
     }
 
-    /// Record a store's reply to an acquire request. Returns true for the first "busy" reply of the current try.
+    /// Record a store's reply to an acquire request. Returns true for the first "busy" reply of the current round.
     pub(super) fn record_reply(&mut self, reply: &Reply) -> bool {
         self.is_asking = false;
         let is_first = means_busy(reply) && !std::mem::replace(&mut self.is_busy, true);
@@ -182,8 +182,8 @@ impl AttemptView {
         is_first
     }
 
-    /// Stops counting the current try as failed, because the lock was granted after all. Returns true if one node had
-    /// replied "busy" before a quorum of the others granted the lock.
+    /// Stops counting the current acquire round as failed, because the lock was granted after all. Returns true if one
+    /// node had replied "busy" before a quorum of the others granted the lock.
     pub(super) fn clear_busy(&mut self) -> bool {
         let outvoted = std::mem::take(&mut self.is_busy);
         self.busy -= u32::from(outvoted);

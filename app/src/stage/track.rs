@@ -169,8 +169,8 @@ impl Track {
         }
     }
 
-    /// Ends a killed replica's critical sections and lock waits. Also drops its in-flight effects if the receiver has
-    /// already handled them.
+    /// Ends a killed replica's critical sections and lock waits. Also drops each in-flight effect of that replica that
+    /// the receiver has already handled.
     pub(super) fn end_replica(&mut self, replica: &str, at_us: u64) {
         for section in self.sections.iter_mut().filter(|section| section.attempt.replica == replica) {
             close_section(section, at_us);

@@ -191,8 +191,8 @@ pub fn caption(stage: &Stage, schedule: &str, now_us: u64) -> Caption {
         (Some(slot), None) => {
             let lost = attempts.iter().any(|(_, attempt, _)| attempt.outcome == Some(Outcome::Lost));
             // A slot without an effect is not always missed: a replica with a slow clock may still start it. So rely on
-            // the verdict's list of missed slots. That list omits slots from before the last strategy change, which
-            // count as over once no attempt works on them.
+            // the verdict's list of missed slots. That list omits slots from before the last strategy change. Such a
+            // slot is over once no attempt works on it.
             let latest = attempts.iter().filter(|(_, own, _)| own.slot == *slot).map(|(_, own, _)| own.began_us).max();
             let began_before = latest.is_some_and(|began_us| began_us < stage.strategy_us);
             let is_over =
@@ -218,7 +218,7 @@ fn begun_under(stage: &Stage, inside: &[&(&str, &AttemptView, Process)]) -> Opti
     inside.iter().find_map(|(name, attempt, _)| {
         let old_strategy = stage.begun_under(attempt)?;
         let current_strategy = &stage.setup.strategy;
-        Some(format!("{name} began under {old_strategy}, so {current_strategy} cannot keep it out of the job."))
+        Some(format!("{name} began under {old_strategy}, so {current_strategy} cannot keep {name} out of the job."))
     })
 }
 
@@ -231,7 +231,7 @@ fn two_locks(stage: &Stage, names: &[&str]) -> Option<String> {
     let each: Vec<String> = names.iter().zip(&by).map(|(name, strategy)| format!("{name} by {strategy}")).collect();
     let each: Vec<&str> = each.iter().map(String::as_str).collect();
     let strategies = listed(&each);
-    Some(format!("The replicas lock the job by different strategies ({strategies}), which do not exclude each other."))
+    Some(format!("The replicas lock by different strategies ({strategies}). Their locks do not exclude each other."))
 }
 
 /// Returns an explanation if a replica is in its critical section but, according to the store, does not hold the lock.

@@ -147,7 +147,8 @@ fn believes_to_hold(replica: &Replica, attempt: &AttemptView) -> bool {
     replica.process != Process::Dead && (attempt.is_inside() || granted)
 }
 
-/// Whether the replica won leader election for its latest slot, and so still has the Kubernetes-style Lease.
+/// Whether the replica was elected leader in this attempt. The leader keeps its Kubernetes-style Lease after the
+/// attempt ends.
 fn has_led(stage: &Stage, attempt: &AttemptView) -> bool {
     attempt.grant.is_some()
         && stage.concerns(attempt)
@@ -188,8 +189,8 @@ fn belief(stage: &Stage, replica: &Replica, attempt: Option<&AttemptView>, name:
     witness(None, if has_led(stage, attempt) { "led the last slot" } else { "holds nothing" }, note)
 }
 
-/// The Postgres idle timeout after which a lock tied to a database session is lost. `None` for other kinds of lock, or
-/// if the timeout is disabled.
+/// The Postgres idle timeout, if the lock is tied to a database session. A session that is idle for this long loses the
+/// lock. `None` for other kinds of lock, or if the timeout is disabled.
 fn idle_bound_ms(stage: &Stage) -> Option<u64> {
     let bounded = stage.setup.strategy.mutant.as_deref() != Some("no-bound");
     let is_in_session = matches!(stage.strategy()?.lock_at, LockAt::RowLock | LockAt::Advisory | LockAt::JobRow);

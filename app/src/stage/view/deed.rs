@@ -5,8 +5,8 @@ use serde_json::Value;
 
 use super::words;
 
-/// Builds the message that confirms `action`, which uses the syntax of scenario files. `ahead_us` is how far the live
-/// run is ahead of the moment that the user is viewing.
+/// Builds the message that confirms an action. `action` uses the syntax of scenario files. `ahead_us` is how far the
+/// live run is ahead of the moment that the user is viewing.
 pub fn in_live_run(action: &Value, ahead_us: u64) -> String {
     // Actions on a Redis node are nested under the key `node`.
     let (name, what) = first(action.get("node").unwrap_or(action)).unzip();

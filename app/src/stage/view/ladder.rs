@@ -1,7 +1,8 @@
 //! The panel that shows whether each guard (a check at the receiver) would reject a stale or duplicate side effect.
 //!
-//! The panel shows one effect: one in flight, or else one that a former holder could still send, or else the latest one
-//! that arrived. The decisions come from the real guard code, given the sink's and the lock's state at that time.
+//! The panel shows one effect. It prefers an effect in flight, then an effect that a former holder could still send,
+//! then the latest effect that arrived. The real guard code makes each decision, using the state of the sink and the
+//! lock at that time.
 
 use locks::event::EffectAnswer;
 use locks::guard::{Guard, Seen, rejects};
