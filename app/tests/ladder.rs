@@ -1,4 +1,5 @@
-//! Tests that the panel that compares guards agrees with which effects the log shows as accepted or rejected.
+//! Tests of the panel that compares guards. The panel must agree with the log on which effects were accepted or
+//! rejected.
 
 use crate::sample;
 use crate::stage::page;
@@ -49,8 +50,8 @@ fn settled_effect_is_checked_with_the_state_of_its_time() {
     assert_eq!(ladder.rungs[2].decision, Decision::Rejects, "the sink rejected it, too");
 }
 
-/// After a strategy change, the panel ignores earlier effects. After a guard change it keeps them, because it shows the
-/// decisions of all guards anyway.
+/// After a strategy change, the panel ignores earlier effects. After a guard change, the panel keeps those effects,
+/// because it always shows the decisions of all guards.
 #[test]
 fn effect_of_an_earlier_strategy_is_not_shown() {
     let mut log = rejected_effect();

@@ -597,7 +597,7 @@ fn slot_is_shown_as_unsettled_once_the_judge_finds_it_missed() {
         caption(&stage, SETTLE, stage.at_us).why
     };
     assert!(why(&events).contains("is not settled yet"), "another replica may start it: {}", why(&events));
-    // Add an unrelated event to advance the log by 600 ms, in which no other replica starts the job.
+    // Add an unrelated event 600 ms later. No other replica has started the job by then.
     let kind = Kind::CatalogChanged { catalog: Vec::new() };
     let at_us = last.at_us + 600_000;
     events.push(locks::event::Event { seq: last.seq + 1, at_us, source: Source::Runner, kind, until_us: None });

@@ -133,8 +133,8 @@ fn after_a_failover_the_node_is_marked_as_taken_over() {
     assert!(Geometry::new(&stage, 1000).curve("redis-1", Endpoint::RedisReplica(1)).is_some());
 }
 
-/// Build a message that is sent at 101.1 ms and answered at 102.7 ms. `until` sets how far it gets: 1 is request
-/// forwarded, 2 is reply forwarded, 3 is reply received.
+/// Build a message that is sent at 101.1 ms and answered at 102.7 ms. `until` selects the last step that is logged: the
+/// proxy forwards the request (1), the proxy forwards the reply (2), or the replica receives the reply (3).
 fn message(until: usize) -> (Packet, u64) {
     let mut log = log_of(&["A"], "pg-lease");
     let go = log.due(100.0, "A", SETTLE);

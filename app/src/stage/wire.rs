@@ -57,7 +57,7 @@ pub struct WireRow {
     pub passed_us: Option<u64>,
     /// The state of the strategy's state machine when the message was sent.
     pub machine: String,
-    /// How the attempt's `TaskState` changed between this request and its next one, as `(from, to)`.
+    /// How the attempt's `TaskState` changed between this request and the attempt's next request, as `(from, to)`.
     pub task: Option<(TaskState, TaskState)>,
 }
 
@@ -194,7 +194,7 @@ impl Wire {
         }
     }
 
-    /// Build the row for the request that `events[0]` sends. The remaining events are searched for its reply.
+    /// Build the row for the request that `events[0]` logs. Search the remaining events for the reply.
     pub fn message(events: &[Event]) -> Option<WireRow> {
         let mut wire = Wire::default();
         for event in events.iter().take(SEARCH_EVENTS) {

@@ -15,9 +15,9 @@ use crate::scenario::toml_text::{TomlTable, json, quoted};
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Assert {
-    /// The expected state of the lock for the job that was fired last.
+    /// The lock of the most recently fired job must be in this state.
     Lock(LockState),
-    /// The replica that must hold the lock for the job that was fired last.
+    /// This replica must hold the lock of the most recently fired job.
     Holder(String),
     /// The first value that `sql` returns must equal `is`.
     Sql {

@@ -1,4 +1,4 @@
-//! `failover = "redis-1"`, `failover = "postgres"`: fail over from a store to its replica.
+//! `failover = "redis-1"`, `failover = "postgres"`: fail over from a store to its standby.
 
 #[cfg(feature = "scenario")]
 use super::reading::*;

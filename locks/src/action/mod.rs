@@ -249,7 +249,7 @@ impl Action {
         self
     }
 
-    /// Whether the action is allowed outside homework grading. Only `session` is not.
+    /// Whether the action is allowed outside homework grading. True for every action except `session`.
     pub fn is_for_a_lab(&self) -> bool {
         !matches!(self, Action::Session(_))
     }

@@ -55,7 +55,7 @@ pub(super) fn write(wait: &Wait) -> String {
     table.inline()
 }
 
-/// The states of a lock by their names in scenario files.
+/// Maps the state names in scenario files to lock states.
 #[cfg(feature = "scenario")]
 pub(super) const LOCK_STATES: &[(&str, LockState)] =
     &[("free", LockState::Free), ("held", LockState::Held), ("expired", LockState::Expired)];

@@ -75,8 +75,8 @@ pub enum Reply {
     /// A reply from the adapter program of a user-supplied lock.
     Adapter {
         line: String,
-        /// When the lock expires according to the adapter (`valid_until_ms`), converted to the clock by which the
-        /// replica times its leases.
+        /// The lock's expiry time as the adapter reported it (`valid_until_ms`), converted to the replica's lease
+        /// clock.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         valid_until: Option<At>,
     },

@@ -104,8 +104,8 @@ pub enum Kind {
     CatalogBound {
         catalog: Vec<Schedule>,
     },
-    /// A `time` step has set the simulated wall clock. The runner logs this event first. Each replica then logs it
-    /// after firing its due slots.
+    /// A `time` step has set the simulated wall clock. The runner logs this event first. Each replica then fires the
+    /// slots that became due, and logs the event too.
     TimeSet {
         /// Milliseconds since the Unix epoch.
         time_ms: i64,
@@ -114,7 +114,7 @@ pub enum Kind {
     ClockSet {
         /// Offset of the replica's wall clock from the machine's clock.
         shift_ms: i64,
-        /// How far the clock by which the replica times its leases was moved ahead, to simulate elapsed time.
+        /// How far the replica's lease clock was moved ahead, to simulate elapsed time.
         elapsed_ms: u64,
     },
     /// A replica opened a session (a named connection). During a change of the set-up, two sessions with the same name
@@ -377,8 +377,8 @@ pub enum Kind {
         nth: u32,
     },
 
-    /// The replica took a job from a queue, and got a different slot from the one that started the attempt. The attempt
-    /// now works on `slot`.
+    /// The replica took a job from a queue, and that job belongs to a different slot than the one for which the attempt
+    /// began. The attempt now works on `slot`.
     SlotTaken {
         attempt: AttemptId,
         slot: Slot,

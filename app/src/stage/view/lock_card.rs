@@ -125,8 +125,8 @@ fn waiting(stage: &Stage, schedule: &str) -> Option<String> {
     })
 }
 
-/// Whether the previous holder lost the lock in the store before it could release it. This is known only until that
-/// replica starts its next attempt; after that, the result is `false`.
+/// Whether the previous holder lost the lock in the store instead of releasing it. Once that replica starts its next
+/// attempt, the information is gone and the result is `false`.
 fn was_taken(stage: &Stage, before: &PreviousHold) -> bool {
     let Some(owner) = before.owner.as_ref().filter(|_| before.end == HoldEnd::Released) else { return false };
     let attempts = stage.replicas.get(&owner.replica).into_iter().flat_map(|replica| replica.attempts.values());

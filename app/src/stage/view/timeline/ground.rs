@@ -88,8 +88,8 @@ fn gap(svg: &mut String, x: f64, height: f64, length: String) {
     );
 }
 
-/// Draw the known future, to the right of the playback position: when the lease expires in the store, and when delayed
-/// effects arrive. Also draw the whole round trip of `picked`, the command that is being sent now.
+/// Draw upcoming events to the right of the playback position: the lease's expiry in the store, and the arrival of
+/// delayed effects. Also draw the whole round trip of `picked`, the request that is sent at the playback position.
 pub fn scheduled(
     stage: &Stage,
     shown: &ShownSchedules,

@@ -1,6 +1,7 @@
-//! The timeline of a run, drawn as horizontal lanes. From the top, they show due jobs and faults, when each replica
-//! believes that it holds the lock, who holds it according to the store, the jobs' side effects, and overlapping
-//! critical sections. New events never move existing shapes, so a live run only has to scroll.
+//! The timeline of a run, drawn as horizontal lanes. The top lane shows due jobs and faults. Below it, each replica's
+//! lane shows when the replica believes that it holds the lock. The remaining lanes show the holder according to the
+//! store, the jobs' side effects, and overlapping critical sections. New events never move existing shapes, so a live
+//! run only has to scroll.
 
 use std::collections::BTreeMap;
 

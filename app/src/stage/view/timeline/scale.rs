@@ -41,8 +41,8 @@ impl Scale {
         let mut starts: BTreeMap<u64, u64> = BTreeMap::new();
         for (from, to) in busy {
             let from = from.saturating_sub(before).max(origin_us);
-            // An ongoing period ends at the page's current time, which may lag behind the period's start. Clamp the
-            // end.
+            // The end of an ongoing period is the page's current time, which may be earlier than the period's start.
+            // Clamp the end, so that it is never before the start.
             let to = to.saturating_add(after).max(from);
             let end = starts.entry(from).or_default();
             *end = (*end).max(to);

@@ -114,8 +114,8 @@ impl Geometry {
         x += unit(other) + wide;
         stores.push((Endpoint::Bank, Area { x, y, w: width - x, h }));
         let mut height = y + h;
-        // The boxes of etcd and ZooKeeper each replace the boxes of two unused Redis nodes. If those nodes are in use,
-        // the box goes below them.
+        // The box of etcd takes the place of two Redis nodes, and so does the box of ZooKeeper. If those Redis nodes
+        // are in use, the box goes below them instead.
         for (store, first) in [(Endpoint::Etcd, 2), (Endpoint::ZooKeeper, 4)] {
             if !is_used(stage, store) {
                 continue;

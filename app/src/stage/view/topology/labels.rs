@@ -110,7 +110,7 @@ impl LabelSpace {
         Area { x, y: (y - h / 2).clamp(bounds.y, (bounds.y + bounds.h - h).max(bounds.y)), w, h }
     }
 
-    /// Draw a dot instead of a label, unless it would cover a label.
+    /// Draw a dot in place of `label`. Draw nothing if the dot does not fit either.
     fn dot(&self, label: &MapLabel<'_>, (x, y): (i32, i32), out: &mut String) {
         if self.fits(Area { x: x - 4, y: y - 4, w: 8, h: 8 }) {
             let hue = label.badge.map_or('n', hue);

@@ -17,7 +17,7 @@ use crate::stage::view::rows::result;
 use crate::stage::view::words;
 use crate::stage::wire::Answer;
 
-/// The minimum and maximum duration of a message's animation over half of its line, in microseconds.
+/// The minimum and maximum time that an animated message takes to travel half of its link, in microseconds.
 const HALF_US: (u64, u64) = (150_000, 600_000);
 /// A message's label shows its waiting time once it has waited this long, in microseconds.
 const LONG_US: u64 = 150_000;
