@@ -63,8 +63,8 @@ pub enum Language {
     Moves,
     /// A lock configuration for each of several use cases, as TOML.
     Choice,
-    /// An external program that implements a lock, in any language. The submission holds only the name that the program
-    /// was given on the command line.
+    /// An external program that implements a lock, in any language. The submission is not the program's code, but the
+    /// name under which the program was registered on the command line.
     Program,
 }
 

@@ -1,5 +1,6 @@
-//! Exercise 7: the learner interleaves two replicas so that a job runs twice, once under a lost lock, in as few moves
-//! as possible. The moves are read from TOML and translated into scenarios, which the server runs.
+//! Exercise 7: the learner interleaves two replicas so that a job runs twice. One of the two runs must come from a
+//! replica that has lost the lock. The goal is to use as few moves as possible. The moves are read from TOML and
+//! translated into scenarios, which the server runs.
 
 pub mod moves;
 #[cfg(test)]
@@ -17,8 +18,8 @@ pub const EXERCISE: Exercise = Exercise {
     text: include_str!("text.md"),
     hints: [
         "Stop replica A after its last check of the lease, and before it sends its payment to the bank.",
-        "B needs three of the five Redis nodes. If A's key is on N nodes, N - 2 of them must lose it. Hold back some \
-         of A's requests to make N smaller.",
+        "B needs three of the five Redis nodes, so A's key may remain on at most two. Every other node that has the \
+         key must lose it. Hold back some of A's requests, so that fewer nodes get the key.",
         "The guard current-epoch compares the epoch of each payment with a stored epoch. Where is that epoch stored, \
          and what happens to it when B acquires the lock?",
     ],

@@ -15,9 +15,10 @@ pub struct Story {
     pub max_redis_commands: Option<usize>,
     /// Whether critical sections must not overlap.
     pub forbids_overlaps: bool,
-    /// Whether it is an error if a job run takes effect twice, or if a former lock holder's write is accepted.
+    /// Whether the use case forbids duplicate and stale effects. An effect is stale if it comes from a former lock
+    /// holder.
     pub forbids_duplicates: bool,
-    /// Whether different job runs must execute in parallel, because one by one they would be too slow.
+    /// Whether different job runs must execute in parallel, because running them one at a time would be too slow.
     pub needs_concurrent_slots: bool,
     /// Whether it is an error if a scheduled job run is missed.
     pub needs_every_slot: bool,

@@ -26,8 +26,9 @@ pub fn reason(broken: &BrokenRule) -> Reason {
         (_, "twice") => ("claimed twice", "Two replicas were given the same slot."),
         ("17", "not due" | "unclaimed") if uses(broken.answer, WITHOUT_ZONE) => (
             "zone-less time",
-            "A timestamp without a time zone is interpreted in the session's zone. Sessions in other zones are off by \
-             hours, and by one hour when daylight saving time ends.",
+            "A timestamp without a time zone is interpreted in the session's zone. Sessions in different zones \
+             therefore read the same value as times that are hours apart. Even within one zone, the time can be wrong \
+             by one hour when daylight saving time ends.",
         ),
         ("13", "unclaimed") => (
             "free slot not claimed",

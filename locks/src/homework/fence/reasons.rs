@@ -41,7 +41,8 @@ pub fn reason(broken: &BrokenRule) -> Reason {
         ),
         (_, "accepted") => (
             "stale accepted",
-            "The write carries an epoch that is not the lock's newest. The lock was granted to another holder since.",
+            "The write carries an epoch that is not the lock's newest. Another holder has acquired the lock in the \
+             meantime.",
         ),
         (_, "rejected") => (
             "current write rejected",

@@ -115,7 +115,7 @@ fn trace_to<S: Node>(from: &HashMap<S, Option<(S, Move)>>, to: S) -> Trace {
 }
 
 /// A state of a fault-free run: the store replies within a tick, nobody deletes the row, and B does not interfere.
-/// Within a tick, A handles its deadline first, and a reply before a timeout.
+/// Within a tick, A handles its deadline first. If both a reply and a timeout are due, A handles the reply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 struct Calm {
     state: State,

@@ -45,7 +45,7 @@ pub enum Base {
 pub struct Table {
     /// The safety margin: the holder's deadline is this many ticks before the lease ends.
     pub margin: u8,
-    /// How many ticks after its last request to the store the holder renews the lease.
+    /// The holder renews the lease this many ticks after its last request to the store.
     pub renew_every: u8,
     /// How many ticks the holder waits for the store's reply to a renewal.
     pub timeout: u8,

@@ -5,8 +5,9 @@ pub fn reason(broken: &BrokenRule) -> Reason {
     match (broken.kind(), broken.rule) {
         (_, "answer") => (
             "answer",
-            "If your statement grants the lease, it must return one row with token and epoch. If the lease is taken, \
-             it must return no row and change nothing. The caller has no other way to know whether it holds the lease.",
+            "If your statement grants the lease, it must return one row with token and epoch. If the lease is already \
+             held, the statement must return no row and change nothing. The caller has no other way to know whether it \
+             holds the lease.",
         ),
         (_, "written") => ("not written", "The statement's result does not match what it wrote to the lease's row."),
         (_, "other") => (
@@ -15,8 +16,8 @@ pub fn reason(broken: &BrokenRule) -> Reason {
         ),
         ("13", "epoch") if uses(&["select"]) => (
             "same epoch twice after waiting",
-            "B got the same epoch as A. After B had waited for A's transaction, Postgres read the locked row again, \
-             but did not rerun your sub-select, which still returned the old epoch.",
+            "B got the same epoch as A. After B had waited for A's transaction, Postgres read the locked row again. It \
+             did not rerun your sub-select, so B computed its epoch from the old value.",
         ),
         (_, "epoch") => (
             "epoch not increased",
@@ -40,8 +41,8 @@ pub fn reason(broken: &BrokenRule) -> Reason {
         ),
         ("9", _) if uses(WITHOUT_ZONE) => (
             "zone-less time (hours)",
-            "A timestamp without time zone is interpreted in the session's zone. Sessions in other zones are off by \
-             hours.",
+            "A timestamp without time zone is interpreted in the session's zone. Sessions in different zones therefore \
+             read the same value as times that are hours apart.",
         ),
         ("10", _) if uses(WITHOUT_ZONE) => (
             "zone-less time (one hour)",

@@ -27,7 +27,7 @@ const NODES: std::ops::RangeInclusive<i64> = 3..=9;
 const MAX_LEASE_MS: i64 = 60_000;
 /// The lease that the learner's node timeout and retry jitter are checked against.
 const LEASE_MS: i64 = 1500;
-/// The minimum time that must remain of [`LEASE_MS`] for the job after the replica has waited for a dead node.
+/// After waiting for a dead node, the replica must have at least this much of [`LEASE_MS`] left for the job.
 const WORK_MS: i64 = 1150;
 /// The latency of a slow but healthy node.
 const SLOW_REPLY_MS: i64 = 40;
@@ -175,8 +175,8 @@ fn quorums_overlap(answer: &Answer, checked: &mut u32) -> Checked {
             *checked += 1;
             if both || quorum <= granted {
                 let steps = format!(
-                    "n = {n}, lease = 3000, elapsed = 5\nA is granted by {granted} of the nodes, B by {granted} \
-                     others\nquorum = {quorum}, and both count {} as held\n",
+                    "n = {n}, lease = 3000, elapsed = 5\nA gets the lock on {granted} of the nodes, B on {granted} \
+                     others\nquorum = {quorum}, and both replicas conclude that they have {}\n",
                     if both { "the lock" } else { "a quorum" }
                 );
                 return Ok(Some(failure(
@@ -212,8 +212,8 @@ fn majority_suffices(answer: &Answer, checked: &mut u32) -> Checked {
                         "The replica must get the lock: {granted} of {n} nodes are a majority, so no other replica can \
                          have a majority."
                     ),
-                    "The replica does not get the lock. If the nodes that did not grant it were dead, no replica could \
-                     ever get it."
+                    "The replica does not get the lock. If the remaining nodes were dead, no replica could ever get \
+                     the lock."
                         .to_owned(),
                 )));
             }
@@ -249,8 +249,8 @@ fn validity_is_exact(answer: &Answer, checked: &mut u32) -> Checked {
             return Ok(Some(failure(
                 "validity",
                 "trusted too long",
-                "The validity is too long: the replica still relies on the lock when a node may already have expired \
-                 it.",
+                "The validity is too long: the replica still relies on the lock after the lease may have expired on a \
+                 node.",
                 at,
                 format!(
                     "`validity` must be at most {max} ms. The lease of {lease} ms started {elapsed} ms ago, before the \
@@ -390,7 +390,7 @@ fn random_delays(answer: &Answer, checked: &mut u32) -> Checked {
         let of = Try { n: 5, granted: answered.count() as i64, lease, elapsed: timeout };
         let (acquired, validity) = (answer.acquired(&of)?, answer.validity(&of)?);
         *checked += 1;
-        // If the lease has almost expired, the learner's `acquired` formula may return either value.
+        // If the lease has almost expired, the check accepts both `true` and `false` from the `acquired` formula.
         let (is_valid, is_expired) = (98 * lease - 100 * timeout - 1000 > 0, max_validity(&of) <= 0);
         let expected = match of.granted >= 3 {
             true if is_valid => true,

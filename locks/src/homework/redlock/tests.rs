@@ -59,7 +59,7 @@ fn wrong_answers_fail_for_the_expected_reason() {
     const EMPTY: &str = "grant without validity";
     let (reason, steps) = failed(EXERCISE.starter);
     assert_eq!(reason, DISJOINT);
-    assert!(steps.contains("n = 3") && steps.contains("A is granted by 1 of the nodes, B by 1"), "{steps}");
+    assert!(steps.contains("n = 3") && steps.contains("A gets the lock on 1 of the nodes, B on 1"), "{steps}");
     let wrong: &[(&str, &str, &str, &str)] = &[
         ("quorum", "n / 2", DISJOINT, "n = 3"),
         ("quorum", "(n + 1) / 2", DISJOINT, "n = 4"),

@@ -74,7 +74,7 @@ fn reason(broken: &BrokenRule) -> Reason {
         _ => (
             "wrong deadline",
             "Return the lease's deadline on the replica's clock: the time at which the request was sent, plus the \
-             lease. A duration or a plain “yes” is outdated if the reply arrives late.",
+             lease. If the reply arrives late, a duration or a plain “yes” may no longer be true.",
         ),
     }
 }
