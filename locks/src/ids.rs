@@ -299,8 +299,8 @@ impl Gate {
         "acquire", "renew", "release", "mint", "publish", "complete", "rescue", "look", "key", "ensure", "begin",
         "rollback", "expire", "confirm", "reap", "wait",
     ];
-    /// Auxiliary commands whose breakpoints are off unless the set-up lists them. An attempt therefore first stops
-    /// right before it requests the lock, whatever the strategy.
+    /// Auxiliary commands whose breakpoints are off unless the set-up lists them. With every strategy, an attempt's
+    /// first breakpoint is therefore right before its lock request.
     pub const USUALLY_OPEN: [&'static str; 8] =
         ["renew", "mint", "look", "ensure", "begin", "rollback", "reap", "wait"];
 

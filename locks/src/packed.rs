@@ -16,7 +16,7 @@ pub fn pack_text<T: BorshSerialize + ?Sized>(value: &T) -> String {
     BASE64_STANDARD.encode(borsh::to_vec(value).unwrap_or_default())
 }
 
-/// Reads a value that [`pack_text`] wrote from the same type. Bytes that are left over are an error.
+/// Decodes a value that [`pack_text`] encoded. `T` must be the type that was encoded. Trailing bytes are an error.
 pub fn unpack_text<T: BorshDeserialize>(text: &str) -> Result<T> {
     let bytes = BASE64_STANDARD.decode(text).map_err(|error| Error::new(ErrorKind::InvalidData, error))?;
     borsh::from_slice(&bytes)

@@ -35,8 +35,8 @@ pub struct Tables {
 /// one.
 pub const LOOK: &str = "look";
 
-/// Enables the breakpoint [`LOOK`] on a table. It is a row-level security policy that can block a statement at each row
-/// that the statement reads.
+/// Enables the breakpoint [`LOOK`] on a table. The breakpoint is a row-level security policy. It can pause a statement
+/// at each row that the statement reads.
 pub fn install_look_gate(table: &str) -> Step {
     Step::Sql(format!("alter table {table} enable row level security"))
 }

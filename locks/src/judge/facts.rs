@@ -83,12 +83,13 @@ pub(super) struct AttemptFacts {
     /// Whether the attempt's lock is bound to its own transaction, session or lease, which no other attempt can end.
     pub is_in_transaction: bool,
     pub has_sent_effect: bool,
-    /// Whether the attempt is for a slot that a schedule change had removed. The replica's timer was not updated yet.
+    /// Whether a schedule change had already removed the attempt's slot. Such an attempt starts if the replica has not
+    /// updated its timer yet.
     pub is_slot_removed: bool,
     /// Whether it is known that the receiver accepted or rejected the attempt's write.
     pub is_effect_settled: bool,
-    /// The number of breakpoints at which the attempt waits. There can be two, because a lease renewal stops
-    /// independently of the work.
+    /// The number of breakpoints at which the attempt waits. There can be two, because the lease renewal and the job's
+    /// work can each wait at a breakpoint.
     pub gates: u32,
     /// The attempt's lock commands. Boxed to save memory: a map reserves room for unused entries, and the browser keeps
     /// many copies of these facts.
@@ -156,8 +157,8 @@ pub(super) struct Facts {
     pub processes: Processes,
     pub accepted: Vec<SettledEffect>,
     pub faults: Faults,
-    /// The slots that must get an effect: those that the `fire` action triggered, and those that were due when a job
-    /// queue gave the replica a different slot.
+    /// The slots that must get an effect. A slot is added when the `fire` action triggers it. A due slot is also added
+    /// when a job queue gives the replica another slot instead.
     pub fired: BTreeMap<Slot, FiredSlot>,
     /// When the user reset the run.
     pub resets_us: Vec<u64>,

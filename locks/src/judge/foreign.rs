@@ -16,7 +16,7 @@ struct Acquisition<'a> {
     id: &'a AttemptId,
     attempt: &'a AttemptFacts,
     at: Moment,
-    /// Whether the store confirmed the acquisition. If not, its reply was lost.
+    /// Whether the store confirmed the acquisition. False if the store's reply was lost.
     certain: bool,
 }
 

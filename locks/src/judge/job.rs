@@ -19,8 +19,8 @@ impl<'a> Job<'a> {
         }
     }
 
-    /// Whether these two jobs must not run at the same time. They must not if they belong to the same schedule, unless
-    /// they are two different slots of it.
+    /// Whether these two jobs conflict, and so must not run at the same time. Jobs of the same schedule conflict unless
+    /// they are for two different slots.
     pub fn collides(self, other: Job) -> bool {
         let same_slot = self.fire_ms.is_none() || other.fire_ms.is_none() || self.fire_ms == other.fire_ms;
         self.schedule == other.schedule && same_slot

@@ -63,8 +63,9 @@ impl Judge {
         self.verdict_of(View::new(&self.facts, 0, 0), OpenSections::UntilLastReport)
     }
 
-    /// Returns the verdict for the time since the last set-up change. It covers attempts that began since `began_us`
-    /// (the last strategy change), and violations that ended since `done_us` (the last guard change).
+    /// Returns the verdict for the time since the last set-up change. `began_us` is the time of the last strategy
+    /// change, and attempts that began earlier are ignored. `done_us` is the time of the last guard change, and
+    /// violations that ended earlier are ignored.
     ///
     /// A replica is assumed to be in its critical section until the log says that it left. An overlap therefore counts
     /// as soon as the second replica enters.
@@ -129,7 +130,7 @@ struct GrantOf<'a> {
 
 impl<'a> View<'a> {
     fn new(facts: &'a Facts, began_us: u64, done_us: u64) -> View<'a> {
-        // A quorum of several stores confirms a grant, even if other stores did not answer.
+        // A grant from a quorum of several stores counts as confirmed, even if other stores did not answer.
         let by_quorum = |attempt: &AttemptFacts| attempt.granted.as_ref().is_some_and(|grant| grant.nodes.len() > 1);
         let confirmed =
             facts.attempts.iter().filter(|(_, attempt)| !attempt.is_grant_unconfirmed || by_quorum(attempt));

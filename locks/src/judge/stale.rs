@@ -5,7 +5,8 @@
 //! locks of different strategies can also protect one job. If both are held at once, that is an overlap, and neither
 //! replaces the other. So a grant of another lock is newer only if the sender's grant had already ended.
 //!
-//! A failover of Postgres can lose epochs, so they may be issued twice. Grants are then ordered by time instead.
+//! A failover of Postgres can lose epochs, so the same epoch may be issued twice. After a failover, grants are ordered
+//! by time instead.
 
 use super::facts::AttemptFacts;
 use super::{Finding, GrantOf, View, names};
@@ -55,7 +56,7 @@ fn finding(effect: &SettledEffect, newer: &GrantOf) -> Finding {
     let granted = newer.grant.at;
     let certain = granted.is_before(&effect.at);
     let (late, holder) = names(&effect.attempt, newer.id);
-    // Mention the epochs only if both belong to the same lock, because others cannot be compared.
+    // Mention the epochs only if both belong to the same lock, because epochs of different locks cannot be compared.
     let comparable = effect.lock == newer.lock;
     let with_epoch =
         |epoch: Option<u64>| epoch.filter(|_| comparable).map_or(String::new(), |epoch| format!(" with epoch {epoch}"));

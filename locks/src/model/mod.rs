@@ -10,7 +10,7 @@ pub mod world;
 use crate::strategy::Strategy;
 use command::ModelCommand;
 
-/// A callback with a strategy as its type parameter, which a closure cannot have.
+/// A callback that is generic over the strategy type. It is a trait because closures cannot be generic.
 pub(crate) trait ModelVisitor {
     type Out;
     fn visit<S: Strategy<Op: ModelCommand>>(self) -> Self::Out;

@@ -1,5 +1,6 @@
-//! The lab as a model: two replicas that run a real strategy, the model of its stores, a receiver that checks their
-//! writes with the real guards, and messages in flight. Both replicas compete for the same run of one job.
+//! A model of the lab. It has two replicas, their stores, a receiver of their writes, and the messages in flight. The
+//! replicas run a real strategy, and the receiver uses the real guards. Both replicas compete for the same run of one
+//! job.
 //!
 //! Every step may also happen late or never. A pause is time that passes without steps of a replica. A crash is a pause
 //! that never ends, and a lost message is a message that never arrives. With [`Bounds::no_pauses`], a replica takes

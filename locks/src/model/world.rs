@@ -101,7 +101,7 @@ pub enum Message<O> {
 /// attempt's outcome, so one search can test all guards at once.
 pub const GUARDS: [Option<Guard>; 4] = [None, Some(Guard::MaxSeen), Some(Guard::CurrentEpoch), Some(Guard::UniqueSlot)];
 
-/// A modelled receiver of the job's writes (effects). Counts those that it accepted for the model's only slot.
+/// A modelled receiver of the job's writes (effects). Counts the writes that it accepted for the model's only slot.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Sink {
     pub effects: u32,
@@ -132,7 +132,7 @@ pub struct Observations {
     pub entered_without_lock: bool,
     /// Whether a release or renewal changed another replica's grant.
     pub foreign_change: bool,
-    /// The replica that waits for a lock which a crashed replica may hold, and the time when the wait began.
+    /// Set if one replica crashed while the other waits for the lock. Holds the waiting replica and the crash time.
     pub awaits_lock_of_dead: Option<(usize, At)>,
 }
 

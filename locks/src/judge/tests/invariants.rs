@@ -17,8 +17,8 @@ struct Try {
 }
 
 /// Simulates three replicas that compete for one Redis key. Each number in `steps` encodes a step. Numbers 0 to 2
-/// advance a replica, and 3 wipes the node. Numbers 4 to 6 also advance a replica, but its acquisition fails even if it
-/// sets the key.
+/// advance a replica, and 3 wipes the node. Numbers 4 to 6 also advance a replica, but the replica abandons the
+/// acquisition even if it has set the key.
 #[derive(Default)]
 struct Play {
     log: Log,

@@ -14,7 +14,8 @@ const SINKS: &[(&str, SinkName)] = &[("bank", SinkName::Bank), ("ledger", SinkNa
 const CLOCKS: &[(&str, Clock)] = &[("store", Clock::Store), ("replica", Clock::Replica)];
 const ISOLATIONS: &[(&str, &str)] =
     &[("read committed", "read committed"), ("repeatable read", "repeatable read"), ("serializable", "serializable")];
-/// Store commands before which replicas stop at a breakpoint only if the `gated` setting lists them.
+/// The store commands that the `gated` setting can list to enable more breakpoints. `release` has a breakpoint by
+/// default, so listing it adds breakpoints only before its retries.
 const FURTHER_GATES: [&str; 9] = ["renew", "release", "mint", "look", "ensure", "begin", "rollback", "reap", "wait"];
 /// Values of the `mutant` setting (deliberate defects) that are reserved but not implemented yet.
 const PLANNED_PARTS: [&str; 1] = ["session/pooled"];

@@ -354,8 +354,8 @@ fn impossible_steps_are_refused() {
     "#);
 }
 
-/// After an invalid step, the parser no longer knows the run's state. It must not report follow-up errors for later
-/// steps.
+/// After an invalid step, the parser no longer knows the run's state. The parser must not report follow-up errors for
+/// later steps.
 #[test]
 fn one_mistake_is_one_problem() {
     assert_snapshot!(steps(&["pause = \"a\"", "resume = \"A\"", "kill = \"b\""]), @r#"

@@ -44,8 +44,8 @@ fn line(text: &str) -> &str {
 struct Tidy<'t> {
     out: String,
     rest: &'t str,
-    /// Whether the next word starts a table header. It is then lower-cased, so that `[[Step]]` and `[[step]]` form one
-    /// list.
+    /// Whether the next word starts a table header. Such a word is lower-cased, so that `[[Step]]` and `[[step]]` form
+    /// one list.
     header: bool,
 }
 

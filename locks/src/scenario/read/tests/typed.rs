@@ -131,7 +131,8 @@ fn mistakes_from_other_formats_are_explained() {
     ");
 }
 
-/// Corrections earlier in a line do not move the column of an error.
+/// The parser corrects curly quotes and Unicode spaces. An error later in the same line must still report its column in
+/// the original file.
 #[test]
 fn corrections_do_not_change_columns() {
     let typed = "\u{feff}name = “x”\ntitle = “X”\n[setup]\nhandler\u{a0}=\u{a0}“stuborn”\n[[step]]\npause = \"A\"";
