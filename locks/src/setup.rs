@@ -114,7 +114,7 @@ pub const BROKEN_PARTS: &[BrokenPart] = &[
     BrokenPart {
         name: LOCAL_TIME,
         text: "A timer fires whenever the local time matches its cron expression. As a result, a nightly job runs \
-               twice when daylight saving time ends, and not at all when it begins.",
+               twice when daylight saving time ends, and is skipped when daylight saving time begins.",
     },
 ];
 
@@ -124,8 +124,9 @@ pub const BROKEN_PARTS: &[BrokenPart] = &[
 pub enum Gated {
     /// Attempts never stop at a breakpoint.
     No,
-    /// Attempts stop at the default breakpoints. The list enables more: name one from [`Gate::USUALLY_OPEN`], or name a
-    /// command such as `release` to stop before its retries too.
+    /// Attempts stop at the default breakpoints. The list names commands that get extra breakpoints. Listing a command
+    /// from [`Gate::USUALLY_OPEN`] turns its breakpoint on. Listing another command, such as `release`, makes attempts
+    /// also stop before its retries.
     Yes(Vec<String>),
 }
 

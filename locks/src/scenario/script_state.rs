@@ -14,7 +14,7 @@ use crate::setup::{Gated, Setup, SetupChange};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Impossible {
-    /// The word of the scenario step to report the error at. If `None`, the error is reported at the action's name.
+    /// The word in the scenario step that the error points to. If `None`, the error points to the action's name.
     pub(super) about: Option<String>,
     pub(super) what: String,
     /// The valid alternatives, shown as a hint below the error. May be empty.
@@ -59,7 +59,7 @@ pub(super) struct ScriptState {
     setup: Setup,
     replicas: BTreeMap<String, Status>,
     removed: BTreeSet<String>,
-    /// The replicas that a slot was fired on since they last started.
+    /// The replicas that have received a slot since they last started.
     has_slot: BTreeSet<String>,
     fired: BTreeSet<String>,
     stores: BTreeMap<Endpoint, Status>,
@@ -297,8 +297,8 @@ impl ScriptState {
         }
     }
 
-    /// Checks a `role` step. It gives a name to whichever replica is the lock's holder, a waiter or idle. The replica
-    /// that has the name now must not be paused or killed.
+    /// Checks a `role` step. The step selects a replica by its role (holder, waiter or idle) and gives that replica a
+    /// name. The replica that currently has this name must not be paused or killed.
     fn role(&mut self, role: &RoleStep) {
         if let Some(name) = &role.schedule {
             self.check_schedule(name);

@@ -36,8 +36,8 @@ pub use {
 pub enum Harm {
     /// Two payments are accepted for the same slot.
     Double,
-    /// Two payments are accepted for the same slot, and both replicas were in their critical sections before the first
-    /// one.
+    /// Two payments are accepted for the same slot. Before the first payment, both replicas were in their critical
+    /// sections at once.
     TwoHolders,
     /// Every replica has finished the slot or is dead, and the slot is not paid.
     Lost,

@@ -51,8 +51,8 @@ impl<S: Strategy<Op: ModelCommand>> Moves<'_, S> {
             state.deeds.push(Deed::Resumes);
             state.resume(&self.rules, r);
         }
-        // Create at most one move per breakpoint name: a scenario's `advance` always stops at the first one of that
-        // name.
+        // Create at most one move per breakpoint name, because a scenario's `advance` always stops at the first
+        // breakpoint with that name.
         let mut seen = Vec::new();
         if is_again || !replica.fired {
             state.has_fired_again |= is_again;
@@ -113,7 +113,7 @@ impl<S: Strategy<Op: ModelCommand>> Moves<'_, S> {
     }
 
     /// Checks for a lost payment. Strategies that record slots in a store may catch up on an unpaid slot later. For
-    /// those, run the next slot too before counting the payment as lost.
+    /// those strategies, run the next slot too before counting the payment as lost.
     fn proof_of_loss(&self, state: &State<S>) -> Option<Vec<Move>> {
         let replicas = &state.world.replicas;
         if state.payments > 0 || replicas.iter().any(|replica| replica.alive && replica.outcome.is_none()) {

@@ -76,8 +76,8 @@ impl Scope {
         self.info.uses == [Endpoint::Redis(1)]
     }
 
-    /// A pause long enough for every grant to expire. It allows for etcd, which rounds leases up to whole seconds, and
-    /// for stores that notice an expiry late.
+    /// A pause long enough for every grant to expire. It includes extra time, because etcd rounds leases up to whole
+    /// seconds and some stores notice an expiry late.
     pub(super) fn pause_ms(&self) -> u64 {
         grant_ms(self.info, self.setup.lease_ms).next_multiple_of(1000) + 1000
     }

@@ -166,7 +166,7 @@ impl Deed {
             Deed::Waits => "waits",
             Deed::TakesLock => "takes the lock",
             Deed::Works => "does the work",
-            Deed::WorksLong => "works longer than the lock lasts without renewal",
+            Deed::WorksLong => "works for longer than an unrenewed lock lasts",
             Deed::GivesUp => "stops working (its lock has expired)",
             Deed::Pays => "pays",
             Deed::PaysAgain => "makes a second payment",

@@ -83,9 +83,9 @@ pub enum Language {
     Lua,
     /// A Lua script that is called by its hash, and never sent in full.
     LuaByHash,
-    /// A path of etcd's JSON API and a body, with placeholders inside its strings. The reply is `Reply::Rows`:
-    /// `affected` is 0 if a comparison failed or the lease is unknown. After a `kv` request, `row` has the store's
-    /// revision, and then the value and revision of each key that was read.
+    /// A request to etcd's JSON API: a path, followed by a body. The strings in the body may contain placeholders. The
+    /// reply is `Reply::Rows`: `affected` is 0 if a comparison failed or the lease is unknown. After a `kv` request,
+    /// `row` has the store's revision, and then the value and revision of each key that was read.
     Etcd,
     /// A command in the style of ZooKeeper's shell, with placeholders. The reply is `Reply::Rows`: `affected` is 0 if
     /// the node or the session does not exist.

@@ -1,4 +1,4 @@
-//! Epochs (fencing tokens) for strategies whose store cannot generate them. Before each try to acquire the lock, the
+//! Epochs (fencing tokens) for strategies whose store cannot generate them. Each time before it requests the lock, the
 //! replica takes a number from a Postgres sequence ("mint"). After the grant, it writes that number to the lock's row
 //! of the table `lock_epochs` ("publish").
 //!

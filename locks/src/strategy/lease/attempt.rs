@@ -50,7 +50,7 @@ pub(super) enum Phase {
     Confirming(CommandId, ReceivedGrant),
     /// The lock was granted, and its epoch is being written to `lock_epochs`.
     Publishing(CommandId, ReceivedGrant),
-    /// The lock was busy. The next try is due at this time.
+    /// The lock was busy. The next retry is due at this time.
     Waiting(At),
     Inside {
         section: CriticalSection,

@@ -10,7 +10,8 @@ use crate::ids::At;
 use crate::strategy::Input;
 use crate::strategy::critical_section::{AttemptEnd, end_after_answer};
 
-/// The retry limit of a release once the lock is effectively free: too few stores still hold it to form a quorum.
+/// The maximum number of times that a release is sent if the lock is effectively free. A lock is effectively free if
+/// the stores that still hold it are too few for a quorum.
 const MOST_TRIES: u16 = 3;
 
 impl<L: LeaseStrategy> LeaseMachine<L> {

@@ -223,8 +223,8 @@ impl OwnLock {
         }
         (attempt.grant.epoch, attempt.grant.not_after) = (answer.fence, valid_until);
         if valid_until.is_some_and(|deadline| deadline <= now) {
-            // Skip `Enter`, which would log the expired grant. The log's checker would mistake it for a newer grant
-            // than the current holder's.
+            // Skip `Enter`, which would log the expired grant. The judge would then take that grant to be newer than
+            // the current holder's grant.
             attempt.end.get_or_insert((Outcome::Skipped, "grant expired before entering"));
         }
         attempt.lease_ms = answer.lease_ms.unwrap_or(self.lease_ms);

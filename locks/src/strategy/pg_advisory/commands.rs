@@ -14,7 +14,7 @@ pub enum AdvisoryAction {
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct AdvisoryLock {
-    /// The replica whose session holds the lock, and when Postgres ends that session if it stays idle.
+    /// The replica whose session holds the lock, and the time at which that session's idle timeout expires.
     pub held: Option<(String, At)>,
 }
 

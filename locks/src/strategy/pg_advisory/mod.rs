@@ -20,8 +20,8 @@ const KEEPS_CONNECTION: &str = "keeps-connection";
 const LOCK_IN_WHERE: &str = "lock-in-where";
 const SHORT_KEY: &str = "short-key";
 
-/// Returns a row if the lock was acquired. Sets the session's idle timeout only in that case, so that Postgres does not
-/// close the connection between slots.
+/// Returns a row if the lock was acquired. Only then does the statement set the session's idle timeout. Otherwise
+/// Postgres would close the idle connection between slots.
 const ACQUIRE: &str = "\
 select set_config('idle_session_timeout', $2::text, false)
  where pg_try_advisory_lock(hashtextextended($1::text, 0))";
