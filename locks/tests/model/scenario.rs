@@ -194,8 +194,8 @@ impl<S: Checkable> Script<'_, S> {
         Some(())
     }
 
-    /// Adds an action that runs replica `r` up to the breakpoint `gate`. Consecutive such actions for one replica are
-    /// merged.
+    /// Adds an action that runs replica `r` up to the breakpoint `gate`. If the previous action also advances this
+    /// replica, the new action replaces it.
     fn advance(&mut self, r: usize, gate: Option<Gate>) {
         if gate.is_none() || gate == self.at[r] {
             return;

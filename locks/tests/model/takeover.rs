@@ -59,7 +59,7 @@ fn takeover_takes<S: Checkable>(setup: &Setup, bounds: &Bounds) {
     check(&format!("{of}, with a shorter limit"), lab::<S>(setup, less), &[waiter_is_granted_in_time]);
 }
 
-/// Checks that the waiting replica can remain without the lock for the whole simulated time.
+/// Checks that there is a run in which the waiting replica does not get the lock before the simulated time ends.
 fn takeover_never_happens<S: Checkable>(setup: &Setup, bounds: &Bounds) {
     let bounds = Bounds { takeover_ms: bounds.last_moment * bounds.moment_ms - 1, ..bounds.clone() };
     check(&setup.strategy.to_string(), lab::<S>(setup, bounds), &[waiter_is_granted_in_time]);
@@ -118,7 +118,7 @@ fn setnx_expire_of_redis_set_nx_blocks_the_lock_after_a_crash_between_its_comman
     takeover_never_happens::<RedisSetNx>(&setup("redis-set-nx/setnx-expire", 8), &Bounds::no_delays(12, 0));
 }
 
-/// A replica is blocked by the keys that its own failed tries left behind.
+/// A replica that fails to acquire the lock leaves keys behind, and those keys block its own retries.
 #[test]
 fn leaks_on_failure_of_redlock_blocks_itself() {
     let setup = Setup { margin_ms: 0, node_timeout_ms: 2, store_timeout_ms: 2, ..setup("redlock/leaks-on-failure", 6) };

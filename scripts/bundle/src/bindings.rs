@@ -13,8 +13,8 @@ use wasm_bindgen_cli_support::Bindgen;
 
 use crate::lazy;
 
-/// The wasm features that the Rust compiler uses by default. wasm-opt refuses modules with features that are not
-/// enabled, and may use all enabled ones, so browsers must support them.
+/// The wasm features that the Rust compiler uses by default. wasm-opt rejects a module that uses a feature missing from
+/// this list. List only features that browsers support, because wasm-opt may use any of them in its output.
 const FEATURES: [&str; 6] = [
     "--enable-bulk-memory",
     "--enable-multivalue",

@@ -1,10 +1,10 @@
 //! Removes functions that the page never calls but the linker keeps. Leptos compiles each view a second time for lazy
-//! hydration (`hydrate_lazy`), and refers to that code in the view's function table. This page never hydrates lazily.
-//! So the bodies of these functions are replaced by a trap, which would stop the page if one was called after all.
+//! hydration (`hydrate_lazy`), and refers to that code in the view's function table. This page never hydrates lazily,
+//! so this module replaces the body of each such function with a trap. An unexpected call would stop the page.
 //!
-//! Only the functions in those tables are emptied. Functions that are then unused are removed by the garbage collection
-//! of walrus. They must not be emptied by name: the compiler merges identical functions under any of their names, and
-//! normal hydration may use them.
+//! Only the functions in those tables are emptied. The garbage collection of walrus then removes the helpers that
+//! nothing else calls. Emptying those helpers by name would be unsafe: the compiler merges identical functions and
+//! keeps any one of their names, so normal hydration may call a helper whose name looks lazy.
 
 use walrus::ir::{InstrLocId, Unreachable};
 use walrus::{FunctionKind, Module};

@@ -63,7 +63,8 @@ fn of_page(events: Vec<&Value>) -> Vec<&Value> {
 }
 
 struct Frames {
-    /// The intervals between animation frames, skipping missed frames. A missed frame thus makes an interval longer.
+    /// The intervals between consecutive animation frames that were not missed. A missed frame shows as one longer
+    /// interval.
     kept: Many,
     drawn: usize,
     missed: usize,

@@ -1,13 +1,13 @@
 //! The SQL of `pg-lease` and its variants. A row whose token is null is free. A row whose `expires_at` has passed is
 //! expired.
 
-/// Takes the lock if it is free or has expired. The statement may block on another replica's transaction. It then
-/// checks the row, and increments the epoch, as that transaction left them.
+/// Takes the lock if it is free or has expired, and increments the epoch. The statement may block on another replica's
+/// transaction. In that case, the statement sees the row and the epoch as that transaction left them.
 ///
 /// The update reads the clock again, because the times in `excluded` were computed before blocking and would shorten
 /// the lease. The insert cannot read the clock again: if it blocks on a concurrent insert that rolls back, the stored
-/// lease is shorter by the time spent blocked. That is safe, because the holder measures its lease from when it sent
-/// the statement, which is even earlier.
+/// lease is shorter by the time spent blocked. That is safe, because the holder measures its lease from an even earlier
+/// time: when it sent the statement.
 macro_rules! acquire {
     (now: $now:literal, or: $or:literal) => {
         concat!(
@@ -44,10 +44,11 @@ macro_rules! acquire {
     };
 }
 
-/// Extends the lease, but only before it has expired: after that, another replica may take the lock at any time. If the
-/// statement blocks on a transaction that leaves the row unchanged, Postgres uses the time from before it blocked, so
-/// the lease ends early. This is safe, because the holder measures its lease from when it sent the statement, which is
-/// even earlier.
+/// Extends the lease, unless it has expired. Another replica may take an expired lock at any time.
+///
+/// The statement may block on a transaction that leaves the row unchanged. Postgres then uses the time from before the
+/// wait, so the lease ends early. This is safe, because the holder measures its lease from an even earlier time: when
+/// it sent the statement.
 macro_rules! renew {
     (now: $now:literal, lease: $lease:literal, mine: $mine:literal) => {
         concat!(

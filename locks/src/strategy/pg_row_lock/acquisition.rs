@@ -15,7 +15,7 @@ use crate::strategy::{Input, Output, Reply, Session};
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Acquisition {
-    /// The next try is due at this time.
+    /// Waiting until this time to retry the acquisition.
     Waiting(At),
     Minting(CommandId),
     /// Creating the row if it is missing.
@@ -146,8 +146,8 @@ impl PgRowLock {
                 _ => cancelled.or(failure(reply)).or(Some((Outcome::Skipped, "no epoch"))),
             },
             Acquisition::Ensuring(_) => {
-                // `Busy` is not a failure here. At isolation levels above READ COMMITTED, it is the serialization error
-                // (40001) which shows that another replica has just created the row.
+                // `Busy` is not a failure here: it means that another replica has just created the row. At isolation
+                // levels above READ COMMITTED, Postgres reports this as a serialization error (40001).
                 let failure = failure(reply).filter(|_| *reply != Reply::Busy);
                 self.row_exists = failure.is_none();
                 let end = cancelled.or(failure);

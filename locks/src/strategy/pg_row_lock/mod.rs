@@ -49,8 +49,8 @@ const COMMANDS: Commands = &[
 pub const INFO: Info = Info {
     name: "pg-row-lock",
     text: "A row locked FOR UPDATE in a transaction that stays open during the work. The lock ends with the \
-           transaction: on a commit, a closed connection or a restart of Postgres, or after being idle for three times \
-           the lease.",
+           transaction: on a commit, a closed connection or a restart of Postgres, or when the transaction is idle for \
+           three times the lease.",
     mutants: &[
         Mutant {
             name: NO_ROW,

@@ -100,7 +100,7 @@ impl<R: Recipe> RecipeMachine<R> {
 
     fn release(&mut self, attempt: &mut Attempt, out: &mut Outputs<R>) {
         let ending = match attempt.answer {
-            // The guard `unique-slot` rejects an effect only if the slot is already done, so a queue must not retry the
+            // A rejection by the guard `unique-slot` means that the slot is already done. A queue must not retry such a
             // slot.
             Some(EffectAnswer::Accepted | EffectAnswer::Rejected(Guard::UniqueSlot)) => Ending::Done,
             _ if attempt.held_since.is_some() => Ending::Unfinished,

@@ -24,7 +24,7 @@ pub struct RecipeMachine<R: Recipe> {
     /// The id of the latest command. Incremented for each command sent.
     commands: u32,
     pub(super) in_flight: Option<Command<R>>,
-    /// When the next try, renewal or release is due.
+    /// When to send the next command that acquires, renews or releases the lock.
     pub(super) timer: Option<At>,
     attempt: Option<Attempt>,
     /// The latest attempt's lock request. Commands sent between attempts, such as a leader's renewals, reuse it.
@@ -37,7 +37,7 @@ pub(super) struct Attempt {
     pub jitter: u16,
     /// The number of retries of the current operation: acquire, renew or release.
     pub tries: u16,
-    /// When to stop retrying the acquisition. Once the release begins, when to stop retrying the release.
+    /// The deadline for retries. It first applies to the acquisition, and is set again when the release begins.
     pub give_up_at: At,
     /// When the grant or its latest renewal was requested. `None` before the grant.
     pub held_since: Option<At>,

@@ -85,7 +85,7 @@ fn overtaken_attempt_retries_with_a_new_epoch_and_a_new_token() {
     assert_eq!(short(&driver.reply(rows(1)))[0][..11], *"enter until");
 }
 
-/// Fails the current try as if another replica had published a newer epoch, then starts the retry.
+/// Makes the acquisition fail as if another replica had published a newer epoch, then starts the retry.
 fn overtake(driver: &mut FakeDriver<RedisSetNx>) {
     driver.reply(granted(7));
     driver.reply(ok());

@@ -38,8 +38,8 @@ pub const INFO: Info = Info {
     mutants: &[
         Mutant {
             name: DELAYED_RESTART,
-            text: "After a restart, a Redis node stays offline for longer than the lease, so that it cannot grant a \
-                   lock that it has forgotten but that is still held.",
+            text: "After a restart, a Redis node stays offline for longer than the lease. Any lock that the node has \
+                   forgotten expires before the node can grant it again.",
             broken: false,
             commands: &[],
         },
