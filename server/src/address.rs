@@ -38,7 +38,7 @@ pub(crate) fn unfit(variable: &'static str, urls: &[&str], why: impl std::fmt::D
     format!("{variable} ({}): {why}", urls.join(", "))
 }
 
-/// Remove the password, and the URL's parameters, which may contain a password, too.
+/// Removes the password from a URL. Also removes the query parameters, because they may contain a password.
 fn without_password(url: &str) -> String {
     let url = url.split(['?', '#']).next().unwrap_or_default();
     let (scheme, rest) = match url.split_once("://") {

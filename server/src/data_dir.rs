@@ -96,8 +96,7 @@ impl DataDir {
         version.trim().parse().ok()
     }
 
-    /// Create a folder that only the current user can enter. If stores run as another user, everyone may enter and read
-    /// it.
+    /// Creates a folder with mode 0700. If stores run as another user, the mode is 0755, so that they can enter it.
     pub(crate) fn make(&self, path: &Path) -> Result<(), LabError> {
         use std::os::unix::fs::DirBuilderExt;
         let mode = if self.has_store_user { 0o755 } else { 0o700 };

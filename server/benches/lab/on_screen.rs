@@ -17,9 +17,9 @@ const WATCHED: Duration = Duration::from_secs(25);
 const COMPARED: usize = 60;
 const LIMIT: Duration = Duration::from_millis(100);
 
-/// A script that records when the page has rendered each new event. To detect the end of an animation frame, it posts a
-/// message during the frame, which the browser delivers after rendering. The script requests its animation callbacks
-/// after the page does, so they run after the page's.
+/// A script that records when the page has rendered each new event. To detect the end of an animation frame, the script
+/// posts a message during the frame. The browser delivers that message after rendering. In each frame, the script's
+/// animation callback runs after the page's callback, because the script requests it later.
 const WATCH: &str = "
     const number = document.querySelector('#tab-log .n'), rendered = new MessageChannel();
     const shown = window.shown = [];

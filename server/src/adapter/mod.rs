@@ -76,8 +76,8 @@ fn start_remedy(error: &std::io::Error) -> &'static str {
     }
 }
 
-/// Whether the program is a script whose `#!` line ends with the interpreter's name and a carriage return. Linux takes
-/// that character for a part of the name.
+/// Whether the program is a script whose `#!` line ends with the interpreter's name and a carriage return. Linux treats
+/// the carriage return as part of the name.
 fn has_windows_shebang(program: &Program) -> bool {
     let path = program.folder.join(&program.command);
     if !program.command.contains('/') || !path.is_file() {

@@ -49,14 +49,14 @@ pub struct Reservation {
 }
 
 impl Reservation {
-    /// Waits until `demand.peak` connections are reserved, or all connections if there are fewer in total. Fails at
-    /// once if `demand.required` exceeds that total. Cancelling the future reserves nothing.
+    /// Waits until `demand.peak` connections are reserved. If the budget is smaller than that, reserves the whole
+    /// budget. Fails at once if `demand.required` exceeds the budget. Cancelling the future reserves nothing.
     pub async fn grow_to(&self, demand: Demand) -> Result<(), LabError> {
         let capacity = self.budget.capacity;
         if demand.required > capacity {
             return Err(LabError::Config(format!(
-                "this run needs {required} connections to the shared Postgres, which has only {capacity} for runs. Use \
-                 fewer replicas, or raise max_connections of that Postgres and start the lab again",
+                "this run needs {required} connections to the shared Postgres, but only {capacity} are available to \
+                 runs. Use fewer replicas, or raise max_connections of that Postgres and start the lab again",
                 required = demand.required
             )));
         }

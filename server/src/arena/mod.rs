@@ -181,8 +181,8 @@ impl Arena {
     pub async fn connect_redis_reader(&self, node: u8) -> Result<MultiplexedConnection, LabError> {
         let to = self.redis_client(node)?.get_connection_info().clone();
         let (user, password) = match &*self.stores {
-            // The user name doubles as the password, which need not be secret: only the lab can reach these sockets,
-            // and clients of its proxies can log in as Redis's default user anyway.
+            // The user name doubles as the password. The password need not be secret, because only the lab can reach
+            // these sockets. Clients that connect through the lab's proxies can log in as Redis's default user anyway.
             Stores::Embedded(_) => (reader::READER_ROLE, reader::READER_ROLE),
             Stores::Shared(shared) => shared.reader(),
         };
@@ -330,7 +330,8 @@ impl Drop for Arena {
         if *self.closed.get_mut() {
             return;
         }
-        // Without a tokio runtime, the server is exiting, and the process supervisor kills the remaining processes.
+        // If there is no tokio runtime, the server is exiting. The process supervisor then kills the remaining
+        // processes.
         if let Ok(runtime) = tokio::runtime::Handle::try_current() {
             runtime.spawn(end(self.replicas.clone(), self.stores.clone(), self.folder.clone()));
         }

@@ -43,7 +43,7 @@ pub(super) async fn serve(listener: TcpListener, router: Router, closing: Cancel
             }
         }
     }
-    // Connections that the kernel has established but that were not accepted yet may carry requests too.
+    // Also serve the connections that still wait in the listen backlog, because they may already carry requests.
     let Ok(listener) = listener.into_std() else { return };
     while let Ok((stream, _)) = listener.accept() {
         match stream.set_nonblocking(true).and_then(|()| TcpStream::from_std(stream)) {

@@ -20,8 +20,9 @@ const GUARD_LIMIT: Duration = Duration::from_secs(2);
 /// The timeout for each operation on the bank's database, except commits. Replicas wait a little longer than this for
 /// the bank's reply.
 const STORE_LIMIT: Duration = Duration::from_secs(3);
-/// The timeout for a commit, and separately for checking its outcome if the reply is lost. The timeout is long, because
-/// a paused database completes the commit on resume and the bank must still report the settlement.
+/// The timeout for a commit. If the commit's reply is lost, the check of its outcome gets the same timeout again. The
+/// timeout is long, because a paused database completes the commit when it resumes, and the bank must still report that
+/// settlement.
 const COMMIT_LIMIT: Duration = Duration::from_secs(60);
 
 #[derive(Debug)]
@@ -81,8 +82,8 @@ impl Settler {
         };
         let committed = self.commit(connection, id).await;
         let at_us = now_us();
-        // Report the payment while the epoch's row is still locked. No other replica can acquire the lock before then,
-        // so the payment's timestamp precedes that of the next grant.
+        // Report the payment while the epoch's row is still locked. No other replica can acquire the lock until that
+        // row is unlocked, so the payment's timestamp precedes that of the next grant.
         if committed.is_ok() {
             let Settlement { attempt, lock, slot, epoch, .. } = settlement.clone();
             // Ignore a failed send: the receiver may be gone.

@@ -23,7 +23,7 @@ pub struct Submission {
     pub id: i64,
     pub exercise: String,
     pub text: String,
-    /// The grading result. It contains only the id of the run that has the event log, not the log itself.
+    /// The grading result, without its event log. The log is stored as a run, and the result contains that run's id.
     pub graded: Graded,
     pub submitted_at: DateTime<Utc>,
 }

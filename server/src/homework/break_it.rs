@@ -50,7 +50,7 @@ pub(super) async fn grade(lab: &Lab, text: &str, progress: &Progress) -> Graded 
             title: "your moves from part 1, repeated with the guard `current-epoch` enabled".to_owned(),
             reason: "another reason".to_owned(),
             why: format!(
-                "The guard prevented the stale effect, but your answer `{}` is not the reason: {}",
+                "The guard prevented the stale effect, but for another reason. Your answer `{}` is wrong because {}",
                 reason.name, reason.explanation
             ),
             expected: "Your answer names the reason why the bank rejects replica A's payment.".to_owned(),
@@ -137,7 +137,7 @@ fn stale_effects(verdict: &Verdict) -> usize {
 
 fn observed(verdict: &Verdict) -> String {
     format!(
-        "Payments that the bank accepted for the slot: {}, of which {} stale. Outcomes by replica: {}.",
+        "Payments that the bank accepted for the slot: {}. Stale payments among them: {}. Outcomes by replica: {}.",
         verdict.most_effects(),
         stale_effects(verdict),
         outcomes(verdict)
