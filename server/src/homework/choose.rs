@@ -136,7 +136,7 @@ fn missing_store(story: &Story, choice: &Choice) -> Option<Violation> {
         let observed = format!("Guard `{guard}` needs epochs (fencing tokens), which only Postgres generates.");
         return violation(
             "This story's system has no Postgres.",
-            "You choose either no guard, or one that works without epochs.",
+            "A guard that works without epochs, or no guard.",
             observed,
         );
     }
@@ -174,9 +174,9 @@ fn broken_limit(story: &Story, finished: &Finished) -> Option<Violation> {
         return violation("two effects", why, "The job takes effect once per slot.", observed, end);
     }
     if story.needs_concurrent_slots && !verdict.missed_slots.is_empty() {
-        let expected = "Three replicas work on three slots at a time: all 60 slots are done within 2 s.";
+        let expected = "Three replicas work in parallel and finish all 60 slots within 2 s.";
         let observed =
-            "While A worked on its slot, B could not start the next slot: 60 slots of 50 ms take at least 3 s.";
+            "B could not start the next slot while A was working. Run one by one, 60 slots of 50 ms take at least 3 s.";
         return violation(
             "too slow",
             "Your lock lets only one job run at a time, but the jobs must run in parallel.",

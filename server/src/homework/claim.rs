@@ -60,7 +60,7 @@ impl Judge for Model {
         match step {
             Step::Begin(by) => _ = self.open.insert(*by, Vec::new()),
             Step::Rollback(by) => _ = self.open.remove(by),
-            // The grader locked these slots without claiming them, so they are free again.
+            // The grader's transaction only locked its slots and did not claim them. They are free after the commit.
             Step::Commit(by) if by.is_grader => _ = self.open.remove(by),
             Step::Commit(by) => {
                 for claim in self.open.remove(by).unwrap_or_default() {
@@ -134,7 +134,7 @@ impl Model {
             true => "the statement returns no row, because no due slot is free".to_owned(),
             false => format!("the statement returns one row, with the id {ids}"),
         };
-        // Find the slots that this statement claimed by the token that it wrote into their rows.
+        // A statement writes its token into each row that it claims, so the token identifies its slots.
         let has_token = |change: &&Change| {
             change.new.as_ref().is_some_and(|row| row.get("token").map(plain_text).as_ref() == Some(token))
         };

@@ -10,7 +10,7 @@ use std::time::Duration;
 const MIN_RAN: Duration = Duration::from_millis(200);
 /// If a process waited longer than this for a processor, the machine is too busy.
 const MAX_WAITED: Duration = Duration::from_millis(500);
-/// If a step of the grader is late by more than this, the machine is too busy.
+/// The machine counts as too busy if the grader runs a step more than this much behind schedule.
 const MAX_LATE: Duration = Duration::from_millis(700);
 
 /// The processor time of a process since it started.

@@ -18,7 +18,7 @@ use crate::run::log::new_run_id;
 
 const SCHEDULE: &str = "settle-invoices";
 const TICK_US: u64 = 1_000_000;
-/// Spaces out the log timestamps of state transitions that happen within the same simulated clock tick.
+/// The gap between the log timestamps of two state transitions within the same simulated clock tick.
 const MOVE_US: u64 = 40_000;
 
 pub(super) fn grade(text: &str) -> Graded {

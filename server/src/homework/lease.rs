@@ -103,7 +103,7 @@ impl Model {
             !elsewhere && !overlapped && expiry.is_none_or(|(_, latest)| latest + ROUNDED_US <= answer.sent_us);
         let state = match expiry {
             _ if elsewhere => format!("another open transaction is acquiring the lease of {lock}"),
-            None => format!("the lease of {lock} was never acquired"),
+            None => format!("no replica has acquired the lease of {lock} yet"),
             Some(_) if is_live => format!("the lease of {lock} is still valid"),
             Some(_) => format!("the lease of {lock} has expired"),
         };

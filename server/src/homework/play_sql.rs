@@ -85,7 +85,7 @@ pub trait Judge: Send {
 
 struct Open {
     wire: Wire,
-    /// Whether the test schedule has an open transaction in this session.
+    /// Whether a `Begin` step has opened a transaction in this session, and no step has ended it yet.
     in_transaction: bool,
     /// When the pending statement was sent, or `None` if the session is idle.
     sent_us: Option<i64>,
@@ -237,7 +237,8 @@ impl Play<'_> {
         self.evidence.command_answered(session.replica, name(session), reply(&response));
         match response {
             Response::Rows { .. } => Ok(()),
-            // The grader's statement is valid, so the learner's earlier statement in this session caused the error.
+            // `sql` comes from the grader and is valid. The error must therefore come from a statement that the learner
+            // ran earlier in this session.
             Response::Error(error) => Err(self.mistake(error, session)),
             _ => Err(Stop::Crashed),
         }
@@ -492,7 +493,8 @@ fn time_zone(name: &str) -> String {
     let ends =
         name.strip_prefix("summer time ends in ").and_then(|rest| rest.strip_suffix(" min")?.parse::<i32>().ok());
     let Some(in_min) = ends else { return name.to_owned() };
-    // A POSIX time zone states the end of daylight saving time in local time, which is still one hour ahead.
+    // A POSIX time zone gives the end of daylight saving time in local time. Until then, this zone is one hour ahead of
+    // UTC, so add 60 minutes.
     let end = Utc::now() + chrono::Duration::minutes(i64::from(in_min) + 60);
     let begin = end - chrono::Duration::days(90);
     // The POSIX date format `Jn` is the day of the year, not counting February 29.

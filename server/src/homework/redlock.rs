@@ -55,7 +55,7 @@ async fn with_run(lab: &Lab, failure: Failure, answer: &Answer) -> Failure {
     let (file, strategy, is_shown): (_, _, &(dyn Fn(&Verdict) -> bool + Sync)) = match failure.schedule.as_str() {
         "one node dead" => (NODE_DEAD, "redlock", &is_slot_missed),
         "slow nodes" => (NODES_SLOW, "redlock", &is_slot_missed),
-        // Demonstrate the bug with a Redlock variant that, like the submission, ignores how long acquiring took.
+        // The submission ignores the time spent acquiring the lock. Run a Redlock variant with the same bug.
         "validity" | "acquired" if trusts_expired_keys() => (PAUSED_ASKING, "redlock/elapsed-unchecked", &has_overlap),
         _ => return failure,
     };
@@ -107,14 +107,13 @@ async fn play(
 /// Runs a scenario in which acquiring the lock takes longer than the lease. Then evaluates the submission with that
 /// run's node votes and elapsed time. Returns a summary for the learner.
 async fn check_against_pause(lab: &Lab, answer: &Answer) -> Result<String, Box<Failure>> {
-    let not_played = "The run on real nodes, with a replica that is paused while it acquires the lock, did not finish.";
+    let not_played = "An extra test on real nodes did not finish. It pauses a replica that is acquiring the lock.";
     let Some((scenario, finished)) = play(lab, PAUSED_ASKING, "redlock", MAX_NODE_TIMEOUT_MS, &|_| true).await else {
         return Ok(not_played.to_owned());
     };
     let Some((granted, elapsed_ms)) = first_try(&finished.events) else { return Ok(not_played.to_owned()) };
-    let numbers = format!(
-        "{granted} of 5 real nodes granted the lock to a paused replica, which took {elapsed_ms} ms to ask them"
-    );
+    let numbers =
+        format!("{granted} of 5 real nodes granted the lock, but the replica was paused and took {elapsed_ms} ms");
     if matches!(answer.holds(granted, LEASE_MS as i64, elapsed_ms), Ok(true)) {
         return Err(Box::new(Failure {
             schedule: "paused".to_owned(),
@@ -122,14 +121,14 @@ async fn check_against_pause(lab: &Lab, answer: &Answer) -> Result<String, Box<F
             reason: "grant without validity".to_owned(),
             why: "The lock counts as acquired although its lease has expired.".to_owned(),
             expected: "Acquiring fails, because the keys have expired and another replica got the lock.".to_owned(),
-            observed: format!("Your answer accepts the lock despite a lease of only {LEASE_MS} ms: {numbers}."),
+            observed: format!("{numbers}. The lease is only {LEASE_MS} ms, yet your answer accepts the lock."),
             steps: scenario.to_toml(),
             at: finished.events.last().map_or(0, |event| event.seq),
             evidence: finished.events.iter().map(Arc::as_ref).cloned().collect(),
             run: None,
         }));
     }
-    Ok(format!("{numbers} while acquiring it: not acquired."))
+    Ok(format!("{numbers}. Your answer correctly treats the lock as not acquired."))
 }
 
 /// Returns how many nodes granted the lock on replica A's first try, and that try's duration in milliseconds.

@@ -79,8 +79,9 @@ impl Model {
             let observed = || self.describe(seen, name);
             let unchanged = format!("{} still holds {}", escape(name), escape(value));
             match seen.keys.get(name) {
-                // The key expired instead of being deleted. An earlier read would have found a shortened expiry, so
-                // report the same rule (`lease`). The result then does not depend on timing.
+                // The key has expired, so the script must have shortened its expiry. Reading the key sooner would have
+                // shown that as a `lease` violation. Report the same rule here, so that the result does not depend on
+                // timing.
                 None if seen.has_expired => return Err(Violation::new("lease", unchanged, "the key expired")),
                 None => return Err(Violation::new("freed", unchanged, observed())),
                 Some((now, _)) if now != value && is_own => {
@@ -91,8 +92,8 @@ impl Model {
                     ));
                 }
                 Some((now, _)) if now != value => return Err(Violation::new("freed", unchanged, observed())),
-                // A release may shorten its own lease, but not extend it: if the replica crashed now, the others would
-                // wait longer.
+                // A release may shorten its own lease, but not extend it. If the replica crashed after extending the
+                // lease, the other replicas would wait longer for the lock.
                 Some((_, now)) if is_own && lasts_longer(*now, *expires) => {
                     let observed =
                         now.map_or("the key never expires".to_owned(), |_| "the key expires later".to_owned());

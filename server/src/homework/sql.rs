@@ -21,8 +21,8 @@ use crate::lab::Lab;
 /// as just before a lease expires. A busy machine may miss that moment and let a wrong submission pass.
 const PROMPT: Duration = Duration::from_millis(40);
 const MAX_TRIES: u32 = 5;
-/// The maximum length of a timing-sensitive test schedule. Longer schedules are random and do not depend on exact
-/// timing.
+/// A fixed test schedule with at most this many steps counts as short, and may be retried (see [`PROMPT`]). Longer
+/// schedules and random schedules do not depend on exact timing.
 const MAX_SHORT_STEPS: usize = 12;
 
 /// A SQL exercise and the reference model that submissions are checked against.

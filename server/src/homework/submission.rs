@@ -24,7 +24,7 @@ pub async fn store_submission(
             let events: Vec<_> = failure.evidence.iter().cloned().map(Arc::new).collect();
             Some(run_store.save(Some(learner), &events).await?)
         }
-        // The failure carries no events to save. Keep the id of its already stored run, if any.
+        // There are no events to save. If the failure already refers to a stored run, keep that run's id.
         Graded::Failed(failure) => failure.run.clone(),
         _ => None,
     };

@@ -1,4 +1,4 @@
-//! Commands to a live session. Only the learner who opened the session may use them.
+//! Handlers that control a live session. Only the learner who opened the session may call them.
 
 use std::sync::Arc;
 use std::time::Instant;

@@ -104,7 +104,7 @@ impl Sandbox {
             ("--maxmemory-policy", "noeviction"),
             ("--proto-max-bulk-len", "1mb"),
             ("--maxclients", "40"),
-            // The old name of `busy-reply-threshold`, which Redis 7 still accepts.
+            // Redis 7 renamed this option to `busy-reply-threshold`, but still accepts the old name.
             ("--lua-time-limit", "200"),
         ];
         let is_seven = workshop.is_seven();
@@ -162,8 +162,8 @@ impl Sandbox {
         &mut self.admin
     }
 
-    /// The command that returns when a key expires, in milliseconds since the Unix epoch. It answers -1 if the key does
-    /// not expire, and -2 if there is no such key.
+    /// Builds the command that reads a key's expiry time, in milliseconds since the Unix epoch. The reply is -1 if the
+    /// key does not expire, and -2 if there is no such key.
     pub fn expiry(&self, key: &[u8]) -> redis::Cmd {
         let mut command = redis::cmd(if self.is_seven { "PEXPIRETIME" } else { "EVAL" });
         if !self.is_seven {
