@@ -194,8 +194,8 @@ impl Lab {
         join(self.spawn_arena()).await
     }
 
-    /// Creates a run's reservation of Postgres connections, initially for none. Reserving can block only if runs share
-    /// one Postgres, because only then are connections limited.
+    /// Creates an empty reservation of Postgres connections for a run. Connections are limited only if runs share one
+    /// Postgres. Otherwise, reserving never blocks.
     pub(crate) fn new_reservation(&self) -> Reservation {
         match &self.arena_config.stores {
             StoreConfig::Shared(shared) => shared.budget().empty_reservation(),

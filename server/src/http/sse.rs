@@ -32,8 +32,8 @@ use crate::run::log::Log;
 const BATCH: usize = 500;
 /// The maximum number of open event streams across all browsers.
 const MAX_STREAMS: usize = 64;
-/// The maximum number of open event streams per browser. This leaves three of a browser's six connections for other
-/// requests.
+/// The maximum number of open event streams per browser. A browser opens at most six connections to a host, so three
+/// remain for other requests.
 const MAX_STREAMS_PER_BROWSER: usize = 3;
 /// How soon a page reconnects after its stream has ended.
 const RECONNECT_DELAY: Duration = Duration::from_secs(1);
@@ -77,7 +77,7 @@ async fn events(
     // Reject a position beyond the end of the log, because the client would wait forever for those events.
     if after > log.newest() {
         let count = log.newest();
-        return Err(ApiError::Bad(format!("This run has only {count} events, none after {after}.")));
+        return Err(ApiError::Bad(format!("This run has only {count} events, so there are none after {after}.")));
     }
     let reader = Reader {
         log,

@@ -23,8 +23,9 @@ use crate::clock::now_us;
 /// The timeout for connecting to a store or the bank. Both are expected on this machine or the local network.
 const CONNECT_LIMIT: Duration = Duration::from_secs(5);
 
-/// How long a connection stays open for a reply after the replica has sent FIN. Replicas never half-close, so nobody
-/// will read that reply. Without this limit, every retry against a paused store would leave a connection open.
+/// How long the proxy waits for a last reply after the replica has sent FIN. Giving up is safe: replicas never
+/// half-close, so nobody would read that reply. Without this limit, every retry against a paused store would leave a
+/// connection open.
 const LAST_REPLY_LIMIT: Duration = Duration::from_secs(2);
 
 /// The sequence numbers that identify a connection, counted from 1.
@@ -37,8 +38,8 @@ pub(super) struct ConnectionNumber {
     pub(super) overall: u64,
 }
 
-/// Counts a connection while the proxy may still have requests to forward on it. Dropping this value decrements the
-/// count.
+/// A guard that keeps its connection in the count of connections that may still have requests to forward. Dropping the
+/// guard decrements the count.
 pub(super) struct RequestingConnection(Rc<watch::Sender<usize>>);
 
 impl RequestingConnection {
@@ -237,8 +238,9 @@ impl Connection {
         Ok(Step::Wait(wait))
     }
 
-    /// Completes when the connection should be given up: the replica has closed its side, and `LAST_REPLY_LIMIT` plus
-    /// any injected delay has passed. If a fault then blocks replies, the timeout restarts when the fault ends.
+    /// Completes when the proxy should give up the connection. After the replica has closed its side, this waits for
+    /// `LAST_REPLY_LIMIT` plus any injected delay. If a fault is blocking replies at the end of that wait, the wait
+    /// starts again once the fault has ended.
     async fn abandoned(&self, mut rules: watch::Receiver<Rules>) {
         self.replica_closed.notified().await;
         let passes = |rules: &Rules| rules.may_pass(Direction::Reply);
@@ -250,8 +252,8 @@ impl Connection {
         }
     }
 
-    /// Reports a new message if the traffic has changed direction. `at_us` is taken before the write, so the receiver's
-    /// reaction always has a later timestamp.
+    /// Reports a new message if the traffic has changed direction. The caller reads `at_us` before it forwards the
+    /// bytes, so that any reaction to the message has a later timestamp.
     fn report(&self, direction: Direction, at_us: u64, kept_us: u64) {
         let last = self.conversation.borrow_mut().last.replace(direction);
         if last != Some(direction) && self.decoder.is_none() {

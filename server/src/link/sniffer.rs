@@ -1,6 +1,6 @@
-//! Finds the name (session name) that a replica gives a connection, by parsing its traffic: `application_name` in
-//! Postgres' startup message, `CLIENT SETNAME` on Redis, a header of each HTTP request to the bank. The parser changes
-//! no bytes, and gives up if a message is too long.
+//! Parses a connection's traffic to find the session name that the replica gave it. The name is in `application_name`
+//! in Postgres' startup message, in `CLIENT SETNAME` on Redis, or in a header of each HTTP request to the bank. The
+//! parser changes no bytes, and gives up if a message is too long.
 
 use locks::ids::Endpoint;
 

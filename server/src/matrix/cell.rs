@@ -78,8 +78,8 @@ pub struct Trial {
     /// The replica that the scenario deliberately cuts off from the receiver of the job's writes. Timeouts of its
     /// writes are expected.
     pub disconnected: Option<&'static str>,
-    /// Whether the lock has no lease and expires through another timeout. If the lock survives the fault, that timeout
-    /// is measured too.
+    /// Whether the lock has no lease and relies on some other timeout, such as that of an idle transaction. If such a
+    /// lock survives the fault, the trial also measures that timeout.
     pub has_own_limit: bool,
     /// A variant of the scenario with a longer fault, used to measure the lock's timeout.
     pub longer: Option<Scenario>,
@@ -96,13 +96,14 @@ pub struct TrialResult {
     pub scenario: Scenario,
     /// The complete event log.
     pub events: Vec<Arc<Event>>,
-    /// The second run with a longer fault, if that run revealed the lock's timeout.
+    /// A second run in which the fault lasts longer. Set only if the lock failed in that run, which reveals its
+    /// timeout.
     pub longer_run: Option<Run>,
 }
 
 impl Trial {
-    /// Hashes what the result depends on: the scenarios, the version of the code that judges runs, and the program of a
-    /// user-supplied lock. A stored result with another hash is outdated.
+    /// Hashes the inputs that determine the result: the scenarios, the version of the code that judges runs, and the
+    /// program of a user-supplied lock. A stored result with a different hash is outdated.
     pub fn hash(&self) -> String {
         let longer = self.longer.as_ref().map(|longer| format!("+{}", script_hash(longer)));
         let program =
@@ -286,7 +287,7 @@ impl Cell {
 }
 
 impl Measured {
-    /// The measured timeout of a lock without a lease, if surviving the fault depends on that timeout.
+    /// The measured timeout of a lock that has no lease. `None` if the cell's result does not depend on such a timeout.
     pub fn limit(&self) -> Option<Limit> {
         self.figures.as_ref().and_then(|figures| figures.limit)
     }

@@ -42,8 +42,8 @@ pub struct Args {
     /// all.
     #[arg(long, value_name = "NAMES", value_delimiter = ',', default_value = "none")]
     guards: Vec<String>,
-    /// Exit with 1 unless these faults are covered. If own locks are given, only own locks must cover the faults. Other
-    /// faults run only if --faults names them.
+    /// Exit with 1 unless these faults are covered. If you supply your own locks, only they are checked. Faults that
+    /// are not listed here run only if --faults names them.
     #[arg(long, value_name = "FAULTS", value_delimiter = ',')]
     require: Vec<String>,
     /// Also write the results to this file as a JUnit report.
@@ -101,7 +101,7 @@ impl Selection {
         if strategies.is_empty() {
             strategies = strategy::ALL.iter().map(|info| info.name.into()).collect();
         }
-        // If --strategies names no user-supplied lock, add all of them to the selection.
+        // Select every user-supplied lock, unless --strategies already names at least one.
         if strategies.iter().all(|name| name.own().is_none()) {
             strategies.extend(programs.keys().map(|name| format!("own/{name}").into()));
         }
@@ -278,7 +278,7 @@ impl Results {
     }
 }
 
-/// Start all cells. At most `jobs` of them run at the same time.
+/// Spawns a task for each matrix cell. At most `jobs` cells run at the same time.
 fn start(
     lab: &Arc<Lab>,
     cells: Vec<Cell>,

@@ -18,8 +18,8 @@ use serde::Deserialize;
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub struct Expected {
     without_guard: Coverage,
-    /// The result if the receiver uses the guard `max-seen`. `None` means the same as `without_guard`, here and in the
-    /// next two fields.
+    /// The result if the receiver uses the guard `max-seen`. If this field or one of the next two is `None`,
+    /// `without_guard` applies instead.
     max_seen: Option<Coverage>,
     current_epoch: Option<Coverage>,
     unique_slot: Option<Coverage>,
@@ -43,8 +43,8 @@ impl Expected {
         own.unwrap_or(self.without_guard)
     }
 
-    /// The timeout on which surviving the fault depends, if the receiver uses `guard`. `None` if there is no such
-    /// timeout, or if the strategy does not survive the fault.
+    /// The timeout that limits the strategy's protection against the fault when the receiver uses `guard`. `None` if
+    /// there is no such timeout, or if the strategy does not survive the fault.
     pub fn limit(&self, guard: Option<Guard>) -> Option<Limit> {
         let is_removed = guard.is_some_and(|guard| self.no_limit_behind.contains(&guard));
         self.limit.filter(|_| !is_removed && self.behind(guard) == Coverage::Covered)

@@ -96,8 +96,8 @@ impl Fault {
         Some(read(super::own::script(self.name, info).unwrap_or(text), place))
     }
 
-    /// Parses the script with a longer fault, which measures the timeout of a lock without a lease. Returns `None` if
-    /// the strategy has a lease or the fault cannot be prolonged.
+    /// Parses the variant of the script in which the fault lasts longer. This variant measures the timeout of a lock
+    /// that has no lease. Returns `None` if the strategy has a lease or the fault cannot be prolonged.
     pub fn longer_script(&self, info: &Info) -> Option<Result<Scenario, Vec<Problem>>> {
         self.longer.filter(|_| has_own_limit(info)).map(|text| read(text, LockLocation::of(info)))
     }
@@ -122,7 +122,8 @@ const ANY: &[LockLocation] = &[
     LockLocation::Etcd,
     LockLocation::ZooKeeper,
 ];
-/// All lock locations except `Leader`: a leader keeps its lock between jobs, so the other replicas never acquire it.
+/// All lock locations except `Leader`. A leader is excluded because it keeps its lock between jobs, so the other
+/// replicas never acquire the lock.
 const ANY_BUT_LEADER: &[LockLocation] = ANY.split_at(1).1;
 const COORDINATORS: &[LockLocation] = &[LockLocation::Etcd, LockLocation::Leader, LockLocation::ZooKeeper];
 

@@ -8,8 +8,8 @@ use locks::action::Timeouts;
 use locks::event::{EffectAnswer, Event, Kind, Reply};
 use locks::matrix::Figures;
 
-/// Returns an explanation if machine load made the run inconclusive. Timeouts of the job's writes are ignored for the
-/// replica `disconnected`, which the scenario deliberately cuts off from the receiver.
+/// Returns an explanation if machine load made the run inconclusive. `disconnected` names a replica that the scenario
+/// deliberately cuts off from the receiver. Timeouts of that replica's writes are ignored.
 pub fn too_busy(events: &[Arc<Event>], figures: &Figures, disconnected: Option<&str>) -> Option<String> {
     unanswered_effect(events, disconnected).or_else(|| {
         // A store command's timeout matters only if a scheduled job never ran. If every job ran, the timeout did no
@@ -18,8 +18,8 @@ pub fn too_busy(events: &[Arc<Event>], figures: &Figures, disconnected: Option<&
     })
 }
 
-/// Describes the first write of a job that the receiver did not answer, or rejected because its fencing check could not
-/// reach the store.
+/// Describes the job's first failed write. A write counts as failed if the receiver did not answer, or if the
+/// receiver's fencing check could not reach the store.
 fn unanswered_effect(events: &[Arc<Event>], disconnected: Option<&str>) -> Option<String> {
     events.iter().find_map(|event| match &event.kind {
         Kind::EffectAnswered { attempt, answer: EffectAnswer::Unknown | EffectAnswer::GuardUnreachable(_), .. }
@@ -38,13 +38,14 @@ fn unanswered_command(events: &[Arc<Event>]) -> Option<String> {
         Kind::Answered { attempt: Some(attempt), reply: Reply::Unknown, .. }
             if !disturbed.contains(attempt.replica.as_str()) =>
         {
-            Some(format!("a store command of attempt {attempt} timed out, although no fault affected it"))
+            Some(format!("a store command of attempt {attempt} timed out, although no fault affected its replica"))
         }
         _ => None,
     })
 }
 
-/// Returns the replicas that the script's faults affect. `None` means all replicas, because a fault hits a store.
+/// Returns the replicas that the script's faults affect. Returns `None` if a fault hits a store, because that affects
+/// all replicas.
 fn disturbed_replicas(events: &[Arc<Event>]) -> Option<BTreeSet<&str>> {
     let mut disturbed = BTreeSet::new();
     for event in events {

@@ -230,8 +230,8 @@ impl Shared {
     }
 }
 
-/// Replays an earlier run's script with one strategy. Results are comparable only if each fault hits the same kind of
-/// replica as before, such as the lock holder. Retries if the holder released the lock before the fault took effect.
+/// Replays an earlier run's script with one strategy. Retries if a fault was meant for the lock holder, but the holder
+/// released the lock before the fault took effect. Such a run cannot be compared with those of other strategies.
 async fn run_race_line(lab: &Lab, trial: &Trial, cancel: &CancellationToken) -> Result<TrialResult, CellError> {
     let mut attempts = 1;
     loop {

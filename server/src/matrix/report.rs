@@ -35,8 +35,9 @@ impl Matrix {
         self.required.contains(&measured.cell.fault.name) && (measured.cell.own.is_some() || self.own_locks.is_empty())
     }
 
-    /// Whether this matrix cell fails `--require`: the lock did not survive a required fault, or was not tested with
-    /// it. Exception: a fault that cannot occur in this lock's store is ignored if it applies to another required lock.
+    /// Whether this matrix cell fails `--require`, because the lock did not survive a required fault or was not tested
+    /// with it. A fault that cannot occur in this lock's store fails the cell only if none of the required locks could
+    /// be tested with that fault.
     pub fn misses_requirement(&self, measured: &Measured) -> bool {
         let mut row = self.cells.iter().filter(|other| other.cell.fault.name == measured.cell.fault.name);
         let applies_to_any = row.any(|other| self.is_required(other) && other.coverage != Coverage::NotApplicable);
@@ -59,7 +60,7 @@ impl Matrix {
         }
         if !lines.is_empty() && measured.coverage == Coverage::Covered {
             lines.push(
-                "The job was not harmed, but a lock adapter failed, so its replica could not run the job. If the \
+                "The job was not harmed. However, a replica could not run it, because its lock adapter failed. If the \
                  adapter hangs, give its store commands a timeout."
                     .to_owned(),
             );
@@ -222,7 +223,7 @@ pub fn describe(measured: &Measured) -> String {
     }
 }
 
-/// Formats a matrix cell's result. `limit` adds the number of lease durations up to or after which the result holds.
+/// Formats a matrix cell's result, followed by its limit if it has one, such as `up to 3 leases`.
 fn word(coverage: Coverage, limit: Option<Limit>) -> String {
     limit.map_or_else(|| coverage.to_string(), |limit| format!("{coverage} {limit}"))
 }

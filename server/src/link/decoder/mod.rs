@@ -24,7 +24,8 @@ pub struct Decoded {
     /// The sequence number of the request on its connection. A reply has the same number as its request.
     pub nth: u64,
     pub text: String,
-    /// Whether this is the first request whose delivery or reply a `hold` fault blocks.
+    /// Whether a `hold` fault starts to block the connection at this request. The fault holds back either the request
+    /// or its reply.
     pub is_held: bool,
 }
 
