@@ -1,4 +1,4 @@
-//! Ready adapters for well-known lock libraries. Their packages are installed into the user's cache on demand.
+//! Ready-made adapters for well-known lock libraries. Their packages are installed into the user's cache on demand.
 
 use std::fs;
 use std::path::PathBuf;

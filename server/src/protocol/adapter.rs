@@ -33,7 +33,8 @@ pub struct Addresses {
 }
 
 impl Addresses {
-    /// The first request to an adapter. `session` names its Postgres connections, so that faults can find them.
+    /// Builds the first request to an adapter. `session` becomes the `application_name` of the adapter's Postgres
+    /// connections, so that fault injection can find these connections.
     pub fn hello(&self, replica: &str, session: &str) -> String {
         let postgres = format!(
             "postgres://aegis_adapter@{}/{}?sslmode=disable&application_name={session}",

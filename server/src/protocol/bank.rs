@@ -5,7 +5,7 @@ use locks::guard::Guard;
 use locks::ids::{AttemptId, LockName, Slot, Token};
 use serde::{Deserialize, Serialize};
 
-/// POST sends a settlement, GET lists them, newest first.
+/// A POST to this path submits a settlement. A GET lists the settlements, newest first.
 pub const SETTLEMENTS_PATH: &str = "/settlements";
 
 /// Asks the bank to settle one slot's payments. This request is the side effect that the lock protects.
@@ -74,7 +74,7 @@ pub struct SettlementRecord {
     pub id: i64,
     pub settlement: Settlement,
     pub answer: EffectAnswer,
-    /// How many settlements the bank had accepted for the slot once it had processed this one.
+    /// The number of accepted settlements for the slot, counted right after the bank processed this settlement.
     pub nth: u32,
 }
 

@@ -25,7 +25,8 @@ pub(super) struct Context {
     pub(super) postgres: PostgresLogin,
     redis: RedisLogin,
     pub(super) adapters: crate::protocol::adapter::Adapters,
-    /// Allows only one Postgres connect at a time, so that the caller can tell which of the process's sockets is new.
+    /// Ensures that only one Postgres connection is opened at a time. The caller can then tell which of the process's
+    /// sockets belongs to the new connection.
     pub(super) connecting: Mutex<()>,
     events: EventWriter,
     ports: BTreeMap<Endpoint, u16>,

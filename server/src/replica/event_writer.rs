@@ -20,7 +20,7 @@ use crate::output;
 /// Pipe writes up to this size (`PIPE_BUF`) are atomic, so a killed replica never leaves half a line.
 const MAX_WRITE: usize = 4096;
 
-/// The maximum buffering time for events that report something that has already happened.
+/// How long an event may stay buffered if it only reports a past occurrence and announces no action.
 const MAX_DELAY: Duration = Duration::from_millis(1);
 
 pub(super) struct EventWriter {

@@ -88,7 +88,7 @@ struct Process {
     scripted_ms: Option<i64>,
     catalog: Vec<Schedule>,
     drivers: BTreeMap<String, DriverHandle>,
-    /// Replaced drivers and their schedules. Each driver ends after its current attempt.
+    /// The drivers that have been replaced, each with the name of its schedule. Each ends after its current attempt.
     retired: Vec<(String, DriverHandle)>,
     /// Control lines that arrived before the catalog was read for the first time.
     pending_controls: Vec<Control>,

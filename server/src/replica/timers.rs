@@ -54,8 +54,7 @@ pub(super) struct Due {
     pub(super) backlog: Vec<Slot>,
     /// Missed slots that are not run.
     pub(super) missed: Vec<Slot>,
-    /// `missed` lists at most `MAX_LISTED` slots per schedule. For each schedule that exceeds this, the first slot that
-    /// was left out.
+    /// For each schedule that missed too many slots to list (see `MAX_LISTED`), the first slot that was left out.
     pub(super) unlisted: Vec<Slot>,
 }
 

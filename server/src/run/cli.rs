@@ -1,7 +1,7 @@
 //! `aegis run`: runs scenario files and prints their results.
 //!
-//! Exit status: 0 if all expectations held, 1 if one failed, 2 for a bad scenario or bad usage. 3 if the result proves
-//! nothing: inconclusive, without expectations, interrupted, or the lab itself failed.
+//! The exit status is 0 if all expectations held, 1 if one failed, and 2 for a bad scenario or bad usage. It is 3 if
+//! the result proves nothing: a run was inconclusive, had no expectations or was interrupted, or the lab itself failed.
 
 use std::collections::BTreeMap;
 use std::io::Write;

@@ -25,7 +25,7 @@ use super::session::{self, postgres::Postgres, redis::Redis, yield_to_ready_task
 use attempt::Attempt;
 pub(super) use start::{DriverHandle, Opening, Spec};
 
-/// The most slots that wait in a driver's backlog. Further slots are logged as missed.
+/// The maximum number of slots in a driver's backlog. Further slots are logged as missed.
 const MAX_BACKLOG: usize = 200;
 
 pub(super) struct DueSlot {
@@ -60,7 +60,8 @@ pub(super) enum Message {
     Elapsed,
     /// Stops the driver after the current attempt. A new driver handles later slots.
     Retire,
-    /// A newer driver has received a slot, so this driver must release any attempt that waits at the breakpoint `done`.
+    /// A newer driver has received a slot. If this driver's attempt waits at the breakpoint `done`, it must now pass
+    /// that breakpoint.
     Replaced,
     /// Release all locks, then end.
     Shutdown,
@@ -122,8 +123,8 @@ impl<S: Strategy> Driver<S> {
                     break;
                 }
             }
-            // A command must be logged before it is sent, which happens as soon as this task awaits. Events about
-            // replies may stay buffered.
+            // Commands are sent as soon as this task awaits, so their events must be written now. Events about replies
+            // may stay buffered.
             if std::mem::take(&mut self.has_sent)
                 || self.context.flush_deadline().is_some_and(|until| until <= Instant::now())
             {
@@ -136,7 +137,7 @@ impl<S: Strategy> Driver<S> {
                 biased;
                 Some(message) = self.inbox.recv() => self.handle(message),
                 () = sleep_until_lease_time(timer) => {
-                    // Handle replies that have already arrived before the timer tick, even if they came late.
+                    // Before the timer tick, handle all replies that have already arrived, even late ones.
                     yield_to_ready_tasks().await;
                     while let Ok(message) = self.inbox.try_recv() {
                         self.handle(message);

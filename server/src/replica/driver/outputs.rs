@@ -24,7 +24,8 @@ enum Decision {
     Perform,
     /// Wait at an enabled breakpoint. If a deadline is given, the attempt resumes automatically at that time.
     Wait(AttemptId, Gate, Option<At>),
-    /// Drop the output, because the grant's deadline has passed. The strategy receives this input instead.
+    /// Drop the output, because the deadline for using the lock has passed. The driver reports this to the strategy
+    /// with the given `Input`.
     Reject(Input),
 }
 
@@ -33,8 +34,9 @@ fn has_passed(not_after: Option<At>) -> bool {
 }
 
 impl<S: Strategy> Driver<S> {
-    /// Performs outputs in order, until one must wait at a breakpoint. `passed` names the command that was just let
-    /// through. Consecutive commands with that name do not wait, so Redlock's five commands are sent together.
+    /// Performs outputs in order, until one must wait at a breakpoint. `passed` is the name of the command that has
+    /// just passed its breakpoint. Commands with the same name that directly follow it do not wait. This lets Redlock
+    /// send its five commands together.
     pub(super) fn perform(&mut self, mut outputs: VecDeque<Output<S::Op>>, mut passed: Option<&'static str>) {
         while let Some(output) = outputs.pop_front() {
             match self.decide(&output, passed) {

@@ -84,7 +84,7 @@ const FIRST_LIMIT: Duration = Duration::from_secs(2);
 /// The initial reconnect backoff. It doubles after each failure, up to `MAX_PAUSE_MS`.
 const PAUSE_MS: u64 = 15;
 const MAX_PAUSE_MS: u64 = 250;
-/// How often to yield before declaring a timeout, so that other tasks can read a reply that has already arrived.
+/// How many times to yield before declaring a timeout. Yielding lets other tasks read a reply that has already arrived.
 const YIELDS: usize = 8;
 
 /// Lets all ready tasks run.

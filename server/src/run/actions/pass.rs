@@ -19,7 +19,7 @@ pub(super) struct Waiting {
     pub(super) outcome: Option<Outcome>,
 }
 
-/// Returns the breakpoint at which an attempt has waited longest. Skips those for which `Pass` was already sent,
+/// Returns the breakpoint at which an attempt has waited longest. Skips breakpoints for which `Pass` was already sent,
 /// because the event log may not show yet that the attempt has moved on.
 pub(super) fn gate_of(id: &AttemptId, attempt: &AttemptState, passed: &BTreeMap<AttemptId, u64>) -> Option<Waiting> {
     let passed = passed.get(id).copied().unwrap_or(0);

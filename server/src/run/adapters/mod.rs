@@ -21,7 +21,8 @@ use crate::clock::now_us;
 const PATIENCE: Duration = Duration::from_secs(8);
 const FOREVER: Duration = Duration::from_secs(365 * 86_400);
 
-/// Checks that each user-supplied lock in the set-up is registered, and provides fencing tokens if a guard needs them.
+/// Checks that each user-supplied lock in the set-up is registered. If a guard needs fencing tokens, also checks that
+/// the lock provides them.
 pub(super) fn check(setup: &Setup) -> Result<(), ActError> {
     for name in setup.strategy_names() {
         match (name.own(), setup.profile(name)) {
@@ -62,7 +63,7 @@ pub(super) fn log_open_requests(env: &Environment) {
     }
 }
 
-/// The first few messages about failed adapters in a log.
+/// Returns the first three distinct messages in `events` that report an adapter failure.
 pub fn failures(events: &[Arc<Event>]) -> Vec<String> {
     let mut texts = Vec::new();
     for event in events {

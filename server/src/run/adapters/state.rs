@@ -19,8 +19,8 @@ pub struct AdapterState {
     hanging: BTreeSet<String>,
     /// The latest attempt for each replica and lock.
     latest: BTreeMap<(String, LockName), AttemptId>,
-    /// Maps each word in the store commands of adapters to the replica that sent it first. A lock's owner token is such
-    /// a word, so this reveals which replica owns the token.
+    /// For each word in the commands that adapters sent to the stores, the replica that sent the word first. A lock's
+    /// owner token is one of these words, so the map shows which replica owns a token.
     senders: HashMap<String, String>,
 }
 

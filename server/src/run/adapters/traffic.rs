@@ -15,10 +15,10 @@ const INTERVAL_US: u64 = 10_000;
 
 #[derive(Default)]
 pub struct AdapterTraffic {
-    /// The rate limiter's state. Each logged request adds `INTERVAL_US` to this time. Requests are dropped from the log
-    /// while it is too far in the future.
+    /// The rate limiter's state, a timestamp. Each logged request moves it forward by `INTERVAL_US`. While the
+    /// timestamp is too far in the future, requests are not logged.
     busy_until_us: u64,
-    /// The connection and number of each logged request whose reply is missing.
+    /// The logged requests that have no reply yet, as pairs of connection number and request number.
     unanswered: HashSet<(u64, u64)>,
     has_dropped: bool,
 }

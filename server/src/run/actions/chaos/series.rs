@@ -37,8 +37,8 @@ const MAX_MOVES: u64 = 4;
 /// The longest random wait in the sequence.
 const MAX_WAIT_MS: u64 = 40;
 
-/// Generates a sequence with `faults` random faults. Between faults, it waits and resumes replicas from breakpoints.
-/// The sequence also ends every fault.
+/// Generates a sequence of moves that injects `faults` random faults and also ends each of them. The moves between the
+/// faults are waits, or resume a replica from its breakpoint.
 pub(super) fn draw_series(seed: u64, faults: u64, state: &ChaosState) -> Vec<Move> {
     let mut random = StdRng::seed_from_u64(seed);
     let mut series = Vec::new();
