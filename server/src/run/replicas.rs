@@ -30,8 +30,8 @@ use crate::warden::{Exit, Process};
 
 /// How long a replica may take to report that it is ready.
 const READY_LIMIT: Duration = Duration::from_secs(30);
-/// Replaces `READY_LIMIT` if there are user-supplied locks. Each replica then starts an extra process for the lock,
-/// which is slow with fifty replicas on a small machine.
+/// Replaces `READY_LIMIT` if there are user-supplied locks. Each replica then starts an extra process for its lock.
+/// Starting these processes is slow with fifty replicas on a small machine.
 const READY_LIMIT_WITH_ADAPTERS: Duration = Duration::from_secs(120);
 /// How long a replica may take to shut down before it is killed.
 const SHUTDOWN_LIMIT: Duration = Duration::from_secs(2);

@@ -170,8 +170,8 @@ async fn play(env: &Environment, scenario: &Scenario) -> (Option<ActError>, Vec<
                 // Point to the `step_ended` event, which describes the failed assertion.
                 first_event: Some(env.recorder.log().newest()),
             }),
-            // If a user-supplied lock has hung or crashed, these errors are part of the test result. Continue with the
-            // next step.
+            // If a user-supplied lock has hung or crashed, the errors below are part of the test result, so continue
+            // with the next step.
             Err(
                 ActError::NoFurther(_)
                 | ActError::NotRunning { .. }

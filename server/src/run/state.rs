@@ -306,8 +306,8 @@ impl RunState {
         stopped.map(|(endpoint, _)| *endpoint).collect()
     }
 
-    /// Whether no running replica is waiting for a reply: every attempt has finished, is stopped at a breakpoint, or is
-    /// running its job.
+    /// Whether all running replicas have received the replies that they were waiting for. This is the case if each of
+    /// their attempts has finished, is stopped at a breakpoint, or is running its job.
     pub fn has_heard(&self) -> bool {
         let has_reply = |attempt: &AttemptState| {
             attempt.outcome.is_some() || !attempt.at.is_empty() || attempt.works_until_us.is_some()

@@ -186,7 +186,7 @@ impl RunStore {
         Ok(self.lab.control().await?.load_run(id).await?.and_then(|run| run.owner))
     }
 
-    /// Recomputes the verdicts of the learner's runs that an older version of the log checker has checked.
+    /// Recomputes the verdict of each of the learner's runs if an older version of the log checker computed it.
     async fn judge_again(&self, owner: &str) -> Result<(), RunStoreError> {
         let _alone = self.judging.lock().await;
         let control = self.lab.control().await?;
@@ -256,7 +256,7 @@ fn to_run_line(run: StoredRun) -> Result<RunLine, RunStoreError> {
     let broken = |error: serde_json::Error| RunStoreError::Broken(error.to_string());
     let verdict: Verdict = serde_json::from_value(run.verdict).map_err(broken)?;
     let of_homework = run.tag.as_ref().is_some_and(|tag| tag.starts_with("homework/"));
-    // Show no counts for a homework run in which no critical section has an outcome, because none was entered.
+    // Show no counts for a homework run whose verdict has no outcomes. Such a run never entered a critical section.
     let counted = (judged && (!of_homework || !verdict.outcomes.is_empty())).then(|| Counted {
         overlaps: verdict.overlaps.iter().filter(|finding| finding.certain).count() as u32,
         effects_per_slot: verdict.most_effects(),

@@ -52,8 +52,8 @@ struct Shared {
     /// Held while a session is opened, so that two pages of one learner get the same session.
     opening: tokio::sync::Mutex<()>,
     line: Mutex<Line>,
-    /// The run id and set-up of each learner's lab session that was closed for being idle. An entry is kept until the
-    /// learner sees their next lab session.
+    /// For each learner whose lab session was closed for being idle, the run id and set-up of that session. An entry is
+    /// kept until the learner sees their next lab session.
     suspended: Mutex<BTreeMap<String, (RunId, Setup)>>,
 }
 
@@ -208,7 +208,7 @@ impl Sessions {
         self.0.suspended().remove(owner).map(|(id, _)| id)
     }
 
-    /// Finds the live session that has an earlier log segment with this id. Each segment has its own run id.
+    /// Finds the live session in which `id` is the run id of an earlier log segment. Each segment has its own run id.
     pub fn continuing(&self, id: &str) -> Option<Arc<LiveSession>> {
         self.0.open().iter().find(|live| live.continues(id)).cloned()
     }
@@ -230,7 +230,8 @@ impl Sessions {
     }
 }
 
-/// Holds one of the limited lab sessions for a learner while it starts. Dropping this value ends the reservation.
+/// Reserves a place within the session limit while a learner's lab session is starting. Dropping this value ends the
+/// reservation.
 struct Reservation {
     sessions: Sessions,
     owner: String,

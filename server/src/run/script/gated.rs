@@ -97,8 +97,8 @@ fn advances(incident: &Incident, attempt: &Attempt) -> Vec<(u64, Action)> {
     let lost_at = times.finished.filter(|_| got_lock.is_none());
     let winner_at = lost_at.map_or(0, |at| after_the_winner(incident, at));
     let asked = times.asked.filter(|at| has_move(*at, got_lock.or(times.finished))).map(|at| at.max(winner_at));
-    // The receiver may log the job's side effect only after the replica has left its critical section. Use the earlier
-    // of the two times, unless an injected action lies between them.
+    // The receiver may have logged the side effect after the replica left its critical section. In that case, order
+    // this step by when the replica left, unless an injected action happened between the two events.
     let settled = times
         .effect_settled
         .map(|at| times.left.filter(|left| !has_move(*left, Some(at))).map_or(at, |left| at.min(left)));
@@ -113,8 +113,8 @@ fn advances(incident: &Incident, attempt: &Attempt) -> Vec<(u64, Action)> {
         steps.extend([(times.entered, advance(None)), (times.entered, wait_for("entered", |times| times.entered))]);
     }
     let done = match got_lock {
-        // Order this step by when the attempt left its critical section, not by when it finished. The next holder can
-        // acquire the lock before the reply to the release arrives.
+        // Order this step by when the attempt left its critical section, not by when it finished. The reason is that
+        // the next holder can acquire the lock before this attempt gets the reply to its release command.
         Some(_) => times.finished.map(|at| times.left.filter(|left| !has_move(*left, Some(at))).unwrap_or(at)),
         None => lost_at.map(|at| at.max(winner_at)),
     };
@@ -122,8 +122,8 @@ fn advances(incident: &Incident, attempt: &Attempt) -> Vec<(u64, Action)> {
     steps.into_iter().filter_map(|(at, action)| Some((at?, action))).collect()
 }
 
-/// Returns the earliest time at which to replay an attempt that did not get the lock. In the log, that attempt can
-/// finish before the winner learns that it has the lock, but in the scenario the winner must go first.
+/// Returns the earliest time at which to replay an attempt that lost the race for the lock. In the log, the loser can
+/// finish before the winner learns that it has the lock. In the scenario, the winner must go first.
 fn after_the_winner(incident: &Incident, finished: u64) -> u64 {
     let rivals = incident.attempts.iter().filter(|other| other.times.asked.is_some_and(|at| at < finished));
     rivals.filter_map(|other| other.times.granted).map(|at| at + 1).fold(0, u64::max)

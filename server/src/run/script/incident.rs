@@ -99,7 +99,7 @@ pub(super) fn find(events: &[Arc<Event>], schedule: &str) -> Option<Incident> {
     let main = main_attempt(&all, &moves, &verdict)?;
     let attempts = involved(main, &all);
     let start = attempts.first()?.times.due;
-    // An attempt that never finished counts as ending when an action, such as a kill, interrupted it.
+    // If an attempt never continued after an action such as a kill, use the time of that action as its end.
     let stopped_at = |attempt: &Attempt| moves.iter().find(|one| one.at >= attempt.times.last && one.disturbs(attempt));
     let end = attempts.iter().map(|attempt| stopped_at(attempt).map_or(attempt.times.last, |one| one.at)).max()?;
     moves.retain(|one| one.until >= start && one.at <= end && attempts.iter().any(|attempt| one.affects(attempt)));
@@ -108,8 +108,8 @@ pub(super) fn find(events: &[Arc<Event>], schedule: &str) -> Option<Incident> {
     Some(Incident { setup: setup_at(events, start)?, attempts, moves, violations })
 }
 
-/// Returns the lock attempts since the last reset or change of strategy or guard. Omits the attempts of slots that are
-/// still running undisturbed by faults.
+/// Returns the lock attempts since the last reset or change of strategy or guard. In a run without breakpoints, omits a
+/// whole slot if one of its attempts is still running and no fault has hit that attempt.
 fn current_attempts(events: &[Arc<Event>], moves: &[Move]) -> Option<Vec<Attempt>> {
     let start = events.iter().rposition(|event| match &event.kind {
         Kind::Set { change, .. } => change.strategy.is_some() || change.guard.is_some(),
@@ -156,10 +156,11 @@ fn involved(main: &Attempt, all: &[Attempt]) -> Vec<Attempt> {
                 main.times.finished.is_none_or(|_| at < main.times.last) && other.times.last > main.times.due
             })
     };
-    // If `main`'s slot had fewer than two lock holders, also look for an attempt that held the lock during `main`.
+    // If `main`'s slot had fewer than two lock holders, also look for another attempt that held the lock while `main`
+    // was running.
     let rival = all.iter().find(|other| is_concurrent(other));
     let rival = rival.filter(|_| holders < 2);
-    // If several attempts held the lock, keep only those and `main`.
+    // If several attempts held the lock, keep only these holders and `main`.
     if holders > 1 || rival.is_some() {
         attempts.retain(|attempt| attempt.id == main.id || got_lock(attempt).is_some());
     }
@@ -249,8 +250,8 @@ fn moves(events: &[Arc<Event>]) -> Vec<Move> {
                 }
             }
             (Kind::StepEnded { .. }, Some(index)) => {
-                // Date a pause or kill by the end of its step, because the replica keeps running until the signal
-                // arrives.
+                // A pause or kill gets the timestamp of the end of its step, because the replica keeps running until
+                // the signal arrives.
                 if matches!(moves[index].action, Action::Pause(_) | Action::Kill(_)) {
                     moves[index].at = event.at_us;
                 }

@@ -14,7 +14,8 @@ use super::{gated, of_log};
 use crate::lab::Lab;
 use crate::run::runner::{Finished, Outcome, run_cancellable};
 
-/// The test gets a second try, because a short lease can expire too early on a busy machine.
+/// How many times the generated test may be run. A retry is allowed, because a short lease can expire too early on a
+/// busy machine.
 const MAX_TRIES: usize = 2;
 const MAX_NAME_CHARS: usize = 60;
 

@@ -22,7 +22,8 @@ use locks::setup::{Gated, Setup, SetupChange};
 const GAP_US: u64 = 20_000;
 /// A safety margin added to each generated wait, because the replay may be slower than the original run.
 const SLACK_US: u64 = 50_000;
-/// The longest wait to insert after an `advance` step that does not wait for the replica's next breakpoint.
+/// The maximum wait after an `advance` step that has no target breakpoint. Such a step returns before the replica
+/// reaches its next breakpoint.
 const SETTLES_US: u64 = 300_000;
 
 /// Builds the steps that replay a log. `events` must be sorted by time. `setup` is the set-up before the first event.
@@ -90,8 +91,8 @@ struct Writer<'a> {
     events: &'a [&'a Event],
     setup: Setup,
     roles: Roles,
-    /// The replicas that already have a `role` step, such as "B is the holder", each with the lock attempt that gave it
-    /// that role.
+    /// The replicas that already have a `role` step, such as "B is the holder". Each replica maps to the lock attempt
+    /// that its role is based on.
     cast: BTreeMap<String, Option<AttemptId>>,
     /// When the latest action ended in the original run.
     since_us: u64,
@@ -128,8 +129,8 @@ impl Writer<'_> {
             Action::Role(_) => return,
             // Skip `time` actions, which set the clock. Any slot that fired as a result gets its own `fire` step.
             Action::Time(_) => return,
-            // Skip a deleted schedule. A replica that missed the deletion could still fire it, but a `fire` step would
-            // fail.
+            // Skip the slots of a deleted schedule, because a `fire` step for them would fail. The log can contain such
+            // a slot if a replica missed the deletion.
             Action::Fire(fire) if self.setup.catalog().iter().all(|schedule| schedule.name != fire.schedule) => return,
             // Skip waits for a lock to be held, because `advance` already waits for that.
             Action::Wait(Wait::Lock { states, .. }) if *states == [LockState::Held] => return,
@@ -182,8 +183,8 @@ impl Writer<'_> {
         }
         let over = self.lease_over(since_us, at_us);
         if let Some((name, _)) = &over {
-            // Identify the holder with a `role` step before waiting for its lease. A killed holder needs none, because
-            // it was identified before the kill.
+            // Identify the holder with a `role` step before waiting for its lease to expire. A killed holder needs no
+            // such step, because it was identified before the kill.
             if self.roles.role(name, None) == Role::Holder {
                 let casting = self.role(name);
                 self.steps.extend(casting.map(Action::Role));
@@ -194,7 +195,7 @@ impl Writer<'_> {
         let over_us = over.map(|(_, over_us)| over_us);
         let from_us = over_us.unwrap_or(since_us);
         let wait_us = match self.setup.gated {
-            // With breakpoints, a replica only needs time to reach the next one, so a short wait is enough.
+            // The replica only needs time to reach its next breakpoint, so a short wait is enough.
             Gated::Yes(_) if self.settles => SETTLES_US.min(at_us - since_us),
             Gated::Yes(_) => 0,
             Gated::No if role_is_awaited || self.moved_us <= from_us => 0,
