@@ -1,5 +1,5 @@
-//! Listens for the signals that end the program: SIGINT (Ctrl-C), SIGTERM, and SIGHUP (the terminal was closed) unless
-//! the program was started with SIGHUP ignored, as `nohup` does.
+//! Listens for the signals that end the program: SIGINT (Ctrl-C), SIGTERM, and SIGHUP (the terminal was closed). If the
+//! program was started with SIGHUP ignored, for example by `nohup`, SIGHUP stays ignored.
 
 use std::io;
 

@@ -118,7 +118,8 @@ async fn crashed_control_plane_is_restarted_with_its_data() {
         let all = processes_of(&folder).into_iter();
         all.filter(|(_, command)| command.contains(" -D ")).map(|(pid, _)| pid).collect::<Vec<_>>()
     };
-    // A new child of Postgres has its parent's command line until it sets its own.
+    // Poll, because a newly forked child of Postgres briefly has its parent's command line and looks like a second
+    // Postgres.
     let mut first = Vec::new();
     until("exactly one Postgres runs", LIMIT, || {
         first = postmaster();

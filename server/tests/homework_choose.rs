@@ -36,7 +36,7 @@ async fn wrong_choices_fail_for_the_expected_reason() {
         (6, "redis-set-nx", "none", 5000, false, "overlap"),
         (6, "redlock", "current-epoch", 5000, false, "not there"),
     ];
-    // Run two submissions concurrently, which is the grader's limit.
+    // Grade two submissions at a time. The grader runs at most two at once.
     let graded = stream::iter(wrong).map(|(story, strategy, guard, lease_ms, renew, reason)| {
         let text = with(story, strategy, guard, lease_ms, renew);
         async move { (story.to_string(), reason, grade(text.clone()).await, text) }

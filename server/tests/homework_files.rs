@@ -58,7 +58,7 @@ async fn difference(lab: &Arc<Lab>, exercise: &'static Exercise, wrong: &Wrong) 
     let failure = failure(lab, exercise, &wrong.text).await;
     let printed = read(&failure.steps);
     let events: Vec<_> = failure.evidence.iter().cloned().map(Arc::new).collect();
-    // The stored run ends at the violation, so the scenario exported from it may lack the printed one's last steps.
+    // The stored run ends at the violation, so the exported scenario may have fewer steps than the printed scenario.
     let exported = read(&of_log(&events).to_toml());
     let actions = |scenario: &Scenario| scenario.steps.iter().map(|step| step.action.clone()).collect::<Vec<_>>();
     assert!(actions(&printed).starts_with(&actions(&exported)), "{}", wrong.name);

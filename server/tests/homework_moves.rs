@@ -38,7 +38,7 @@ async fn known_answers_get_the_expected_result() {
         (None, Some(r#""A until effect", "jump 3", "B done", "A done""#), "one effect"),
         (None, Some(r#""hold A 1 2 3", "A until effect", "B done", "A done""#), "a move did not end"),
     ];
-    // Run two submissions concurrently, which is the grader's limit.
+    // Grade two submissions at a time. The grader runs at most two at once.
     let right = stream::iter(right).map(|(text, score)| async move { (score, grade(text).await) });
     let right: Vec<_> = right.buffer_unordered(2).collect().await;
     let wrong =

@@ -84,7 +84,8 @@ impl StepRunner<'_> {
     }
 
     /// Drives the replicas to `position`, their state before one of the learner's actions. `after` is how long the
-    /// learner waited before that action. The clocks skip this time if the replicas do not get there promptly.
+    /// learner waited before that action. If the replicas do not reach `position` promptly, the clocks are moved
+    /// forward by `after`.
     async fn reach(&mut self, position: &Position, after: Duration) -> Result<(), ActError> {
         let began = Instant::now();
         let mut waited = false;

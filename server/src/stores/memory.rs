@@ -1,6 +1,6 @@
-//! Frees the shared memory segment that a killed Postgres leaves behind. It is tiny, but the kernel has room for only a
-//! few thousand segments, and the lab kills Postgres often. A cluster that is restarted reuses its segment, so this is
-//! needed only before a cluster is deleted.
+//! Frees the shared memory segment that a killed Postgres leaves behind. A segment is tiny, but the kernel has room for
+//! only a few thousand segments, and the lab kills Postgres often. A cluster that is restarted reuses its segment, so
+//! the lab frees the segment only when it deletes the cluster.
 
 use std::fs;
 use std::path::Path;

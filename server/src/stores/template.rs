@@ -28,9 +28,10 @@ pub static ARENA: Migrator = sqlx::migrate!("../migrations/arena");
 /// `synchronous_commit` is on, because a restart of Postgres must not undo a lock grant that a replica has already
 /// received. The tables are small and short-lived, so `autovacuum` is off.
 ///
-/// The size of Postgres's lock tables is `max_connections` times the locks per transaction. With 600 connections, the
-/// tables are larger than by default even with only 16 locks per transaction. The default of
-/// `max_pred_locks_per_relation` would shrink with that number, so it is set to its usual value.
+/// The size of Postgres's lock tables is `max_connections` times the locks per transaction. With 600 connections, 16
+/// locks per transaction are enough to exceed the default size. By default, Postgres derives
+/// `max_pred_locks_per_relation` from `max_pred_locks_per_transaction`. The per-relation limit would therefore shrink
+/// too, so it is set explicitly to its usual value.
 const SETTINGS: &str = "\
 listen_addresses = ''
 unix_socket_permissions = 0700

@@ -120,7 +120,8 @@ impl Inner {
         self.pending.lock().unwrap_or_else(|poisoned| poisoned.into_inner())
     }
 
-    /// Writes the pid to disk, so that the next start can kill the process after a crash. Skips exited processes.
+    /// Writes the pid to disk, so that after a crash the next lab can kill the process. Does nothing if the process has
+    /// already exited.
     fn record(&self, pid: u32, program: &Path) -> io::Result<()> {
         let Some(started) = processes::started(pid) else { return Ok(()) };
         let line = format!("{pid} {started} {}\n", program.display());
@@ -129,8 +130,9 @@ impl Inner {
 }
 
 impl Warden {
-    /// Starts the process supervisor. `program` is the `aegis` binary. Every process that it starts is appended to the
-    /// file `record` as pid, start time and program. After a crash, the next lab uses this file to clean up.
+    /// Starts the process supervisor. `program` is the `aegis` binary. The file `record` gets one line for each process
+    /// that the supervisor starts: its pid, start time and program. After a crash, the next lab uses this file to clean
+    /// up.
     pub async fn start(program: &Path, record: &Path) -> Result<Warden, WardenError> {
         let failed = |why: String| WardenError::Start { program: program.to_owned(), why };
         let record = Mutex::new(File::options().create(true).append(true).open(record)?);
@@ -381,7 +383,8 @@ impl Process {
 
     /// Sends `signal` to request a shutdown. Kills the process if it has not exited within `limit`.
     pub async fn end(&self, signal: nix::sys::signal::Signal, limit: Duration) -> Result<Exit, WardenError> {
-        // Also resume the process, because it cannot handle signals while stopped. Ignore errors: it may have exited.
+        // Send the signal and then resume the process, because a stopped process cannot handle signals. Ignore errors,
+        // because the process may have exited already.
         let _ = self.signal(signal).await;
         let _ = self.cont().await;
         if timeout(limit, self.exited()).await.is_err() {

@@ -36,8 +36,8 @@ async fn settle(harness: &mut Harness, settlement: &server::protocol::bank::Sett
 #[tokio::test]
 async fn each_guard_catches_other_stale_effects() {
     let mut harness = Harness::open(&[]).await;
-    // Each case lists the bank's active guards, then the guard that must reject a stale holder's payment if it arrives
-    // after the current holder's payment, and the guard that must reject it if it arrives before.
+    // Each case has three fields. The first lists the bank's active guards. The other two name the guard that must
+    // reject a stale holder's payment: when it arrives after the current holder's payment, and when it arrives before.
     let cases: [(&[Guard], Option<Guard>, Option<Guard>); 5] = [
         (&[], ACCEPTED, ACCEPTED),
         (&[MaxSeen], Some(MaxSeen), ACCEPTED),

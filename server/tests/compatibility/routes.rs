@@ -40,7 +40,7 @@ async fn lab_and_runs() {
     let part = learner.page(&format!("/api/runs/{run}/log?after=1&limit=2"));
     let part: Vec<locks::event::Event> = serde_json::from_str(&part).unwrap();
     assert_eq!(part.iter().map(|event| event.seq).collect::<Vec<_>>(), [2, 3]);
-    // The health check gives the database only a second.
+    // Retry, because the health check fails if the database takes more than a second to answer.
     until("/healthz answers with 200", Duration::from_secs(30), || lab.get("/healthz").status == 200).await;
     let requests = r#"200 GET /
         200 GET /metrics

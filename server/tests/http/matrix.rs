@@ -64,8 +64,8 @@ async fn cell_has_the_same_result_as_aegis_matrix_and_survives_a_restart() {
             assert_eq!(cell[field], by_command[field], "{cell} {by_command}");
         }
         assert_eq!(cell["figures"]["effects_per_slot"], by_command["figures"]["effects_per_slot"]);
-        // A prediction for a matrix cell that already has a result must be refused, and must not replace an earlier
-        // one.
+        // Once a matrix cell has a result, the server must refuse new predictions for it and keep any earlier
+        // prediction.
         let late = learner.post("/api/matrix/predictions", &json!({ "cell": name, "covered": false }));
         assert_eq!(late.status, 409, "{}", late.body);
         let unpredicted = learner.post("/api/matrix/runs", &json!({ "cell": "pg-lease/two-at-once" }));

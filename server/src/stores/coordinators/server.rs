@@ -57,7 +57,8 @@ impl Server {
             Installed::Etcd(_) => (Endpoint::Etcd, Upstream::Unix(sockets.join(CLIENT_SOCKET)), None),
             Installed::ZooKeeper { .. } => {
                 let (address, socket) = at(folder, reserve_port())?;
-                // Keep the port reserved only on Linux. On other systems, ZooKeeper could not bind a reserved port.
+                // Keep the port reserved only on Linux. On other systems, the reservation would prevent ZooKeeper from
+                // binding the port.
                 (Endpoint::ZooKeeper, address.into(), cfg!(target_os = "linux").then_some(socket))
             }
         };
