@@ -43,8 +43,8 @@ pub struct TaskText {
     /// The task's letter, which matches the id of its `locks::lesson::Task`.
     pub id: String,
     pub title: String,
-    /// Hints by the learner's situation, as named by the task's check. Each entry has three hints, from vague to
-    /// specific. The key `*` is the fallback.
+    /// The hints for each situation that the learner can be in. The key is the situation's name, which the task's check
+    /// returns. Each entry has three hints, from vague to specific. The key `*` is the fallback.
     pub hints: BTreeMap<String, [String; 3]>,
     /// The description of each subgoal of the task, by the subgoal's name.
     pub marks: BTreeMap<String, String>,

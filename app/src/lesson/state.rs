@@ -17,7 +17,7 @@ pub struct ProofAt {
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Known {
-    /// Answers by step and question, such as `1/p1`. Several values are separated by commas.
+    /// Answers by step and question, such as `1/p1`. An answer with several choices is a comma-separated list.
     pub answers: BTreeMap<String, String>,
     /// The event that proves each completed subgoal. Keys have the form `step/task/subgoal`, such as `1/a/done`.
     pub proofs: BTreeMap<String, ProofAt>,

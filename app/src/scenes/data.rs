@@ -100,7 +100,7 @@ pub struct Learned {
     pub steps: Vec<StepProgress>,
     /// The id of the selected scene or activity.
     pub scene: String,
-    /// The learner's answers by the question's id. Several values are separated by commas.
+    /// The learner's answers by the question's id. An answer with several choices is a comma-separated list.
     pub answers: BTreeMap<String, String>,
     /// The results of finished runs, by scenario name (`RunData::stage`).
     pub results: BTreeMap<String, StoredResult>,

@@ -157,8 +157,8 @@ impl SceneState {
         }
     }
 
-    /// Posts a form and displays the returned state. While a result is being saved, the form is posted afterwards.
-    /// While another form is in flight, it is ignored as a double click.
+    /// Posts a form and displays the returned state. If a result is being saved, this form is queued until the save
+    /// completes. If any other form is in flight, this call is ignored as a double click.
     pub(crate) fn send(self, fields: Fields) {
         if self.is_busy.get_untracked() {
             if self.is_saving.get_value() {

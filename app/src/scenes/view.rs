@@ -57,7 +57,7 @@ fn Columns() -> impl IntoView {
     let state = scene_state();
     let scene = Memo::new(move |_| state.learned.read().scene.clone());
     let run = Memo::new(move |_| state.run_id());
-    // Whether the learner asked to see the text. Otherwise a phone shows the run's diagram in its place.
+    // On a phone, the run's diagram replaces the text. This flag is set when the learner asks to see the text.
     let wants_text = RwSignal::new(false);
     let columns = NodeRef::<html::Div>::new();
     Effect::new(move |before: Option<()>| {

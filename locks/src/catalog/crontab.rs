@@ -99,7 +99,8 @@ impl Reader<'_> {
         let fields = match words {
             [first, _, ..] if first.eq_ignore_ascii_case("@every") => 2,
             [first, ..] if first.starts_with('@') => 1,
-            // A space in a list adds a field. Pass it on to the cron parser, which names that mistake.
+            // A space after a comma, as in `1, 2`, splits one field into two. Pass all six words to the cron parser,
+            // whose error message explains this mistake.
             [_, _, _, _, _, _, ..] if words[..5].iter().any(|word| word.ends_with(',')) => 6,
             [_, _, _, _, _, sixth, ..] if is_field(sixth) => {
                 return Err(

@@ -76,7 +76,8 @@ async fn changes_of_strategy_and_catalog_apply_to_new_attempts() {
     every_second(&harness).await;
     let before = a.events.len();
     a.send(&Control::Rebind).await;
-    // The replica loads the catalog in the background. Until then, its timers would follow the old one.
+    // Wait until the replica has loaded the new catalog in the background. Timers that start earlier would follow the
+    // old catalog.
     a.wait_for_from(before, |kind| matches!(kind, Kind::CatalogBound { .. })).await;
     a.send(&Control::Set { setup: Box::new(Setup { cron: true, ..setup }) }).await;
     let slots = next_slots(&mut a, 2).await;

@@ -177,7 +177,7 @@ async fn a_command_on_a_closed_session_is_not_sent() {
 #[tokio::test]
 async fn an_effect_without_a_reply_has_an_unknown_result() {
     let harness = Harness::open(&[]).await;
-    // The replica waits ten store timeouts for the bank's reply, which must stay well below `LIMIT`.
+    // The replica waits ten store timeouts for the bank's reply. That total must stay well below `LIMIT`.
     let mut a = harness.replica("A", &Setup { store_timeout_ms: 1_500, ..gated() }).await;
     a.fire(1_000).await;
     a.advance_to(1, Gate::Effect).await;

@@ -39,7 +39,8 @@ wait = { event = { kind = "finished", replica = "A", outcome = "executed" }, cou
 set = { cron = false }
 "#;
 
-/// Returns the number of 20-minute intervals since the Unix epoch. One schedule fires in each, at minute 0, 20 or 40.
+/// Returns the number of 20-minute intervals since the Unix epoch. The number changes whenever a schedule is due: at
+/// minutes 0, 20 and 40 of each hour.
 fn real_slot() -> u64 {
     SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs() / 1200
 }

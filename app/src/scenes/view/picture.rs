@@ -167,7 +167,8 @@ fn legend(step: u8) -> AnyView {
     view! { <ul class="lanes">{lines.collect_view()}</ul> }.into_any()
 }
 
-/// Renders a button that opens the legend in a popover, for when the run's diagram has replaced the inline legend.
+/// Renders a button that opens the legend in a popover. The button is needed once the run's diagram has replaced the
+/// inline legend.
 fn legend_popover(step: u8) -> AnyView {
     view! {
         <button type="button" class="btn btn-quiet btn-s" popovertarget="legend">"Legend"</button>

@@ -36,8 +36,8 @@ pub(super) fn Schedules() -> impl IntoView {
         </div>
         <p class="bad catalog-error" role="alert">{error}</p>
         <p class="foot">
-            "Each replica sets its own timers from the catalog in Postgres. A replica that is paused or cut from Postgres \
-             keeps its old timers, and no lock stops it from running the job at the old time."
+            "Each replica sets its own timers from the catalog in Postgres. A replica that is paused or cut off from \
+             Postgres keeps its old timers, and no lock stops it from running the job at the old time."
         </p>
         {state.owner.then(|| view! {
             <div class="catalog-tools">
