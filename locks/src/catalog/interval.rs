@@ -57,11 +57,9 @@ impl FromStr for Interval {
         };
         match read() {
             Some((every_s, offset_s)) => Ok(Interval::new(every_s, offset_s)),
-            None => {
-                Err("an interval is written `@every 45s` with the unit s, m or h, or `@every 45s +15s` to fire 15 s \
-                         later"
-                    .to_owned())
-            }
+            None => Err("write an interval as `@every 45s`, with the unit s, m or h; to fire 15 s later, add an \
+                         offset: `@every 45s +15s`"
+                .to_owned()),
         }
     }
 }

@@ -117,7 +117,8 @@ impl Timetable {
         }
     }
 
-    /// The last fire time at or before `ms`. Assumes that the zone's UTC offset was the same then as at `ms`.
+    /// The last fire time at or before `ms`. Assumes that the zone's UTC offset did not change between that fire time
+    /// and `ms`.
     pub fn at_or_before(&self, ms: i64) -> Option<i64> {
         match &self.rule {
             Rule::Interval(interval) => Some(interval.at_or_before(ms)),

@@ -50,7 +50,8 @@ fn grant_us(attempt: &AttemptRecord) -> Option<u64> {
     before.sort_by_key(|(at_us, _)| *at_us);
     let (_, last) = before.last()?;
     let same_name = before.iter().rev().take_while(|(_, one)| one.name == last.name);
-    // Stop when a node appears for the second time, because that command belongs to an earlier round of requests.
+    // Walk backwards through the requests. Stop when a node appears for the second time, because that request belongs
+    // to an earlier round.
     let mut nodes = Vec::new();
     let first = same_name.take_while(|(_, one)| {
         let is_first = !nodes.contains(&one.to);

@@ -15,7 +15,7 @@ pub struct Scene {
     /// Summarizes a run for the step's results table.
     pub result: fn(&Film, &Record) -> RunResult,
     /// The ids of the lesson tasks that belong to this scene. A run's result is recorded only if the run reaches a
-    /// subgoal of one of them, or if the list is empty.
+    /// subgoal of one of these tasks. If the list is empty, every result is recorded.
     pub tasks: &'static [&'static str],
     /// Whether the learner advances the replicas manually after the scripted steps have ended.
     pub is_by_hand: bool,

@@ -91,8 +91,8 @@ pub fn schedules() -> Vec<Schedule> {
             "8",
             "the previous lease expires after A's transaction began",
             vec![
-                // Begin the transaction before inserting the lease, so that it begins before the lease expires even on
-                // a busy machine.
+                // Begin the transaction before inserting the lease. This guarantees that the lease expires after the
+                // transaction began, even on a busy machine.
                 Step::Begin(learner("A")),
                 insert_lease("settle", 7, 80),
                 Step::Wait(130),

@@ -1,5 +1,5 @@
-//! The test cases of the exercise `rescue`. Every heartbeat is at least a minute younger or older than the timeout, so
-//! the real time that a test takes cannot make a claim expire.
+//! The test cases of the exercise `rescue`. The age of every heartbeat differs from the timeout by at least a minute.
+//! So no claim expires merely because real time passes during a test.
 
 use crate::homework::schedule::{Arg, Random, Replica, Schedule, Step, grader, learner};
 use crate::homework::sql::{LOOK, install_look_gate};

@@ -30,7 +30,7 @@ pub(super) struct Actors {
     payments: Vec<Payment>,
     slots: Vec<Slot>,
     highlights: Vec<Highlight>,
-    /// Maps a replica whose release is still in flight to the other replica whose lock that release may free.
+    /// The releases in flight that may free another replica's lock. The key is the sender, and the value is the holder.
     late_releases: BTreeMap<String, String>,
 }
 
@@ -130,8 +130,8 @@ impl Actors {
             _ => {}
         }
         let (is_quorum, has_lock) = (self.store.is_quorum(), self.store.has_lock());
-        // A release that changes nothing means that the lock was lost, but only for a lease in a single store. A row
-        // lock is released by a commit, which always reports zero changed rows.
+        // For a lease in a single store, a release that changes nothing means that the lock was lost. This is not true
+        // of other locks. For example, a commit releases a row lock and always reports zero changed rows.
         let has_single_lease = self.store.has_lease && !is_quorum;
         let (is_granted, has_link_fault) = (self.granted.contains_key(name), self.links.has_fault());
         let replica = self.replica(name);
@@ -150,7 +150,7 @@ impl Actors {
                     replica.was_told_free = false;
                     "takes the lock"
                 }
-                // Retries for a busy lock do not change the status text.
+                // A replica that was told that the lock is taken keeps that status text while it retries.
                 "acquire" if !replica.is_inside && replica.says != TAKEN => {
                     replica.is_asking = true;
                     ASKS

@@ -195,8 +195,8 @@ impl Film {
     }
 }
 
-/// Whether a network fault or a Redis key changed between two animation frames while no replica changed. One action can
-/// cause several such changes, which are merged into one frame.
+/// Whether two animation frames show the same replica states, but different network faults or Redis keys. One scenario
+/// action can cause several such changes in a row. The animation merges them into one frame.
 fn is_part_of_action(before: &Frame, after: &Frame) -> bool {
     let has_changed_key = before
         .nodes()

@@ -8,8 +8,8 @@ use std::collections::BTreeMap;
 use crate::event::{Event, Kind, Source};
 use crate::machine::LockState;
 
-/// The longest expected delay until the observer, which watches the store, logs a change that a replica has already
-/// seen in a reply.
+/// The observer watches the store, and may log a change after a replica has already seen it in a reply. This is the
+/// longest lag that is expected.
 const MAX_LAG_US: u64 = 500_000;
 
 /// Pairs each event with its display time, and sorts the events by that time.
@@ -17,8 +17,8 @@ pub(super) fn in_order<'a>(events: impl IntoIterator<Item = &'a Event>) -> Vec<(
     let time = |event: &Event| event.until_us.filter(|_| is_reading(event)).unwrap_or(event.at_us);
     let mut timed: Vec<(u64, &Event)> = events.into_iter().map(|event| (time(event), event)).collect();
     timed.sort_by_key(|(at_us, event)| (*at_us, event.seq));
-    // For each store and event kind, the display time of the following observation. No observation may be shown later
-    // than that, so that they stay in order.
+    // The loop runs backwards. For each store and event kind, this map holds the display time of the next later
+    // observation. An earlier observation is never shown after that time, so the observations stay in order.
     let mut next_reading_us = BTreeMap::new();
     for index in (0..timed.len()).rev() {
         let (at_us, event) = timed[index];
@@ -40,9 +40,13 @@ pub(super) fn in_order<'a>(events: impl IntoIterator<Item = &'a Event>) -> Vec<(
     timed
 }
 
-/// If the last event is a payment that the bank settled, returns the index at which the replica sent it. A replica with
-/// an expired lease does not wait for the bank, and would otherwise seem to pay after its release. Returns `None` if the
-/// payment was delayed, or if its order matters because another replica, the lock or a fault changed in between.
+/// If the last event is the bank's decision on a payment, returns the index of the event that sent the payment.
+///
+/// The caller moves the decision to just after that event. Otherwise a replica with an expired lease would seem to pay
+/// after its release, because it does not wait for the bank.
+///
+/// Returns `None` if the decision must stay in place: the payment was delayed, or another replica, the lock or a fault
+/// changed between the two events.
 fn undisturbed_send(timed: &[(u64, &Event)]) -> Option<usize> {
     let ((settled_us, settled), before) = timed.split_last()?;
     let Kind::EffectSettled { attempt, .. } = &settled.kind else { return None };
@@ -63,8 +67,8 @@ fn is_reading(event: &Event) -> bool {
     matches!(event.kind, Kind::StoreSays { .. } | Kind::Key { .. })
 }
 
-/// Finds the event in which a replica learned of the grant or release that `reading` shows in the store. `recent`
-/// yields the events before the reading, newest first.
+/// `reading` is the observer's report of a grant or release. Finds the earlier event in which a replica learned of the
+/// same grant or release. `recent` yields the events before `reading`, newest first.
 fn answer_behind<'a>(reading: &Event, mut recent: impl Iterator<Item = &'a Event>) -> Option<&'a Event> {
     match (&reading.kind, &reading.source) {
         (Kind::StoreSays { state: LockState::Held, owner: Some(owner), .. }, _) => {

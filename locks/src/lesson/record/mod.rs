@@ -102,8 +102,8 @@ pub struct Record {
     /// The last time that an attempt entered its critical section while another seemed to be inside. Later events
     /// confirm or rule out the overlap.
     possible_overlap: Option<Moment>,
-    /// When each overlap of critical sections was confirmed. The key is the sequence number of the overlap's last
-    /// event, and the value is that of the confirming event.
+    /// The confirmed overlaps of critical sections. Maps the sequence number of an overlap's last event to the sequence
+    /// number of the event that confirmed the overlap.
     certain_since: BTreeMap<u64, u64>,
     /// The highest event timestamp so far, in microseconds.
     now_us: u64,
@@ -148,8 +148,8 @@ impl Record {
         self.look_for_overlap(&event.kind, at);
     }
 
-    /// Records the event that confirms each overlap of critical sections. Computing a verdict is expensive, so this
-    /// happens only while an overlap is suspected.
+    /// For each overlap of critical sections, records which event confirmed it. Finding overlaps needs a verdict, which
+    /// is expensive to compute. So the search runs only while an overlap is suspected.
     fn look_for_overlap(&mut self, kind: &Kind, at: Moment) {
         if let Kind::Entered { attempt, .. } = kind {
             let is_inside = |one: &AttemptRecord| one.entered.is_some() && one.left.is_none();

@@ -83,8 +83,8 @@ fn finished_moves(record: &Record) -> Result<(&str, &Setup), &'static str> {
     Ok((record.stage().split('@').next().unwrap_or_default(), setup))
 }
 
-/// Completes the subgoal that matches this run. A subgoal such as `tick-m1` names the protected part of the job and the
-/// scenario.
+/// Completes the subgoal that matches this run. A subgoal's name combines the protected part of the job (`tick`) with
+/// the scenario (`m1`), as in `tick-m1`.
 fn boundary_cell(record: &Record) -> Evaluation {
     let (moves, setup) = match finished_moves(record) {
         Ok(finished) => finished,
@@ -165,8 +165,8 @@ fn nothing_together_or_twice(record: &Record) -> Evaluation {
     if record.slots().iter().any(|(slot, _)| record.accepted(slot).count() > 1) {
         return Evaluation::hint("twice");
     }
-    // The set-up must be one that passes all three scenarios. A lock per slot, for example, passes `m1` and `m2` but
-    // fails `m3`, so it counts for none of them.
+    // Only a set-up that passes all three scenarios completes a subgoal. For example, a lock per slot passes `m1` and
+    // `m2` but fails `m3`, so it completes no subgoal.
     match ["m1", "m2", "m3"].into_iter().find(|mark| *mark == moves) {
         Some(mark) if has_lock_and_guard => {
             Evaluation { proved: vec![Proof::new(mark, last_finished_event(record))], hint: Some("next") }

@@ -121,8 +121,8 @@ fn pause_past_lease(record: &Record) -> Evaluation {
         |span: &&Span| matches!(&span.what, Fault::Pause { process: ProcessName::Replica(name) } if name == "A");
     let Some(pause) = record.faults.iter().find(paused) else { return Evaluation::hint("not-paused") };
     let Some(ended) = pause.ended else { return Evaluation::hint("under-way") };
-    // A's lease starts with its request, shortly before the pause. So measure from the request: even a pause that is
-    // shorter than the lease can outlast it.
+    // Measure from A's lock request, because the lease starts there, shortly before the pause. The lease can therefore
+    // expire during a pause that is shorter than the lease duration.
     let requests = a.commands("acquire").filter_map(|command| command.sent).map(|at| at.at_us);
     let asked = requests.filter(|asked| *asked < pause.began.at_us).max();
     if ended.at_us < asked.unwrap_or(pause.began.at_us) + a.setup.lease_ms * 1000 {

@@ -114,7 +114,8 @@ fn takeovers(record: &Record) -> Evaluation {
     }
     let kills = record.faults.iter().filter(|span| matches!(&span.what, Fault::Kill { .. })).count();
     let verdict = record.verdict();
-    // The verdict has no takeover times for network delays, so each of these times belongs to a killed holder.
+    // Every takeover time in the verdict comes from a killed holder, because the verdict measures none for network
+    // delays.
     let taken: Vec<u64> = verdict.takeover_ms.iter().flatten().copied().collect();
     if kills < MIN_TAKEOVERS {
         return Evaluation::hint("too-few");

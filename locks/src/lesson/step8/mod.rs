@@ -60,7 +60,7 @@ fn predicted(cells: &[Cell]) -> Evaluation {
 }
 
 /// Checks that the stale payment of the former holder A reached the bank before B's payment. The task needs one such
-/// run for each [`Guard`], and one without.
+/// run for each [`Guard`], and one run with no guard.
 fn stale_effect_first(record: &Record) -> Evaluation {
     let attempts = record.newest();
     let of = |replica: &str| attempts.iter().find(|attempt| attempt.replica == replica);
