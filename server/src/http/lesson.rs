@@ -43,7 +43,8 @@ use crate::text;
 const PER_SECOND: u64 = 10;
 const BURST: u32 = 40;
 
-/// The largest progress file, in bytes. It contains homework submissions.
+/// The maximum size of an imported progress file, in bytes. The limit is high because the file includes the learner's
+/// homework submissions.
 pub(super) const PROGRESS_LIMIT: usize = 16 * 1024 * 1024;
 pub(super) const PROGRESS_PATH: &str = "/api/lesson/progress";
 

@@ -19,7 +19,7 @@ pub fn with_cadence(mut catalog: Vec<Schedule>, every_s: u64) -> Vec<Schedule> {
 }
 
 /// Returns a cron expression if the period divides a minute or an hour evenly, and an `@every` interval otherwise.
-/// Cron's `*/n` restarts each minute or hour, so it would fire other periods at uneven gaps.
+/// Cron's `*/n` restarts each minute or hour, so any other period would leave uneven gaps between fire times.
 fn expression(every_s: u32, offset_s: u32) -> String {
     let (minute, second) = (offset_s / 60, offset_s % 60);
     match every_s {

@@ -56,7 +56,8 @@ pub struct Observer {
     /// Connection options for the read-only role that runs a scenario's SQL assertions.
     reader: PgConnectOptions,
     requests: mpsc::UnboundedSender<ReadRequest>,
-    /// The number of the latest marker that [`Observer::flush_notices`] sent through `NOTIFY` and got back.
+    /// [`Observer::flush_notices`] sends numbered markers through `NOTIFY`. This is the number of the latest marker
+    /// that the observer has received.
     marks: watch::Receiver<u64>,
     expired: Arc<Expired>,
     tasks: Mutex<Vec<JoinHandle<()>>>,
@@ -117,7 +118,8 @@ impl Observer {
             tokio::spawn(keys::observe(arena.clone(), node, recorder.clone(), on_change, subscribing.clone()))
         }));
         drop(subscribing);
-        // The channel closes when all nodes are subscribed. The run goes on even if a subscription is missing.
+        // The channel closes once the observer has subscribed to every node. If that times out, the run continues
+        // anyway.
         if timeout(SUBSCRIBE_LIMIT, all_subscribed.recv()).await.is_err() {
             tracing::warn!(
                 "timed out subscribing to some Redis nodes; their key changes may be missing from the event log"
@@ -250,7 +252,7 @@ async fn read_locks(
             },
             () = until(expiry) => {}
         }
-        // One read answers all requests that have arrived before it.
+        // Collect all pending requests, so that a single read serves them all.
         while let Ok(request) = requests.try_recv() {
             if let ReadRequest::Wait(answer) = request {
                 waiting.push(answer);
@@ -280,7 +282,7 @@ async fn read_locks(
                     } else if matches!(lock_at, LockAt::Keys { .. }) {
                         reading.owner = owner::of_key(&reading, before, &state_watch).await;
                         if reading.token.is_some() && reading.owner.is_none() {
-                            // The replica's event may still arrive, so read the lock again soon.
+                            // The event that names the token's owner may still arrive, so read the lock again soon.
                             expiry = expiry.into_iter().chain([Instant::now() + owner::EVENT_LIMIT]).min();
                         }
                     }

@@ -1,5 +1,5 @@
-//! Accessibility checks with axe-core. `scripts/test` installs it and sets `AEGIS_AXE` to its path. The script is run
-//! by WebDriver, so the page's content security policy does not block it.
+//! Accessibility checks with axe-core. `scripts/test` installs axe-core and sets `AEGIS_AXE` to its path. The page's
+//! content security policy does not block axe-core, because WebDriver runs it.
 
 use serde_json::Value;
 

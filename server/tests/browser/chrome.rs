@@ -151,7 +151,7 @@ impl Chrome {
         self.client.issue_cmd(Vendor { path: "goog/cdp/execute", body }).await.expect(command);
     }
 
-    /// Run a script in the page: the body of a function, with `return`.
+    /// Runs a script in the page. `body` is the body of a JavaScript function, so it needs `return` to yield a value.
     ///
     /// The script runs only once. To wait for a change of the page, use [`Chrome::until`] or [`Chrome::value`].
     pub async fn script(&self, body: &str) -> Value {

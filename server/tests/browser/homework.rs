@@ -102,7 +102,7 @@ async fn exercise_can_be_done_by_keyboard_only() {
     area.send_keys(CONTROL_ENTER).await.unwrap();
     chrome.until("the answer failed", "return document.querySelector('#h-result .viol-chip') !== null").await;
 
-    // Tab indents a selection, the browser can undo that, and Enter keeps the indentation.
+    // Tab indents the selected lines. Ctrl+Z undoes that. Enter starts a new line with the same indentation.
     chrome.write("a\n  b").await;
     for (keys, expected) in [
         ("\u{e009}a\u{e000}\u{e004}", "  a\n    b"),          // Ctrl+A, Tab

@@ -71,7 +71,8 @@ async fn visitor_sees_a_collision_then_a_lease_then_a_paused_holder() {
 
     // With a lease in Postgres, each of ten consecutive firings of the job takes effect exactly once.
     chrome.choose("Strategy", "pg-lease").await;
-    // A replica that asks after the holder's release would repeat the slot. So the work must outlast a replica's delay.
+    // A replica that asks for the lock after the holder has released it would run the slot again. So make the work last
+    // long enough that even a delayed replica asks while the lock is still held.
     let run = chrome.script("return document.querySelector('.run-id').getAttribute('href')").await;
     let actions = format!("/api{}/actions", run.as_str().unwrap());
     chrome.fetched(&actions, "POST", r#"{"set":{"lease_ms":4000,"work_ms":2000}}"#).await;
@@ -98,7 +99,7 @@ async fn visitor_sees_a_collision_then_a_lease_then_a_paused_holder() {
     let explained = "return document.querySelector('.notices').textContent.includes('from 100 to 600000')";
     chrome.until("a lease of 0 is refused", explained).await;
     chrome.enter("Work", 9000).await;
-    // Skip attempts that began before the work was set to 9 s: they could end before the test pauses them.
+    // Skip attempts that began before `work_ms` was set to 9000. They could end before the test pauses their replica.
     let changed = chrome.until_set("work_ms", &json!(9000)).await;
     let holder = chrome.find_in_log("a holder with the long work", |log| first_holder_since(log, changed)).await;
     let works = format!("return state('{holder}') === 'Running' && belief('{holder}').includes('holds')");

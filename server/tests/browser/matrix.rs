@@ -168,7 +168,8 @@ async fn matrix_works_without_scripts() {
     chrome.client.goto(&format!("{}/matrix", lab.url)).await.unwrap();
     chrome.button("predict", "none/two-at-once/covered").await;
     chrome.client.wait().for_element(Locator::Css("button[name=run][value='none/two-at-once']")).await.unwrap();
-    // Wait for the page that answers the form, because an earlier reload would cancel the submission.
+    // Mark the old page, so that the test can wait until the form's response has replaced it. Reloading before then
+    // would cancel the submission.
     chrome.script("document.body.id = 'old'").await;
     chrome.button("run", "none/two-at-once").await;
     chrome.client.wait().for_element(Locator::Css("body:not(#old) #main")).await.unwrap();

@@ -9,7 +9,7 @@ use crate::common::learner::{FORM, Learner};
 use crate::common::served::Served;
 use crate::common::{processes_of, until};
 
-/// The timeout for a run to complete a lesson task. Long enough for a busy machine.
+/// How long to wait until a run completes a lesson task. Long enough for a busy machine.
 const PROVED: Duration = Duration::from_secs(60);
 
 #[test]
@@ -194,7 +194,7 @@ async fn session_is_opened_even_if_the_client_disconnects() {
     // Disconnect as soon as the run starts, long before its scenario finishes. Detect the start by looking for replica
     // processes. Store processes would not show it, because they are started in advance.
     let replicas = || processes_of(lab.data.path()).iter().any(|(_, command)| command.contains("aegis replica"));
-    // On a busy machine, the whole run can pass between two looks.
+    // On a busy machine, the replicas can start and exit between two polls. So also ask the API whether a run exists.
     until("the session starts", PROVED, || replicas() || !learned(&learner, 2)["run"].is_null()).await;
     drop(connection);
     until("the run reaches its question", PROVED, || learned(&learner, 2)["run"]["status"] == "Stopped").await;
@@ -214,7 +214,7 @@ fn own_scenario_is_saved_unchanged() {
 async fn only_one_own_scenario_runs_at_a_time() {
     let lab = Served::start();
     let learner = Learner::new(&lab);
-    // The run must still go on when the slowest of the six requests arrives.
+    // The scenario waits 4 s, so that it is still running when the slowest of the six requests arrives.
     let script = "name = \"own\"\ntitle = \"t\"\n[setup]\nreplicas = [\"A\"]\n\
                   [[step]]\nwait = { ms = 4000 }\n[expect]\noverlaps = 0\n";
     let coded: String = script.bytes().map(|byte| format!("%{byte:02X}")).collect();

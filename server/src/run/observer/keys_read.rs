@@ -1,6 +1,6 @@
 //! Reads locks that are Redis keys. All nodes are asked at the same time for the key and its time to live. A lock is
-//! held if the same token is on a quorum of nodes. A node that is down does not count. A paused node counts with its
-//! last known value until this value expires.
+//! held if the same token is on a quorum of nodes. A node that is down does not count towards the quorum. For a paused
+//! node, the last known value of the key is used until that key expires.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError};

@@ -102,7 +102,7 @@ impl Reader {
         let before_us = now_us();
         let schedules: BTreeSet<&str> = known.iter().map(|lock| Job::of_lock(lock).schedule).collect();
         for schedule in schedules {
-            // The first try may fail because the store was restarted since the connection was opened.
+            // Try twice, because the open connection is dead if the store has restarted.
             let waiting = match self.read_schedule(lock_at, at, schedule, watch).await {
                 Ok(waiting) => waiting,
                 Err(_) => self.read_schedule(lock_at, at, schedule, watch).await?,

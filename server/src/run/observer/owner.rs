@@ -7,7 +7,8 @@ use locks::ids::Token;
 use super::locks_read::Reading;
 use crate::run::state_watch::StateWatch;
 
-/// How long to wait for a replica's event that names a new token. A token that a scenario wrote never gets one.
+/// How long to wait for a replica to report that it sent a new token. If a scenario wrote the token, no replica ever
+/// reports it.
 pub(super) const EVENT_LIMIT: Duration = Duration::from_millis(250);
 
 /// Returns the owner of a lock that an adapter took. `before` is the previous reading of the same lock.
@@ -18,7 +19,8 @@ pub(super) fn of_own_lock(reading: &Reading, before: Option<&Reading>, state_wat
     })
 }
 
-/// Returns the owner of a built-in strategy's Redis key. Waits only for a token that is new since `before`.
+/// Returns the owner of a built-in strategy's Redis key. `before` is the previous reading of the same lock. If the
+/// token is new, waits up to [`EVENT_LIMIT`] for the log to name the attempt that sent it.
 pub(super) async fn of_key(reading: &Reading, before: Option<&Reading>, state_watch: &StateWatch) -> Option<String> {
     let token = reading.token.as_ref()?;
     match before.filter(|before| before.token == reading.token) {
