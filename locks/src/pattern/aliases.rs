@@ -18,6 +18,7 @@ const REASONS: &[(&str, &str)] = &[
     ("unhandled error: the loop has ended", "an unhandled error stopped the scheduler"),
     ("its lease ended before its turn", "the lease expired while waiting for the lock"),
     ("its session ended before its turn", "the session expired while waiting for the lock"),
+    ("the fence could not be published", "the fencing token could not be published"),
 ];
 
 /// Labels of state transitions, in the field `on` of the event `strategy`.
@@ -59,7 +60,7 @@ const LABELS: &[(&str, &str)] = &[
     ("bound over, or cancelled", "idle limit reached, or cancelled"),
     ("bound over or cancelled, and session lost", "did not enter, and the connection is lost"),
     ("bound over, session lost, or cancelled", "idle limit reached, session lost, or cancelled"),
-    ("answered, bound over, session lost, or cancelled", "effect answered, lock no longer trusted, or cancelled"),
+    ("answered, bound over, session lost, or cancelled", "reply received, lock not trusted, or attempt cancelled"),
     ("left, and the session is lost", "left; connection already lost"),
     ("left, but what its transaction holds is unanswered", "left before Postgres confirmed the write"),
     ("released, but the effect is unanswered", "lock released before the sink answered"),
@@ -68,7 +69,7 @@ const LABELS: &[(&str, &str)] = &[
     ("claim lost, refused or not sent, or slot's outcome unknown", "claim failed, or the slot must not run again"),
     (
         "sink answered, idle limit, connection lost, or cancelled",
-        "effect answered, lock no longer trusted, or cancelled",
+        "reply received, lock not trusted, or attempt cancelled",
     ),
     ("idle limit reached or cancelled, and session lost", "did not enter, and the connection is lost"),
     ("left before Postgres answered the effect's statement", "left before Postgres confirmed the write"),

@@ -12,7 +12,7 @@ use locks::setup::{LOCAL_TIME, PROCESS_START, Setup};
 /// How late a timer may fire before its slot counts as missed under the misfire policy `skip`.
 const GRACE_MS: i64 = 1000;
 
-/// The maximum number of missed slots reported or run per schedule after a clock jump. A jump can be as long as a year.
+/// How many overdue slots of a schedule are reported or run after the first one. A clock jump can be as long as a year.
 const MAX_LISTED: usize = 100;
 /// Number of fired slots that are remembered per schedule, so that a clock that is set back does not run them again.
 const MAX_REMEMBERED: usize = 10_000;

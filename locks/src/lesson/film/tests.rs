@@ -125,7 +125,7 @@ fn zero_rows_mean_a_lost_lease_but_not_a_lost_row_lock() {
         let mut log = Log::new("lesson/6/x", Setup { strategy: strategy.into(), ..Setup::default() });
         log.due(10, "A.1.1", 1).granted(20, "A.1.1", &[Endpoint::Postgres]);
         log.command(30, "A.1.1", "release", Reply::Rows { affected: 0, row: Vec::new() });
-        assert_eq!(captions(&log).concat().contains("no longer held"), is_lost, "{strategy}");
+        assert_eq!(captions(&log).concat().contains("already lost the lock"), is_lost, "{strategy}");
     }
 }
 

@@ -244,7 +244,7 @@ impl OwnLock {
     fn published(&self, attempt: &mut Attempt, reply: &Reply, out: &mut Outputs) {
         if !matches!(reply, Reply::Rows { .. }) {
             out.push(Output::Discard { session: EPOCHS });
-            attempt.end.get_or_insert((Outcome::Skipped, "the fence could not be published"));
+            attempt.end.get_or_insert((Outcome::Skipped, "the fencing token could not be published"));
         }
         self.enter(attempt, out);
     }

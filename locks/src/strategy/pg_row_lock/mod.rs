@@ -125,7 +125,7 @@ pub const INFO: Info = Info {
         ("stopping", "handler stopped", "leaving"),
         ("effecting", "effect sent", "effect sent"),
         ("effecting", "idle limit reached, or cancelled", "leaving"),
-        ("effect sent", "effect answered, lock no longer trusted, or cancelled", "leaving"),
+        ("effect sent", "reply received, lock not trusted, or attempt cancelled", "leaving"),
         ("leaving", "left", "releasing"),
         ("leaving", "left; connection already lost", "idle"),
         ("leaving", "left before Postgres confirmed the write", "settling"),

@@ -17,7 +17,7 @@ pub struct QueueRecipe {
     lease_ms: u64,
     /// When the worker sent its last heartbeat before it got a slot. The lease counts from this time.
     alive_since: At,
-    /// Whether an `acquire` has timed out and may still reach Redis. The late command could move a slot to this
+    /// Whether the last command has timed out and may still reach Redis. A late `acquire` could move a slot to this
     /// worker's list. The worker therefore stays registered, so that other workers can requeue that slot.
     is_in_doubt: bool,
 }
