@@ -48,10 +48,10 @@ async fn click_while_a_result_is_saved_is_not_lost() {
     let one = Learner::open(Hand::Keyboard, 1440, 900).await;
     one.to_step(&lab, 1).await;
     let hold_saving = "const send = window.fetch;
-        window.fetch = async (...request) => {
-            const form = await new Request(...request).clone().text();
+        window.fetch = async request => {
+            const form = await request.clone().text();
             if (form.includes('seen')) await new Promise(go => window.letGo = go);
-            return send(...request);
+            return send(request);
         }";
     one.script(hold_saving).await;
     one.press("Run without an answer").await;
