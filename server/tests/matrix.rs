@@ -89,6 +89,13 @@ async fn stored_result_counts_as_covered_only_with_the_current_script_and_withou
 }
 
 #[test]
+fn report_ends_with_the_number_of_expected_results() {
+    let output = matrix(&["--strategies", "none,pg-lease,pg-lease/replica-clock", "--faults", "two-at-once"]);
+    let report = String::from_utf8_lossy(&output.stdout);
+    assert!(report.ends_with("2 of 2 measured results are as expected.\n"), "{}", output_text(&output));
+}
+
+#[test]
 fn broken_variant_is_measured_without_an_expected_result() {
     let output = matrix(&["--strategies", "pg-lease/replica-clock", "--faults", "clock-ahead", "--json"]);
     assert_eq!(output.status.code(), Some(0), "{}", output_text(&output));

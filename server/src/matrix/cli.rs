@@ -242,8 +242,18 @@ async fn measure(args: Args, selection: Selection, lab: Arc<Lab>, cancel: Cancel
                 None => "\nThe links in this report work while `aegis serve` runs with the same data folder.",
             });
         }
+        if let Some(summary) = summary(&matrix.cells) {
+            output::line(format_args!("\n{summary}"));
+        }
     }
     status
+}
+
+/// Counts the measured cells that have their expected result. `None` if none has an expectation, as with a variant.
+fn summary(cells: &[Measured]) -> Option<String> {
+    let compared = || cells.iter().filter(|measured| measured.figures.is_some() && measured.cell.expected().is_some());
+    let (total, good) = (compared().count(), compared().filter(|measured| status_of(measured) == GOOD).count());
+    (total > 0).then(|| format!("{good} of {total} measured results are as expected."))
 }
 
 /// Collects the results of the cells as they finish.
