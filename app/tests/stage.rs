@@ -601,7 +601,7 @@ fn slot_is_shown_as_unsettled_once_the_judge_finds_it_missed() {
     let kind = Kind::CatalogChanged { catalog: Vec::new() };
     let at_us = last.at_us + 600_000;
     events.push(locks::event::Event { seq: last.seq + 1, at_us, source: Source::Runner, kind, until_us: None });
-    assert!(why(&events).contains("was not settled: no effect was accepted"), "{}", why(&events));
+    assert!(why(&events).contains("was not settled: the sink accepted no write for it"), "{}", why(&events));
 }
 
 #[test]

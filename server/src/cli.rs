@@ -107,7 +107,7 @@ mod tests {
             .collect()
     }
 
-    /// The table's row for an option: its name without the value, its default, and its environment variable.
+    /// The table's row for an option. It has three cells: the bare name, the default, and the environment variable.
     fn row(arg: &Arg) -> Vec<String> {
         let name = arg.get_long().map_or_else(|| arg.get_id().as_str().to_uppercase(), |long| format!("--{long}"));
         let default =

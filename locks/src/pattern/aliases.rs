@@ -33,7 +33,7 @@ const LABELS: &[(&str, &str)] = &[
     ("overtaken, no answer, too late, or cancelled", "epoch not published in time, or cancelled"),
     ("given back: try again later", "released: try again later"),
     ("left, but the effect is unanswered", "left before the sink answered"),
-    ("due, or dead for the second time", "slot is free, or its claim stays expired"),
+    ("due, or dead for the second time", "slot is free, or its holder seems dead"),
     ("claimed, dead for the first time, or no answer", "another replica has the slot, or the read failed"),
     ("claimed, done, in doubt, or cancelled", "slot not claimable, or cancelled"),
     ("another was faster: look again later", "another replica was faster: look again later"),
@@ -64,7 +64,7 @@ const LABELS: &[(&str, &str)] = &[
     ("left, and the session is lost", "left; connection already lost"),
     ("left, but what its transaction holds is unanswered", "left before Postgres confirmed the write"),
     ("released, but the effect is unanswered", "lock released before the sink answered"),
-    ("slot due, or claim expired twice", "slot is free, or its claim stays expired"),
+    ("slot due, or claim expired twice", "slot is free, or its holder seems dead"),
     ("claim alive or newly expired, or read failed", "another replica has the slot, or the read failed"),
     ("claim lost, refused or not sent, or slot's outcome unknown", "claim failed, or the slot must not run again"),
     (

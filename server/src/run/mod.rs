@@ -5,12 +5,16 @@
 //!
 //! | module | responsibility |
 //! |---|---|
-//! | [`environment`], [`faults`], [`catalog`] | owns everything that a run needs; the active faults; the schedules |
+//! | [`environment`] | owns everything that a run needs |
+//! | [`faults`] | the active faults |
+//! | [`catalog`] | the schedules |
 //! | [`actions`] | executes the steps of a scenario and the clicks in the lab, one file per action |
 //! | [`runner`], [`cli`], [`report`] | runs scenario files, for `aegis run` and other callers |
-//! | [`live`], [`decisions`], [`undo`] | live sessions in the browser; the learner's actions; undoing the last action |
+//! | [`live`] | live sessions in the browser |
+//! | [`decisions`], [`undo`] | record the learner's actions, and undo the last one |
 //! | [`log`] | the event log in memory |
-//! | [`state`], [`state_watch`] | the current state of a run, computed from its log; waiting for a state |
+//! | [`state`] | the current state of a run, computed from its log |
+//! | [`state_watch`] | waits until the run is in a given state |
 //! | [`replicas`], [`stores`] | starts, pauses and kills the processes of replicas and stores |
 //! | [`traffic`], [`correlate`] | log the replicas' events and network messages; match each message to its command |
 //! | [`observer`] | reads locks, keys and rows directly from the stores |

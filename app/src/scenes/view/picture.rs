@@ -18,7 +18,7 @@ const LEGEND: [(u8, &str, &str, &str); 10] = [
         "works a from to",
         "A bar: A believes it may run the job, and is working. Lengths are not to scale, so long waits get a label.",
     ),
-    (5, "A", "works a from to halt", "Lines below a bar: A is paused, and notices nothing."),
+    (5, "A", "works a from to halt", "A bar with lines below it: A is paused, and notices nothing."),
     (5, "A", "dead a from", "A thin line: A is dead."),
     (2, "store", "held a from to", "A block: the store says that A has the lock."),
     (2, "store", "held kept from to", "A grey block: the store remembers that the slot is done."),

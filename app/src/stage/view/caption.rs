@@ -199,7 +199,7 @@ pub fn caption(stage: &Stage, schedule: &str, now_us: u64) -> Caption {
                 stage.verdict.missed_slots.contains(slot) || (began_before && !stage.verdict.open_slots.contains(slot));
             let why = match (is_over, lost) {
                 (true, true) => "was not settled: the lock holder reached its deadline and gave up",
-                (true, false) => "was not settled: no effect was accepted",
+                (true, false) => "was not settled: the sink accepted no write for it",
                 (false, true) => "is not settled yet: the lock holder reached its deadline and gave up",
                 (false, false) => "is not settled yet",
             };

@@ -87,7 +87,7 @@ pub const INFO: Info = Info {
     uses: &[Endpoint::Postgres],
     transitions: &[
         ("idle", "slot due", "looking"),
-        ("looking", "slot is free, or its claim stays expired", "acquiring"),
+        ("looking", "slot is free, or its holder seems dead", "acquiring"),
         ("looking", "another replica has the slot, or the read failed", "waiting"),
         ("looking", "slot not claimable, or cancelled", "idle"),
         ("waiting", "time to look again", "looking"),
