@@ -3,9 +3,8 @@
 
 pub mod check;
 mod lines;
+mod shebang;
 
-use std::fs::File;
-use std::io::Read;
 use std::process::Stdio;
 use std::time::Duration;
 
@@ -33,21 +32,16 @@ const MAX_ANSWER: usize = 16 << 10;
 /// instead of elapsed time avoids a false error after the replica was paused.
 const HALF_LINE_TICKS: u32 = 20;
 const TICK: Duration = Duration::from_millis(100);
-/// How many bytes of a `#!` line Linux reads.
-const MAX_SHEBANG: u64 = 256;
 /// How long an adapter may take to exit.
 const EXIT_LIMIT: Duration = Duration::from_secs(3);
 
 /// How an adapter broke the protocol. Each message continues the sentence "The adapter ...".
 #[derive(Debug, thiserror::Error)]
 pub enum Failure {
-    #[error("cannot be started: {0}: {1}.{remedy}", remedy = start_remedy(.1))]
+    #[error("cannot be started: {0}: {1}{remedy}", remedy = start_remedy(.1))]
     Start(String, std::io::Error),
-    #[error(
-        "cannot be started: {0} has Windows line ends (CRLF), which break its `#!` line. Save it with Unix line ends \
-         (LF), or name its interpreter, as in `python3 adapter.py`."
-    )]
-    WindowsLineEnds(String),
+    #[error("cannot be started: {script} {mistake}, or name its interpreter, as in `python3 adapter.py`")]
+    Shebang { script: String, mistake: String },
     #[error("exited by itself ({0})")]
     Exited(std::process::ExitStatus),
     #[error("closed its standard output")]
@@ -65,29 +59,15 @@ pub enum Failure {
 fn start_remedy(error: &std::io::Error) -> &'static str {
     match error.raw_os_error().map(Errno::from_raw) {
         Some(Errno::ENOENT) => {
-            " Name a program on the PATH, as in `python3 adapter.py`. No shell runs the command, so `cd` and `&&` do not \
-             work."
+            ". Name a program on the PATH, as in `python3 adapter.py`. No shell runs the command, so `cd` and `&&` do not \
+             work"
         }
         Some(Errno::EACCES) => {
-            " Make it executable with `chmod +x`, or name its interpreter, as in `python3 adapter.py`."
+            ". Make it executable with `chmod +x`, or name its interpreter, as in `python3 adapter.py`"
         }
-        Some(Errno::ENOEXEC) => " The file does not start with `#!`. Name its interpreter, as in `python3 adapter.py`.",
+        Some(Errno::ENOEXEC) => ". The file does not start with `#!`. Name its interpreter, as in `python3 adapter.py`",
         _ => "",
     }
-}
-
-/// Whether the program is a script whose `#!` line ends with the interpreter's name and a carriage return. Linux treats
-/// the carriage return as part of the name.
-fn has_windows_shebang(program: &Program) -> bool {
-    let path = program.folder.join(&program.command);
-    if !program.command.contains('/') || !path.is_file() {
-        return false;
-    }
-    let mut start = Vec::new();
-    _ = File::open(path).and_then(|file| file.take(MAX_SHEBANG).read_to_end(&mut start));
-    let start = String::from_utf8_lossy(&start);
-    let line = start.split('\n').next().and_then(|line| line.strip_prefix("#!")?.strip_suffix('\r'));
-    line.is_some_and(|line| line.split_whitespace().filter(|word| !word.ends_with("/env")).count() == 1)
 }
 
 pub enum Message {
@@ -114,8 +94,8 @@ pub struct Adapter {
 
 impl Adapter {
     pub fn start(program: &Program) -> Result<Adapter, Failure> {
-        if has_windows_shebang(program) {
-            return Err(Failure::WindowsLineEnds(program.command.clone()));
+        if let Some(mistake) = shebang::mistake(program) {
+            return Err(Failure::Shebang { script: program.command.clone(), mistake });
         }
         let failed = |error| Failure::Start(program.command.clone(), error);
         // Become the parent of any orphaned descendants of the adapter, so that pausing or killing this process tree

@@ -60,16 +60,24 @@ fn example_passes_the_check() {
 fn check_explains_common_mistakes_of_a_first_adapter() {
     let folder = Folder::new();
     fs::write(folder.0.path().join("repr.py"), "while input(): print({'ok': True}, flush=True)").unwrap();
-    fs::write(folder.0.path().join("crlf.py"), "#!/usr/bin/env python3\r\npass\r\n").unwrap();
+    for (name, text) in [
+        ("crlf.py", "#!/usr/bin/python3 -u\r\n"),
+        ("bom.py", "\u{feff}#!/usr/bin/env python3\n"),
+        ("missing.py", "#!/no/such/python\n"),
+    ] {
+        fs::write(folder.0.path().join(name), text).unwrap();
+    }
     for (command, remedy) in [
         ("repr.py", "a program on the PATH"),
         ("./repr.py", "chmod +x"),
         ("python3 repr.py", "not valid JSON"),
         ("./crlf.py", "Unix line ends"),
+        ("./bom.py", "byte order mark"),
+        ("./missing.py", "/no/such/python, which does not exist"),
     ] {
         let output = folder.command(&format!("lock check -- {command}")).output().unwrap();
         let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
-        assert!(!output.status.success() && text.contains(remedy), "{command}: {text}");
+        assert!(!output.status.success() && text.contains(remedy) && !text.contains(".."), "{command}: {text}");
     }
 }
 

@@ -1,0 +1,34 @@
+//! Finds mistakes in the `#!` line of an adapter script. The errors that Linux reports for them hide the cause.
+
+use std::fs::File;
+use std::io::Read;
+use std::path::Path;
+
+use crate::protocol::adapter::Program;
+
+/// How many bytes of a `#!` line Linux reads.
+const MAX_BYTES: u64 = 256;
+/// The byte order marks of UTF-8 and UTF-16.
+const BYTE_ORDER_MARKS: [&[u8]; 3] = [b"\xef\xbb\xbf", b"\xff\xfe", b"\xfe\xff"];
+
+/// Returns the mistake and its remedy, if the program is a script with a broken `#!` line.
+pub(super) fn mistake(program: &Program) -> Option<String> {
+    let path = program.folder.join(&program.command);
+    // A command without a slash is looked up on the PATH.
+    if !program.command.contains('/') || !path.is_file() {
+        return None;
+    }
+    let mut start = Vec::new();
+    File::open(path).ok()?.take(MAX_BYTES).read_to_end(&mut start).ok()?;
+    if BYTE_ORDER_MARKS.iter().any(|mark| start.starts_with(mark)) {
+        return Some("starts with a byte order mark. Save it as UTF-8 without one".to_owned());
+    }
+    let start = String::from_utf8_lossy(&start);
+    let line = start.split('\n').next()?.strip_prefix("#!")?;
+    if line.ends_with('\r') {
+        return Some("has Windows line ends (CRLF). Save it with Unix line ends (LF)".to_owned());
+    }
+    let interpreter = Path::new(line.split_whitespace().next()?);
+    let is_missing = interpreter.is_absolute() && !interpreter.exists();
+    is_missing.then(|| format!("needs {}, which does not exist. Correct its `#!` line", interpreter.display()))
+}
