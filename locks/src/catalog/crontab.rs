@@ -11,12 +11,11 @@ pub const MAX_BYTES: usize = 64 * 1024;
 /// The import stops after this many skipped lines, because the file is probably not a crontab.
 const MAX_SKIPPED: usize = 100;
 
-/// Words to skip when a job is named after its command: users, shells, interpreters and wrappers.
-const WRAPPERS: [&str; 31] = [
-    "root",
-    "www-data",
-    "postgres",
-    "nobody",
+/// Common names in the user column of a system crontab.
+const USERS: [&str; 4] = ["root", "www-data", "postgres", "nobody"];
+
+/// Words to skip when a job is named after its command: shells, interpreters and wrappers.
+const WRAPPERS: [&str; 27] = [
     "sudo",
     "env",
     "nice",
@@ -114,7 +113,8 @@ impl Reader<'_> {
         let zone = self.variables.get("CRON_TZ").filter(|zone| !zone.is_empty()).map_or(self.time_zone, String::as_str);
         let zone = timetable::zone(zone).map_err(|error| format!("CRON_TZ above this line: {error}"))?.name();
         Timetable::new(&cron, zone).map_err(|error| error.to_string())?;
-        if command.is_empty() {
+        let command = command.split(|word| word.starts_with('#')).next().unwrap_or_default();
+        if command.iter().all(|word| USERS.contains(word)) {
             return Err("this line has no command to name the schedule after; add one, such as backup.sh".to_owned());
         }
         let name = self.job_name(command);
@@ -142,7 +142,7 @@ impl Reader<'_> {
         let programs = command.split(['&', '|', ';']).filter_map(|part| {
             let files = part.split_whitespace().filter(|word| !word.contains('=')).map(|word| self.file_name(word));
             let mut files = files.filter(|file| file.starts_with(|c: char| c.is_ascii_alphabetic() || c == '['));
-            files.find(|file| !WRAPPERS.contains(file) && !file.ends_with(".lock"))
+            files.find(|file| !USERS.contains(file) && !WRAPPERS.contains(file) && !file.ends_with(".lock"))
         });
         let program = { programs }.find(|program| !["cd", "test", "[", "sleep", "source"].contains(program));
         let stem = program.and_then(|program| program.split('.').next()).unwrap_or_default().to_ascii_lowercase();

@@ -57,9 +57,13 @@ fn crontab_from_windows_is_imported_and_skipped_lines_are_listed() {
 
 #[test]
 fn skipped_crontab_lines_name_the_mistake() {
-    for (line, message) in
-        [("0 9 1, 15 * * job.sh", "remove the space"), ("[[schedule]]", "is a catalog"), ("0 9 * * *", "no command")]
-    {
+    for (line, message) in [
+        ("0 9 1, 15 * * job.sh", "remove the space"),
+        ("[[schedule]]", "is a catalog"),
+        ("0 9 * * *", "no command"),
+        ("@daily root", "no command"),
+        ("0 9 * * * # backup", "no command"),
+    ] {
         let skipped = crontab::read(line, "UTC", &[]).skipped;
         assert!(skipped[0].1.contains(message), "{skipped:?}");
     }
