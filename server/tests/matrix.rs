@@ -92,7 +92,7 @@ async fn stored_result_counts_as_covered_only_with_the_current_script_and_withou
 fn report_ends_with_the_number_of_expected_results() {
     let output = matrix(&["--strategies", "none,pg-lease,pg-lease/replica-clock", "--faults", "two-at-once"]);
     let report = String::from_utf8_lossy(&output.stdout);
-    assert!(report.ends_with("2 of 2 measured results are as expected.\n"), "{}", output_text(&output));
+    assert!(report.ends_with("Results as expected: 2 of 2 that have an expectation.\n"), "{}", output_text(&output));
 }
 
 #[test]
