@@ -4,7 +4,7 @@
 /// Reasons in the field `why` of the events `left` and `finished`.
 const REASONS: &[(&str, &str)] = &[
     ("another attempt is under way", "another attempt is running"),
-    ("no answer, and not ours", "the claim timed out and did not take effect"),
+    ("no answer, and not ours", "the claim got no reply and did not take effect"),
     ("in doubt: never run again", "the effect may have been sent, so the slot is not run again"),
     ("an error that nobody handles: the loop is dead", "an unhandled error stopped the scheduler"),
     ("the loop is dead", "the loop has ended"),
@@ -13,7 +13,7 @@ const REASONS: &[(&str, &str)] = &[
     ("grant over before entering", "grant expired before entering"),
     ("the store says: not yours", "lock lost"),
     ("session lost, and the lock with it", "connection lost, which ended the lock"),
-    ("no answer, and the claim failed", "the claim timed out and did not take effect"),
+    ("no answer, and the claim failed", "the claim got no reply and did not take effect"),
     ("in doubt: the slot never runs again", "the effect may have been sent, so the slot is not run again"),
     ("unhandled error: the loop has ended", "an unhandled error stopped the scheduler"),
     ("its lease ended before its turn", "the lease expired while waiting for the lock"),

@@ -43,8 +43,8 @@ impl Expected {
         own.unwrap_or(self.without_guard)
     }
 
-    /// The timeout that limits the strategy's protection against the fault when the receiver uses `guard`. `None` if
-    /// there is no such timeout, or if the strategy does not survive the fault.
+    /// How long the fault may last before the lock fails, or how long a takeover takes, behind `guard`. `None` if there
+    /// is no such limit, or if the fault is not covered.
     pub fn limit(&self, guard: Option<Guard>) -> Option<Limit> {
         let is_removed = guard.is_some_and(|guard| self.no_limit_behind.contains(&guard));
         self.limit.filter(|_| !is_removed && self.behind(guard) == Coverage::Covered)

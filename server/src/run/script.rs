@@ -48,9 +48,8 @@ pub fn of_log(events: &[Arc<Event>]) -> Scenario {
     scenario
 }
 
-/// Returns the index of the first event after the last reset, or 0 if there was no reset. An undo also performs a
-/// reset. A replay can start at this index, because a reset empties the stores. Updates `setup` to its value at that
-/// reset.
+/// Finds where a replay can start: after the last reset or undo, because both empty the stores. Returns the index of
+/// that event, or 0. Also updates `setup` to its value at that point.
 fn start_after_reset(events: &[&Event], skipped: &BTreeSet<u32>, setup: &mut Setup) -> usize {
     let is_reset = |event: &&Event| matches!(&event.kind, Kind::StepBegan { step, action: Action::Reset } if !skipped.contains(step));
     let Some(reset) = events.iter().rposition(is_reset) else { return 0 };

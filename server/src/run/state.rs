@@ -308,7 +308,7 @@ impl RunState {
 
     /// Whether all running replicas have received the replies that they were waiting for. This is the case if each of
     /// their attempts has finished, is stopped at a breakpoint, or is running its job.
-    pub fn has_heard(&self) -> bool {
+    pub fn has_all_replies(&self) -> bool {
         let has_reply = |attempt: &AttemptState| {
             attempt.outcome.is_some() || !attempt.at.is_empty() || attempt.works_until_us.is_some()
         };

@@ -340,7 +340,7 @@ impl PgClaim {
                 }
                 match ObservedClaim::of(reply) {
                     Some(claim) if claim.picked_by.as_ref() != Some(&attempt.token) => {
-                        return Some((Outcome::Skipped, "the claim timed out and did not take effect"));
+                        return Some((Outcome::Skipped, "the claim got no reply and did not take effect"));
                     }
                     Some(ObservedClaim { state: SlotState::Claimed, version, .. }) => {
                         attempt.version = version;

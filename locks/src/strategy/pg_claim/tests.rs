@@ -132,8 +132,11 @@ fn unanswered_claim_is_looked_up() {
     let cases = [
         (ours("claimed"), vec!["enter until 3950"]),
         (ours("doubtful"), vec!["skipped: the effect may have been sent, so the slot is not run again"]),
-        (slot_row("claimed", 1, Some("another"), false), vec!["skipped: the claim timed out and did not take effect"]),
-        (slot_row("due", 0, None, false), vec!["skipped: the claim timed out and did not take effect"]),
+        (
+            slot_row("claimed", 1, Some("another"), false),
+            vec!["skipped: the claim got no reply and did not take effect"],
+        ),
+        (slot_row("due", 0, None, false), vec!["skipped: the claim got no reply and did not take effect"]),
     ];
     for (row, end) in cases {
         let mut driver = new_driver(None);

@@ -159,7 +159,7 @@ impl LiveSession {
                 return;
             }
             // Continue after a timeout: a replica that is blocked on a lock or by a network fault gets no reply.
-            self.env.state_watch.until(SETTLE_LIMIT, |run| run.has_heard().then_some(())).await;
+            self.env.state_watch.until(SETTLE_LIMIT, |run| run.has_all_replies().then_some(())).await;
         }
     }
 

@@ -22,8 +22,7 @@ use locks::setup::{Gated, Setup, SetupChange};
 const GAP_US: u64 = 20_000;
 /// A safety margin added to each generated wait, because the replay may be slower than the original run.
 const SLACK_US: u64 = 50_000;
-/// The maximum wait after an `advance` step that has no target breakpoint. Such a step returns before the replica
-/// reaches its next breakpoint.
+/// How long a replay gives a replica to reach its next gate. An `advance` step without `until` does not wait for that.
 const SETTLES_US: u64 = 300_000;
 
 /// Builds the steps that replay a log. `events` must be sorted by time. `setup` is the set-up before the first event.
