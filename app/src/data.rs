@@ -18,7 +18,7 @@ pub struct RunPage {
     pub live: bool,
     /// Whether the user may rename the run, and send actions to it while it is live.
     pub owner: bool,
-    /// The event at which the playhead starts, or `None` for the end of the run. `?at=` in the URL overrides this.
+    /// The event at which the playhead starts, or `None` for the end of the run. The query parameter `at` overrides it.
     pub at: Option<u64>,
     pub heading: Heading,
 }
@@ -113,7 +113,7 @@ pub struct SearchReport {
 /// The result of replaying the model checker's counterexample against real stores.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct RealRun {
-    /// The run's id. `None` if the run could not start.
+    /// `None` if the run could not start.
     pub id: Option<String>,
     pub confirms: bool,
     /// A sentence that says what happened in the run, according to its log.

@@ -50,8 +50,8 @@ fn settled_effect_is_checked_with_the_state_of_its_time() {
     assert_eq!(ladder.rungs[2].decision, Decision::Rejects, "the sink rejected it, too");
 }
 
-/// After a strategy change, the panel ignores earlier effects. After a guard change, the panel keeps those effects,
-/// because it always shows the decisions of all guards.
+/// A strategy change hides earlier effects from the panel. A guard change does not, because the panel always shows the
+/// decisions of all guards.
 #[test]
 fn effect_of_an_earlier_strategy_is_not_shown() {
     let mut log = rejected_effect();

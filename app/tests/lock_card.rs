@@ -20,8 +20,8 @@ fn release_during_a_read_of_the_store_is_no_theft() {
     let a = log.due(1000.0, "A", SETTLE);
     log.acquire(1002.0, &a, Some(1));
     log.leave(1100.0, &a, "work done");
-    // The read that finds the lock free starts before A leaves its critical section, and ends after A's release. The
-    // panel must still show that A released the lock normally.
+    // The store read overlaps with A's release: it starts while A is in its critical section, and finds the lock free.
+    // The panel must still show a normal release.
     let reading = log.events.len();
     log.store_says(1099.0, &a, LockState::Free, None);
     log.events[reading].until_us = Some(log.events[reading].at_us + 3000);

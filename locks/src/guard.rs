@@ -60,7 +60,7 @@ as_text!(Guard);
 pub struct Seen {
     /// The highest epoch among the writes accepted so far for this lock.
     pub highest_epoch: Option<u64>,
-    /// The epoch in the lock's row. `None`: there is no row, or it could not be read.
+    /// The epoch in the lock's row, or `None` if the row is missing or could not be read.
     pub current_epoch: Option<u64>,
     /// How many writes were already accepted for the same slot.
     pub effects_of_slot: u32,

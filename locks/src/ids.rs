@@ -299,12 +299,12 @@ impl Gate {
         "acquire", "renew", "release", "mint", "publish", "complete", "rescue", "look", "key", "ensure", "begin",
         "rollback", "expire", "confirm", "reap", "wait",
     ];
-    /// Auxiliary commands whose breakpoints are off unless the set-up lists them. With every strategy, an attempt's
-    /// first breakpoint is therefore right before its lock request.
+    /// Auxiliary commands that have no breakpoint by default. This way, the first breakpoint of every strategy is right
+    /// before its lock request.
     pub const USUALLY_OPEN: [&'static str; 8] =
         ["renew", "mint", "look", "ensure", "begin", "rollback", "reap", "wait"];
 
-    /// Whether this breakpoint, named in a scenario, matches the one that a replica reached. A plain `send` matches any
+    /// Whether this breakpoint from a scenario matches the one that a replica reached. A plain `send` matches any
     /// command.
     pub fn covers(&self, reached: &Gate) -> bool {
         self == reached || matches!((self, reached), (Gate::Send(None), Gate::Send(_)))

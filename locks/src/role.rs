@@ -37,13 +37,12 @@ impl Role {
     }
 }
 
-/// An attempt that holds a lock or waits for it. An attempt whose process was killed while it held the lock is
-/// included.
+/// An attempt that holds a lock or waits for it. This includes a holder whose process was killed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Part {
     pub schedule: String,
     pub lock: LockName,
-    /// When the attempt got the lock, in microseconds of the log's clock. `None`: it still waits.
+    /// When the attempt got the lock, in microseconds. `None` while it is waiting.
     pub held_us: Option<u64>,
     /// The time until which the replica believes that it holds the lock. `None` if the lock does not expire.
     pub trusted_until_us: Option<u64>,
@@ -142,8 +141,8 @@ impl Roles {
         }
     }
 
-    /// Whether the replica has `role` and is ready to receive a fault. A holder is not ready before its critical
-    /// section begins: if paused that early, it would never enter, and the run would not test the intended case.
+    /// Whether the replica has `role` and a fault can be injected now. A holder qualifies only once it has entered its
+    /// critical section. If it were paused earlier, it would never enter, and the run would miss the case under test.
     pub fn is_target(&self, replica: &str, schedule: Option<&str>, role: Role) -> bool {
         self.role(replica, schedule) == role && !self.part(replica, schedule).is_some_and(|(_, part)| part.is_entering)
     }

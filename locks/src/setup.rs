@@ -124,9 +124,9 @@ pub const BROKEN_PARTS: &[BrokenPart] = &[
 pub enum Gated {
     /// Attempts never stop at a breakpoint.
     No,
-    /// Attempts stop at the default breakpoints. The list names commands that get extra breakpoints. Listing a command
-    /// from [`Gate::USUALLY_OPEN`] turns its breakpoint on. Listing another command, such as `release`, makes attempts
-    /// also stop before its retries.
+    /// Attempts stop at the default breakpoints, and at extra ones for the listed commands. For a command in
+    /// [`Gate::USUALLY_OPEN`], the extra breakpoint is before the command. For any other command, it is before each
+    /// retry.
     Yes(Vec<String>),
 }
 
@@ -161,7 +161,8 @@ pub struct ReplicaSetup {
     pub isolation: Option<String>,
     /// How far the replica's wall clock is ahead when the run begins, in milliseconds.
     pub clock_shift_ms: Option<i64>,
-    /// Simulates outdated time zone data. Maps a schedule's time zone to the zone whose rules the replica uses instead.
+    /// Simulates outdated time zone data. Each key is a time zone, and its value is the zone whose rules the replica
+    /// wrongly applies.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub zone_rules: BTreeMap<String, String>,
 }

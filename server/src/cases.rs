@@ -64,8 +64,7 @@ pub struct Caught<'a> {
     pub variant: String,
     /// How the variant differs from the correct strategy.
     pub text: &'static str,
-    /// The scenarios that detect this variant. Of each pair `NAME.toml` and `NAME-wrong.toml`, only the first is
-    /// listed.
+    /// The scenarios that detect this variant. A pair of `NAME.toml` and `NAME-wrong.toml` is listed as `NAME`.
     pub by: Vec<&'a Scenario>,
 }
 
@@ -86,7 +85,7 @@ pub fn caught(scenarios: &[Scenario]) -> Vec<Caught<'_>> {
     .collect()
 }
 
-/// The names under which a scenario may select a broken variant: its `mutant`, if any, and its `strategy`.
+/// Returns the scenario's `mutant` and `strategy` settings, since either can select a broken variant.
 fn broken(scenario: &Scenario) -> Vec<String> {
     let strategy = scenario.setup.strategy.to_string();
     scenario.setup.mutant.iter().cloned().chain([strategy]).collect()

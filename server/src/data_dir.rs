@@ -106,7 +106,8 @@ impl DataDir {
 
     /// Clean up after crashed labs, then create and lock the folder of a new lab.
     pub async fn new_lab(&self, shared: Option<&shared::SharedConfig>) -> Result<LabFolder, LabError> {
-        // Without this lock, another lab could remove the new folder, because an unlocked folder looks left over.
+        // Hold this lock until the new folder is locked. Otherwise another lab could mistake the folder for a leftover
+        // and remove it.
         let _lock = self.lock(&self.labs()).await?;
         self.clean(shared).await?;
         let path = self.labs().join(format!("{:08x}", rand::random::<u32>()));

@@ -187,7 +187,7 @@ impl Lab {
         if let Some(spare) = spare {
             match join(spare).await {
                 Ok(arena) => return Ok(arena),
-                // Only warn: the code below prepares the stores again, and returns the error if that fails too.
+                // A warning is enough. The code below tries again, and returns the error if that fails too.
                 Err(error) => tracing::warn!(%error, "could not prepare spare stores for the next run"),
             }
         }

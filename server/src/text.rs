@@ -16,8 +16,8 @@ pub(crate) fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, String> {
     match bytes {
         [0xff, 0xfe, rest @ ..] => utf16(rest, u16::from_le_bytes),
         [0xfe, 0xff, rest @ ..] => utf16(rest, u16::from_be_bytes),
-        // Detect UTF-16 without a byte order mark: the lab's input files start with an ASCII character, which has a
-        // zero byte in UTF-16.
+        // Detect UTF-16 without a byte order mark by its zero bytes. Input files always start with an ASCII character,
+        // which has one.
         [1..=0x7f, 0, ..] => utf16(bytes, u16::from_le_bytes),
         [0, 1..=0x7f, ..] => utf16(bytes, u16::from_be_bytes),
         [0xef, 0xbb, 0xbf, rest @ ..] => utf8(rest),

@@ -51,8 +51,8 @@ async fn runs_and_progress_survive_a_restart_of_the_lab() {
     for run in &runs {
         control.save_run(run, &log).await.unwrap();
     }
-    // Saving a run again must change nothing. The server saves a run again if it crashed after the first save, before
-    // it could delete the run's journal file.
+    // Saving a run twice must change nothing. It happens if the server crashes between saving the run and deleting its
+    // journal file.
     control.save_run(&StoredRun { title: "another".to_owned(), ..runs[0].clone() }, "").await.unwrap();
     first.close().await;
     assert_eq!(processes_of(data.path()), []);
@@ -118,7 +118,7 @@ async fn crashed_control_plane_is_restarted_with_its_data() {
         let all = processes_of(&folder).into_iter();
         all.filter(|(_, command)| command.contains(" -D ")).map(|(pid, _)| pid).collect::<Vec<_>>()
     };
-    // Poll, because a newly forked child of Postgres briefly has its parent's command line and looks like a second
+    // Poll, because a newly forked child briefly has the command line of its parent, and would be counted as a second
     // Postgres.
     let mut first = Vec::new();
     until("exactly one Postgres runs", LIMIT, || {

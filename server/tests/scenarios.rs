@@ -1,6 +1,5 @@
-//! Tests of the scenario files in `server/scenarios`. Every file must parse and meet its expectations. Every
-//! deliberately broken strategy variant must fail a scenario. Every other variant must have a scenario that fails
-//! without it.
+//! Tests of the scenario files in `server/scenarios`. Every file must parse and meet its expectations. Every broken
+//! variant of a strategy must fail a scenario. Every variant that improves a strategy must be needed by a scenario.
 
 use crate::common;
 

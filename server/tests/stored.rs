@@ -67,8 +67,7 @@ async fn data_of_the_first_release_is_complete() {
     let opened = json(&learner.page(&format!("/api/runs/{RUN}/export")));
     assert_eq!(events(&opened).len(), EVENTS);
     assert!(events(&opened) == events(&written), "events were changed");
-    // Poll the list of runs. The server waits only briefly for the new verdict before it responds, and continues to
-    // compute the verdict in the background.
+    // Poll the list of runs, because the server may respond before it has finished recomputing the verdict.
     let list = || json(&learner.page("/api/runs"));
     until("the run is judged again", Duration::from_secs(30), || list()[0]["judged"] == true).await;
     let listed = list();

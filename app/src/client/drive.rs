@@ -59,7 +59,7 @@ pub(crate) fn drive(state: ViewState) {
     *tick.borrow_mut() = Some(Closure::new(move || {
         frame_loop.frame();
         if frame_loop.gone.get() {
-            // Request no further frame. The loop's memory is freed with the page.
+            // Stop requesting frames. The loop's memory is freed with the page.
             return;
         }
         request_frame(&next);

@@ -1,6 +1,8 @@
 //! The event stream of a live run. It is closed while the tab is hidden, to save work. A reopened stream continues
-//! after the last applied event. A browser allows few connections to one server. If many tabs are open, the server ends
-//! some of their streams to leave connections for other requests. The browser then tries to reconnect every second.
+//! after the last applied event.
+//!
+//! Browsers allow only a few connections per server. If many tabs are open, the server closes some streams so that
+//! other requests get through. The browser then tries to reconnect every second.
 
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
@@ -33,7 +35,6 @@ impl Drop for OpenStream {
 /// Buffers a run's streamed events until the animation loop consumes them.
 #[derive(Clone)]
 pub(crate) struct Listener {
-    /// The run's id.
     run: String,
     stream: RwSignal<Stream>,
     /// Returns the sequence number of the last applied event.

@@ -79,8 +79,8 @@ fn CardView(name: String) -> impl IntoView {
 #[component]
 fn CardHeader(name: String, card: Memo<card::Card>) -> impl IntoView {
     let is_halted = move || matches!(card.read().process, Process::Stopped | Process::Dead);
-    // An expanded card shows two `=`/`≠` signs, but a collapsed card has room for only one. Show the first sign if the
-    // replica and the store disagree. Otherwise show the second sign.
+    // A collapsed card has room for only one of the two `=`/`≠` signs. Prefer the sign between replica and store if it
+    // shows a disagreement.
     let joint =
         Memo::new(move |_| card.with(|card| if card.first.is_disagreement() { card.first } else { card.second }));
     view! {

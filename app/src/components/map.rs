@@ -94,7 +94,7 @@ fn map_class(geometry: &Geometry) -> &'static str {
     }
 }
 
-/// Whether to draw without motion: the playhead does not move, or the reader prefers reduced motion.
+/// Whether to draw without animation, because playback is stopped or the reader prefers reduced motion.
 fn is_still(state: ViewState) -> bool {
     matches!(state.head.get(), Head::At(_)) && !state.playing.get() || client::less_motion()
 }

@@ -43,7 +43,7 @@ fn Popover(opened: Opened) -> impl IntoView {
     let state = view_state();
     let Opened { target, place, .. } = opened;
     let label = format!("Actions for {}", target.words());
-    // A stack of (title, entries): the root menu, then each open submenu. Only the top of the stack is visible.
+    // A stack of open menus, each as (title, entries), with the root menu at the bottom. Only the top one is visible.
     let lists = RwSignal::new(vec![(None::<String>, live_entries(state, &target))]);
     let popover = NodeRef::<html::Div>::new();
     let close = move || {
@@ -110,8 +110,7 @@ fn Popover(opened: Opened) -> impl IntoView {
 fn MenuHeader(target: Target) -> impl IntoView {
     let state = view_state();
     let replica = match &target {
-        // A connection starts at a replica or at a store, but only replicas have a badge. A name with a hyphen, such as
-        // `redis-1`, belongs to a store.
+        // Only replicas have a badge. Stores are recognized by the hyphen in their name, as in `redis-1`.
         Target::Replica(name) | Target::Link(name, _) if !name.contains('-') => Some(name.clone()),
         _ => None,
     };

@@ -60,7 +60,7 @@ pub(crate) struct ViewState {
     pub title: RwSignal<String>,
     /// Whether the user may send actions to the run.
     pub owner: bool,
-    /// The run's state after its latest event. Despite the name, finished runs use this field too.
+    /// The run's state after its latest event. Finished runs use this field too.
     live: StoredValue<Stage>,
     /// The run's state at the playhead. `None` while the playhead is at the end of the run.
     scrubbed: StoredValue<Option<Stage>>,
@@ -90,7 +90,7 @@ pub(crate) struct ViewState {
     /// The replica that keyboard shortcuts act on.
     pub selected: RwSignal<Option<String>>,
     pub menu: RwSignal<Option<Opened>>,
-    /// The notice to show to the user, such as why the last action was rejected.
+    /// The notice to show, such as the reason why the last action was rejected.
     pub notice: RwSignal<Option<Notice>>,
     /// A message that confirms the last action. Set only if the user has rewound and so cannot see the action's result.
     pub confirmation: RwSignal<Option<String>>,

@@ -26,8 +26,8 @@ pub struct Text {
     pub contract: Vec<(String, String)>,
     /// The key and title of each grading check, in order.
     pub schedules: Vec<(String, String)>,
-    /// Whether all checks run at once instead of in order. If so, the checks listed before a failed one have not
-    /// necessarily passed.
+    /// Whether all checks run at once instead of in order. In that case, a failed check says nothing about the ones
+    /// listed before it.
     pub together: bool,
     /// The discussion that learners see after passing, as HTML.
     pub discussion: String,

@@ -30,8 +30,7 @@ impl Markup<'_> {
         let mut events: Vec<Event> = Parser::new_ext(text, options).collect();
         let mut is_in_term = false;
         for at in 0..events.len() {
-            // If this event starts a link, the next event is the link's text. A `matrix:` link needs that text, which
-            // says whether the fault is `covered` or `not covered`.
+            // A `matrix:` link needs its text (`covered` or `not covered`), which is in the next Markdown event.
             let words = match events.get(at + 1) {
                 Some(Event::Text(words)) => words.to_string(),
                 _ => String::new(),

@@ -9,7 +9,6 @@ use crate::scenes::data::StepProgress;
 /// Points to the logged event that shows that the learner reached a subgoal of a task.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ProofAt {
-    /// The run's id.
     pub run: String,
     /// The event's sequence number in the run's log.
     pub event: u64,

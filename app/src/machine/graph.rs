@@ -1,8 +1,8 @@
 //! Turns a transition table into a graph. Every attempt begins and ends in the first state. That state is drawn twice,
-//! as start and as end, so that transitions to the end lead forward.
+//! as start and as end, so that transitions to the end point forward.
 //!
-//! The spine is the longest path from start to end without a repeated state: a complete attempt. Each of its states has
-//! its own column. All other states are placed beside it, in the column that is nearest to their neighbours.
+//! The spine is the longest path from start to end that repeats no state. It represents a complete attempt. Each state
+//! of the spine has its own column. The other states go beside the spine, close to their neighbours.
 
 use super::Row;
 

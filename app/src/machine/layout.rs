@@ -98,7 +98,7 @@ struct Port {
     lane: usize,
     /// Whether the line ends at this port. Otherwise it begins here.
     enters: bool,
-    /// The sort key among the ports on one box edge. Negative if the port's line heads back toward the start state.
+    /// The sort key for ports on the same edge of a box. Negative if the line leads back toward the start state.
     towards: f64,
 }
 
@@ -199,8 +199,8 @@ fn lanes(graph: &Graph, boxes: &[Box_], bands: &[Band]) -> Vec<Lane> {
     for at in 0..lanes.len() {
         let (before, rest) = lanes.split_at_mut(at);
         let lane = &mut rest[0];
-        // A lane's ends are measured at box centres, but a line may attach anywhere along its target box. So the
-        // overlap test extends the other lane by half the length of that lane's target box.
+        // Lane lengths are measured between box centres, but a line may attach anywhere on its target box. Add half a
+        // box to the other lane before testing for overlap.
         let meets = |other: &&Lane| {
             let reach = APART + boxes[other.to].length / 2.0;
             other.band == lane.band && other.from - reach < lane.until && lane.from < other.until + reach

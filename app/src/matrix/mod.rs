@@ -108,7 +108,7 @@ pub struct Measured {
     /// results, to list the replicas that the faults hit.
     pub why: Option<String>,
     pub figures: Option<Figures>,
-    /// The run's id.
+    /// The id of the run that produced the result.
     pub run: Option<String>,
     /// Whether the fault scenario or the lock has changed since this result was measured. If so, the run must be
     /// repeated.
@@ -116,7 +116,7 @@ pub struct Measured {
 }
 
 impl Measured {
-    /// The limit beyond which the lock no longer protects against the fault, such as a maximum pause length.
+    /// The point at which the lock stops covering the fault, such as a maximum pause length.
     pub fn limit(&self) -> Option<Limit> {
         self.figures.as_ref().and_then(|figures| figures.limit)
     }
@@ -152,7 +152,7 @@ pub struct OpenedCell {
     cell: Cell,
     /// The result that the lab expects. Withheld until the measured result is conclusive.
     expected: Option<Expected>,
-    /// This field and the next two come from the run's log. They are `None` if no run is stored.
+    /// The run's timeline. Like the next two fields, it is `None` if no run is stored.
     timeline: Option<Timeline>,
     foreign_releases: Option<usize>,
     /// The sequence number of the event that proves that the lock failed.

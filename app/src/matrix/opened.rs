@@ -12,8 +12,8 @@ use crate::stage::Stage;
 const TIMELINE_WIDTH: f64 = 306.0;
 
 impl OpenedCell {
-    /// Builds the details panel of a matrix cell. `run` is the run that produced the cell's result. `expected` stays
-    /// hidden until the result is conclusive, so that it cannot give the answer away before the learner predicts it.
+    /// Builds the details panel of a matrix cell from the run that produced its result. `expected` is hidden until the
+    /// result is conclusive, so that it does not spoil the learner's prediction.
     pub fn new(row: &Row, cell: &Cell, expected: Option<Expected>, run: Option<&FinishedRun>) -> OpenedCell {
         let result = cell.shown_result();
         let expected = expected.filter(|_| result.is_some_and(Measured::is_conclusive));
@@ -38,8 +38,8 @@ fn certain(findings: &[Finding]) -> impl Iterator<Item = &Finding> {
     findings.iter().filter(|finding| finding.certain)
 }
 
-/// Finds the event that proves that the lock failed. The proof is the first stale effect, or else the first overlap, or
-/// else the first duplicate effect. If the proof consists of several events, returns the last one.
+/// Finds the event that proves that the lock failed. Prefers a stale effect, then an overlap, then a duplicate effect.
+/// If the proof consists of several events, returns the last one.
 fn proof(stage: &Stage) -> Option<u64> {
     let verdict = &stage.verdict;
     let finding = certain(&verdict.stale_effects).chain(certain(&verdict.overlaps)).next();

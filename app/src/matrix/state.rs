@@ -22,8 +22,8 @@ pub(super) struct MatrixState {
     refusal: RwSignal<Option<Notice>>,
     /// The error from the last refresh. Shown until a refresh succeeds.
     refresh_error: RwSignal<Option<Notice>>,
-    /// The number of the latest refresh request. Responses can arrive out of order, and the number reveals outdated
-    /// ones.
+    /// The number of the latest refresh request. It is used to discard outdated responses, which can arrive out of
+    /// order.
     last_requested: StoredValue<u64>,
     last_shown: StoredValue<u64>,
 }

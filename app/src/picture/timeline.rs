@@ -99,8 +99,7 @@ pub fn active_period(stage: &Stage) -> (u64, u64) {
     (from, to.max(from + 1))
 }
 
-/// Removes process exits that follow the run's last activity from the timeline. Those exits are the normal shutdown,
-/// not faults.
+/// Removes the process exits after the run's last activity. They belong to the normal shutdown and are not faults.
 pub fn without_shutdown(mut stage: Stage) -> Stage {
     let (_, end) = active_period(&stage);
     stage.track.stops.retain(|stop| stop.span.0 <= end);

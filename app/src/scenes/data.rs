@@ -1,4 +1,5 @@
-//! The data of a step's page. The server embeds all of it in the page, and sends [`Learned`] again after each change.
+//! The data of a lesson step's page. The server embeds all of it in the page. After each change, it resends only
+//! [`Learned`].
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -59,7 +60,7 @@ pub enum Activity {
     Quiz(Vec<Question>),
 }
 
-/// One run of a scene. It fills one cell of the step's results table.
+/// One run of a scene, shown as one cell in the results table.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct RunData {
     /// The name of the scenario to run. It may override strategy and guard: `name@strategy+guard`.
@@ -88,8 +89,8 @@ pub struct Choice {
     /// The identifier that is submitted and stored when the learner picks this choice.
     pub value: String,
     pub html: String,
-    /// Optional extra text. A prediction shows it below the choice. Other questions show it as feedback once the choice
-    /// is picked.
+    /// Optional extra text. In a prediction, it is shown below the choice. In other questions, it is the feedback for
+    /// picking this choice.
     pub note: String,
     pub right: bool,
 }
@@ -134,7 +135,7 @@ pub struct Hints {
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StoredResult {
-    /// The id of the run.
+    /// The id of the run that the hints apply to.
     pub run: String,
     pub result: RunResult,
 }
@@ -231,7 +232,7 @@ impl Learned {
         scene.runs.iter().find(|run| !self.results.contains_key(&run.stage))
     }
 
-    /// Whether any run of a scene has a result. It is then too late for a prediction.
+    /// Whether any run of the scene has a result. If so, it is too late to make a prediction.
     pub fn has_result(&self, scene: &SceneData) -> bool {
         scene.runs.iter().any(|run| self.results.contains_key(&run.stage))
     }

@@ -12,7 +12,7 @@ use crate::root::Root;
 
 pub(crate) const ROOT: Root<Decision> = Root { id: "decision", view: form };
 
-/// The maximum length of a field, in characters. This limit keeps the printed guide on one page.
+/// The maximum length of a field, in characters, chosen so that the printed guide fits on one page.
 pub const MAX_CHARS: usize = 200;
 const PATH: &str = "/lesson/guide";
 const SAVING: &str = "Saving …";

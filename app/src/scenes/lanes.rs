@@ -7,7 +7,7 @@ use locks::lesson::scene::Detail;
 
 use crate::stage::view::{hue, words};
 
-/// The number of columns grows by this many at a time, so that the picture rarely changes its scale.
+/// Columns are added in batches of this size, so that the diagram is rarely rescaled.
 const COLUMN_STEP: usize = 10;
 const MIN_COLUMNS: usize = 20;
 /// The CSS class of a diagram column during which the replica's process was paused.
@@ -60,8 +60,8 @@ pub fn columns(frames: usize) -> usize {
     frames.max(MIN_COLUMNS).next_multiple_of(COLUMN_STEP)
 }
 
-/// Repeats frames to widen the diagram. A frame before a long time gap is repeated, so that seconds look longer than
-/// milliseconds. A frame with a new highlight is doubled, to make room for the highlight's number.
+/// Repeats some frames so that they take more columns. Frames before a long time gap are repeated to make the gap
+/// visible. Frames with a new highlight are doubled to make room for its number.
 pub fn stretched(shown: &[Frame]) -> Vec<Frame> {
     let repeated = shown.iter().enumerate().flat_map(|(at, frame)| {
         let is_long = shown.get(at + 1).is_some_and(|next| next.at_us >= frame.at_us + LONG_PAUSE_US);

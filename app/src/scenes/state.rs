@@ -38,7 +38,7 @@ pub(crate) struct SceneState {
     pub is_skipping: RwSignal<bool>,
     /// Whether a form submission is in flight.
     pub is_busy: RwSignal<bool>,
-    /// Whether the submission in flight was sent by the page itself, to save a result.
+    /// Whether the request in flight is an automatic save, as opposed to a form that the learner submitted.
     is_saving: StoredValue<bool>,
     /// A form that the learner submitted while a result was being saved.
     queued: StoredValue<Option<Fields>>,
@@ -96,7 +96,7 @@ impl SceneState {
         self.learned.read().run.as_ref().map(|run| run.status.clone())
     }
 
-    /// Returns the lesson's description of the displayed run, which is one cell of the results table.
+    /// Returns the description of the run that is on screen.
     pub(crate) fn cell(self) -> Option<RunData> {
         let stage = self.learned.read().run.as_ref()?.stage.clone();
         self.scene(|scene| scene.runs.iter().find(|cell| cell.stage == stage).cloned())

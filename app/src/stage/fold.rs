@@ -128,8 +128,8 @@ impl Stage {
         }
     }
 
-    /// Records that a slot became due or was fired. A slot newer than all others of its cron schedule is stored as the
-    /// latest and added to the timeline.
+    /// Records that a slot became due or was fired. If it is the newest slot of its cron schedule, it is also added to
+    /// the timeline.
     fn note_slot(&mut self, event: &Event, slot: &Slot) {
         let latest = self.slots.get(&slot.schedule);
         if latest.is_none_or(|latest| latest.fire_ms < slot.fire_ms) {
@@ -172,8 +172,8 @@ impl Stage {
             Kind::SlotDue { attempt, slot, lock, .. } => {
                 self.note_slot(event, slot);
                 let replica = self.replicas.entry(name.to_owned()).or_default();
-                // A slot that becomes due while the replica still works on the previous slot is skipped at once. Keep
-                // showing the running attempt.
+                // If the replica is still working on the previous slot, it skips the new one. Keep showing the running
+                // attempt.
                 let is_busy = replica
                     .attempts
                     .get(&slot.schedule)
@@ -246,8 +246,8 @@ impl Stage {
             Kind::Entered { attempt: id, lock, epoch } => {
                 let Some(attempt) = self.attempt_mut(id) else { return };
                 attempt.entered_us = Some(at);
-                // The replica reports `Running` only in its next event, but the task must already appear as running
-                // here. The reason is that a click on an overlap seeks to this `Entered` event.
+                // Show the task as running now, although the replica reports `Running` only in its next event. A click
+                // on an overlap seeks to this `Entered` event.
                 attempt.move_to(TaskState::Running, at);
                 let (schedule, began_us) = (attempt.slot.schedule.clone(), attempt.began_us);
                 let elsewhere = began_us < self.store_us;

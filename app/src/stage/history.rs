@@ -63,7 +63,7 @@ impl History {
             | Kind::Entered { lock, .. } => Job::of_lock(lock).schedule,
             _ => return None,
         };
-        // Also search the cron schedules that have fired, because the catalog no longer lists a deleted schedule.
+        // The catalog does not list deleted schedules, so also search the schedules that have fired.
         let names = self.end.catalog.iter().map(|known| &known.name).chain(self.end.slots.keys());
         names.map(String::as_str).find(|name| *name == schedule)
     }

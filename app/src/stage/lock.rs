@@ -1,5 +1,5 @@
-//! The state of each lock as the store reports it: the result of the latest read, and the previous holder. A "hold" is
-//! the period during which one attempt holds the lock.
+//! The state of each lock according to the store: its current holder and its previous one. A "hold" is the period
+//! during which one attempt holds the lock.
 
 use borsh::{BorshDeserialize, BorshSerialize};
 use locks::ids::{AttemptId, Endpoint, Token};
@@ -54,8 +54,8 @@ impl Lock {
             return false;
         }
         let changed = (self.state, &self.token, &self.owner) != (reading.state, &reading.token, &reading.owner);
-        // Under Kubernetes-style leader election, the leader keeps its Lease across attempts. A new attempt by the same
-        // replica is therefore not a change of holder.
+        // With Kubernetes-style leader election, the leader keeps its Lease across attempts. So a new attempt by the
+        // same replica is not a change of holder.
         let stays_leader = reading.store == Endpoint::Etcd
             && (reading.state, &reading.token) == (self.state, &self.token)
             && self.owner.as_ref().map(|id| &id.replica) == reading.owner.as_ref().map(|id| &id.replica);

@@ -17,7 +17,8 @@ use super::view::words;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Target {
     Replica(String),
-    /// The network link from the named replica to an endpoint. For Redis replication, the name is the primary node's.
+    /// The network link from the named replica to an endpoint. For Redis replication, the name is that of the primary
+    /// node.
     Link(String, Endpoint),
     Store(Endpoint),
 }
@@ -64,8 +65,7 @@ pub enum EntryKind {
     Action(Value),
     /// Opens a submenu.
     Submenu(Vec<Entry>),
-    /// A disabled entry. Either the lab does not manage the store's process, or the action needs a Redis replica and
-    /// the run has none.
+    /// A disabled entry, for an action that this run cannot perform. For example, a failover needs a Redis replica.
     Unavailable,
 }
 

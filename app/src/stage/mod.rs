@@ -49,7 +49,6 @@ use wire::Wire;
 /// The state of a run as of one event in its log. Times are in microseconds on the server's monotonic clock.
 #[derive(Clone, Debug, Default, PartialEq, BorshSerialize, BorshDeserialize)]
 pub struct Stage {
-    /// The run's id.
     pub run: String,
     pub title: String,
     /// When the run began.
@@ -124,9 +123,9 @@ impl Stage {
         self.judge.verdict()
     }
 
-    /// Picks the event that the page of a finished run shows first: the first violation, or else the first critical
-    /// section. For an overlap, picks the last event before the overlap ends. `None` means that the page shows the end
-    /// of the run, for example if the only violation is a missed slot.
+    /// Picks the event at which the page of a finished run opens: the first violation, or else the first critical
+    /// section. For an overlap, this is the last event before the overlap ends. Returns `None` to open at the end of
+    /// the run.
     pub fn opening<'a>(&self, events: impl IntoIterator<Item = &'a Event>) -> Option<u64> {
         let verdict = self.whole_verdict();
         let certain = |found: &&Finding| found.certain;
@@ -168,19 +167,19 @@ impl Stage {
         era.map(|era| &era.strategy)
     }
 
-    /// Whether the lock state read from the store applies to `attempt`. False if, after the attempt began, a strategy
-    /// change moved the locks to another store, table or key.
+    /// Whether readings of the current lock store apply to `attempt`. They do not if the attempt began before a
+    /// strategy change that moved the locks elsewhere.
     pub fn concerns(&self, attempt: &AttemptView) -> bool {
         attempt.began_us >= self.store_us
     }
 
-    /// The description of the strategy. `None`: this build does not contain the strategy.
+    /// The description of the strategy, or `None` if this build does not contain it.
     pub fn strategy(&self) -> Option<Info> {
         self.setup.info(&self.setup.strategy)
     }
 
-    /// Whether the log shows who holds the lock in the store. False if the strategy uses no lock, or if it is a
-    /// user-supplied lock that does not tell the lab its key.
+    /// Whether the log shows who holds the lock. False if the strategy has no lock, or if it is a user-supplied lock
+    /// whose key the lab does not know.
     pub fn shows_the_lock(&self) -> bool {
         self.asks_a_store() && self.strategy().is_none_or(|info| info.lock_at != LockAt::Hidden)
     }

@@ -143,8 +143,8 @@ impl AttemptView {
         }
     }
 
-    /// Whether this attempt had been granted the lock by `read_us`, the time of a store read. Only then can the read
-    /// contradict the grant. Without a lock, entering the critical section counts as the grant.
+    /// Whether this attempt had been granted the lock when the store was read at `read_us`. An earlier read cannot
+    /// contradict the grant. If the strategy has no lock, entering the critical section counts as the grant.
     pub fn had_grant_at(&self, read_us: u64) -> bool {
         let granted_us = self.grant.as_ref().map(|grant| grant.at_us);
         read_us >= granted_us.or(self.entered_us).unwrap_or(self.since_us)
@@ -182,8 +182,8 @@ impl AttemptView {
         is_first
     }
 
-    /// Stops counting the current acquire round as failed, because the lock was granted after all. Returns true if one
-    /// node had replied "busy" before a quorum of the others granted the lock.
+    /// Clears the "busy" flag of the current acquire round, because a quorum granted the lock after all. Returns
+    /// whether the flag was set.
     pub(super) fn clear_busy(&mut self) -> bool {
         let outvoted = std::mem::take(&mut self.is_busy);
         self.busy -= u32::from(outvoted);

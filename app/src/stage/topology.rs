@@ -130,7 +130,7 @@ impl Topology {
         self.links.iter().find(|link| link.endpoint == endpoint && link.replica == replica)
     }
 
-    /// The state of a store. `None`: the log has not mentioned the store.
+    /// The state of a store, or `None` if the log has not mentioned it.
     pub fn store(&self, endpoint: Endpoint) -> Option<&Store> {
         self.stores.iter().find(|store| store.endpoint == endpoint)
     }
@@ -179,8 +179,8 @@ impl Topology {
                 self.push_process(*endpoint, *state, at)
             }
             Kind::Process { process: ProcessName::Replica(name), state: ProcessState::Gone, .. } => {
-                // A dead replica reads no replies, so drop its delivered requests. Keep requests that are still in
-                // transit, because they may yet arrive.
+                // Drop the delivered requests of a dead replica, because it will never read the replies. Keep requests
+                // that are still in transit.
                 self.packets.retain(|packet| packet.replica != *name || packet.passed_us.is_none());
             }
             Kind::FaultBegan { what, .. } => self.push_fault(what, true, at),
@@ -380,8 +380,8 @@ impl Topology {
     }
 }
 
-/// Returns a message's label, normally the first word of the command `text`. The first word of a Lua script or an SQL
-/// `with` query says nothing useful, so those are labelled with the command's `name`.
+/// Returns a message's label, which is normally the first word of `text`. Lua scripts and SQL `with` queries have no
+/// useful first word, so they are labelled with `name`.
 fn verb(text: &str, name: &str) -> String {
     match text.split_whitespace().next().unwrap_or_default() {
         "with" | "if" | "local" => name.to_owned(),

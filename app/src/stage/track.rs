@@ -30,10 +30,10 @@ pub struct Section {
     pub lock: LockName,
     pub epoch: Option<u64>,
     pub span: Span,
-    /// The times during which the store reported another holder, or no holder.
+    /// The periods during which the store did not list this attempt as the holder.
     pub denied: Vec<Span>,
-    /// Whether a strategy change moved the locks to another store, table or key after this attempt began. If so, the
-    /// lock state read from the store does not apply to this critical section.
+    /// Whether the attempt began before a strategy change that moved the locks elsewhere. If so, readings of the
+    /// current store do not apply to it.
     pub elsewhere: bool,
     /// Whether this critical section uses a user-supplied lock that the lab cannot read from the store.
     pub is_hidden: bool,
@@ -75,7 +75,7 @@ pub struct Effect {
     pub answer: EffectAnswer,
     /// How many effects had been accepted for the same slot, including this one. More than 1 means a duplicate.
     pub nth: u32,
-    /// When the effect was sent, in microseconds. `None`: not known.
+    /// When the effect was sent, in microseconds, if known.
     pub sent_us: Option<u64>,
     /// When the receiver accepted or rejected the effect, in microseconds.
     pub at_us: u64,
@@ -169,8 +169,8 @@ impl Track {
         }
     }
 
-    /// Ends a killed replica's critical sections and lock waits. Also drops each in-flight effect of that replica that
-    /// the receiver has already handled.
+    /// Ends the critical sections and lock waits of a killed replica. Also drops its in-flight effects, unless they
+    /// have yet to reach the sink.
     pub(super) fn end_replica(&mut self, replica: &str, at_us: u64) {
         for section in self.sections.iter_mut().filter(|section| section.attempt.replica == replica) {
             close_section(section, at_us);
@@ -301,8 +301,8 @@ fn close_section(section: &mut Section, at_us: u64) {
 }
 
 fn close_denial(section: &mut Section, at_us: u64) {
-    // Discard store readings taken after the critical section ended. They can reach the log before the section's end
-    // event does.
+    // Discard store readings taken after the critical section ended. Such a reading can be logged before the end of the
+    // section is.
     section.denied.retain(|denied| denied.0 < at_us);
     if let Some(denied) = section.denied.last_mut() {
         denied.1.get_or_insert(at_us);

@@ -8,8 +8,8 @@ use super::reading::*;
 use crate::ids::Endpoint;
 use crate::scenario::toml_text::{TomlTable, one_or_more, quoted};
 
-/// A set of network links: one from each replica in `replica` to each store in `endpoint`. If a store in `endpoint` is
-/// a standby, the set contains the replication link from its primary instead. That link does not depend on `replica`.
+/// A set of network links: one from each replica in `replica` to each store in `endpoint`. For a standby store, the set
+/// contains the replication link from its primary instead, whatever `replica` says.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 pub struct Links {
     /// The replicas' names. Empty if `endpoint` lists only replication links.

@@ -196,7 +196,8 @@ impl Action {
         }
     }
 
-    /// The names of existing replicas in this action. Excludes the new names that the `add` and `role` actions define.
+    /// The names of the existing replicas that this action refers to. Names that `add` and `role` introduce are not
+    /// included.
     fn replicas_mut(&mut self) -> &mut [String] {
         match self {
             Action::Pause(names)

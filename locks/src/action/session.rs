@@ -1,7 +1,10 @@
-//! `session`: one step of a homework test case, performed on a database connection. `do` is the operation: `begin`,
-//! `commit` or `rollback` for transactions, `submit` to run the learner's code, `send` to run it without waiting,
-//! `pass` to resume it from a breakpoint, or `answer` to wait for its reply. `with` lists the code's parameters, and
-//! `until` names the breakpoint. Instead of `do`, `set = { TimeZone = "..." }` changes a connection setting.
+//! `session`: one step of a homework test case, performed on a database connection.
+//!
+//! `do` selects the operation. `begin`, `commit` and `rollback` control transactions. `submit` runs the learner's code,
+//! and `send` does so without waiting. `pass` resumes the code from a breakpoint, and `answer` waits for its reply.
+//!
+//! `with` lists the code's parameters, and `until` names the breakpoint. A step with `set = { TimeZone = "..." }`
+//! instead of `do` changes a connection setting.
 
 use std::collections::BTreeMap;
 

@@ -98,8 +98,8 @@ impl Reader<'_> {
         let fields = match words {
             [first, _, ..] if first.eq_ignore_ascii_case("@every") => 2,
             [first, ..] if first.starts_with('@') => 1,
-            // A space after a comma, as in `1, 2`, splits one field into two. Pass all six words to the cron parser,
-            // whose error message explains this mistake.
+            // A space after a comma, as in `1, 2`, splits one field into two. Pass the extra word to the cron parser
+            // too, so that it can report this mistake.
             [_, _, _, _, _, _, ..] if words[..5].iter().any(|word| word.ends_with(',')) => 6,
             [_, _, _, _, _, sixth, ..] if is_field(sixth) => {
                 return Err(

@@ -92,8 +92,8 @@ pub(super) fn is_field(word: &str) -> bool {
 }
 
 fn compile(fields: &[&str; 6]) -> Option<Cron> {
-    // Cron fires if the day of the month or the weekday matches. But if one of these fields starts with `*`, as `*/2`
-    // does, both must match.
+    // Cron normally fires if either the day of the month or the weekday matches. If one of the two fields starts with
+    // `*`, as in `*/2`, both must match.
     let needs_both_days = fields[3].starts_with('*') || fields[5].starts_with('*');
     // `sloppy_ranges` accepts `1/5` (every fifth value, starting at 1), as Quartz and many other schedulers do.
     let parser = CronParser::builder().sloppy_ranges(true).dom_and_dow(needs_both_days).build();

@@ -21,7 +21,7 @@ pub use crate::scenario::read::schedule::parse;
 pub use crate::scenario::write::catalog as to_toml;
 pub use change::{CatalogError, Change, Edit, apply};
 
-/// The number of schedules is limited, because each replica opens its own connections for every schedule.
+/// The limit is low because each replica opens separate connections for every schedule.
 pub const MAX_SCHEDULES: usize = 20;
 /// The maximum length of a schedule's name, in bytes. Postgres' `application_name` must hold both the replica's name
 /// and this name.

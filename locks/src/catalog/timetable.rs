@@ -13,8 +13,8 @@ use crate::scenario::read::hints::hint;
 const MAX_BYTES: usize = 250;
 /// No change of daylight saving time moves the clock further than this.
 const LONGEST_SHIFT: TimeDelta = TimeDelta::hours(3);
-/// How many matching local times to try in the search for a fire time. The limit is needed because an expression may
-/// only ever match times that daylight saving time skips.
+/// The maximum number of local times to try when searching for a fire time. Without a limit, the search would never end
+/// for an expression that only matches times skipped by daylight saving time.
 const MAX_CANDIDATES: usize = 20_000;
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -77,8 +77,8 @@ impl Timetable {
         Ok(Timetable { rule, zone: zone(time_zone)? })
     }
 
-    /// Enables the deliberate bug `binder/local-time`. The schedule then fires whenever the local time matches, even
-    /// twice in the night when daylight saving time ends.
+    /// Enables the deliberate bug `binder/local-time`: the schedule fires whenever the local time matches. It can then
+    /// fire twice in the night when daylight saving time ends.
     #[must_use]
     pub fn ignoring_clock_changes(mut self) -> Timetable {
         if let Rule::Cron(expression) = &mut self.rule {

@@ -104,8 +104,8 @@ pub enum Kind {
     CatalogBound {
         catalog: Vec<Schedule>,
     },
-    /// A `time` step has set the simulated wall clock. The runner logs this event first. Each replica then fires the
-    /// slots that became due, and logs the event too.
+    /// A `time` step has set the simulated wall clock. The runner logs this event first. Each replica logs it again
+    /// after firing the slots that became due.
     TimeSet {
         /// Milliseconds since the Unix epoch.
         time_ms: i64,
@@ -242,8 +242,8 @@ pub enum Kind {
         /// The fencing token that was sent with the effect.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         epoch: Option<u64>,
-        /// The database connection whose open transaction writes the effect. `None` if the effect is written outside
-        /// the replica's transactions.
+        /// The connection whose open transaction writes the effect. `None` if the effect is not part of a replica's
+        /// transaction.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         within: Option<String>,
         /// The exact text of the request.
@@ -377,8 +377,8 @@ pub enum Kind {
         nth: u32,
     },
 
-    /// The replica took a job from a queue, and that job belongs to a different slot than the one for which the attempt
-    /// began. The attempt now works on `slot`.
+    /// The job that the replica took from a queue belongs to another slot than the one that started the attempt. The
+    /// attempt now works on `slot`.
     SlotTaken {
         attempt: AttemptId,
         slot: Slot,

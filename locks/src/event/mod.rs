@@ -60,8 +60,8 @@ impl Event {
     }
 }
 
-/// The name of a pseudo-table through which `row` events report who waits: the replicas queued for a lock, or the slots
-/// in a job queue. The table's only column has the same name.
+/// The name of a pseudo-table, and of its only column. `row` events use it to report the replicas that wait for a lock,
+/// or the slots that wait in a job queue.
 pub const WAITING: &str = "waiting";
 
 /// One line of a replica's output, as JSON. The server adds `seq` and `source` when the line arrives.

@@ -25,8 +25,8 @@ pub type Reason = (&'static str, &'static str);
 /// SQL words that suggest that a statement uses timestamps without a time zone.
 pub const WITHOUT_ZONE: &[&str] = &["timestamp", "localtimestamp", "zone", "to_char", "date", "time"];
 
-/// Whether `sql` contains one of `names`, which are lower-case words or parameters such as `$5`. Comments and string
-/// literals are ignored.
+/// Whether `sql` contains one of `names`, ignoring comments and string literals. A name is a lower-case word, or a
+/// parameter such as `$5`.
 pub fn uses(sql: &str, names: &[&str]) -> bool {
     let code = without_comments_and_quotes(sql).to_lowercase();
     code.split(|c: char| !(c.is_alphanumeric() || matches!(c, '_' | '$'))).any(|word| names.contains(&word))

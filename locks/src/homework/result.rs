@@ -45,8 +45,8 @@ pub struct Failure {
     pub observed: String,
     /// The test case as a scenario file, or its steps in words.
     pub steps: String,
-    /// The failed test case's event log. Empty if the exercise logs no events, or if the log is stored as the run
-    /// [`Failure::run`].
+    /// The failed test case's event log. Empty if the exercise logs no events, or if the log is stored separately (see
+    /// [`Failure::run`]).
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub evidence: Vec<Event>,
     /// The `seq` of the event that broke the rule, or 0 if there is no such event.
@@ -79,8 +79,8 @@ pub struct Mistake {
 }
 
 impl Mistake {
-    /// Adds a hint if the failing line contains a curly quote or a no-break space. If that line is unknown, searches the
-    /// whole submission. Editors and web pages insert these characters, but SQL and Lua do not accept them.
+    /// Adds a hint if the failing line contains a curly quote or a no-break space. Searches the whole submission if the
+    /// line is unknown. Editors and web pages insert these characters, but SQL and Lua reject them.
     pub fn explain_typography(mut self, answer: &str) -> Mistake {
         let hint = |character| match character {
             '‘' | '’' => Some(format!("the curly quote {character}; type ' instead")),

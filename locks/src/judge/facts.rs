@@ -78,15 +78,15 @@ pub(super) struct AttemptFacts {
     attempt: Attempt,
     /// Time of the attempt's earliest event, in microseconds.
     pub began_us: u64,
-    /// Whether the latest acquire command timed out, and no later read of the lock (`look`) confirmed the grant.
+    /// Whether the latest acquire command timed out, and no later `look` command confirmed the grant.
     pub is_grant_unconfirmed: bool,
     /// Whether the attempt's lock is bound to its own transaction, session or lease, which no other attempt can end.
     pub is_in_transaction: bool,
     pub has_sent_effect: bool,
-    /// Whether a schedule change had already removed the attempt's slot. Such an attempt starts if the replica has not
-    /// updated its timer yet.
+    /// Whether the attempt's slot had already been removed from the schedule. A replica with an outdated timer still
+    /// starts such an attempt.
     pub is_slot_removed: bool,
-    /// Whether it is known that the receiver accepted or rejected the attempt's write.
+    /// Whether the sink has accepted or rejected the attempt's effect.
     pub is_effect_settled: bool,
     /// The number of breakpoints at which the attempt waits. There can be two, because the lease renewal and the job's
     /// work can each wait at a breakpoint.
@@ -157,10 +157,10 @@ pub(super) struct Facts {
     pub processes: Processes,
     pub accepted: Vec<SettledEffect>,
     pub faults: Faults,
-    /// The slots that must get an effect. A slot is added when the `fire` action triggers it. A due slot is also added
-    /// when a job queue gives the replica another slot instead.
+    /// The slots that must get an effect: those that the `fire` action triggered, and due slots for which a job queue
+    /// handed out another slot.
     pub fired: BTreeMap<Slot, FiredSlot>,
-    /// When the user reset the run.
+    /// The times at which the user reset the run, in microseconds.
     pub resets_us: Vec<u64>,
     catalogs: Catalogs,
 }

@@ -87,7 +87,7 @@ fn judge(id: &AttemptId, lock: &str, command: &Command, acquisitions: &[Acquisit
     if held.id == id || has_ended(executed.at_us) {
         return None;
     }
-    // Ignore a key that did not contribute to a grant, because deleting it does not affect any lock holder.
+    // Ignore keys that were not part of a grant. Deleting such a key harms no lock holder.
     let grant = held.attempt.granted.as_ref().filter(|grant| grant.nodes.contains(&store))?;
     let certain = last.certain && held.at.is_before(&executed) && !has_ended(executed.until_us);
     let (foreign, holder) = names(id, held.id);

@@ -63,9 +63,10 @@ impl Judge {
         self.verdict_of(View::new(&self.facts, 0, 0), OpenSections::UntilLastReport)
     }
 
-    /// Returns the verdict for the time since the last set-up change. `began_us` is the time of the last strategy
-    /// change, and attempts that began earlier are ignored. `done_us` is the time of the last guard change, and
-    /// violations that ended earlier are ignored.
+    /// Returns the verdict for the time since the last set-up change.
+    ///
+    /// Attempts that began before `began_us`, the last strategy change, are ignored. So are violations that ended
+    /// before `done_us`, the last guard change.
     ///
     /// A replica is assumed to be in its critical section until the log says that it left. An overlap therefore counts
     /// as soon as the second replica enters.
@@ -114,8 +115,7 @@ struct View<'a> {
     /// All confirmed grants, keyed by the job schedule's name and in time order. Includes grants from before the judged
     /// period.
     grants: BTreeMap<&'a str, Vec<GrantOf<'a>>>,
-    /// All confirmed grants, keyed by lock, because each lock counts its own epochs. Each grant is paired with the
-    /// lock's highest epoch up to that grant.
+    /// All confirmed grants, by lock. Each grant is paired with the highest epoch that its lock had issued up to then.
     epochs: BTreeMap<&'a str, Vec<(Option<u64>, GrantOf<'a>)>>,
 }
 

@@ -74,9 +74,8 @@ pub(super) fn slots_without_effect(view: &View) -> (Vec<Slot>, Vec<Slot>) {
     let wall_ms = facts.wall_ms().unwrap_or(i64::MAX);
     let is_missed = |slot: &Slot, attempts: &SlotAttempts| {
         let is_over = attempts.total > 0 && attempts.open == 0;
-        // A slot is missed at once if all replicas that were told to run it have finished, because no other replica
-        // will start it. Waiting for the grace period could take forever, because the judge's clock advances only when
-        // an event arrives.
+        // If every replica that was told to run the slot has finished, the slot is missed. Do not wait for the grace
+        // period: the judge's clock only advances with events, and there may be no more events.
         let fired = facts.fired.get(slot);
         let are_all_done =
             fired.is_some_and(|fired| attempts.total >= fired.replicas) && !attempts.has_unsettled_effect;

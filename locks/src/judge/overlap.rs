@@ -14,7 +14,8 @@ use crate::log_model::Moment;
 /// the cap.
 pub(super) const MAX_OVERLAPS: usize = 30_000;
 
-/// A critical section. It certainly lasted from `start.until_us` to `end.0`, and perhaps until `end.1`.
+/// A critical section. Its start and end are only known as intervals: it certainly covers `start.until_us` to `end.0`,
+/// and may extend to `end.1`.
 struct Section<'a> {
     id: &'a AttemptId,
     lock: &'a str,
@@ -84,8 +85,8 @@ fn end(view: &View, id: &AttemptId, attempt: &AttemptFacts, start: Moment, open:
         let end_us = facts.now_us.saturating_add(1);
         return (end_us, end_us);
     }
-    // A replica that is paused or waits at a breakpoint is certainly still in its critical section. For other replicas
-    // this is certain only up to their latest event, because a `left` event may be in flight.
+    // A replica that is paused or waits at a breakpoint cannot have left its critical section. Any other replica may
+    // have left since its latest event, because its `left` event may still be in flight.
     let is_held_up = attempt.gates > 0 || process.is_some_and(|process| process.is_stopped);
     let last_event_us = process.map_or(start.at_us, |process| process.last_event_us);
     let certain = if is_held_up { facts.now_us } else { last_event_us };

@@ -1,12 +1,13 @@
-//! Finds stale effects. An effect (a job's write) is stale if its receiver accepted it after a replica had received a
-//! newer grant for the same job.
+//! Finds stale effects. An effect is stale if the sink accepted it after a replica had received a newer grant for the
+//! same job.
 //!
-//! Of two grants of one lock, the newer has the higher epoch. Without epochs, the later grant is newer. Two independent
-//! locks of different strategies can also protect one job. If both are held at once, that is an overlap, and neither
-//! replaces the other. So a grant of another lock is newer only if the sender's grant had already ended.
+//! Within one lock, the newer grant is the one with the higher epoch. Without epochs, it is the later one.
 //!
-//! A failover of Postgres can lose epochs, so the same epoch may be issued twice. After a failover, grants are ordered
-//! by time instead.
+//! One job can also be protected by two independent locks of different strategies. A grant of the other lock counts as
+//! newer only if the sender's grant had already ended. Otherwise the case is an overlap.
+//!
+//! A Postgres failover can lose epochs, so the same epoch may be issued twice. After a failover, grants are therefore
+//! ordered by time.
 
 use super::facts::AttemptFacts;
 use super::{Finding, GrantOf, View, names};
@@ -20,7 +21,7 @@ pub(super) fn find(view: &View) -> Vec<Finding> {
     view.counted(found)
 }
 
-/// Finds the first grant that superseded the grant of the effect's sender before the sink accepted the effect.
+/// Finds the first grant that superseded the sender's grant before the sink accepted the effect.
 fn first_newer<'v>(view: &'v View, effect: &'v SettledEffect) -> Option<&'v GrantOf<'v>> {
     let in_time = |newer: &&GrantOf| newer.grant.at.may_be_before(&effect.at);
     let failover = Fault::Failover { node: Endpoint::Postgres };

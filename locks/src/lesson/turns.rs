@@ -67,8 +67,8 @@ pub fn turns<'a>(events: impl IntoIterator<Item = &'a Event>) -> Vec<Turn> {
     turns.into_values().collect()
 }
 
-/// Returns the run's first event and all events since the latest reset. To undo a manual step, the lesson resets the
-/// run and replays the earlier steps, so older events no longer count.
+/// Returns the run's first event and all events since the latest reset. Older events do not count, because the lesson
+/// undoes a step by resetting the run and replaying the steps before it.
 pub fn since_reset<'a>(events: impl IntoIterator<Item = &'a Event>) -> Vec<&'a Event> {
     let mut current = Vec::new();
     for event in events {

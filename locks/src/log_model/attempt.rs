@@ -54,8 +54,8 @@ impl Attempt {
         }
     }
 
-    /// Updates the attempt from one of its events. A long session is split into several logs, so a log may begin in the
-    /// middle of an attempt. The slot and the lock are therefore also read from events after `SlotDue`.
+    /// Updates the attempt from one of its events. The slot and the lock are read from any event that has them, because
+    /// a log segment may begin in the middle of an attempt.
     pub fn apply(&mut self, kind: &Kind, at: Moment) {
         match kind {
             Kind::SlotDue { slot, lock, .. } | Kind::SlotTaken { slot, lock, .. } => {

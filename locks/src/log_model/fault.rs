@@ -11,7 +11,7 @@ pub struct FaultSpan {
     number: u32,
     pub what: Fault,
     pub began: Moment,
-    /// `None`: the fault has not ended yet.
+    /// `None` while the fault is active.
     pub ended: Option<Moment>,
 }
 

@@ -48,9 +48,8 @@ impl Moment {
     }
 }
 
-/// Returns the parameter's text if it is a random lock token (40 hex digits). A deliberately broken strategy uses the
-/// host name as its token. This function returns `None` for a host name, because the name does not identify an
-/// acquisition.
+/// Returns the parameter's text if it is a random lock token (40 hex digits). One broken strategy uses the host name as
+/// its token. That gives `None`, because it does not identify a single acquisition.
 pub fn token_in(param: &Param) -> Option<&str> {
     match param {
         Param::Text(text) if text.len() == 40 && text.bytes().all(|byte| byte.is_ascii_hexdigit()) => Some(text),

@@ -148,8 +148,7 @@ impl ModelCommand for ClaimStatement {
         store.epochs.get(lock).copied()
     }
 
-    /// Taking over a dead replica's claim counts as a grant. The exception is a takeover that only marks the slot as
-    /// `doubtful`, which means that the job may already have run.
+    /// Taking over a dead replica's claim counts as a grant, unless it only marks the slot as `doubtful`.
     fn lock_change(&self, reply: &Reply) -> LockChange {
         let doubtful = Param::Text(SlotState::Ended(FinalState::Doubtful).name().to_owned());
         match (&self.action, reply) {

@@ -1,13 +1,12 @@
-//! A model of the lab. It has two replicas, their stores, a receiver of their writes, and the messages in flight. The
-//! replicas run a real strategy, and the receiver uses the real guards. Both replicas compete for the same run of one
-//! job.
+//! A model of the lab with two replicas, their stores, a sink, and the messages in flight. The replicas run a real
+//! strategy and compete for the same slot. The sink uses the real guards.
 //!
-//! Every step may also happen late or never. A pause is time that passes without steps of a replica. A crash is a pause
-//! that never ends, and a lost message is a message that never arrives. With [`Bounds::no_pauses`], a replica takes
-//! each step without delay. A crash then cannot be an endless pause, so the model has a separate step for it.
+//! Every step may happen late or never, which models three kinds of fault. In a pause, time passes while a replica
+//! takes no step. A crash is an endless pause. A lost message never arrives. [`Bounds::no_pauses`] forbids delayed
+//! steps, so in that mode a crash is a separate step.
 //!
-//! Mutual exclusion depends only on the Redis nodes that both replicas reach. The other nodes are simplified: an
-//! unreachable node refuses every command, and a node that only one replica reaches replies at once. This hides no
+//! Only the Redis nodes that both replicas reach matter for mutual exclusion, so the others are simplified. An
+//! unreachable node refuses every command. A node that only one replica reaches replies at once. This hides no
 //! violation: the shared nodes already cover late replies, and a lost reply only costs the replica a vote.
 
 use super::command::{LockChange, ModelCommand};
@@ -91,7 +90,7 @@ pub enum Fault {
 pub struct Rules<'a, S> {
     /// The initial state machine of each replica.
     pub strategies: &'a [S; 2],
-    /// The rules read only the lease and handler settings from this set-up.
+    /// Only the lease and handler settings are used.
     pub setup: &'a Setup,
     pub bounds: &'a Bounds,
 }
@@ -154,7 +153,7 @@ where
                 let id = MessageId { replica: r, direction: Direction::Request, command: Some(command) };
                 world.in_flight.insert(id, Message::Command { op, to, session, sent: now, retry });
             }
-            // Commands that were sent may still arrive, but nothing comes back on a closed connection.
+            // Commands that were already sent may still arrive, but their replies are lost with the connection.
             Output::Discard { session: closed } => {
                 world.in_flight.retain(|id, message| {
                     let lost = matches!(message, Message::Reply { session, .. } if *session == closed);
@@ -249,8 +248,8 @@ where
                 sink.stale += u32::from(stale);
             }
         }
-        // Deliver the receiver's reply at once. A late reply would add no new behaviour, because the request can
-        // already be late.
+        // Deliver the sink's reply at once. Delaying it would find nothing new, because the model can already delay the
+        // request.
         if std::mem::take(&mut world.replicas[id.replica].effect_open) {
             let answer = EffectAnswer::Accepted;
             self.feed(world, id.replica, Input::EffectAnswered { attempt: self.attempt(id.replica), answer });

@@ -15,8 +15,8 @@ impl<S> Rules<'_, S>
 where
     S: Strategy<Op: ModelCommand>,
 {
-    /// The step that a replica can take now without waiting for anything. Finishing the work does not count, because
-    /// work may take any time.
+    /// The step that a replica can take immediately, if any. Finishing the work is not such a step, because the work
+    /// may take any time.
     pub fn own_step(&self, world: &World<S>, r: usize) -> Option<Step> {
         let replica = &world.replicas[r];
         match replica.position {

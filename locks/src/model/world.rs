@@ -41,7 +41,7 @@ pub struct Replica<S> {
     /// Whether the replica is in its critical section.
     pub inside: bool,
     pub position: Position,
-    /// The slot that the replica took from a job queue, if it got that slot instead of the one that was due.
+    /// The slot that a job queue handed to the replica, if it differs from the one that was due.
     pub taken: Option<Slot>,
     /// The id, send time and deadline of each pending command.
     pub unanswered: Vec<(CommandId, At, At)>,
@@ -97,8 +97,8 @@ pub enum Message<O> {
     },
 }
 
-/// The guards (checks on incoming writes) to test, each on its own modelled receiver. A rejected write changes only the
-/// attempt's outcome, so one search can test all guards at once.
+/// The guards to test. Each has its own modelled sink. One search can test them all, because a rejected write changes
+/// nothing but the attempt's outcome.
 pub const GUARDS: [Option<Guard>; 4] = [None, Some(Guard::MaxSeen), Some(Guard::CurrentEpoch), Some(Guard::UniqueSlot)];
 
 /// A modelled receiver of the job's writes (effects). Counts the writes that it accepted for the model's only slot.
@@ -124,7 +124,7 @@ pub struct Observations {
     pub newest_epoch: Option<u64>,
     /// Whether the lock was granted while another grant was valid.
     pub grants_overlapped: bool,
-    /// Whether the lock was granted while the other replica still held it on more nodes than a quorum needs.
+    /// Whether the lock was granted while the other replica still held more than a quorum of nodes.
     pub wide_grants_overlapped: bool,
     /// Whether two replicas were ever in their critical sections at the same time.
     pub sections_overlapped: bool,
@@ -132,7 +132,8 @@ pub struct Observations {
     pub entered_without_lock: bool,
     /// Whether a release or renewal changed another replica's grant.
     pub foreign_change: bool,
-    /// Set if one replica crashed while the other waits for the lock. Holds the waiting replica and the crash time.
+    /// Set if a replica waits for a lock whose holder has crashed. Contains the waiting replica and the time of the
+    /// crash.
     pub awaits_lock_of_dead: Option<(usize, At)>,
 }
 

@@ -1,5 +1,5 @@
-//! Former wordings of texts that strategies write to the event log. Scenario files may still name them in event
-//! patterns. When you reword such a text, add the pair of former and current wording here.
+//! Older wordings of texts that strategies write to the event log. They are kept so that event patterns in existing
+//! scenario files still match. When you reword such a text, add the old and the new wording here.
 
 /// Reasons in the field `why` of the events `left` and `finished`.
 const REASONS: &[(&str, &str)] = &[

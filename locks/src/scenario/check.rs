@@ -208,7 +208,8 @@ fn check_events(expected: &ExpectEvent, events: &[Event]) -> Checked {
     }
 }
 
-/// The largest group of events within an interval of length `of.ms`. Ignores events without the field `of.by`.
+/// Returns the largest group of events that fall within `of.ms` milliseconds. Events without the field `of.by` are
+/// ignored.
 fn largest_group<'a>(of: &AtOnce, events: &[&'a Event]) -> Vec<&'a Event> {
     let when_us = |event: &Event| match &of.by {
         None => Some(event.at_us),

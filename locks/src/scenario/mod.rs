@@ -95,7 +95,7 @@ pub struct Step {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Expect {
     pub overlaps: Option<Bound>,
-    /// The allowed range for the largest number of accepted effects that any one slot has.
+    /// The allowed range for the highest effect count of any slot.
     pub effects_per_slot: Option<Bound>,
     pub stale_effects: Option<Bound>,
     pub foreign_releases: Option<Bound>,

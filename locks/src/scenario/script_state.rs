@@ -87,8 +87,8 @@ impl ScriptState {
         }
     }
 
-    /// Applies an action and returns the reasons, if any, why it is impossible. The simulation continues either way, so
-    /// that later steps are checked too. Omits errors that an earlier error may have caused.
+    /// Applies an action and returns the reasons why it is impossible, if any. The simulation continues either way, so
+    /// that later steps are checked too. Errors that may be caused by an earlier error are omitted.
     pub(super) fn apply(&mut self, action: &Action) -> Vec<Impossible> {
         let was_uncertain = self.is_uncertain;
         match action {
@@ -297,8 +297,8 @@ impl ScriptState {
         }
     }
 
-    /// Checks a `role` step. The step selects a replica by its role (holder, waiter or idle) and gives that replica a
-    /// name. The replica that currently has this name must not be paused or killed.
+    /// Checks a `role` step, which gives a name to the replica that has a certain role. Fails if that name currently
+    /// refers to a paused or killed replica.
     fn role(&mut self, role: &RoleStep) {
         if let Some(name) = &role.schedule {
             self.check_schedule(name);

@@ -51,8 +51,8 @@ impl<S: Strategy<Op: ModelCommand>> Moves<'_, S> {
             state.deeds.push(Deed::Resumes);
             state.resume(&self.rules, r);
         }
-        // Create at most one move per breakpoint name, because a scenario's `advance` always stops at the first
-        // breakpoint with that name.
+        // Keep only the first move for each breakpoint name. A scenario could not replay the others, because `advance`
+        // stops at the first match.
         let mut seen = Vec::new();
         if is_again || !replica.fired {
             state.has_fired_again |= is_again;
@@ -112,8 +112,8 @@ impl<S: Strategy<Op: ModelCommand>> Moves<'_, S> {
         }
     }
 
-    /// Checks for a lost payment. Strategies that record slots in a store may catch up on an unpaid slot later. For
-    /// those strategies, run the next slot too before counting the payment as lost.
+    /// Checks for a lost payment. Some strategies catch up on an unpaid slot later, so for those the next slot is run
+    /// first.
     fn proof_of_loss(&self, state: &State<S>) -> Option<Vec<Move>> {
         let replicas = &state.world.replicas;
         if state.payments > 0 || replicas.iter().any(|replica| replica.alive && replica.outcome.is_none()) {

@@ -43,8 +43,8 @@ impl Scope {
             return Err(SearchError::ShortLease(wanted.margin_ms));
         }
         let grant_ms = grant_ms(info, wanted.lease_ms).max(wanted.lease_ms);
-        // All durations are scaled by the same factor. Cap the work time and the lock wait first, or a huge value would
-        // shrink a short lease to almost zero.
+        // Cap the work time and the lock wait before scaling. All durations share one scale factor, so a huge value
+        // would shrink a short lease to almost zero.
         let [work_ms, wait_ms] =
             [wanted.work_ms, wanted.acquire_timeout_ms].map(|ms| ms.min(grant_ms.saturating_mul(2).max(MAX_WAIT_MS)));
         let longest_ms = grant_ms.max(work_ms).max(wait_ms).max(MAX_WAIT_MS);

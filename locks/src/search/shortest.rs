@@ -19,7 +19,7 @@ pub struct Searched {
     pub way: Option<Way>,
     /// The number of different states that were checked.
     pub states: usize,
-    /// The depth that was searched completely: no sequence of this many moves or fewer causes the failure.
+    /// The search depth that was completed. No counterexample has this many moves or fewer.
     pub safe_moves: usize,
     /// Whether the caller stopped the search before it reached its maximum depth.
     pub was_stopped: bool,

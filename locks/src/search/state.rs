@@ -111,8 +111,7 @@ impl<S: Strategy<Op: ModelCommand>> State<S> {
     /// Resumes replica `r` from its breakpoint. Returns `None` if its next statement would block on the other replica's
     /// open transaction.
     pub fn pass_gate(&mut self, rules: &Rules<S>, r: usize) -> Option<()> {
-        // A guarded payment takes database locks until its transaction ends. So an uncommitted payment of the other
-        // replica blocks this replica.
+        // A guarded payment holds database locks until its transaction ends, so it blocks the other replica's payment.
         let is_ledger_locked = self.uncommitted[1 - r].is_some() && !rules.setup.guard.is_empty();
         match self.world.replicas[r].position {
             Position::AtEnter { .. } => self.work(rules, r)?,

@@ -139,9 +139,10 @@ pub enum Input {
     EffectAnswered { attempt: AttemptId, answer: EffectAnswer },
     /// The attempt has left its critical section.
     Left { attempt: AttemptId },
-    /// The attempt is cancelled and must release any lock it holds. The driver drops any output that is held at a
-    /// breakpoint. It answers a dropped `Send` with `Reply::NotSent`, `Enter` with `EnterRefused`, and `Effect` with
-    /// `EffectRefused`. Only a held `Leave` is still performed.
+    /// The attempt is cancelled and must release any lock it holds.
+    ///
+    /// The driver drops outputs that wait at a breakpoint, except `Leave`. It answers a dropped `Send` with
+    /// `Reply::NotSent`, `Enter` with `EnterRefused`, and `Effect` with `EffectRefused`.
     Cancel { attempt: AttemptId },
     /// A session lost its connection. The driver reconnects, and answers the command in flight with `Reply::Unknown`.
     SessionLost { session: Session },
@@ -209,15 +210,15 @@ pub enum Output<O> {
         /// The driver does not send the side effect after this time. `None`: the grant does not expire, or the handler
         /// ignores deadlines.
         not_after: Option<At>,
-        /// The database session whose open transaction must contain the write. Used only if the side effect goes to the
-        /// `ledger` table. Nothing is written if the session has lost its connection since its last command.
+        /// The database session in whose open transaction the effect must be written. Applies only to the `ledger`
+        /// sink. If that session has lost its connection, nothing is written.
         within: Option<Session>,
     },
     /// Leave the critical section. Answered by `Left`. The driver drops the attempt's commands that are still held at a
     /// breakpoint, and answers them with `Reply::NotSent`.
     Leave {
         attempt: AttemptId,
-        /// The attempt stays at the breakpoint `leave` until this time at most. `None`: no limit.
+        /// The latest time until which the attempt may wait at the breakpoint `leave`. `None` means no limit.
         not_after: Option<At>,
         /// Whether to skip the breakpoint `leave`, because the deadline passed, the attempt was cancelled or the
         /// connection was lost.

@@ -1,10 +1,9 @@
-//! The critical section of one attempt: enter, work, send the side effect, leave. This part is the same under every
-//! strategy. This module knows nothing about locks or stores: a strategy sends its own commands before, during and
-//! after the critical section.
+//! The critical section of one attempt: enter, work, send the side effect, leave. All strategies share this code. It
+//! knows nothing about locks or stores: each strategy sends its own commands.
 //!
-//! This module also stops the handler when the grant's deadline passes. The deadline is not checked at the breakpoint
-//! before the side effect. That breakpoint simulates a process pause after the last check, which no code can prevent.
-//! Checking resumes once the side effect is sent.
+//! The handler is stopped when the grant's deadline passes. There is one exception: the deadline is not checked while
+//! the attempt waits at the breakpoint `effect`. That breakpoint simulates a process pause after the last check, which
+//! no code can prevent.
 
 use super::{EffectAnswer, Input, Output, Session, WorkEnd};
 use crate::ids::{At, AttemptId, Endpoint, Token};
@@ -124,8 +123,8 @@ impl CriticalSection {
         }
     }
 
-    /// Returns `None` until the attempt has left the critical section. After that, returns `Some(outcome)`, where
-    /// `outcome` is `None` while the side effect has no answer.
+    /// Returns `None` until the attempt has left the critical section. After that, returns `Some(None)` until the side
+    /// effect is answered, and then `Some(Some(outcome))`.
     pub fn exit(&self) -> Option<Option<AttemptEnd>> {
         (self.state == SectionState::Outside).then_some(self.end)
     }

@@ -1,13 +1,12 @@
-//! Epochs (fencing tokens) for strategies whose store cannot generate them. Each time before it requests the lock, the
-//! replica takes a number from a Postgres sequence ("mint"). After the grant, it writes that number to the lock's row
-//! of the table `lock_epochs` ("publish").
+//! Epochs (fencing tokens) for strategies whose store cannot generate them.
 //!
-//! The order of minting does not show which grant is newer. Only the order of publishing does. A replica that finds a
-//! higher epoch already published has been overtaken by another replica.
+//! Before each lock request, the replica "mints" an epoch from a Postgres sequence. After the grant, it "publishes" the
+//! epoch in the table `lock_epochs`. Replicas may get the lock in a different order than they minted. A replica that
+//! finds a higher epoch already published has been "overtaken".
 //!
-//! A `publish` inside the lock's own transaction cannot outlive the lock. A lease has no such transaction, so its
-//! `publish` may arrive long after the release. Lease strategies therefore publish by compare-and-set against the epoch
-//! that they read when minting.
+//! With a lease, a delayed `publish` may arrive long after the release. Lease strategies therefore publish by
+//! compare-and-set, against the epoch that they read when minting. Locks that are bound to a transaction need no such
+//! check, because their `publish` cannot outlive the lock.
 
 /// Takes the next epoch from the sequence.
 pub(super) const MINT: &str = "select nextval('lock_epochs_minted')";
@@ -63,7 +62,7 @@ mod statements {
         PublishOver {
             lock: LockName,
             epoch: u64,
-            /// The lock's epoch in `lock_epochs` when `epoch` was taken from the sequence. `None`: there was no row.
+            /// The published epoch at the time `epoch` was minted, or `None` if the lock had no row.
             seen: Option<u64>,
         },
     }

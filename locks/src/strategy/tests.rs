@@ -1,7 +1,6 @@
-//! Tests that every strategy must pass. They use the registry, so a new strategy is tested without further work.
+//! Tests that every strategy must pass. They loop over the registry, so new strategies are included automatically.
 //!
-//! The main test runs each strategy and all its variants against a driver that picks random replies from all those that
-//! a real driver can give.
+//! The main test runs each strategy and its variants against a fake driver that gives random, but possible, replies.
 
 use super::testing::*;
 use crate::ids::SinkName;
@@ -158,8 +157,8 @@ fn answer<S: Strategy>(
                 Language::Sql => [granted(1), granted(2), rows(0), Reply::Busy],
                 _ => [ok(), count(1), count(0), nil()],
             };
-            // Inject fewer errors into multi-command strategies. They send so many commands that few attempts would
-            // otherwise get the lock.
+            // Inject fewer errors if the strategy sends many commands per attempt. Otherwise few attempts would get the
+            // lock.
             let is_spared = FOLLOW_A_RECIPE.contains(&S::info().name) && dice.roll(3) > 0;
             let reply = match if is_spared { 0 } else { dice.roll(7) } {
                 4 => Reply::NotSent,

@@ -154,8 +154,8 @@ impl Lab {
                 && self.of(name).stop == Stop::Effect
                 && !over(*not_after, self.now)
             {
-                // Hold the effect back and remove its deadline. A real replica checks the deadline before it stops
-                // here, and does not check it again when it resumes.
+                // Hold the effect back and remove its deadline. A real replica checks the deadline only before this
+                // point.
                 let (attempt, epoch, within) = (attempt.clone(), *epoch, *within);
                 self.of(name).outputs.push_front(Output::Effect { attempt, epoch, not_after: None, within });
                 return;

@@ -96,7 +96,7 @@ fn c04_a_lock_does_not_prevent_a_second_effect_of_a_slot() {
 
 #[test]
 fn c09_c10_a_late_release_frees_a_foreign_lock_only_without_the_owner_check() {
-    // Without the owner check, A's late release frees B's lock, so that C enters. Then B's release frees C's lock.
+    // Without the owner check, A's late release frees B's lock and C enters. B's release then frees C's lock.
     for (strategy, overlaps, foreign) in [("pg-lease", 1, 0), ("pg-lease/no-owner-check", 2, 2)] {
         let mut lab = work_past_lease(stubborn(strategy));
         lab.go_on("A");

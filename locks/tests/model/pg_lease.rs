@@ -30,9 +30,8 @@ fn no_pauses(setup: Setup, mutant: Option<&'static str>, invariants: Vec<Invaria
     Lab { bounds: Bounds::no_pauses(), ..lab(setup, mutant, invariants) }
 }
 
-/// The `max-seen` guard accepts a stale effect that arrives before the newer one. The `current-epoch` guard rejects all
-/// stale effects. Even so, two successive lock holders can each send a valid effect for the same slot: a lock does not
-/// remove duplicates.
+/// The `max-seen` guard accepts a stale effect that arrives before the newer one, while `current-epoch` rejects all
+/// stale effects. Neither prevents duplicates: two successive holders can each send a valid effect for the same slot.
 #[test]
 fn grants_never_overlap_but_sections_do_after_a_pause() {
     let right = vec![

@@ -172,8 +172,7 @@ fn random_runs_of_redis_set_nx() {
     random_runs_hold::<RedisSetNx>(setup("redis-set-nx", 3, 6), 1, &[]);
 }
 
-/// Replicas do not retry the acquisition here, because [`World::observed`] does not record which request a Redis node's
-/// grant belongs to.
+/// Retries are off here, because the model cannot tell which of several requests a Redis node has granted.
 #[test]
 fn random_runs_of_redlock() {
     let setup = Setup { margin_ms: 0, node_timeout_ms: 2, store_timeout_ms: 2, ..setup("redlock", 6, 0) };

@@ -87,7 +87,8 @@ fn violates<S: Checkable>(mutant: &'static str, invariant: fn() -> Invariant<S>)
 
 #[test]
 fn broken_variants_fail_without_a_pause() {
-    // The variant `reaps-live` treats a worker as dead after two seconds. The defect shows only with a longer lease.
+    // The variant `reaps-live` treats a worker as dead after two seconds, so its defect only shows if the lease is
+    // longer.
     let long_lease = Setup { lease_ms: 3 * STEP_MS, ..setup::<RedisQueue>() };
     let reaping = lab::<RedisQueue>(long_lease, Some("reaps-live"), Bounds::no_pauses(), Vec::new());
     check("reaps-live", reaping, &[sections_never_overlap]);

@@ -19,7 +19,7 @@ use stateright::{Model, Path};
 use crate::lab::{Fault, Lab};
 use crate::story::Checkable;
 
-/// The timeout of each scenario step. A step that waits for a lease to expire gets the lease duration on top.
+/// The timeout of each scenario step. For a step that waits for a lease to expire, the lease duration is added.
 const LIMIT_MS: u64 = 10_000;
 
 /// The reason why a counterexample cannot be converted to a scenario.
@@ -104,8 +104,8 @@ struct Script<'l, S: Checkable> {
     actions: Vec<Action>,
     /// The breakpoint at which the script has left each replica.
     at: [Option<Gate>; NAMES.len()],
-    /// The replica that is running between two breakpoints in the model. A scenario cannot run another action until
-    /// this replica reaches its next breakpoint.
+    /// The replica that is between two breakpoints in the model, if any. The scenario must first let it reach its next
+    /// breakpoint.
     between_gates: Option<usize>,
     paused: BTreeSet<usize>,
 }

@@ -118,7 +118,7 @@ fn setnx_expire_of_redis_set_nx_blocks_the_lock_after_a_crash_between_its_comman
     takeover_never_happens::<RedisSetNx>(&setup("redis-set-nx/setnx-expire", 8), &Bounds::no_delays(12, 0));
 }
 
-/// A replica that fails to acquire the lock leaves keys behind, and those keys block its own retries.
+/// With this variant, a failed acquisition leaves keys behind that block the replica's own retries.
 #[test]
 fn leaks_on_failure_of_redlock_blocks_itself() {
     let setup = Setup { margin_ms: 0, node_timeout_ms: 2, store_timeout_ms: 2, ..setup("redlock/leaks-on-failure", 6) };

@@ -24,9 +24,12 @@ const FEATURES: [&str; 6] = [
     "--enable-sign-ext",
 ];
 
-/// Options of wasm-opt. `--low-memory-unused` is safe, because the first kilobyte of memory is the end of the stack and
-/// holds no static data. Inlining is limited, because the browser compiles a whole function at its first call. Without
-/// the limit, the start-up code of all pages would be inlined into the entry point and compiled on every load.
+/// Options of wasm-opt.
+///
+/// `--low-memory-unused` is safe, because the first kilobyte of memory holds no static data, only the end of the stack.
+///
+/// Inlining is limited, because browsers compile a whole function at its first call. Without the limit, every page load
+/// would compile the start-up code of all pages.
 const SHRINK: [&str; 3] = ["-Os", "--low-memory-unused", "--inline-max-combined-binary-size=2048"];
 
 /// Writes `NAME.js` and `NAME.wasm`, and returns the path of the wasm file.

@@ -1,10 +1,9 @@
-//! Removes functions that the page never calls but the linker keeps. Leptos compiles each view a second time for lazy
-//! hydration (`hydrate_lazy`), and refers to that code in the view's function table. This page never hydrates lazily,
-//! so this module replaces the body of each such function with a trap. An unexpected call would stop the page.
+//! Removes Leptos's code for lazy hydration, which this page never uses. The linker keeps that code, because each
+//! view's function table refers to it. This module replaces the body of each such function with a trap, and walrus then
+//! drops the helpers that have become unused.
 //!
-//! Only the functions in those tables are emptied. The garbage collection of walrus then removes the helpers that
-//! nothing else calls. Emptying those helpers by name would be unsafe: the compiler merges identical functions and
-//! keeps any one of their names, so normal hydration may call a helper whose name looks lazy.
+//! Do not select those helpers by name. The compiler merges identical functions and keeps any one of their names, so
+//! normal hydration may call a helper whose name looks lazy.
 
 use walrus::ir::{InstrLocId, Unreachable};
 use walrus::{FunctionKind, Module};

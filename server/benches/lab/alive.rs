@@ -21,7 +21,8 @@ const NOTE: &str = "
     };
     requestAnimationFrame(look);";
 
-/// Measures page loads while the live run is already going. The `arena` benchmark measures starting a run's stores.
+/// Measures page loads for a run that has already started. The time to start a run is measured by the `arena`
+/// benchmark.
 pub async fn measure(visit: &Visit) -> Result<Figure, Failure> {
     let (chrome, lab) = (&visit.chrome, format!("{}/lab", visit.serve.url));
     chrome.before_each_page(NOTE).await;

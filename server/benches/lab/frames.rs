@@ -52,7 +52,7 @@ pub async fn measure(visit: &Visit) -> Result<Figure, Failure> {
     })
 }
 
-/// Keeps only the trace events of the process that renders the page, taken to be the one that drew the most frames.
+/// Keeps only the trace events of the page's process. That is assumed to be the process that drew the most frames.
 fn of_page(events: Vec<&Value>) -> Vec<&Value> {
     let mut by_process: BTreeMap<u64, usize> = BTreeMap::new();
     for event in events.iter().filter(|event| event["name"] == "DrawFrame") {

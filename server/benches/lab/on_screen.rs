@@ -17,9 +17,8 @@ const WATCHED: Duration = Duration::from_secs(25);
 const COMPARED: usize = 60;
 const LIMIT: Duration = Duration::from_millis(100);
 
-/// A script that records when the page has rendered each new event. To detect the end of an animation frame, the script
-/// posts a message during the frame. The browser delivers that message after rendering. In each frame, the script's
-/// animation callback runs after the page's callback, because the script requests it later.
+/// A script that records when the page has rendered each new event. It posts a message from its animation callback,
+/// which runs after the page's own callback. The browser delivers that message once the frame is rendered.
 const WATCH: &str = "
     const number = document.querySelector('#tab-log .n'), rendered = new MessageChannel();
     const shown = window.shown = [];

@@ -35,7 +35,7 @@ const TICK: Duration = Duration::from_millis(100);
 /// How long an adapter may take to exit.
 const EXIT_LIMIT: Duration = Duration::from_secs(3);
 
-/// How an adapter broke the protocol. Each message continues the sentence "The adapter ...".
+/// How an adapter broke the protocol. Each message is printed after the words "The adapter".
 #[derive(Debug, thiserror::Error)]
 pub enum Failure {
     #[error("cannot be started: {0}: {1}{remedy}", remedy = start_remedy(.1))]

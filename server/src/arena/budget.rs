@@ -16,10 +16,10 @@ pub struct Demand {
     pub peak: usize,
 }
 
-/// The connections to a shared Postgres that runs can reserve. Clones draw from the same supply.
+/// The connections to a shared Postgres that runs can reserve. Clones share the same budget.
 ///
-/// A semaphore would not work here, because it serves waiters in order: one run that waits for many connections would
-/// block all runs that need only a few, possibly until an interactive run ends.
+/// A semaphore would not work here, because it serves waiters in order. One run that waits for many connections would
+/// block all the runs that need only a few.
 #[derive(Clone, Debug)]
 pub struct ConnectionBudget {
     capacity: usize,

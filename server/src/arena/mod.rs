@@ -181,8 +181,8 @@ impl Arena {
     pub async fn connect_redis_reader(&self, node: u8) -> Result<MultiplexedConnection, LabError> {
         let to = self.redis_client(node)?.get_connection_info().clone();
         let (user, password) = match &*self.stores {
-            // The user name doubles as the password. The password need not be secret, because only the lab can reach
-            // these sockets. Clients that connect through the lab's proxies can log in as Redis's default user anyway.
+            // The password equals the user name. It need not be secret: only the lab can reach these sockets, and its
+            // proxies already allow a login as Redis's default user.
             Stores::Embedded(_) => (reader::READER_ROLE, reader::READER_ROLE),
             Stores::Shared(shared) => shared.reader(),
         };
@@ -314,8 +314,8 @@ async fn end(replicas: replica::Replicas, stores: Arc<Stores>, folder: PathBuf) 
     replicas.kill().await;
     match &*stores {
         Stores::Embedded(own) => own.close().await,
-        // The clean-up failed. Keep the folder, because it records which database is still to be dropped. The lab tries
-        // again when it shuts down.
+        // The clean-up failed. Keep the folder, because it names the database that must still be dropped. The lab tries
+        // again at shutdown.
         Stores::Shared(shared) if !shared.close().await => return,
         Stores::Shared(_) => {}
     }

@@ -55,7 +55,7 @@ impl Replicas {
             processes.retain(|process| process.exit().is_none());
             processes.push(process.clone());
         }
-        // `Io::Pipes` always returns pipes, so this error does not occur.
+        // Unreachable, because `Io::Pipes` always returns pipes.
         let (stdin, stdout) = spawned.pipes.ok_or(LabError::WardenGone)?;
         Ok(ReplicaProcess { process, stdin, stdout })
     }

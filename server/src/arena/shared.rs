@@ -33,8 +33,8 @@ const REDIS_URLS: &str = "AEGIS_REDIS_URLS";
 
 /// Time limit for creating or dropping a database.
 const DATABASE_LIMIT: Duration = Duration::from_secs(30);
-/// Postgres connections that runs cannot reserve. Ten are for the lab's own database, which may be on the same server.
-/// The rest are for the database that is prepared ahead of the next run, and for replicas that reconnect.
+/// Postgres connections that runs cannot reserve. Ten are for the control plane, which may use the same server. The
+/// rest are for preparing the next run, and for replicas that reconnect.
 const SPARE_CONNECTIONS: usize = 16;
 /// The file that records the name of a run's database and role in the shared Postgres. After a crash, the next lab
 /// reads this file to drop both.

@@ -17,8 +17,8 @@ use crate::warden::{Process, User, Warden};
 pub struct Store {
     program: Program,
     running: Mutex<Option<Process>>,
-    /// The store's latest pid and its start count. They are kept outside `running`, because that mutex stays locked
-    /// during a start.
+    /// The store's latest pid and its start count. They are not part of `running`, because that mutex stays locked
+    /// while the store starts.
     last_started: std::sync::Mutex<(u32, u32)>,
 }
 

@@ -1,6 +1,6 @@
-//! A minimal Postgres connection pool. A connection returns to the pool only after its work succeeds. After an error or
-//! a timeout, the connection is closed, which also aborts its transaction. An ordinary pool would take that connection
-//! back and might block on it.
+//! A minimal Postgres connection pool. A connection is returned to the pool only after success. After an error or a
+//! timeout it is closed, which also aborts its transaction. An ordinary pool would try to reuse such a connection, and
+//! might block on it.
 
 use std::ops::{Deref, DerefMut};
 use std::sync::{Mutex, PoisonError};

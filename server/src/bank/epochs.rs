@@ -13,7 +13,7 @@ pub(super) struct Epochs(Connections);
 /// A lock's epoch (fencing token). Its database row is locked, so the epoch cannot change until `unlock` is called.
 #[derive(Debug)]
 pub(super) struct LockedEpoch<'a> {
-    /// `None` if no epoch (fencing token) is stored for the lock.
+    /// The fencing token, or `None` if the lock has none yet.
     pub(super) epoch: Option<u64>,
     connection: BorrowedConnection<'a>,
 }

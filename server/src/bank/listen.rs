@@ -69,8 +69,8 @@ async fn serve_connection(stream: ClientStream, router: Router, closing: Cancell
     }
 }
 
-/// The bank's side of a connection. If the client has disconnected, reading reports the end of the stream, and replies
-/// are discarded. While the bank closes, the stream ends after the bytes that have already arrived.
+/// The bank's side of a connection. A disconnected client shows as end of stream, and replies to it are discarded.
+/// During shutdown, the stream ends after the bytes that have already arrived.
 struct ClientStream {
     stream: TcpStream,
     closing: CancellationToken,
@@ -79,7 +79,7 @@ struct ClientStream {
 impl ClientStream {
     /// Reads what the kernel has already received, without waiting. If there is nothing, the caller sees EOF.
     fn read_rest(&self, buffer: &mut ReadBuf<'_>) {
-        // Asks the kernel directly, because tokio learns about new bytes with a delay.
+        // Ask the kernel directly, because tokio notices new bytes with a delay.
         let read = recv(self.stream.as_raw_fd(), buffer.initialize_unfilled(), MsgFlags::MSG_DONTWAIT);
         buffer.advance(read.unwrap_or_default());
     }

@@ -42,8 +42,8 @@ const CLOSE_LIMIT: Duration = Duration::from_secs(10);
 /// A payment request whose outcome, accepted or rejected, the bank has committed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Settled {
-    /// The time of the commit, in microseconds of the machine's monotonic clock. If the `current-epoch` check is
-    /// enabled, the lock cannot pass to a new holder between that check and this time.
+    /// The time of the commit, in microseconds of the machine's monotonic clock. With the `current-epoch` guard, the
+    /// lock is guaranteed not to have changed hands between the check and this time.
     pub at_us: u64,
     pub attempt: AttemptId,
     pub lock: LockName,

@@ -20,9 +20,8 @@ const GUARD_LIMIT: Duration = Duration::from_secs(2);
 /// The timeout for each operation on the bank's database, except commits. Replicas wait a little longer than this for
 /// the bank's reply.
 const STORE_LIMIT: Duration = Duration::from_secs(3);
-/// The timeout for a commit. If the commit's reply is lost, the check of its outcome gets the same timeout again. The
-/// timeout is long, because a paused database completes the commit when it resumes, and the bank must still report that
-/// settlement.
+/// The timeout for a commit, and for checking its outcome if the reply is lost. It is long because a paused database
+/// still commits when it resumes, and the bank must report that payment.
 const COMMIT_LIMIT: Duration = Duration::from_secs(60);
 
 #[derive(Debug)]
@@ -82,8 +81,8 @@ impl Settler {
         };
         let committed = self.commit(connection, id).await;
         let at_us = now_us();
-        // Report the payment while the epoch's row is still locked. No other replica can acquire the lock until that
-        // row is unlocked, so the payment's timestamp precedes that of the next grant.
+        // Report the payment before unlocking the epoch's row. The lock cannot change hands until then, so the
+        // payment's timestamp is earlier than that of the next grant.
         if committed.is_ok() {
             let Settlement { attempt, lock, slot, epoch, .. } = settlement.clone();
             // Ignore a failed send: the receiver may be gone.
@@ -97,8 +96,8 @@ impl Settler {
         })
     }
 
-    /// Decides whether the enabled checks (`guards`) accept the payment. If a check read the lock's current epoch, also
-    /// returns the row lock on that epoch. The caller must fill in the reply's payment count, `nth`.
+    /// Decides whether the `guards` accept the payment. If a guard read the current epoch, also returns the row lock
+    /// that protects it. The caller must set `nth` in the reply.
     async fn check(
         &self,
         settlement: &Settlement,

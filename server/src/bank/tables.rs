@@ -1,6 +1,6 @@
-//! The bank's own database. It records every payment request (settlement), and the state that the duplicate and fencing
-//! checks need for each job occurrence (slot) and each lock. Reading that state locks the slot's row and then the
-//! lock's row, so two payments for one slot are handled one after the other.
+//! The bank's own database. It records every payment request (settlement), and the per-slot and per-lock state that the
+//! guards check. Reading that state locks the slot's row and then the lock's row, which serializes payments for the
+//! same slot.
 
 use std::time::Duration;
 
@@ -100,7 +100,7 @@ pub(super) async fn record(
         EffectAnswer::Accepted | EffectAnswer::Unknown => (None, None),
     };
     let epoch = settlement.epoch.map(i64::try_from).transpose().map_err(|_| {
-        // The conversion can fail only if there is an epoch, so the default is never used.
+        // The default is never used, because the conversion cannot fail without an epoch.
         BankError::Epoch(settlement.epoch.unwrap_or_default())
     })?;
     let nth: i32 = sqlx::query_scalar(

@@ -137,9 +137,8 @@ impl Control {
 
     /// Returns the learner's predictions and results for matrix cells and strategy comparisons (races).
     ///
-    /// A strategy does not count as covering a fault if it withstands the fault only for a limited time, or if the
-    /// scenario has changed since the run. `is_current(script, strategy, guard, script_hash)` must return whether the
-    /// scenario is unchanged.
+    /// A result counts as "covered" only if it has no time limit and is still current. The callback
+    /// `is_current(script, strategy, guard, script_hash)` tells whether the scenario is unchanged since the run.
     pub async fn lesson_cells(
         &self,
         learner: &str,

@@ -22,8 +22,7 @@ pub struct Prediction {
 /// The measured result of one lock strategy, either in the failure matrix or in a comparison of strategies.
 #[derive(Clone, Debug, PartialEq, FromRow)]
 pub struct MeasuredRow {
-    /// What the strategy was tested against. In the failure matrix: a fault's name. In a comparison of strategies: the
-    /// id of the run whose scenario was repeated.
+    /// What the strategy was tested against: a fault's name for a matrix cell, or a run's id for a strategy comparison.
     pub script: String,
     pub strategy: String,
     /// The name of the guard that was combined with the strategy, or `none`.

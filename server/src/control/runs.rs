@@ -132,8 +132,8 @@ impl Control {
             .await?)
     }
 
-    /// Stores a recomputed verdict. `judge` is the version of the log checker that computed it. Pass `None` if that
-    /// version cannot read the log: the old verdict then stays, but the run no longer counts as outdated.
+    /// Stores a recomputed verdict, and the version of the `judge` that computed it. Pass no verdict if that version
+    /// cannot read the log. The old verdict is then kept, and the run is no longer listed as outdated.
     pub async fn judge_run(&self, id: &str, verdict: Option<&Value>, judge: i32) -> Result<(), LabError> {
         let judged =
             sqlx::query("update runs set verdict = coalesce($2, verdict), judge = $3 where id = $1 and judge < $3");

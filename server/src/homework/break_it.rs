@@ -14,8 +14,8 @@ use super::Progress;
 use crate::lab::Lab;
 use crate::run::runner::{Finished, Outcome, run};
 
-/// Grades all three parts of the exercise. Parts 1 and 2 run as scenarios. Part 3 asks why a guard prevents the failure
-/// from part 1, so the scenario of part 1 runs again with that guard.
+/// Grades all three parts of the exercise. Parts 1 and 2 are run as scenarios. Part 3 asks why a guard would prevent
+/// the failure in part 1, so that scenario is run again with the guard.
 pub(super) async fn grade(lab: &Lab, text: &str, progress: &Progress) -> Graded {
     let answer = match Answer::read(text) {
         Ok(answer) => answer,

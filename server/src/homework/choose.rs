@@ -78,7 +78,7 @@ async fn play_story(
         let _permit = permits.acquire().await;
         let play = || Box::pin(run(lab, &scenario, Some(format!("homework/choose/{number}"))));
         let mut finished = play().await;
-        // A stall of the machine can look like a lock that makes no progress, so confirm that result with a second run.
+        // A stalled machine can make a good lock look stuck, so confirm the result with a second run.
         let is_missed = broken_limit(story, &finished).is_some_and(|violation| violation.reason == MISSED);
         if is_missed || matches!(finished.outcome, Outcome::Inconclusive(_)) {
             finished = play().await;
@@ -211,8 +211,8 @@ fn broken_limit(story: &Story, finished: &Finished) -> Option<Violation> {
     None
 }
 
-/// Counts the commands that replica A sent to Redis. Returns 0 if a fault kept A from releasing the lock, because the
-/// count is then not typical.
+/// Counts the commands that replica A sent to Redis for a complete attempt. Returns 0 if a fault kept A from releasing
+/// the lock.
 fn redis_commands(events: &[Arc<Event>]) -> usize {
     let sent = |event: &Arc<Event>| match &event.kind {
         Kind::Sent { attempt: Some(attempt), command, .. }

@@ -40,8 +40,8 @@ struct Available {
 #[derive(Default)]
 pub struct Model {
     slots: BTreeMap<i64, Slot>,
-    /// Each session's pending statement, as `(parameters, claimable slots)`. If the grader paused the statement before
-    /// it picked a slot, the claimable slots are `None` and are computed when the reply arrives.
+    /// Each session's pending statement, with its parameters and the slots that it may claim. The slots are `None` for
+    /// a statement that was paused before picking one. They are then computed when the reply arrives.
     pending: BTreeMap<Session, (Vec<Arg>, Option<Available>)>,
     /// Claims in open transactions.
     open: BTreeMap<Session, Vec<Claim>>,
@@ -60,7 +60,7 @@ impl Judge for Model {
         match step {
             Step::Begin(by) => _ = self.open.insert(*by, Vec::new()),
             Step::Rollback(by) => _ = self.open.remove(by),
-            // The grader's transaction only locked its slots and did not claim them. They are free after the commit.
+            // The grader only locked these slots without claiming them, so its commit frees them.
             Step::Commit(by) if by.is_grader => _ = self.open.remove(by),
             Step::Commit(by) => {
                 for claim in self.open.remove(by).unwrap_or_default() {

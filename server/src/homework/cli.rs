@@ -83,8 +83,7 @@ fn read(args: &Args) -> Result<Request, Vec<String>> {
     }
     let submission =
         command::contents(&file, MAX_FILE_BYTES).map_err(|error| vec![format!("{}: {error}", file.display())])?;
-    // If the text cannot be decoded, pass on the original bytes. The grader refuses them, and names the first invalid
-    // byte.
+    // If decoding fails, pass on the original bytes, so that the grader can report the first invalid one.
     let decoded = text::decode(&submission).ok().map(|text| text.into_owned().into_bytes());
     let submission = decoded.unwrap_or(submission);
     Ok(Request { exercise, submission, program: None, json: args.json })
@@ -146,8 +145,7 @@ fn show(request: &Request, graded: &Graded) -> u8 {
     }
 }
 
-/// Formats the grading result. If `aegis run` can replay the failed test schedule, the output is also a valid scenario
-/// file.
+/// Formats the grading result. For failures that `aegis run` can replay, the output is also a valid scenario file.
 fn text(exercise: &Exercise, graded: &Graded) -> String {
     let title = exercise.title;
     match graded {

@@ -92,7 +92,7 @@ impl Evidence {
             name: scenario.name.clone(),
             title: scenario.title.clone(),
             tag: Some(format!("homework/{}/{}", exercise.slug, schedule.name)),
-            // The scenario's hash. `finish` computes it later, because only stored logs need it.
+            // Leave the scenario's hash empty. Only stored logs need it, so `finish` computes it.
             script: String::new(),
             wall_ms: chrono::Utc::now().timestamp_millis(),
             setup: Box::new(scenario.setup.clone()),

@@ -82,7 +82,7 @@ impl Model {
         };
         let newest = self.newest.get(lock);
         let is_current = newest.is_some_and(|(newest, _)| newest == epoch);
-        // If the replica is not the holder, its write may be rejected even with the newest epoch.
+        // A write by a replica that is not the holder may be rejected, even if it has the newest epoch.
         let is_holder = newest.is_some_and(|(_, holder)| holder == replica);
         let is = match newest {
             Some((newest, _)) => format!("whose newest epoch is {newest}"),

@@ -1,7 +1,7 @@
-//! Parses a homework test schedule from a scenario file.
+//! Parses a homework test case from a scenario file.
 //!
-//! A file may rearrange the steps of the exercise's schedules, and change their parameters. The grader's own statements
-//! must be copies of those in the exercise, because they run with rights that learners do not have.
+//! The file may reorder the exercise's steps and change their parameters. It may not add or change any of the grader's
+//! own statements, because those run with higher privileges.
 
 use std::collections::BTreeSet;
 use std::mem::discriminant;

@@ -28,8 +28,8 @@ impl Watch {
     }
 }
 
-/// Converts the outcome of one test schedule to a grading result. Returns `Ok(None)` if the schedule passed and grading
-/// should continue. Returns the schedule as `Err` if the store crashed.
+/// Converts the outcome of one test case to a grading result. `Ok(None)` means that it passed. If the store crashed,
+/// the test case is returned as `Err`.
 pub fn result_of(
     played: Result<(), Stop>,
     schedule: Schedule,

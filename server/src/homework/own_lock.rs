@@ -46,7 +46,7 @@ pub(super) async fn grade_program(lab: &Lab, name: &str, program: &Program, prog
     };
     let permits = Semaphore::new(CONCURRENT_RUNS);
     let plays = FAULTS.into_iter().filter_map(faults::find).zip(1..).map(|(fault, number): (_, u32)| {
-        // The two faults that restart a store share a test number, because the exercise page lists them as one test.
+        // The exercise page lists the two store restart faults as one test, so give them the same number.
         let (lock, permits, number) = (&lock, &permits, number.min(RESTART_ROW));
         async move {
             let _permit = permits.acquire().await;

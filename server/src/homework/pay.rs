@@ -29,8 +29,8 @@ pub struct Model {
 #[derive(Default)]
 struct Attempt {
     invoice: String,
-    /// Whether the statement may return no row, because an open transaction was already paying the invoice when the
-    /// statement was sent.
+    /// Whether the statement may return no row. That is allowed if another open transaction was already paying the
+    /// invoice.
     may_skip: bool,
 }
 

@@ -83,7 +83,7 @@ impl Scripts {
     }
 }
 
-/// A call of a submission with several scripts, some of which have not run yet.
+/// A call that is paused between two scripts of the submission.
 struct Pending {
     /// The scripts' arguments: `KEYS[1]`, followed by the values of `ARGV`.
     args: Vec<Vec<u8>>,
@@ -295,8 +295,8 @@ impl Play<'_> {
         all.arg("*");
         let mut keys = Keys::new();
         let mut names = self.query::<Vec<Vec<u8>>>(all).await?;
-        // Also read the keys that `KEYS` no longer lists. Redis expires keys lazily, so it may not count a key as
-        // expired until the key is accessed.
+        // Also read the keys that have disappeared from `KEYS`. Redis expires keys lazily, and may not count an expiry
+        // until the key is accessed.
         names.extend(self.keys.keys().filter(|name| !names.contains(name)).cloned().collect::<Vec<_>>());
         if !names.is_empty() {
             let mut read = redis::pipe();

@@ -91,8 +91,8 @@ struct Open {
     sent_us: Option<i64>,
     /// The processor time of the session's backend when the current statement was sent.
     cpu_time: Option<CpuTime>,
-    /// The value of [`Play::waited`] when the current statement was sent. Used to tell planned sleeps from delays
-    /// caused by a busy machine.
+    /// The value of [`Play::waited`] when the current statement was sent. It is used to distinguish planned sleeps from
+    /// delays on a busy machine.
     waited: Duration,
     /// Whether the grader has arranged for the pending statement to pause midway, by blocking on an advisory lock.
     is_gated: bool,
@@ -237,8 +237,8 @@ impl Play<'_> {
         self.evidence.command_answered(session.replica, name(session), reply(&response));
         match response {
             Response::Rows { .. } => Ok(()),
-            // `sql` comes from the grader and is valid. The error must therefore come from a statement that the learner
-            // ran earlier in this session.
+            // The grader's own `sql` is valid, so the error must have been caused by the learner's earlier statement in
+            // this session.
             Response::Error(error) => Err(self.mistake(error, session)),
             _ => Err(Stop::Crashed),
         }

@@ -69,8 +69,8 @@ async fn with_run(lab: &Lab, failure: Failure, answer: &Answer) -> Failure {
     Failure { steps: format!("{}\n{}", commented(&failure.steps), scenario.to_toml()), evidence, at, ..failure }
 }
 
-/// Runs a scenario, and retries until a run has the expected result. `None` if no run does. Retries are needed on a
-/// busy machine, where a run may not finish, or a replica may read a late reply before it notices its timeout.
+/// Runs a scenario until it has the expected result. Returns `None` if no try does. A busy machine can spoil a run, for
+/// example by letting a replica read a late reply before its timeout fires.
 async fn play(
     lab: &Lab,
     file: &str,

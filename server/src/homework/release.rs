@@ -79,9 +79,8 @@ impl Model {
             let observed = || self.describe(seen, name);
             let unchanged = format!("{} still holds {}", escape(name), escape(value));
             match seen.keys.get(name) {
-                // The key has expired, so the script must have shortened its expiry. Reading the key sooner would have
-                // shown that as a `lease` violation. Report the same rule here, so that the result does not depend on
-                // timing.
+                // The key has expired, so the script must have shortened its lease. Report the rule `lease`, as an
+                // earlier read of the key would have, so that the result does not depend on timing.
                 None if seen.has_expired => return Err(Violation::new("lease", unchanged, "the key expired")),
                 None => return Err(Violation::new("freed", unchanged, observed())),
                 Some((now, _)) if now != value && is_own => {

@@ -20,8 +20,8 @@ pub struct Model {
 impl Judge for Model {
     fn check(&mut self, step: &Step, seen: &Observation) -> Result<(), Violation> {
         let before = std::mem::replace(&mut self.keys, seen.keys.clone());
-        // Real time passes while the test runs, and shifts the expiry times. Use the elapsed time as the tolerance, so
-        // that a slow machine gets the same result.
+        // Expiry times drift with the real time that the test takes. Allow for that drift, so that a slow machine gets
+        // the same result.
         let tolerance_ms = seen.ended_ms - *self.began_ms.get_or_insert(seen.began_ms) + ROUNDING_MS;
         let Step::Submit(_, args) = step else { return Ok(()) };
         let [key, token, Arg::Int(lease_ms), Arg::Int(sent_ms)] = args.as_slice() else { return Ok(()) };

@@ -17,7 +17,7 @@ use super::series::{Played, Player, play_all};
 use crate::error::LabError;
 use crate::lab::Lab;
 
-/// A short test schedule is retried if a statement takes longer than this. Such schedules target an exact moment, such
+/// If a statement takes longer than this, a short test case is retried. Short test cases aim at an exact moment, such
 /// as just before a lease expires. A busy machine may miss that moment and let a wrong submission pass.
 const PROMPT: Duration = Duration::from_millis(40);
 const MAX_TRIES: u32 = 5;

@@ -32,8 +32,8 @@ impl Learner {
 impl<S: Sync> FromRequestParts<S> for Learner {
     type Rejection = Infallible;
     async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Infallible> {
-        // The `identify` middleware stores the learner in the request's extensions. On routes without that middleware,
-        // every request gets a new learner id.
+        // The `identify` middleware puts the learner into the request's extensions. Routes without it get a new learner
+        // id for every request.
         Ok(parts.extensions.get().cloned().unwrap_or_else(Learner::new))
     }
 }

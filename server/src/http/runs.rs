@@ -30,8 +30,7 @@ use crate::text;
 
 /// The maximum number of events in one response.
 const PAGE: usize = 5_000;
-/// The largest file that can be imported, in bytes. Exports of live sessions stay below it, because a session starts a
-/// new event log after 50,000 events.
+/// The maximum size of an imported file, in bytes. Every export fits, because a log has at most 50,000 events.
 pub(super) const IMPORT_LIMIT: usize = 64 * 1024 * 1024;
 pub(super) const IMPORT_PATH: &str = "/api/runs/import";
 

@@ -1,9 +1,9 @@
 //! Event streams (server-sent events) for runs, the matrix and the lesson. A stream reads the run's log by event
 //! number, so a slow reader never misses an event. The stream ends with its run or with the server.
 //!
-//! Browsers open at most six connections to a host for all tabs together, and each stream occupies one. So only a few
-//! streams per browser stay open. Any further stream sends the events that exist and ends, and the page's `EventSource`
-//! reconnects after a second. A newly opened page takes the place of the browser's oldest stream.
+//! Browsers open at most six connections per host, across all tabs, so only a few streams per browser may stay open. A
+//! newly opened page evicts the browser's oldest stream. A stream over the limit sends the existing events and ends,
+//! and the page reconnects after a second.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::convert::Infallible;
@@ -137,8 +137,8 @@ fn changes(app: &App, learner: &Learner, headers: &HeaderMap, changes: watch::Re
 pub struct Streams(Arc<Mutex<BTreeMap<String, VecDeque<CancellationToken>>>>);
 
 impl Streams {
-    /// Reserves a place for a long-lived stream. At the stream limit, a newly opened page evicts the same browser's
-    /// oldest stream. A reconnecting page gets `None` instead, or pages would keep evicting each other.
+    /// Gets a permit for a long-lived stream. At the limit, a newly opened page evicts its browser's oldest stream. A
+    /// reconnecting page gets `None`, or else pages would keep evicting each other.
     fn open(&self, learner: &str, reconnects: bool, gauge: &Gauge) -> Option<Place> {
         let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let total: usize = all.values().map(VecDeque::len).sum();
@@ -163,7 +163,7 @@ struct Place {
     gauge: Gauge,
 }
 
-/// Waits until a newer stream evicts the stream that holds the permit `place`. Returns immediately without a permit.
+/// Waits until a newer stream evicts this one. Returns immediately if the stream has no permit.
 async fn replaced(place: Option<&Place>) {
     if let Some(place) = place {
         place.replaced.cancelled().await;
@@ -173,8 +173,7 @@ async fn replaced(place: Option<&Place>) {
 impl Drop for Place {
     fn drop(&mut self) {
         self.gauge.dec();
-        // Remove this stream from its browser's list: cancel its token, then drop all cancelled tokens. If the stream
-        // was evicted, it is no longer in the list.
+        // Remove this stream from its browser's list, unless it was already evicted.
         self.replaced.cancel();
         let mut all = self.streams.0.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(own) = all.get_mut(&self.learner) {
@@ -251,7 +250,7 @@ mod tests {
         let new = open(false).unwrap();
         assert!(first[0].replaced.is_cancelled() && !first[1].replaced.is_cancelled());
         assert!(streams.open("another", true, &gauge).is_some());
-        // Dropping the evicted stream frees no capacity, because the stream that evicted it is still open.
+        // Dropping the evicted stream must not free a permit, because the newer stream now holds it.
         first.remove(0);
         assert!(open(true).is_none());
         drop(new);

@@ -19,8 +19,7 @@ fn statements_in_the_text_match_the_matrix() {
                 cell.unwrap_or_else(|| panic!("step {number}: there is no cell {}/{}", claim.strategy, claim.fault));
             let claimed = if claim.covered { Coverage::Covered } else { Coverage::NotCovered };
             assert_eq!(cell.behind(guard), claimed, "step {number}: {claim:?}");
-            // A claim in the lesson can only say that a strategy does or does not withstand a fault. If the strategy
-            // withstands it only for a limited time, the lesson must explain that in prose instead.
+            // Claims in the lesson are yes or no. A result with a time limit must be explained in prose instead.
             assert_eq!(cell.limit(guard), None, "step {number}: {claim:?} leaves out a limit");
             claims += 1;
         }

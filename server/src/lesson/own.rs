@@ -139,8 +139,8 @@ impl Tutor {
         self.0.note_own(learner, OwnRun { state, ..run });
     }
 
-    /// Records a run that the learner imported from a file. A lesson task checks for this: it asks the learner to run
-    /// the same scenario on the lesson page and with `aegis run`, and to import the second run.
+    /// Records a run that the learner imported from a file. One lesson task compares such a run from `aegis run` with a
+    /// run of the same scenario on the lesson page.
     pub async fn imported(
         &self,
         learner: &str,

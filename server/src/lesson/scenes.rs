@@ -58,8 +58,8 @@ impl Tutor {
         Ok(learned)
     }
 
-    /// Selects which scene (exercise) the lesson page shows. The last opened run is remembered, and reappears if the
-    /// learner returns to its scene.
+    /// Selects the scene that the lesson page shows. The last opened run is remembered, and reappears if the learner
+    /// returns to its scene.
     pub async fn select(&self, learner: &str, step: &Step, scene: &str) -> Result<(), TutorError> {
         text(step)?
             .scene(scene)

@@ -1,5 +1,5 @@
-//! Manages the live run behind a lesson scene (one exercise on a lesson page). Each learner has at most one such run.
-//! It is closed and saved when its scenario ends, or when the learner has stepped every replica to completion.
+//! Manages the live run behind a lesson scene. Each learner has at most one such run. It is closed and saved when its
+//! scenario ends, or when the learner has stepped every replica to completion.
 
 use std::sync::Arc;
 use std::time::Duration;

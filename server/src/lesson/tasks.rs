@@ -52,8 +52,8 @@ impl Tutor {
         })
     }
 
-    /// Stores a proof (run id and event number) for each subgoal of `task` that the learner has reached. `run` is the
-    /// default for proofs that name no run.
+    /// Stores a proof for each subgoal of `task` that the learner has reached. A proof that names no run is attributed
+    /// to `run`.
     pub(super) async fn store_proofs(
         &self,
         learner: &str,

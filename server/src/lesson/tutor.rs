@@ -145,8 +145,7 @@ impl Tutor {
         Ok(self.store(learner, progress::DECISION, decision).await?)
     }
 
-    /// Loads the learner's proofs of completed tasks. Each proof may refer to a run, so also checks which of those runs
-    /// still exist on this server.
+    /// Loads the learner's proofs of completed tasks, and checks which of the runs that they cite still exist.
     pub async fn proved(&self, learner: &str) -> Result<Proved, TutorError> {
         let known = self.known(learner).await?;
         let control = self.0.lab.control().await?;

@@ -77,8 +77,7 @@ impl Flow {
         rules.may_read() && !self.has_ended && self.bytes_queued < MAX_QUEUED
     }
 
-    /// Whether to poll the socket without reading it. The proxy does that during a partition, to record when the
-    /// blocked bytes first arrived.
+    /// Whether to poll the socket without reading it. During a partition, this records when the blocked bytes arrived.
     pub(super) fn should_watch(&self, rules: &Rules) -> bool {
         !rules.may_read() && !self.has_ended && self.waiting_since_us.is_none()
     }

@@ -39,8 +39,8 @@ pub use rules::{Hold, Rules};
 pub use socket::Upstream;
 use thread::{NewLink, Upstreams};
 
-/// Reports that a proxy has begun to forward a request or reply. A new one begins with a connection's first byte, and
-/// whenever the traffic changes direction.
+/// Reports that a proxy has begun to forward a request or reply. A new message begins with the first byte of a
+/// connection, and whenever the traffic changes direction.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Passed {
     /// The replica whose traffic the proxy forwards.

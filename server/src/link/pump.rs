@@ -38,8 +38,7 @@ pub(super) struct ConnectionNumber {
     pub(super) overall: u64,
 }
 
-/// A guard that keeps its connection in the count of connections that may still have requests to forward. Dropping the
-/// guard decrements the count.
+/// Counts its connection as one that may still have requests to forward, until it is dropped.
 pub(super) struct RequestingConnection(Rc<watch::Sender<usize>>);
 
 impl RequestingConnection {
@@ -238,9 +237,9 @@ impl Connection {
         Ok(Step::Wait(wait))
     }
 
-    /// Completes when the proxy should give up the connection. After the replica has closed its side, this waits for
-    /// `LAST_REPLY_LIMIT` plus any injected delay. If a fault is blocking replies at the end of that wait, the wait
-    /// starts again once the fault has ended.
+    /// Completes when the proxy should give up the connection: `LAST_REPLY_LIMIT` plus any injected delay after the
+    /// replica has closed its side. If a fault is blocking replies at that time, the timer restarts when the fault
+    /// ends.
     async fn abandoned(&self, mut rules: watch::Receiver<Rules>) {
         self.replica_closed.notified().await;
         let passes = |rules: &Rules| rules.may_pass(Direction::Reply);
@@ -252,8 +251,8 @@ impl Connection {
         }
     }
 
-    /// Reports a new message if the traffic has changed direction. The caller reads `at_us` before it forwards the
-    /// bytes, so that any reaction to the message has a later timestamp.
+    /// Reports a new message if the traffic has changed direction. `at_us` must be read before the bytes are forwarded,
+    /// so that it precedes any reaction to the message.
     fn report(&self, direction: Direction, at_us: u64, kept_us: u64) {
         let last = self.conversation.borrow_mut().last.replace(direction);
         if last != Some(direction) && self.decoder.is_none() {

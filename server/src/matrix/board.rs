@@ -189,8 +189,8 @@ impl Board {
         Ok(jobs.into_iter().map(job).collect())
     }
 
-    /// Pins the scenario of a strategy comparison, so that every strategy runs the same steps even if the live session
-    /// has added more since. `restart` replaces the pinned scenario with the current one.
+    /// Saves a snapshot of the scenario for a strategy comparison. All strategies then run the same steps, even if the
+    /// live session continues. `restart` takes a new snapshot.
     fn keep_raced(&self, id: &str, scenario: &mut Arc<Scenario>, restart: bool) {
         // Ignore mutex poisoning: a panic cannot leave an entry half written.
         let mut raced = self.raced.lock().unwrap_or_else(PoisonError::into_inner);
@@ -409,8 +409,8 @@ fn read_row(lab: &Lab, row: MeasuredRow) -> Result<((String, String, String), Me
     Ok(((row.script, row.strategy, row.guard), measured))
 }
 
-/// Returns the fault's scenario for the first strategy that it applies to. Any strategy will do for reading the lease
-/// and work durations, which are the same for all.
+/// Returns the fault's scenario for any strategy that it applies to. Callers only need the lease and work durations,
+/// which are the same for all strategies.
 fn any_scenario(fault: &Fault) -> Option<Scenario> {
     strategy::ALL.iter().find_map(|info| fault.script(info)?.ok())
 }

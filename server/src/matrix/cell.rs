@@ -75,8 +75,7 @@ pub struct Trial {
     pub scenario: Scenario,
     /// Stored with the run, to identify the matrix cell or strategy comparison that it belongs to.
     pub tag: String,
-    /// The replica that the scenario deliberately cuts off from the receiver of the job's writes. Timeouts of its
-    /// writes are expected.
+    /// The replica that the scenario deliberately cuts off from the sink. Its effects are expected to time out.
     pub disconnected: Option<&'static str>,
     /// Whether the lock has no lease and relies on some other timeout, such as that of an idle transaction. If such a
     /// lock survives the fault, the trial also measures that timeout.
@@ -89,15 +88,14 @@ pub struct Trial {
 #[derive(Clone, Debug)]
 pub struct TrialResult {
     pub coverage: Coverage,
-    /// Why the result is inconclusive. In a conclusive strategy comparison, this instead lists the replicas that the
-    /// faults hit.
+    /// Why the result is inconclusive. For a conclusive strategy comparison, a list of the replicas that the faults
+    /// hit.
     pub why: Option<String>,
     pub figures: Figures,
     pub scenario: Scenario,
     /// The complete event log.
     pub events: Vec<Arc<Event>>,
-    /// A second run in which the fault lasts longer. Set only if the lock failed in that run, which reveals its
-    /// timeout.
+    /// A second run with a longer fault, which reveals the lock's timeout. Set only if the lock failed in that run.
     pub longer_run: Option<Run>,
 }
 
@@ -293,7 +291,7 @@ impl Measured {
     }
 
     /// Whether the measured result contradicts the expected one. Always false if the result is inconclusive or
-    /// outdated, or if the lab could not inject the fault, for example because runs share their stores.
+    /// outdated, or if the fault could not be injected.
     pub fn differs(&self) -> bool {
         if self.coverage == Coverage::NotApplicable && self.why.is_some() {
             return false;

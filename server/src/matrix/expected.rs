@@ -18,8 +18,7 @@ use serde::Deserialize;
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub struct Expected {
     without_guard: Coverage,
-    /// The result if the receiver uses the guard `max-seen`. If this field or one of the next two is `None`,
-    /// `without_guard` applies instead.
+    /// The result with the guard `max-seen`. `None` means the same as `without_guard`, here and in the next two fields.
     max_seen: Option<Coverage>,
     current_epoch: Option<Coverage>,
     unique_slot: Option<Coverage>,
@@ -43,8 +42,8 @@ impl Expected {
         own.unwrap_or(self.without_guard)
     }
 
-    /// How long the fault may last before the lock fails, or how long a takeover takes, behind `guard`. `None` if there
-    /// is no such limit, or if the fault is not covered.
+    /// The time limit that applies with `guard`: how long the fault may last, or how long a takeover takes. `None` if
+    /// there is no limit, or if the fault is not covered.
     pub fn limit(&self, guard: Option<Guard>) -> Option<Limit> {
         let is_removed = guard.is_some_and(|guard| self.no_limit_behind.contains(&guard));
         self.limit.filter(|_| !is_removed && self.behind(guard) == Coverage::Covered)

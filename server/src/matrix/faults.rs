@@ -70,7 +70,7 @@ pub struct Fault {
     pub without_lock: bool,
     /// Whether the fault's script must run alone, because it starts many processes.
     pub heavy: bool,
-    /// The replica that the fault's script deliberately cuts off from the receiver of the job's writes.
+    /// The replica that the fault's script deliberately cuts off from the sink.
     pub disconnected: Option<&'static str>,
     /// The scenario scripts that inject the fault, each with the lock locations it supports. A strategy uses the first
     /// script that supports its location.
@@ -122,8 +122,7 @@ const ANY: &[LockLocation] = &[
     LockLocation::Etcd,
     LockLocation::ZooKeeper,
 ];
-/// All lock locations except `Leader`. A leader is excluded because it keeps its lock between jobs, so the other
-/// replicas never acquire the lock.
+/// All lock locations except `Leader`. A leader keeps its lock between jobs, so the other replicas never acquire it.
 const ANY_BUT_LEADER: &[LockLocation] = ANY.split_at(1).1;
 const COORDINATORS: &[LockLocation] = &[LockLocation::Etcd, LockLocation::Leader, LockLocation::ZooKeeper];
 

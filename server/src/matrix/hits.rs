@@ -1,6 +1,5 @@
-//! Finds out from the event log which replicas were hit by faults. This matters when one scenario runs under several
-//! strategies: the results are comparable only if each fault hits the same kind of replica every time, such as the lock
-//! holder.
+//! Determines from the event log which replicas were hit by faults. Runs of one scenario under several strategies are
+//! comparable only if each fault hits a replica in the same role, such as the lock holder.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -53,8 +52,7 @@ struct Reader {
     holders: BTreeSet<AttemptId>,
     /// Every replica's attempts to run the job, oldest first.
     attempts: Vec<AttemptId>,
-    /// Lock holders that the current scenario step is about to pause or kill. Each moves to `stopped` when its fault
-    /// begins.
+    /// Lock holders that the current step is about to pause or kill. Each is moved to `stopped` when its fault begins.
     targets: Vec<AttemptId>,
     /// Holders that were paused or killed, with the time at which their process had certainly stopped.
     stopped: Vec<(AttemptId, u64)>,

@@ -43,8 +43,8 @@ pub(super) fn report(matrix: &Matrix) -> String {
     xml + "\n</testsuite>\n"
 }
 
-/// The JUnit element name for a matrix cell's result. If the lock does not survive a fault that `--require` does not
-/// list, the cell is reported as skipped: it must neither fail the build nor look like a pass.
+/// The JUnit element name for a cell's result. An uncovered fault that is not in `--require` is reported as skipped, so
+/// that it neither fails the build nor looks like a pass.
 fn element(matrix: &Matrix, measured: &Measured) -> &'static str {
     match measured.coverage {
         _ if measured.differs() || matrix.misses_requirement(measured) => "failure",

@@ -1,5 +1,5 @@
-//! Detects runs that prove nothing about the lock because the machine was too busy: a store command or a job's write
-//! timed out although no fault disturbed it.
+//! Detects runs that were spoiled by a busy machine: a store command or an effect timed out although no fault affected
+//! it.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -12,8 +12,7 @@ use locks::matrix::Figures;
 /// deliberately cuts off from the receiver. Timeouts of that replica's writes are ignored.
 pub fn too_busy(events: &[Arc<Event>], figures: &Figures, disconnected: Option<&str>) -> Option<String> {
     unanswered_effect(events, disconnected).or_else(|| {
-        // A store command's timeout matters only if a scheduled job never ran. If every job ran, the timeout did no
-        // harm.
+        // A timed-out store command matters only if it caused a slot to be missed.
         (figures.missed_slots > 0).then(|| unanswered_command(events)).flatten()
     })
 }

@@ -10,8 +10,7 @@ use locks::scenario::{Scenario, Step};
 use locks::strategy::Info;
 use locks::strategy::own::{INFO, Profile};
 
-/// Added to the timeout of each `advance` step of a scenario, so that a hanging lock adapter is reported as such before
-/// the step times out.
+/// Extra time for each `advance` step, so that a hanging adapter is detected before the step times out.
 const EXTRA_LIMIT_MS: u64 = 20_000;
 
 /// Returns the script that replaces a fault's usual one, if `info` describes a user-supplied lock.
@@ -36,7 +35,7 @@ pub(super) fn obstacle(scenario: &Scenario, profile: &Profile) -> Option<&'stati
 }
 
 pub(super) fn adapt(scenario: &mut Scenario) {
-    // Keep only the first cron job. The scenarios run no other, and each job costs one adapter process per replica.
+    // Keep only the first schedule. The scenarios use no other, and each one costs an adapter process per replica.
     scenario.setup.schedules = locks::catalog::defaults()[..1].to_vec();
     for mut step in std::mem::take(&mut scenario.steps) {
         if let Action::Advance(advance) = &mut step.action {
@@ -59,8 +58,8 @@ pub(super) fn adapt(scenario: &mut Scenario) {
     }
 }
 
-/// Whether a replica's lock adapter failed before the first fault. The other replica may then have run the job without
-/// competition, so the run must not count as surviving the fault.
+/// Whether an adapter failed before the first fault. The other replica may then have had no competition, so the run
+/// says nothing about the fault.
 pub(super) fn failed_without_fault(events: &[Arc<Event>]) -> bool {
     let mut healthy = events.iter().take_while(|event| !matches!(event.kind, Kind::FaultBegan { .. }));
     healthy.any(|event| matches!(event.kind, Kind::AdapterFailed { .. }))

@@ -213,7 +213,7 @@ impl Shared {
         Ok(self.lab.control().await?.keep_measured(&key.learner, &row).await?)
     }
 
-    /// Saves the event logs from `result`, and returns the database row `row` with the measurements filled in.
+    /// Saves the event logs from `result`, and returns `row` with the measurements filled in.
     async fn store_runs(
         &self,
         learner: &str,
@@ -230,8 +230,8 @@ impl Shared {
     }
 }
 
-/// Replays an earlier run's script with one strategy. Retries if a fault was meant for the lock holder, but the holder
-/// released the lock before the fault took effect. Such a run cannot be compared with those of other strategies.
+/// Replays an earlier run's script with one strategy. Retries if the lock holder released the lock just before a fault
+/// could hit it, because such a run is not comparable with the others.
 async fn run_race_line(lab: &Lab, trial: &Trial, cancel: &CancellationToken) -> Result<TrialResult, CellError> {
     let mut attempts = 1;
     loop {

@@ -35,9 +35,8 @@ impl Matrix {
         self.required.contains(&measured.cell.fault.name) && (measured.cell.own.is_some() || self.own_locks.is_empty())
     }
 
-    /// Whether this matrix cell fails `--require`, because the lock did not survive a required fault or was not tested
-    /// with it. A fault that cannot occur in this lock's store fails the cell only if none of the required locks could
-    /// be tested with that fault.
+    /// Whether this cell fails `--require`: the fault is required, and the lock did not cover it or was not tested. If
+    /// the fault cannot occur in this lock's store, it is enough that another required lock was tested with it.
     pub fn misses_requirement(&self, measured: &Measured) -> bool {
         let mut row = self.cells.iter().filter(|other| other.cell.fault.name == measured.cell.fault.name);
         let applies_to_any = row.any(|other| self.is_required(other) && other.coverage != Coverage::NotApplicable);

@@ -4,8 +4,7 @@ use clap::value_parser;
 use locks::action::{Action, NodeAction};
 use locks::scenario::Scenario;
 
-/// The lease duration in the fault scripts that test lease expiry. A script with a longer lease assumes that the lease
-/// never expires.
+/// The lease duration in the scripts that test lease expiry. Scripts with a longer lease rely on it never expiring.
 const SCRIPT_LEASE_MS: u64 = 3000;
 const MAX_MS: u64 = 600_000;
 /// The work must end at least this long before the lease expires, except in the script that tests long work.
@@ -49,8 +48,8 @@ impl Timing {
         }
         let setup = &mut scenario.setup;
         setup.renew |= self.renew;
-        // In these scripts, the fault on replica A lasts until B gets the lock or gives up. So B's acquire timeout
-        // determines how long the fault lasts.
+        // In these scripts, the fault on A lasts until B gets the lock or gives up. B's acquire timeout therefore
+        // limits the fault's duration.
         let fault_ms = match fault {
             "work-longer-than-lease" => self.work_ms,
             "pause-past-lease" | "pause-while-acquiring" => self.pause_ms,

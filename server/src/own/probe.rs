@@ -27,7 +27,8 @@ pub(super) async fn check(lab: &Lab, program: &Program) -> Result<Report, OwnErr
         if !report.needs_zookeeper() {
             return Ok(report);
         }
-        // ZooKeeper is optional and slow to start, so start it only if the first check shows that the adapter needs it.
+        // ZooKeeper is optional and slow to start. Start it only if a first check without it shows that the adapter
+        // needs it.
         arena.start_coordinator(Endpoint::ZooKeeper).await?;
         check_in(&arena, program).await.map_err(failed)
     }

@@ -25,8 +25,7 @@ pub(super) struct Context {
     pub(super) postgres: PostgresLogin,
     redis: RedisLogin,
     pub(super) adapters: crate::protocol::adapter::Adapters,
-    /// Ensures that only one Postgres connection is opened at a time. The caller can then tell which of the process's
-    /// sockets belongs to the new connection.
+    /// Ensures that only one Postgres connection is opened at a time, so that the caller can identify the new socket.
     pub(super) connecting: Mutex<()>,
     events: EventWriter,
     ports: BTreeMap<Endpoint, u16>,
@@ -70,9 +69,10 @@ impl Context {
         self.events.emit(kind)
     }
 
-    /// Buffers an event and returns its timestamp. An event that announces an action must be written before that
-    /// action: use [`Context::emit`] if the current task acts, or call [`Context::flush`] before yielding if another
-    /// task does. Other events may stay buffered until [`Context::flush_deadline`].
+    /// Buffers an event and returns its timestamp. It is written at [`Context::flush_deadline`] at the latest.
+    ///
+    /// An event that announces an action must be written before that action happens. If this task performs the action,
+    /// use [`Context::emit`] instead. If another task does, call [`Context::flush`] before yielding.
     pub(super) fn emit_buffered(&self, kind: Kind) -> u64 {
         self.events.emit_buffered(kind)
     }

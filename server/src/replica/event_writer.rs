@@ -1,9 +1,8 @@
 //! Writes events to standard output, one JSON object per line.
 //!
-//! An event that announces an action, such as sending a command, is written before the action. The event thus reaches
-//! the log even if the replica is killed. If another task performs the action, the event may stay buffered until the
-//! current task yields. All other events may stay buffered for [`MAX_DELAY`]. Buffering lets five simultaneous commands
-//! or replies share one `write`.
+//! An event that announces an action, such as sending a command, is written before the action. It then reaches the log
+//! even if the replica is killed. Other events may be buffered for up to [`MAX_DELAY`]. Buffering lets five
+//! simultaneous commands or replies share one `write`.
 
 use std::cell::RefCell;
 use std::fs::File;

@@ -1,5 +1,5 @@
-//! Tracks attempts that wait at gates (breakpoints). A strategy returns its outputs in batches. A gate blocks one
-//! output and the rest of its batch, which preserves their order. Later batches are not blocked.
+//! Tracks attempts that wait at gates (breakpoints). A strategy returns its outputs in batches. A gate holds back one
+//! output and, to keep them in order, the rest of its batch. Later batches are not affected.
 
 use std::collections::VecDeque;
 

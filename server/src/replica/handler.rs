@@ -1,6 +1,5 @@
-//! The handler of a schedule. Its work is simulated by a separate thread that only waits. The lock thread can ask the
-//! handler to stop, but only a cooperative handler stops early. A `blocking` handler is not started here: the driver
-//! runs it on the lock thread.
+//! Runs a schedule's handler. The work is simulated by a separate thread that only waits. Only a cooperative handler
+//! stops early when asked to. A `blocking` handler does not use this module: it runs on the replica's main thread.
 
 use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
 use std::time::{Duration, Instant};

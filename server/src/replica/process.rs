@@ -162,7 +162,7 @@ impl Process {
                 self.context.emit_clocks();
                 self.send_to_all(|| Message::Elapsed);
             }
-            // `run` handles the shutdown before it calls this function.
+            // Unreachable, because `run` handles the shutdown itself.
             Control::Shutdown => {}
         }
         Ok(())

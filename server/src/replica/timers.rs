@@ -12,7 +12,8 @@ use locks::setup::{LOCAL_TIME, PROCESS_START, Setup};
 /// How late a timer may fire before its slot counts as missed under the misfire policy `skip`.
 const GRACE_MS: i64 = 1000;
 
-/// How many overdue slots of a schedule are reported or run after the first one. A clock jump can be as long as a year.
+/// How many overdue slots of a schedule are handled after the first one. The limit is needed because a clock can jump
+/// by up to a year.
 const MAX_LISTED: usize = 100;
 /// Number of fired slots that are remembered per schedule, so that a clock that is set back does not run them again.
 const MAX_REMEMBERED: usize = 10_000;
@@ -54,7 +55,7 @@ pub(super) struct Due {
     pub(super) backlog: Vec<Slot>,
     /// Missed slots that are not run.
     pub(super) missed: Vec<Slot>,
-    /// For each schedule that missed too many slots to list (see `MAX_LISTED`), the first slot that was left out.
+    /// The first omitted slot of each schedule that missed more than `MAX_LISTED` slots.
     pub(super) unlisted: Vec<Slot>,
 }
 

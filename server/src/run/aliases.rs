@@ -1,6 +1,6 @@
-//! Maps the replica names of a script to replicas of the current run. A recorded script uses the names of the run that
-//! it was recorded in, but in a new run another replica may get the lock. A `role` step then swaps two names, so that
-//! all later steps (for example the end of a fault) affect the right replica.
+//! Maps the replica names in a script to the replicas of the current run. When a recorded script is replayed, a
+//! different replica may get the lock. A `role` step then swaps the two names, so that later steps affect the right
+//! replica.
 
 use std::collections::BTreeMap;
 
@@ -20,7 +20,8 @@ impl Aliases {
         swapped.map_or(replica, |(name, _)| name).to_owned()
     }
 
-    /// Makes `name` refer to `replica`, by swapping it with the name that `replica` had.
+    /// Makes `name` refer to `replica`. The previous name of `replica` then refers to the replica that `name` stood
+    /// for.
     pub fn exchange(&mut self, name: &str, replica: &str) {
         let (before, other) = (self.resolve(name), self.name_of(replica));
         self.0.insert(other, before);

@@ -73,7 +73,7 @@ fn of_setup(setup: &Setup) -> Demand {
         setup.catalog().len() * (for_lock + for_ledger) + for_audit
     };
     let required = PER_RUN + setup.replicas.iter().map(of_replica).sum::<usize>();
-    // To handle one payment, the bank service needs one connection, and a second one if it checks the current epoch.
+    // The bank needs one connection per payment, and a second one if it checks the current epoch.
     let per_effect = match setup.sink {
         SinkName::Bank => 1 + usize::from(setup.guard.contains(&Guard::CurrentEpoch)),
         SinkName::Ledger => 0,

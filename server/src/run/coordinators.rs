@@ -49,8 +49,8 @@ pub async fn ready(env: &Environment, store: Endpoint) -> Result<(), ActError> {
     Ok(())
 }
 
-/// After a change of lock strategy, raises each store's epoch (fencing token) counter to the highest epoch in
-/// `lock_epochs`. Each store counts separately, so the fencing checks would otherwise reject new holders as stale.
+/// After a strategy change, raises each store's epoch counter to the highest epoch in `lock_epochs`. Each store has its
+/// own counter, so the guards would otherwise reject new holders as stale.
 pub async fn carry_epochs_over(env: &Environment, setup: &Setup) -> Result<(), ActError> {
     if !setup.needs_epochs() || env.stores.check_runs(Endpoint::Postgres).is_err() {
         return Ok(());
@@ -68,8 +68,8 @@ pub async fn carry_epochs_over(env: &Environment, setup: &Setup) -> Result<(), A
     Ok(())
 }
 
-/// Simulates the passing of `ms` milliseconds in etcd and ZooKeeper. These stores cannot shorten a lease, so this ends
-/// all leases if `ms` is at least as long as every replica's lease, and otherwise does nothing.
+/// Simulates the passing of `ms` milliseconds in etcd and ZooKeeper. These stores cannot shorten a lease. So all leases
+/// are revoked if `ms` covers every replica's lease, and otherwise nothing happens.
 pub async fn elapse(env: &Environment, ms: u64) -> Result<(), ActError> {
     let setup = env.state().setup.clone();
     if setup.replicas.iter().any(|name| ms < setup.of_replica(name).lease_ms) {

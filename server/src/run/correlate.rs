@@ -1,6 +1,8 @@
-//! Matches the network messages that the proxies forward with the store commands that the replicas report. A proxy
-//! knows only which connection a message belongs to. A replica reports each command and its connection before sending
-//! the command. That report can still arrive after the message, so unmatched messages are buffered for a limited time.
+//! Matches the network messages that the proxies forward with the commands that the replicas report.
+//!
+//! A proxy only knows which connection a message belongs to. A replica reports each command and its connection before
+//! sending it, but that report can arrive after the message. Unmatched messages are therefore buffered for a limited
+//! time.
 //!
 //! This module does no I/O and never sleeps: callers pass in the current time. `traffic` uses it to write the log.
 
@@ -10,8 +12,8 @@ use locks::action::Direction;
 use locks::event::{Kind, Reply};
 use locks::ids::{AttemptId, CommandId, Endpoint, SinkName};
 
-/// How long to buffer a network message until its replica reports which command the message carries. Any later event
-/// from that replica ends the wait early, because a replica reports its events in order.
+/// How long to buffer a network message while waiting for the report of its command. Replicas report events in order,
+/// so any later event from the same replica ends the wait.
 pub const PATIENCE_US: u64 = 2_000_000;
 
 /// Identifies a named connection from one replica process to a store or to the bank service.
@@ -192,8 +194,8 @@ fn is_announced(session: &str) -> bool {
     session.contains('/')
 }
 
-/// Removes and returns the latest command that was reported before the proxy received `message`. A connection carries
-/// one command at a time, so older commands never reached the proxy. Their reports are dropped.
+/// Removes and returns the last command that was reported before the proxy received `message`. Older reports are
+/// dropped: a connection carries one command at a time, so those commands never reached the proxy.
 fn take_announced(announced: &mut HashMap<SessionKey, Vec<Announced>>, message: &LinkMessage) -> Option<Label> {
     let read_us = message.read_us();
     let of_session = announced.get_mut(message.session.as_ref()?)?;

@@ -35,8 +35,8 @@ pub struct Decision {
     pub took: Duration,
 }
 
-/// The state that a replay must reach before it repeats an action: which replica waits at which breakpoint, and whether
-/// the lock of the latest slot has expired. Busy replicas are not included.
+/// The state that a replay waits for before it repeats an action. It records the breakpoint of each waiting replica,
+/// and whether the lock of the latest slot has expired.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Position {
     replicas: BTreeMap<String, Vec<Waits>>,

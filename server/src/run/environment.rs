@@ -109,7 +109,7 @@ pub struct MutableState {
     pub fired: BTreeMap<String, Slot>,
     /// The fire time of the newest slot, in Unix milliseconds. Keeps the fire times of new slots unique.
     pub newest_fire_ms: i64,
-    /// For each lock attempt, the id of the latest breakpoint stop from which it was told to continue.
+    /// For each attempt, the number of the last breakpoint stop that it was told to pass.
     pub passed: BTreeMap<AttemptId, u64>,
     /// Offsets of the replicas' wall clocks in milliseconds. Replicas without an entry use the machine's time.
     pub clocks: BTreeMap<String, i64>,
@@ -413,7 +413,7 @@ impl EnvironmentParts {
     }
 
     /// Sends a replica its clock offsets, if any, and waits until it has applied them. Does not wait for a paused or
-    /// starting replica, which will still apply the offsets before any later control message.
+    /// starting replica. Such a replica handles control messages in order, so it still applies the offsets in time.
     pub async fn sync_clocks(&self, name: &str) -> Result<(), ActError> {
         let (shift, elapsed_ms) = {
             let state = self.state();

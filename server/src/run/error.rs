@@ -80,8 +80,8 @@ pub enum ActError {
     /// A time limit ran out or a precondition was not met, so the run proves nothing.
     #[error("{0}")]
     Inconclusive(String),
-    /// The replica cannot reach the requested breakpoint, because it did not get the lock or its attempt has ended. A
-    /// replay of a live session continues after this error. Any other run is inconclusive.
+    /// The replica cannot reach the requested breakpoint, because it did not get the lock or its attempt has ended.
+    /// This makes a run inconclusive, unless the run is a replay of a live session.
     #[error("{0}")]
     NoFurther(String),
     /// An `assert` step found an unexpected value.

@@ -1,7 +1,7 @@
-//! Writes the log of a live session to disk while the session is open, so that a crash of the server loses only the
-//! last tenth of a second. Each log segment has its own file, which is deleted once the run is stored in the database
-//! (`store`). A file that exists when the server starts therefore belongs to an interrupted run. [`read_interrupted`]
-//! reads such files and ends their logs with `ended`.
+//! Writes the log of a live session to disk, so that a server crash loses at most a tenth of a second.
+//!
+//! Each log segment has its own file, which is deleted once the run is stored in the database. Any file that exists at
+//! start-up therefore belongs to an interrupted run. [`read_interrupted`] recovers those runs.
 
 use std::fs;
 use std::io::{self, Write};

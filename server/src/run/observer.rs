@@ -56,8 +56,7 @@ pub struct Observer {
     /// Connection options for the read-only role that runs a scenario's SQL assertions.
     reader: PgConnectOptions,
     requests: mpsc::UnboundedSender<ReadRequest>,
-    /// [`Observer::flush_notices`] sends numbered markers through `NOTIFY`. This is the number of the latest marker
-    /// that the observer has received.
+    /// The number of the latest marker that the observer has received. See [`Observer::flush_notices`].
     marks: watch::Receiver<u64>,
     expired: Arc<Expired>,
     tasks: Mutex<Vec<JoinHandle<()>>>,
@@ -118,8 +117,7 @@ impl Observer {
             tokio::spawn(keys::observe(arena.clone(), node, recorder.clone(), on_change, subscribing.clone()))
         }));
         drop(subscribing);
-        // The channel closes once the observer has subscribed to every node. If that times out, the run continues
-        // anyway.
+        // The channel closes once the observer has subscribed to every node. After a timeout, continue anyway.
         if timeout(SUBSCRIBE_LIMIT, all_subscribed.recv()).await.is_err() {
             tracing::warn!(
                 "timed out subscribing to some Redis nodes; their key changes may be missing from the event log"
@@ -291,8 +289,8 @@ async fn read_locks(
                         last.insert(reading.lock.clone(), reading);
                     }
                 }
-                // Notify the waiting callers only if the read was complete. Otherwise their channels are dropped, and
-                // `read_now` fails.
+                // Notify the waiting callers only if the read was complete. Otherwise drop their channels, which makes
+                // `read_now` fail.
                 if whole {
                     waiting.into_iter().for_each(|answer| answer.send(()).unwrap_or_default());
                 }

@@ -20,8 +20,8 @@ const ACKNOWLEDGE_LIMIT: Duration = Duration::from_millis(100);
 /// How often to poll the initial sync. Redis sends no notification when the sync completes.
 const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
-/// Starts a replica for a Redis node that has none, and waits until the primary reports the replica as connected. This
-/// can take a second longer than the initial sync. Until then, `WAIT` would get no acknowledgement.
+/// Starts a standby for a Redis node that has none, and waits until the primary reports it as connected. That can take
+/// a second longer than the initial sync, and `WAIT` gets no acknowledgement before then.
 pub async fn ready(env: &Environment, node: u8) -> Result<(), ActError> {
     if env.arena.store(Endpoint::RedisReplica(node)).is_some() {
         return Ok(());
@@ -88,8 +88,7 @@ pub async fn fail_over(env: &Environment, node: u8) -> Result<(), ActError> {
     env.links.reset(old);
     let killed = Fault::Kill { process: ProcessName::Store(old) };
     env.end_faults(|open| *open == killed);
-    // The endpoints were swapped, so `new` now addresses the old primary. Disconnect the old primary's clients, so that
-    // they reconnect to the promoted one.
+    // After the swap, `new` is the old primary. Disconnect its clients, so that they reconnect to the promoted node.
     let old_runs = env.stores.check_runs(new).is_ok();
     if old_runs {
         disconnect(env, new).await?;

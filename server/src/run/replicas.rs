@@ -30,8 +30,8 @@ use crate::warden::{Exit, Process};
 
 /// How long a replica may take to report that it is ready.
 const READY_LIMIT: Duration = Duration::from_secs(30);
-/// Replaces `READY_LIMIT` if there are user-supplied locks. Each replica then starts an extra process for its lock.
-/// Starting these processes is slow with fifty replicas on a small machine.
+/// Replaces `READY_LIMIT` for user-supplied locks. Their adapter processes are slow to start when fifty replicas share
+/// a small machine.
 const READY_LIMIT_WITH_ADAPTERS: Duration = Duration::from_secs(120);
 /// How long a replica may take to shut down before it is killed.
 const SHUTDOWN_LIMIT: Duration = Duration::from_secs(2);
@@ -211,8 +211,8 @@ impl Replicas {
         handle.ending.store(true, Ordering::Release);
         let asked_us = clock::now_us();
         if !self.programs.is_empty() {
-            // Freeze the replica together with its lock adapter processes first. Otherwise an adapter would see its
-            // standard input close, and could release its lock.
+            // Stop the replica and its adapters before killing them. Otherwise an adapter would see its standard input
+            // close, and could release its lock.
             _ = handle.process.stop().await;
         }
         handle.process.kill().await.map_err(ActError::lab)?;

@@ -158,8 +158,8 @@ async fn play(env: &Environment, scenario: &Scenario) -> (Option<ActError>, Vec<
     for (number, step) in (1..).zip(&scenario.steps) {
         match actions::step(env, number, &step.action).await {
             Ok(()) => {}
-            // In a replay under another strategy, a replica may not get the lock that it got in the original run. That
-            // is a valid result, so the replay continues.
+            // Under another strategy, a replica may not get the lock that it got in the original run. That is a valid
+            // result, so continue the replay.
             Err(ActError::NoFurther(_)) if scenario.timed => {}
             Err(ActError::Differs(observed)) => failed_asserts.push(Checked {
                 what: format!("step {number}, assert"),
@@ -170,8 +170,8 @@ async fn play(env: &Environment, scenario: &Scenario) -> (Option<ActError>, Vec<
                 // Point to the `step_ended` event, which describes the failed assertion.
                 first_event: Some(env.recorder.log().newest()),
             }),
-            // If a user-supplied lock has hung or crashed, the errors below are part of the test result, so continue
-            // with the next step.
+            // A hang or crash of a user-supplied lock is a test result, not an error of the run. Continue with the next
+            // step.
             Err(
                 ActError::NoFurther(_)
                 | ActError::NotRunning { .. }

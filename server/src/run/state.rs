@@ -47,8 +47,8 @@ pub struct ReplicaState {
     /// Counts how often this replica has been started. The first process has number 1.
     pub incarnation: u32,
     pub process: Option<ProcessState>,
-    /// How many `ready` events the replica still has to send. It sends one after starting, and one after each change of
-    /// the set-up or the cron schedules.
+    /// How many `ready` events the replica still owes. It sends one after starting, and one after each change of the
+    /// set-up or the schedules.
     unready: u32,
     /// The replica's connections, keyed by store and connection name. Includes lost connections that will be reopened.
     pub sessions: BTreeMap<(Endpoint, String), SessionState>,

@@ -141,8 +141,8 @@ impl RunStore {
         }
     }
 
-    /// Lists the learner's runs, newest first, after recomputing outdated verdicts. A run whose verdict is not ready in
-    /// time is listed without its counts of overlapping lock holders and payments.
+    /// Lists the learner's runs, newest first. Outdated verdicts are recomputed first. If that takes too long, the run
+    /// is listed without its counts.
     pub async fn list(&self, owner: &str) -> Result<Vec<RunLine>, RunStoreError> {
         let control = self.lab.control().await?;
         let mut runs = control.list_runs(owner, MAX_LISTED).await?;
@@ -256,7 +256,7 @@ fn to_run_line(run: StoredRun) -> Result<RunLine, RunStoreError> {
     let broken = |error: serde_json::Error| RunStoreError::Broken(error.to_string());
     let verdict: Verdict = serde_json::from_value(run.verdict).map_err(broken)?;
     let of_homework = run.tag.as_ref().is_some_and(|tag| tag.starts_with("homework/"));
-    // Show no counts for a homework run whose verdict has no outcomes. Such a run never entered a critical section.
+    // A homework run without outcomes has no critical sections, so counts would be meaningless.
     let counted = (judged && (!of_homework || !verdict.outcomes.is_empty())).then(|| Counted {
         overlaps: verdict.overlaps.iter().filter(|finding| finding.certain).count() as u32,
         effects_per_slot: verdict.most_effects(),

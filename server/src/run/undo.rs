@@ -83,9 +83,8 @@ impl StepRunner<'_> {
         Ok(())
     }
 
-    /// Drives the replicas to `position`, their state before one of the learner's actions. `after` is how long the
-    /// learner waited before that action. If the replicas do not reach `position` promptly, the clocks are moved
-    /// forward by `after`.
+    /// Brings the replicas to `position`, the state that they had before one of the learner's actions. If they do not
+    /// get there promptly, the clocks are moved forward by `after`, the time that the learner had waited.
     async fn reach(&mut self, position: &Position, after: Duration) -> Result<(), ActError> {
         let began = Instant::now();
         let mut waited = false;
@@ -95,7 +94,7 @@ impl StepRunner<'_> {
                 return Ok(());
             }
             for name in position.lagging(&at) {
-                // In the original run, this replica's job handler had finished by now, so end it early.
+                // In the original run, the handler had finished by now, so end it early.
                 self.env.replicas.tell(name, Control::EndWork)?;
             }
             if !waited && began.elapsed() >= PATIENCE {

@@ -1,6 +1,6 @@
-//! Frees the shared memory segment that a killed Postgres leaves behind. A segment is tiny, but the kernel has room for
-//! only a few thousand segments, and the lab kills Postgres often. A cluster that is restarted reuses its segment, so
-//! the lab frees the segment only when it deletes the cluster.
+//! Frees the shared memory segment that a killed Postgres leaves behind. The kernel allows only a few thousand
+//! segments, and the lab kills Postgres often. A restarted cluster reuses its segment, so it is freed only when the
+//! cluster is deleted.
 
 use std::fs;
 use std::path::Path;

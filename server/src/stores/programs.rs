@@ -10,9 +10,9 @@ use std::process::Command;
 use super::StoreError;
 use super::install;
 
-/// The oldest Postgres version that the lab can use for a run. Postgres 13 lacks `client_connection_check_interval`,
-/// and its `pg_terminate_backend` cannot wait for the backend to exit. Existing learner data is exempt: it is opened
-/// with the version that created it.
+/// The oldest Postgres version that runs can use. Postgres 13 lacks `client_connection_check_interval`, and its
+/// `pg_terminate_backend` cannot wait for the backend to exit. This limit does not apply to existing learner data,
+/// which is opened with the version that created it.
 pub const OLDEST_POSTGRES: (u32, u32) = (14, 0);
 /// The oldest Redis that is supported. Every Valkey is new enough.
 pub const OLDEST_REDIS: (u32, u32) = (6, 2);

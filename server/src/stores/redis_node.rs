@@ -105,8 +105,8 @@ impl Node {
             // Nothing is kept on disk, so a restart loses all data.
             ("--save", ""),
             ("--appendonly", "no"),
-            // With `hz` 100, expired keys are reported within 10 ms instead of seconds. A higher value would only waste
-            // CPU time, because the lab also reads each lock key at its expiry time.
+            // With `hz` 100, Redis reports expired keys within 10 ms instead of seconds. That is fast enough, because
+            // the lab also reads each lock key when it expires.
             ("--hz", "100"),
             ("--notify-keyspace-events", "KEA"),
             ("--maxmemory-policy", policy),

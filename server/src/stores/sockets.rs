@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use super::{LONGEST_SOCKET, StoreError, at, private_folder};
 use crate::warden::User;
 
-/// The length of the longest socket file name. Postgres's `.lock` file has a longer name, but is not a socket.
+/// The length of the longest socket file name. Postgres's `.lock` file does not count, because it is not a socket.
 const LONGEST_NAME: usize = ".s.PGSQL.5432".len();
 
 /// A private folder for Unix sockets. Dropping this value removes the folder only if it is a temporary one.
@@ -18,8 +18,7 @@ pub struct Sockets {
 }
 
 impl Sockets {
-    /// Chooses a folder for sockets: the existing private folder `beside` if socket paths in it fit the length limit,
-    /// otherwise a new temporary folder with a shorter path.
+    /// Chooses a folder for sockets. Uses `beside` if its path is short enough, and a new temporary folder otherwise.
     pub fn for_folder(beside: &Path, user: Option<&User>) -> Result<Sockets, StoreError> {
         Sockets::in_either(beside, &std::env::temp_dir(), user)
     }

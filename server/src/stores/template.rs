@@ -24,14 +24,14 @@ use crate::warden::User;
 /// The schema of the database that a run's replicas use.
 pub static ARENA: Migrator = sqlx::migrate!("../migrations/arena");
 
-/// Settings of a run's Postgres. Its data need not survive a crash of the machine, so `fsync` is off. But
-/// `synchronous_commit` is on, because a restart of Postgres must not undo a lock grant that a replica has already
-/// received. The tables are small and short-lived, so `autovacuum` is off.
+/// Settings of a run's Postgres.
 ///
-/// The size of Postgres's lock tables is `max_connections` times the locks per transaction. With 600 connections, 16
-/// locks per transaction are enough to exceed the default size. By default, Postgres derives
-/// `max_pred_locks_per_relation` from `max_pred_locks_per_transaction`. The per-relation limit would therefore shrink
-/// too, so it is set explicitly to its usual value.
+/// `fsync` is off, because the data need not survive a machine crash. `synchronous_commit` is on, because a granted
+/// lock must survive a restart of Postgres. `autovacuum` is off, because the tables are small and short-lived.
+///
+/// The locks per transaction are lowered to 16 to save memory. Postgres multiplies them by `max_connections`, so the
+/// lock tables are still larger than by default. `max_pred_locks_per_relation` is set explicitly, because its default
+/// would shrink along with them.
 const SETTINGS: &str = "\
 listen_addresses = ''
 unix_socket_permissions = 0700

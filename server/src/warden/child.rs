@@ -153,8 +153,8 @@ impl Processes {
             }
             Operation::Kill { process } => {
                 if self.managed.contains_key(&process) {
-                    // Ignore the error if the process has already exited. Its orphans may still be alive, so the reply
-                    // must wait until they are gone.
+                    // Ignore the error if the process has already exited. Still delay the reply, because its orphans
+                    // may be alive.
                     let _ = self.signal(process, Signal::SIGKILL);
                     self.killing.push((request, process));
                     return;
@@ -224,8 +224,8 @@ impl Processes {
         }
     }
 
-    /// Kills the orphans that the supervisor has adopted. Call this after reaping. The kernel reparents orphans before
-    /// their dead parent can be reaped, so none is missed.
+    /// Kills the orphans that the supervisor has adopted. Call this after reaping. No orphan is missed, because the
+    /// kernel reparents them before their parent can be reaped.
     fn kill_orphans(&mut self) {
         for pid in processes::children_of(std::process::id()).into_iter().map(|pid| Pid::from_raw(pid as i32)) {
             if !self.managed.values().any(|managed| managed.pid == pid && managed.exit.is_none())

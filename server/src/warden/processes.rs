@@ -61,7 +61,7 @@ pub(crate) fn descendants_of(root: u32) -> Vec<u32> {
 }
 
 /// Kills the orphans that the server adopted from a dead supervisor, and returns their number. Gives up after `limit`.
-/// Orphans are recognized by their Unix session id, which always differs from that of the server and its own children.
+/// An orphan is recognized by its Unix session id, which differs from the server's.
 pub(crate) fn kill_adopted(limit: Duration) -> usize {
     let me = std::process::id();
     let Some(my_session) = stat(me).map(|stat| stat.session) else { return 0 };

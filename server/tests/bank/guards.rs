@@ -36,8 +36,8 @@ async fn settle(harness: &mut Harness, settlement: &server::protocol::bank::Sett
 #[tokio::test]
 async fn each_guard_catches_other_stale_effects() {
     let mut harness = Harness::open(&[]).await;
-    // Each case has three fields. The first lists the bank's active guards. The other two name the guard that must
-    // reject a stale holder's payment: when it arrives after the current holder's payment, and when it arrives before.
+    // Each case lists the active guards, and which guard must reject a stale payment. The first name applies if the
+    // stale payment arrives second, the other if it arrives first.
     let cases: [(&[Guard], Option<Guard>, Option<Guard>); 5] = [
         (&[], ACCEPTED, ACCEPTED),
         (&[MaxSeen], Some(MaxSeen), ACCEPTED),

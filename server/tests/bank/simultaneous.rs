@@ -9,8 +9,7 @@ use tokio::time::timeout;
 
 use crate::bank::harness::{Harness, LIMIT, effect, execute, post, wait_until_blocked};
 
-/// Sends two concurrent payments for one job occurrence (`slot`). Returns the `nth` of each accepted payment: how many
-/// payments the bank had accepted for the occurrence, including that one.
+/// Sends two concurrent payments for one slot. Returns the `nth` field of each payment that was accepted.
 async fn settle_two_at_once(harness: &mut Harness, slot: i64) -> Vec<u32> {
     let mut blocker = harness.connect_bank().await;
     execute(&mut blocker, "begin").await;

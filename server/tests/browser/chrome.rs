@@ -248,8 +248,8 @@ impl Chrome {
 
 impl Drop for Chrome {
     fn drop(&mut self) {
-        // This also runs after a panic. Chromedriver leaves its browser running when it is killed, so kill its whole
-        // process group, and every other process that uses the profile.
+        // This also runs after a panic. Killing chromedriver leaves its browser running, so kill its process group and
+        // every other process that uses the profile.
         for pid in processes_using(self.profile.path()) {
             let _ = kill(Pid::from_raw(pid), Signal::SIGKILL);
         }

@@ -112,8 +112,8 @@ impl Hand {
         chrome.keys(&text.replace('\n', &ENTER.to_string())).await;
     }
 
-    /// Choose a file. The file dialog belongs to the operating system, so by keyboard this only checks that the field
-    /// can be reached.
+    /// Chooses a file. The file dialog belongs to the operating system, so the keyboard variant only checks that the
+    /// field can be focused.
     pub async fn give_file(self, chrome: &Chrome, input: &str, path: &str) {
         if self == Hand::Keyboard {
             chrome.tab_to(input).await;

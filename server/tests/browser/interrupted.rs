@@ -16,7 +16,7 @@ async fn learner_continues_after_interruptions_and_is_isolated() {
     one.predict("yes").await;
     one.submit("open", "look-alone").await;
     one.step("AAAA").await;
-    // The page saves the result by itself, and ignores buttons while it does.
+    // The page saves the result automatically. Wait for that to finish.
     one.at_moment("keep").await;
     one.submit("scene", "both").await;
     one.press("Run without an answer").await;

@@ -18,8 +18,8 @@ async fn machine_shows_the_state_at_an_event_and_can_be_stepped() {
     chrome.until("the stage", "return hydrated()").await;
     chrome.choose("Strategy", "pg-lease").await;
 
-    // Each logged command shows the name of the state that sent it. Clicking that name highlights the state in the
-    // diagram. A single script reads the name and clicks it, because new commands keep arriving.
+    // Each logged command links to the state that sent it, and a click highlights that state in the diagram. Read and
+    // click in one script, because new commands keep arriving.
     let click = "const state = document.querySelector('.wire [data-rep]');
         window.sent = state.textContent; state.click(); return true";
     chrome.until("a command of an attempt", click).await;

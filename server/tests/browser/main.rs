@@ -71,8 +71,8 @@ async fn visitor_sees_a_collision_then_a_lease_then_a_paused_holder() {
 
     // With a lease in Postgres, each of ten consecutive firings of the job takes effect exactly once.
     chrome.choose("Strategy", "pg-lease").await;
-    // A replica that asks for the lock after the holder has released it would run the slot again. So make the work last
-    // long enough that even a delayed replica asks while the lock is still held.
+    // A replica that asks for the lock after its release would run the slot again. Make the work long enough that even
+    // a slow replica asks while the lock is held.
     let run = chrome.script("return document.querySelector('.run-id').getAttribute('href')").await;
     let actions = format!("/api{}/actions", run.as_str().unwrap());
     chrome.fetched(&actions, "POST", r#"{"set":{"lease_ms":4000,"work_ms":2000}}"#).await;

@@ -176,8 +176,7 @@ fn submissions_have_a_rate_limit() {
     let learner = Learner::new(&lab);
     let submit = || learner.ask("POST", "/homework/keep", FORM, &form(keep::EXERCISE.starter, "grade")).status;
     assert_eq!(submit(), 303);
-    // Submit concurrently. If each submission waited for the previous one, slow grading could keep the request rate
-    // below the rate limit.
+    // Submit concurrently. Sequential submissions might be too slow to reach the rate limit.
     let answers: Vec<u16> = std::thread::scope(|scope| {
         let clicks: Vec<_> = (0..15).map(|_| scope.spawn(submit)).collect();
         clicks.into_iter().map(|click| click.join().unwrap()).collect()

@@ -27,8 +27,8 @@ fn sixteen_visitors_get_a_lab_or_a_place_in_the_line() {
     assert!((1..=14).all(|place| before.contains(&place)), "{before:?}");
     let at = |place| &learners[before.iter().position(|other| *other == place).unwrap()];
 
-    // A learner who switches to step-by-step mode must not be sent to the waiting queue. The lesson must work even if
-    // the server has no room for another live session.
+    // Neither switching to step-by-step mode nor starting a lesson may send the learner to the waiting queue, even on a
+    // full server.
     assert_eq!(at(0).press("/lab", "gated=true").status, 303);
     assert_eq!(at(9).press("/lesson/3", "open=look-then-take").status, 303);
     assert_eq!(positions(), before);

@@ -149,10 +149,10 @@ impl Harness {
         (client, connection)
     }
 
-    /// Waits until the proxies have noticed all bytes sent so far. Only then do they measure how long the bytes are
-    /// held. This function opens two connections in turn. All proxies share one thread, which notices the bytes no
-    /// later than the first connection, and handles them before it forwards the second. The two connections carry no
-    /// bytes, so they cause no reports.
+    /// Waits until the proxies have seen all bytes sent so far, and so have started to time them.
+    ///
+    /// It does so by opening two empty connections in turn. All proxies share one thread, which sees the bytes no later
+    /// than the first connection, and handles them before it forwards the second.
     pub async fn wait_until_noticed(&mut self) {
         for _ in 0..2 {
             self.pair_of(Endpoint::Bank).await;

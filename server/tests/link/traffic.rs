@@ -31,8 +31,8 @@ async fn control_calls_during_traffic_take_effect_before_they_return() {
         (rounds, running)
     };
     let (rounds, mut clients) = traffic(STORE, 4);
-    // Send traffic through a fault-free proxy too. The test waits for round trips through that proxy, which gives any
-    // bytes that leak through the blocked proxy enough time to arrive.
+    // Also send traffic through a proxy without a fault. Waiting for its round trips gives any leaked bytes time to
+    // arrive.
     let (undisturbed, its_clients) = traffic(UNDISTURBED, 1);
     clients.extend(its_clients);
 

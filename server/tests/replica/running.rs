@@ -44,7 +44,7 @@ async fn replicas_fire_the_same_slots_by_their_own_timers() {
     let mut b = harness.replica("B", &setup("pg-lease")).await;
     let of_b = next_slots(&mut b, 2).await;
     assert!(of_b.iter().all(|slot| slot.fire_ms % 1_000 == 0), "{of_b:?}");
-    // A must fire the same slots as B. A may have fired more, because B may have started seconds later.
+    // A must have fired every slot that B fired. A may have fired more, if B started later.
     for slot in of_b {
         a.wait_for(|kind| matches!(kind, Kind::SlotDue { slot: s, by_timer: true, .. } if *s == slot)).await;
     }

@@ -45,8 +45,8 @@ async fn a_command_is_executed_although_its_reply_is_held() {
     harness.links.hold("A", POSTGRES, Direction::Reply).unwrap();
     a.pass(1).await;
     a.wait_for(|kind| matches!(kind, Kind::Answered { reply: Reply::Unknown, .. })).await;
-    // Postgres executed the command although all replies were blocked. This proves that the statement was prepared in
-    // advance: its first use needed no extra round trip.
+    // Postgres executed the command although all replies were blocked. So the statement must have been prepared in
+    // advance, without an extra round trip.
     assert_eq!(harness.query::<i64>("select count(*) from locks where token is not null").await, 1);
     // The store might have granted the lock, so the replica sends a release on a new connection.
     a.wait_for(

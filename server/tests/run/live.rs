@@ -167,9 +167,8 @@ async fn a_long_session_continues_in_a_new_log_segment() {
             break;
         }
         fire(&live).await;
-        // Let each slot finish before firing the next. Otherwise a backlog of events could fill a second log segment,
-        // and the test expects only one rollover. Also wait for the slot that spans the rollover, because a replica
-        // that is still busy would skip the next slot.
+        // Let each slot finish before firing the next. Otherwise a backlog of events could cause a second rollover of
+        // the log, or a busy replica could skip a slot.
         until("all replicas have finished the slot", LIMIT, || finished() == 3 * fired).await;
     }
     assert!(matches!(first.after(0).last().unwrap().kind, Kind::Ended { why: EndReason::Segment }));

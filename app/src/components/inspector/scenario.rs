@@ -29,7 +29,7 @@ pub(super) fn Scenario() -> impl IntoView {
         });
     });
     let export = format!("/api/runs/{}/export", state.id.get_value());
-    // While a run is live, only its owner may replay its scenario to compare strategies.
+    // Comparing strategies replays the scenario. For a live run, only its owner may do that.
     let can_race = state.owner || state.stream.get_untracked() == Stream::None;
     let race = move || {
         steps.track();

@@ -12,8 +12,8 @@ use crate::stage::view::sql::{self, Piece};
 
 /// Maximum number of commands shown.
 const MAX_LINES: usize = 40;
-/// The number of commands that are rendered before the user scrolls. It is slightly more than the screen can show. The
-/// remaining rows would make up a quarter of the page's DOM, and would slow down layout on load and after every seek.
+/// The number of commands to render before the user scrolls: slightly more than one screen. Rendering all of them would
+/// slow down the page load and every seek.
 const FIRST_LINES: usize = 15;
 
 #[component]

@@ -42,7 +42,7 @@ fn row(step: StepLine, links_events: bool) -> AnyView {
         changes.push(format!("and {hidden} more"));
     }
     let class = if violation.is_some() { "fail" } else { "" };
-    // The exercise's page already explains the violation above the table, so there the row only marks the step.
+    // On the exercise's page, the violation is explained above the table, so the row only marks the step.
     let violation =
         violation.map(|why| with_code(if links_events { &why } else { "The grader found the mistake here." }));
     let violation = violation.map(|why| view! { <p class="viol"><Icon name="oct" small=true /><span>{why}</span></p> });

@@ -64,7 +64,7 @@ fn ColumnHeading(state: MatrixState, column: usize, strategy: String) -> impl In
 }
 
 fn group_heading(row: &Row) -> AnyView {
-    // The heading spans only two table columns, because a narrow screen hides all the others.
+    // Span only two columns, because narrow screens hide the rest.
     view! {
         <tr class="grp">
             <th colspan="2" scope="rowgroup">{row.group.clone()}</th>

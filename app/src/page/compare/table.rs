@@ -23,8 +23,8 @@ pub(super) fn table(runs: &[ComparedRun; 2]) -> AnyView {
         group_heading("Verdict of the whole run"),
     ]);
     rows.extend(figure_pairs(runs).map(|(a, b)| {
-        // A metric's name depends on its value ("overlap" or "overlaps"). If the runs differ, use the longer, plural
-        // name.
+        // Metric names are singular or plural depending on the value ("overlap", "overlaps"). If the two runs differ,
+        // use the plural.
         let name = if a.name.len() >= b.name.len() { a.name } else { b.name };
         let agreement = Agreement::between(&a.value, &b.value);
         row(name, [figure_cell(&runs[0], a), figure_cell(&runs[1], b)], Some(agreement))

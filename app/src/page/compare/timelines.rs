@@ -38,7 +38,7 @@ pub(super) fn timelines(runs: [ComparedRun; 2]) -> Vec<AnyView> {
 }
 
 fn scale(stage: &Stage, end_us: u64, px_per_s: f64) -> Scale {
-    // Start the scale at time 0, so that there is room for the padding that `Scale` adds before the first activity.
+    // Start at time 0 to leave room for the padding before the first activity.
     Scale::new(&busy(stage, &shown_schedules(stage), end_us), 0, end_us, px_per_s, MAX_GAP)
 }
 

@@ -18,7 +18,7 @@ use crate::stage::Stage;
 use crate::stage::view::caption::{Caption, caption};
 use crate::stage::view::words;
 
-/// Width of the picture on wide and on narrow screens, in pixels.
+/// The picture's width on wide screens, in pixels. `NARROW` is the width on phones.
 const WIDE: f64 = 478.0;
 const NARROW: f64 = 300.0;
 /// The minimum duration of a caption. Briefer captions are dropped, because nobody could read them.

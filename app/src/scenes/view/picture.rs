@@ -8,8 +8,7 @@ use crate::scenes::lanes::{self, Lane, Mark, NumberedHighlight};
 use crate::scenes::state::{Moment, SceneState};
 use crate::stage::view::{hue, words};
 
-/// The legend's entries: the first lesson step that uses the symbol, then the symbol's swimlane, CSS classes and
-/// meaning.
+/// The legend's entries, as (first lesson step that uses the symbol, swimlane, CSS classes, meaning).
 const LEGEND: [(u8, &str, &str, &str); 10] = [
     (2, "A", "asks a from", "A ring and dots: A asks for the lock."),
     (
@@ -167,8 +166,7 @@ fn legend(step: u8) -> AnyView {
     view! { <ul class="lanes">{lines.collect_view()}</ul> }.into_any()
 }
 
-/// Renders a button that opens the legend in a popover. The button is needed once the run's diagram has replaced the
-/// inline legend.
+/// Renders a button that opens the legend in a popover. The inline legend is hidden while a run is shown.
 fn legend_popover(step: u8) -> AnyView {
     view! {
         <button type="button" class="btn btn-quiet btn-s" popovertarget="legend">"Legend"</button>

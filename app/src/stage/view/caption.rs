@@ -190,9 +190,9 @@ pub fn caption(stage: &Stage, schedule: &str, now_us: u64) -> Caption {
         }
         (Some(slot), None) => {
             let lost = attempts.iter().any(|(_, attempt, _)| attempt.outcome == Some(Outcome::Lost));
-            // A slot without an effect is not always missed: a replica with a slow clock may still start it. So rely on
-            // the verdict's list of missed slots. That list omits slots from before the last strategy change. Such a
-            // slot is over once no attempt works on it.
+            // A slot without an effect is not always missed, because a replica with a slow clock may still start it.
+            // Use the verdict's list of missed slots instead. That list starts at the last strategy change, so treat an
+            // older slot as over once no attempt works on it.
             let latest = attempts.iter().filter(|(_, own, _)| own.slot == *slot).map(|(_, own, _)| own.began_us).max();
             let began_before = latest.is_some_and(|began_us| began_us < stage.strategy_us);
             let is_over =

@@ -49,7 +49,7 @@ impl Joint {
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Witness {
-    /// The replica that this row of the status card is about, usually the lock holder.
+    /// The replica that this row is about, usually the lock holder.
     pub of: Option<String>,
     pub value: String,
     /// A detail, shown next to the value.

@@ -42,8 +42,8 @@ pub fn whole_figures(stage: &Stage) -> Vec<Figure> {
     figures_of(stage, &stage.whole_verdict(), 0)
 }
 
-/// Builds the verdict's counters. Each counter links to the event that proves its latest violation. Counting began at
-/// event `first_seq`, so a link that would point to an earlier event points to `first_seq` instead.
+/// Builds the verdict's counters. Each counter links to the event that proves its latest violation. Links never point
+/// before `first_seq`, where counting began.
 fn figures_of(stage: &Stage, verdict: &Verdict, first_seq: u64) -> Vec<Figure> {
     let count = |found: &[Finding]| found.iter().filter(|found| found.certain).count() as u64;
     let figure = |n: u64, one: &'static str, many: &'static str, allowed: u64, event: Option<u64>| Figure {
@@ -54,8 +54,8 @@ fn figures_of(stage: &Stage, verdict: &Verdict, first_seq: u64) -> Vec<Figure> {
         event: event.filter(|_| n > allowed).map(|seq| seq.max(first_seq)),
     };
     let found = |one, many, found: &[Finding]| {
-        // Of all events that prove these violations, link to the one with the highest sequence number. Timestamps
-        // cannot be used, because events can reach the log late.
+        // Pick the proof with the highest sequence number. Timestamps are not usable here, because events can reach the
+        // log late.
         let proofs = found.iter().filter(|found| found.certain).flat_map(|found| &found.events);
         figure(count(found), one, many, 0, proofs.max().copied())
     };

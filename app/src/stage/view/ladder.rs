@@ -184,7 +184,7 @@ fn settled<'a>(stage: &'a Stage, schedule: &str) -> Option<Subject<'a>> {
 fn seen_before(stage: &Stage, subject: &Subject<'_>) -> Seen {
     let before = stage.track.effects.get(..subject.before).unwrap_or_default();
     let of_lock = before.iter().filter(|e| e.lock == subject.lock && e.answer == EffectAnswer::Accepted);
-    // The current epoch is the one granted last. After a failover, that may not be the highest epoch.
+    // The current epoch is the most recently granted one. After a failover, it may not be the highest.
     let holds = stage.track.holds.iter().filter(|hold| hold.lock == subject.lock && hold.span.0 <= subject.at_us);
     // The store does not report the epochs of a user-supplied lock, so take them from the replicas' critical sections.
     let fences = stage.track.sections.iter().filter(|section| {

@@ -52,7 +52,8 @@ pub fn lock_card(stage: &Stage, schedule: &str, now_us: u64) -> LockCard {
     let dash = || "–".to_owned();
     let held = lock.is_some_and(|lock| lock.state == LockState::Held);
     let was_taken = lock.and_then(|lock| lock.before.as_ref()).is_some_and(|before| was_taken(stage, before));
-    // An expired or released lock still shows its last holder. Do not show that replica as the previous holder too.
+    // An expired or released lock still names its last holder. Do not list that replica a second time as the previous
+    // holder.
     let is_shown_as_holder =
         |before: &&PreviousHold| !held && before.owner.is_some() && lock.is_some_and(|lock| lock.owner == before.owner);
     let earlier = lock.and_then(|lock| lock.before.as_ref()).filter(|before| !is_shown_as_holder(before));
@@ -125,8 +126,8 @@ fn waiting(stage: &Stage, schedule: &str) -> Option<String> {
     })
 }
 
-/// Whether the previous holder lost the lock in the store instead of releasing it. Once that replica starts its next
-/// attempt, the information is gone and the result is `false`.
+/// Whether the previous holder lost the lock instead of releasing it. Returns `false` once that replica has started
+/// another attempt, because only its latest attempt is tracked.
 fn was_taken(stage: &Stage, before: &PreviousHold) -> bool {
     let Some(owner) = before.owner.as_ref().filter(|_| before.end == HoldEnd::Released) else { return false };
     let attempts = stage.replicas.get(&owner.replica).into_iter().flat_map(|replica| replica.attempts.values());

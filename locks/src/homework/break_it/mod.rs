@@ -1,6 +1,6 @@
-//! Exercise 7: the learner interleaves two replicas so that a job runs twice. One of the two runs must come from a
-//! replica that has lost the lock. The goal is to use as few moves as possible. The moves are read from TOML and
-//! translated into scenarios, which the server runs.
+//! Exercise 7: the learner interleaves two replicas so that a job runs twice, once on a replica that has lost the lock.
+//! The goal is to use as few moves as possible. The moves are read from TOML and translated into scenarios, which the
+//! server runs.
 
 pub mod moves;
 #[cfg(test)]

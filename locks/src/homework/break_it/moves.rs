@@ -87,7 +87,7 @@ impl Answer {
         match (read, problems.in_text(text).into_iter().next()) {
             (Some(read), None) => Ok(read),
             (_, Some(problem)) => Err(Mistake::of(problem)),
-            // Unreachable: the parser records an error whenever it returns `None`.
+            // The fallback is never used, because the parser records an error whenever it returns `None`.
             (None, None) => Err(Mistake { message: "no moves".to_owned(), ..Mistake::default() }),
         }
     }

@@ -39,7 +39,7 @@ pub fn read(text: &str) -> Result<Vec<Choice>, Mistake> {
     match (read, problems.in_text(text).into_iter().next()) {
         (Some(read), None) => Ok(read),
         (_, Some(problem)) => Err(Mistake::of(problem)),
-        // Unreachable: the parser records an error whenever it returns `None`.
+        // The fallback is never used, because the parser records an error whenever it returns `None`.
         (None, None) => Err(Mistake { message: "the answer contains no choices".to_owned(), ..Mistake::default() }),
     }
 }

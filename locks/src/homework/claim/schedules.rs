@@ -48,8 +48,8 @@ fn insert_many(first_id: i64, count: i64) -> Step {
 /// The SQL prefix that [`lock_above`] writes and [`locked_above`] parses.
 const LOCK_ABOVE: &str = "select from slot where id > ";
 
-/// Locks every slot row whose id is greater than `id` until the transaction of replica `by` ends, as if that replica
-/// were claiming them.
+/// Makes replica `by` lock every slot with an id above `id`, as if it were claiming them. The locks last until its
+/// transaction ends.
 fn lock_above(by: Replica, id: i64) -> Step {
     Step::SendOwn(by, format!("{LOCK_ABOVE}{id} for update"))
 }

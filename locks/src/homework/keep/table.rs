@@ -8,12 +8,11 @@ use crate::scenario::read::problems::Problems;
 /// A lock holder's reaction to a timer or to a reply from the store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Target {
-    /// The replica ignores the reply or timer. A timer with this reaction is never set.
+    /// The replica ignores the reply. For a timer, this means that the timer is not set at all.
     Ignore,
     /// The replica stays in the critical section, and waits until the next renewal is due.
     Holding,
-    /// Like [`Target::Holding`], but also recomputes the deadline, counting the lease from the time that [`Base`]
-    /// selects.
+    /// Like [`Target::Holding`], but also recomputes the deadline. [`Base`] selects when the new lease starts.
     HoldingAnew,
     /// The replica stays in the critical section, and sends a renewal.
     Renewing,
@@ -75,7 +74,7 @@ impl Table {
         match (table, problems.in_text(text).into_iter().next()) {
             (Some(table), None) => Ok(table),
             (_, Some(problem)) => Err(Mistake::of(problem)),
-            // Unreachable: the parser records an error whenever it returns `None`.
+            // The fallback is never used, because the parser records an error whenever it returns `None`.
             (None, None) => Err(Mistake { message: "the table is empty".to_owned(), ..Mistake::default() }),
         }
     }

@@ -105,7 +105,8 @@ fn a_table_that_releases_the_lock_without_need_fails() {
     }
 }
 
-/// If a timer could expire again and again within one tick, time would not pass, and no violation would be found.
+/// Timers must not fire repeatedly within one tick. Otherwise the model's clock would stop, and the search would miss
+/// violations.
 #[test]
 fn a_timer_that_changes_nothing_cannot_stop_the_time() {
     for key in ["Holding.deadline", "Renewing.deadline", "Holding.renew_due"] {

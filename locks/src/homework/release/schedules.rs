@@ -3,7 +3,7 @@ use crate::homework::schedule::{Arg, Random, Replica, Schedule, Step, learner};
 
 /// The lock key that most test cases use.
 const KEY: &str = "lock:settle";
-/// A distinctive lease duration. It reveals whether a script has changed the expiry of another replica's lock.
+/// An unusual lease duration, so that the test notices if a script changes the expiry of another replica's lock.
 const UNUSUAL_LEASE_MS: u64 = 47_123;
 /// A lease duration that is long enough never to expire during a test.
 const LEASE_MS: u64 = 60_000;

@@ -16,9 +16,8 @@ struct Try {
     entered: bool,
 }
 
-/// Simulates three replicas that compete for one Redis key. Each number in `steps` encodes a step. Numbers 0 to 2
-/// advance a replica, and 3 wipes the node. Numbers 4 to 6 also advance a replica, but the replica abandons the
-/// acquisition even if it has set the key.
+/// Simulates three replicas that compete for one Redis key. Each number in `steps` encodes one step. 0 to 2 advance a
+/// replica, and 3 wipes the node. 4 to 6 advance a replica, but make it abandon the acquisition.
 #[derive(Default)]
 struct Play {
     log: Log,

@@ -266,7 +266,7 @@ fn idle(name: &str) -> Replica {
     Replica { name: name.to_owned(), says: "has nothing to do".to_owned(), ..Replica::default() }
 }
 
-/// Says "claim" instead of "lock", because the lesson contrasts a claim on one slot with a lock on the whole job.
+/// Replaces "lock" with "claim" in a text. The lesson uses "claim" for a lock on a single slot.
 fn in_words_of_claims(replica: Replica) -> Replica {
     let says = match replica.says.as_str() {
         LOOKS => "checks whether the slot is claimed",

@@ -11,8 +11,8 @@ pub const LINKS_WORK: &str = "all links work";
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct LinkState {
-    /// The active network faults, keyed by fault number. Each value holds the two parts of the fault's description: the
-    /// opening words, such as "A cannot reach", and the endpoint.
+    /// The active network faults, by fault number. Each is described by a phrase, such as "A cannot reach", and an
+    /// endpoint.
     faults: BTreeMap<u32, (String, Endpoint)>,
     was_disturbed: bool,
 }

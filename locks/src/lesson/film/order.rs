@@ -1,15 +1,15 @@
 //! Orders events for a lesson animation.
 //!
-//! The observer sees a change in a store with a short lag. In timestamp order, a replica would seem to work before the
-//! store granted the lock. So each observation is moved before the reply that reported the same change to the replica.
+//! The observer sees changes in a store with a short lag. In timestamp order, a replica would seem to start working
+//! before the store granted the lock. To avoid that, each observation is moved in front of the reply that told the
+//! replica about the change.
 
 use std::collections::BTreeMap;
 
 use crate::event::{Event, Kind, Source};
 use crate::machine::LockState;
 
-/// The observer watches the store, and may log a change after a replica has already seen it in a reply. This is the
-/// longest lag that is expected.
+/// The longest expected lag between a replica learning of a change and the observer logging it.
 const MAX_LAG_US: u64 = 500_000;
 
 /// Pairs each event with its display time, and sorts the events by that time.
@@ -17,8 +17,8 @@ pub(super) fn in_order<'a>(events: impl IntoIterator<Item = &'a Event>) -> Vec<(
     let time = |event: &Event| event.until_us.filter(|_| is_reading(event)).unwrap_or(event.at_us);
     let mut timed: Vec<(u64, &Event)> = events.into_iter().map(|event| (time(event), event)).collect();
     timed.sort_by_key(|(at_us, event)| (*at_us, event.seq));
-    // The loop runs backwards. For each store and event kind, this map holds the display time of the next later
-    // observation. An earlier observation is never shown after that time, so the observations stay in order.
+    // Iterate backwards, and remember the display time of the following observation for each store and event kind.
+    // Clamping to that time keeps the observations in order.
     let mut next_reading_us = BTreeMap::new();
     for index in (0..timed.len()).rev() {
         let (at_us, event) = timed[index];
@@ -42,11 +42,10 @@ pub(super) fn in_order<'a>(events: impl IntoIterator<Item = &'a Event>) -> Vec<(
 
 /// If the last event is the bank's decision on a payment, returns the index of the event that sent the payment.
 ///
-/// The caller moves the decision to just after that event. Otherwise a replica with an expired lease would seem to pay
-/// after its release, because it does not wait for the bank.
+/// The caller shows the decision right after that event. A replica whose lease has expired releases the lock without
+/// waiting for the bank, and would otherwise seem to pay after its release.
 ///
-/// Returns `None` if the decision must stay in place: the payment was delayed, or another replica, the lock or a fault
-/// changed between the two events.
+/// Returns `None` if the order matters: the payment was delayed, or something else changed between the two events.
 fn undisturbed_send(timed: &[(u64, &Event)]) -> Option<usize> {
     let ((settled_us, settled), before) = timed.split_last()?;
     let Kind::EffectSettled { attempt, .. } = &settled.kind else { return None };
@@ -67,8 +66,8 @@ fn is_reading(event: &Event) -> bool {
     matches!(event.kind, Kind::StoreSays { .. } | Kind::Key { .. })
 }
 
-/// `reading` is the observer's report of a grant or release. Finds the earlier event in which a replica learned of the
-/// same grant or release. `recent` yields the events before `reading`, newest first.
+/// Finds the reply that told a replica about the grant or release that the observer reports in `reading`. `recent`
+/// yields the events before `reading`, newest first.
 fn answer_behind<'a>(reading: &Event, mut recent: impl Iterator<Item = &'a Event>) -> Option<&'a Event> {
     match (&reading.kind, &reading.source) {
         (Kind::StoreSays { state: LockState::Held, owner: Some(owner), .. }, _) => {

@@ -129,8 +129,8 @@ impl StoreState {
         }
     }
 
-    /// Returns the other replica whose lock a release by `replica` could free. That can only happen with a lease that
-    /// is kept in a single store and covers all slots of a job. Returns `None` for other locks.
+    /// Returns the other replica whose lock would be freed if `replica` released now. Always `None` unless the lock is
+    /// a lease in a single store that covers the whole job.
     pub(super) fn other_holder(&self, replica: &str) -> Option<String> {
         let applies = self.has_lease && !self.is_quorum() && !self.is_claim();
         self.lane().filter(|_| applies)?.holders.pop().filter(|holder| holder != replica)

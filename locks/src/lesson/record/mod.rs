@@ -99,11 +99,10 @@ pub struct Record {
     /// The sequence number of the latest event.
     pub seq: u64,
     pub ended: bool,
-    /// The last time that an attempt entered its critical section while another seemed to be inside. Later events
-    /// confirm or rule out the overlap.
+    /// The latest time at which an overlap of critical sections may have begun. Later events confirm it or rule it out.
     possible_overlap: Option<Moment>,
-    /// The confirmed overlaps of critical sections. Maps the sequence number of an overlap's last event to the sequence
-    /// number of the event that confirmed the overlap.
+    /// For each overlap, the sequence number of the event that confirmed it. The key is the sequence number of the
+    /// overlap's last event.
     certain_since: BTreeMap<u64, u64>,
     /// The highest event timestamp so far, in microseconds.
     now_us: u64,

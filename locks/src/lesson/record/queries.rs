@@ -93,8 +93,8 @@ impl Record {
         let has_tried = |replica: &str, incarnation: u32| {
             attempts.iter().any(|attempt| attempt.replica == replica && attempt.incarnation == incarnation)
         };
-        // If cron timers start the jobs, an attempt may still be coming from any ready replica. If the scenario fires
-        // the slot itself, all attempts start at once, so none can be missing.
+        // With timers, any ready replica may still start an attempt. If the scenario fired the slot, all attempts have
+        // already started.
         let is_any_missing = self.setup.cron
             && self.processes.iter().any(|(replica, incarnation, process)| {
                 was_ready(process, first.due) && process.gone.is_none() && !has_tried(replica, incarnation)

@@ -92,7 +92,7 @@ fn the_hint_uses_the_setup_of_the_last_slot() {
     log.ready(1000, "B.1.0");
     log.set(1100, SetupChange { guard: Some(vec![Guard::UniqueSlot]), ..SetupChange::default() });
     run_attempt(&mut log, 5000, "A.1.1", 1, EffectAnswer::Accepted);
-    // Turn off the bank's duplicate check. The hints must not change, because no slot has run since.
+    // Turn off the bank's duplicate check. No slot runs after that, so the hints must stay the same.
     log.set(6000, SetupChange { guard: Some(Vec::new()), ..SetupChange::default() });
     assert_eq!((log.hint("1b"), log.hint("1c")), ("guarded", "too-few"));
 }

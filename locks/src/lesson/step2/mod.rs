@@ -57,8 +57,8 @@ const TASKS: &[Task] = &[
     },
 ];
 
-/// Returns which part of the job the set-up protects: `tick` (a claim on each slot), `handler` (a lock around the work)
-/// or `effect` (the bank rejects duplicate payments).
+/// Returns what the set-up protects: `tick` for a claim on each slot, `handler` for a lock around the work, or `effect`
+/// for a duplicate check in the bank.
 fn boundary(setup: &Setup) -> Option<&'static str> {
     let unique = setup.guard == [Guard::UniqueSlot];
     match (setup.strategy.to_string().as_str(), setup.guard.is_empty(), unique) {
@@ -83,8 +83,7 @@ fn finished_moves(record: &Record) -> Result<(&str, &Setup), &'static str> {
     Ok((record.stage().split('@').next().unwrap_or_default(), setup))
 }
 
-/// Completes the subgoal that matches this run. A subgoal's name combines the protected part of the job (`tick`) with
-/// the scenario (`m1`), as in `tick-m1`.
+/// Completes the subgoal for this run. Subgoals are named after the protection and the scenario, as in `tick-m1`.
 fn boundary_cell(record: &Record) -> Evaluation {
     let (moves, setup) = match finished_moves(record) {
         Ok(finished) => finished,

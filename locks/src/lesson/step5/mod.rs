@@ -87,8 +87,8 @@ fn proof_of_pause(record: &Record, pause: &Span) -> Result<Proof, &'static str> 
     let newer = |attempt: &&AttemptRecord| {
         attempt.replica != "A" && attempt.granted.as_ref().is_some_and(|grant| within(grant.at.at_us))
     };
-    // The `Expired` state can be too brief to appear in the log, so it only selects the hint. A grant to another
-    // replica is enough to prove that the lease expired.
+    // The `Expired` state can be too brief to be logged, so use it only to choose a hint. A grant to another replica
+    // already proves that the lease expired.
     let hint = if expired.is_some() { "not-granted" } else { "not-expired" };
     let other = record.attempts.values().find(newer).ok_or(hint)?;
     let paused = |attempt: &&AttemptRecord| attempt.replica == "A" && attempt.slot == other.slot;

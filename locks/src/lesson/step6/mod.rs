@@ -11,7 +11,7 @@ use crate::ids::Endpoint;
 
 /// The learner must measure each fault under at least this many strategies.
 const MIN_RESULTS: usize = 5;
-/// The time limit for B to take over the row lock after the holder is disconnected. Applies to the run with an idle
+/// The time within which B must get the row lock after the holder is disconnected. Only checked in the run with an idle
 /// timeout.
 const MAX_TAKEOVER_US: u64 = 4_000_000;
 
@@ -84,8 +84,8 @@ fn attempt_of<'a>(record: &'a Record, replica: &str) -> Option<&'a AttemptRecord
     record.newest().into_iter().find(|attempt| attempt.replica == replica)
 }
 
-/// Checks a run in which a Redis node loses A's key. B must get the lock if A had locked three nodes, but not if A had
-/// locked four.
+/// Checks a run in which a Redis node loses A's key. If A had locked only three nodes, B must get the lock. If A had
+/// locked four, B must not get it.
 fn forgetful_node(record: &Record) -> Evaluation {
     let (Some(a), Some(b)) = (attempt_of(record, "A"), attempt_of(record, "B")) else {
         return Evaluation::hint("not-fired");
@@ -121,8 +121,8 @@ fn pause_past_lease(record: &Record) -> Evaluation {
         |span: &&Span| matches!(&span.what, Fault::Pause { process: ProcessName::Replica(name) } if name == "A");
     let Some(pause) = record.faults.iter().find(paused) else { return Evaluation::hint("not-paused") };
     let Some(ended) = pause.ended else { return Evaluation::hint("under-way") };
-    // Measure from A's lock request, because the lease starts there, shortly before the pause. The lease can therefore
-    // expire during a pause that is shorter than the lease duration.
+    // The lease starts at A's lock request, shortly before the pause, so measure from there. Even a pause that is
+    // shorter than the lease can outlast it.
     let requests = a.commands("acquire").filter_map(|command| command.sent).map(|at| at.at_us);
     let asked = requests.filter(|asked| *asked < pause.began.at_us).max();
     if ended.at_us < asked.unwrap_or(pause.began.at_us) + a.setup.lease_ms * 1000 {

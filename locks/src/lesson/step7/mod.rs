@@ -114,8 +114,7 @@ fn takeovers(record: &Record) -> Evaluation {
     }
     let kills = record.faults.iter().filter(|span| matches!(&span.what, Fault::Kill { .. })).count();
     let verdict = record.verdict();
-    // Every takeover time in the verdict comes from a killed holder, because the verdict measures none for network
-    // delays.
+    // Network delays do not count as takeovers, so every takeover in the verdict follows a kill.
     let taken: Vec<u64> = verdict.takeover_ms.iter().flatten().copied().collect();
     if kills < MIN_TAKEOVERS {
         return Evaluation::hint("too-few");

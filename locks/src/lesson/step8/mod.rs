@@ -9,7 +9,7 @@ use crate::guard::Guard;
 
 /// The number of matrix cells that must be predicted before they are measured.
 const MIN_PREDICTED: usize = 12;
-/// The number of right answers that is enough to pass the quiz.
+/// The number of correct answers needed to pass the quiz.
 const MIN_RIGHT: usize = 8;
 /// The faults that the learner's production set-up must withstand.
 const REQUIRED_FAULTS: [&str; 4] = ["crash-while-holding", "pause-past-lease", "work-longer-than-lease", "cut-off"];

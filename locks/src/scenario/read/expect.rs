@@ -116,8 +116,8 @@ fn at_once(node: &Node, kind: Option<&str>, problems: &mut Problems) -> Option<A
     Some(AtOnce { ms: ms?, by: by.map_or(Some(None), |by| by.map(Some))?, count: count? })
 }
 
-/// Reads the name of an event field. If the event kind is unknown, any name is accepted, because that error was already
-/// reported.
+/// Reads the name of an event field. Accepts any name if the event kind is invalid, to avoid a second error for the
+/// same mistake.
 fn field(node: &Node, kind: Option<&str>, problems: &mut Problems) -> Option<String> {
     let name = text(node, "by", problems)?;
     if let Some(known) = kind.and_then(fields_of).filter(|known| !known.contains(&name.as_str())) {

@@ -51,8 +51,7 @@ impl Scenario {
                     format!("`[[{name}]]`"),
                 );
             }
-            // If a header such as `[step]` lacks its double brackets, report only that, because it causes the other
-            // errors.
+            // A header such as `[step]` with single brackets causes many follow-up errors. Report only the header.
             return Err(if lists.is_empty() { problems } else { lists }.in_text(text));
         }
         let scenario = scenario(&root, &mut problems);

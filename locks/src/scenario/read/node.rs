@@ -47,7 +47,7 @@ impl Node {
         errors.sort_by_key(|(span, _)| span.start);
         let mut read = 0;
         for (span, error) in errors {
-            // Report only the first error in a line, because it causes the others.
+            // Report only the first error of each line. Later ones are usually caused by it.
             if span.start < read {
                 continue;
             }

@@ -14,8 +14,8 @@ const SINKS: &[(&str, SinkName)] = &[("bank", SinkName::Bank), ("ledger", SinkNa
 const CLOCKS: &[(&str, Clock)] = &[("store", Clock::Store), ("replica", Clock::Replica)];
 const ISOLATIONS: &[(&str, &str)] =
     &[("read committed", "read committed"), ("repeatable read", "repeatable read"), ("serializable", "serializable")];
-/// The store commands that the `gated` setting can list to enable more breakpoints. `release` has a breakpoint by
-/// default, so listing it adds breakpoints only before its retries.
+/// The store commands that the `gated` setting may list. Listing a command enables its breakpoint. For `release`, which
+/// has one by default, it also enables breakpoints on retries.
 const FURTHER_GATES: [&str; 9] = ["renew", "release", "mint", "look", "ensure", "begin", "rollback", "reap", "wait"];
 /// Values of the `mutant` setting (deliberate defects) that are reserved but not implemented yet.
 const PLANNED_PARTS: [&str; 1] = ["session/pooled"];

@@ -1,5 +1,6 @@
-//! Fixes typing and pasting slips before TOML is parsed: curly quotes, Unicode spaces, `True` and `[Setup]`. Only
-//! unambiguous slips are fixed. The byte length stays the same, so that error positions match the original file.
+//! Fixes common typing and pasting mistakes before TOML is parsed: curly quotes, Unicode spaces, `True` and `[Setup]`.
+//! Only unambiguous mistakes are fixed. The byte length stays the same, so that error positions match the original
+//! file.
 
 /// Quotes that editors and web pages use instead of `"`.
 const DOUBLE: [char; 8] = ['“', '”', '„', '‟', '«', '»', '″', '＂'];

@@ -21,8 +21,8 @@ pub enum EtcdAction {
     DeleteAll,
 }
 
-/// The etcd lease id for a token: its FNV-1a hash, cut to 63 bits. The replica chooses the id itself, so that it can
-/// revoke the lease even if etcd's reply to the grant is lost.
+/// Derives an etcd lease id from a token: its FNV-1a hash, cut to 63 bits. Choosing the id itself lets the replica
+/// revoke the lease even if etcd's reply is lost.
 fn lease_id(token: &Token) -> u64 {
     token
         .0

@@ -59,7 +59,7 @@ pub(super) enum Phase {
     Releasing {
         after: AfterRelease,
         call: PendingCall,
-        /// Whether `call` is an earlier renewal rather than the release. The release is sent once that renewal is
+        /// Whether `call` is a renewal that was still in flight. The release is sent only after that renewal is
         /// answered.
         is_renewal: bool,
         /// The stores that have not confirmed the release.

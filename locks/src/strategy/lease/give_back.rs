@@ -10,8 +10,8 @@ use crate::ids::At;
 use crate::strategy::Input;
 use crate::strategy::critical_section::{AttemptEnd, end_after_answer};
 
-/// The maximum number of times that a release is sent if the lock is effectively free. A lock is effectively free if
-/// the stores that still hold it are too few for a quorum.
+/// How often a release is sent at most, once too few stores hold the lock to form a quorum. The lock is then
+/// effectively free.
 const MOST_TRIES: u16 = 3;
 
 impl<L: LeaseStrategy> LeaseMachine<L> {

@@ -52,7 +52,7 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
         }
     }
 
-    /// If any store may have renewed the lease, moves `lease_end` later, so that a release is retried for long enough.
+    /// Moves `lease_end` later if any store may have renewed the lease. The release is retried until `lease_end`.
     pub(super) fn extend_lease_end(&self, attempt: &mut LeaseAttempt, sent: At, may_be_renewed: bool) {
         if may_be_renewed {
             attempt.lease_end = attempt.lease_end.max(sent.plus(self.settings.lease_ms));

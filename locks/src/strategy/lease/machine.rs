@@ -15,7 +15,7 @@ use crate::strategy::{Epochs, Info, Input, Output, Reply, Session, SessionSpec, 
 
 /// The Postgres connection that generates and stores epochs (fencing tokens).
 const EPOCHS: Session = Session("epochs");
-/// The retry limit for an attempt whose epoch was superseded by another replica's. These retries ignore the acquire
+/// How often an attempt retries after another replica published a newer epoch. These retries ignore the acquire
 /// timeout.
 const MOST_OVERTAKEN: u16 = 3;
 const OVERTAKEN: AttemptEnd = (Outcome::Skipped, "overtaken by a newer epoch");

@@ -223,8 +223,8 @@ impl OwnLock {
         }
         (attempt.grant.epoch, attempt.grant.not_after) = (answer.fence, valid_until);
         if valid_until.is_some_and(|deadline| deadline <= now) {
-            // Skip `Enter`, which would log the expired grant. The judge would then take that grant to be newer than
-            // the current holder's grant.
+            // Do not log the expired grant with `Enter`. The judge would mistake it for a grant that is newer than the
+            // current holder's.
             attempt.end.get_or_insert((Outcome::Skipped, "grant expired before entering"));
         }
         attempt.lease_ms = answer.lease_ms.unwrap_or(self.lease_ms);
@@ -239,8 +239,8 @@ impl OwnLock {
         }
     }
 
-    /// Handles the reply to `publish`. The replica enters even if a higher fencing token was published before, because
-    /// rejecting old tokens is the guard's job.
+    /// Handles the reply to `publish`. The replica enters even if its fencing token is outdated, because rejecting old
+    /// tokens is the guard's job.
     fn published(&self, attempt: &mut Attempt, reply: &Reply, out: &mut Outputs) {
         if !matches!(reply, Reply::Rows { .. }) {
             out.push(Output::Discard { session: EPOCHS });

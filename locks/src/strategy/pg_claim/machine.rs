@@ -52,8 +52,8 @@ pub(super) enum Phase {
         is_second_look: bool,
     },
     Claiming(CommandId),
-    /// The claim statement, sent at the time in `claimed`, got no reply. The replica reads the row to see whether the
-    /// claim succeeded.
+    /// The claim statement timed out, so the replica reads the row to see whether it succeeded. `claimed` is when the
+    /// statement was sent.
     LookingUp {
         claimed: At,
         command: PendingCommand,
@@ -204,8 +204,8 @@ impl PgClaim {
                 self.on_claimed(attempt, now, *sent, reply, out)
             }
             (Phase::Waiting { until, is_second_look }, Input::Tick) if now >= *until => {
-                // Retries usually skip gates (breakpoints). The read that confirms an overdue heartbeat must stop at
-                // its gate, so it is not marked as a retry.
+                // Do not mark the second read of an overdue heartbeat as a retry. Retries skip their breakpoint, and
+                // this read must stop there.
                 let is_retry = !is_second_look;
                 self.look(attempt, is_retry, out);
                 None

@@ -1,9 +1,9 @@
 //! `pg-claim`: an optimistic claim per slot. A replica reads the slot's row and claims it with a compare-and-set on the
 //! row's version. Replicas never wait for each other.
 //!
-//! Heartbeats keep a claim alive. Another replica takes over ("rescues") a claim only after seeing its heartbeat
-//! overdue twice, one heartbeat interval apart. The reason is that all heartbeats are overdue after a store outage, and
-//! live holders need time to send a new one.
+//! Heartbeats keep a claim alive. Another replica takes over ("rescues") a claim only after seeing an overdue heartbeat
+//! twice, one heartbeat interval apart. After a store outage every heartbeat is overdue, and this delay lets live
+//! holders send a new one.
 //!
 //! Before sending the effect, the replica writes the slot's idempotency key (state `sending`). If the replica then
 //! dies, the effect may have arrived, so the slot ends as `doubtful` and never runs again. Each claim and rescue

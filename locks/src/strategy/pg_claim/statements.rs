@@ -182,8 +182,8 @@ pub(super) fn number(param: &Param) -> Option<u64> {
     }
 }
 
-/// Converts a row version or lease to a `bigint` parameter, saturating at `i64::MAX`. A version grows by one per claim,
-/// so it never gets that large.
+/// Converts a row version or a lease duration to a `bigint` parameter. Saturates at `i64::MAX`, which real values never
+/// reach.
 fn int(n: u64) -> Param {
     Param::Int(i64::try_from(n).unwrap_or(i64::MAX))
 }

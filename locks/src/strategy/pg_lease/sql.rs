@@ -1,13 +1,12 @@
 //! The SQL of `pg-lease` and its variants. A row whose token is null is free. A row whose `expires_at` has passed is
 //! expired.
 
-/// Takes the lock if it is free or has expired, and increments the epoch. The statement may block on another replica's
-/// transaction. In that case, the statement sees the row and the epoch as that transaction left them.
+/// Takes the lock if it is free or has expired, and increments the epoch. If the statement blocks on another
+/// transaction, it sees that transaction's changes afterwards.
 ///
-/// The update reads the clock again, because the times in `excluded` were computed before blocking and would shorten
-/// the lease. The insert cannot read the clock again: if it blocks on a concurrent insert that rolls back, the stored
-/// lease is shorter by the time spent blocked. That is safe, because the holder measures its lease from an even earlier
-/// time: when it sent the statement.
+/// The update reads the clock again, because the times in `excluded` were computed before blocking. The insert cannot
+/// do that, so time spent blocked shortens its lease. This is safe: the holder measures its lease from when it sent the
+/// statement, which is even earlier.
 macro_rules! acquire {
     (now: $now:literal, or: $or:literal) => {
         concat!(

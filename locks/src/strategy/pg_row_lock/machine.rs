@@ -65,7 +65,7 @@ pub(super) struct RowLockAttempt {
     /// The attempt does not try again after this time.
     pub give_up_at: At,
     pub epoch: Option<u64>,
-    /// When the session's latest statement was sent. Postgres starts its idle timeout no earlier than this.
+    /// When the session's latest statement was sent. Postgres' idle timer cannot have started earlier.
     pub last_statement: At,
     pub is_cancelled: bool,
     /// Whether the connection was lost after `BEGIN`, which aborts the transaction.
@@ -233,7 +233,8 @@ impl PgRowLock {
                 attempt.answer = Some(answer.clone());
                 let is_in_transaction = self.effect_session.is_some();
                 if *answer == EffectAnswer::Unknown && is_in_transaction && !attempt.has_lost_session {
-                    // It is unknown whether the effect was written. Closing the connection rolls it back if it was.
+                    // The effect may or may not have been written. Close the connection, which rolls back the
+                    // transaction in either case.
                     out.push(Output::Discard { session: SESSION });
                     attempt.has_lost_session = true;
                 }
@@ -328,8 +329,8 @@ impl PgRowLock {
         None
     }
 
-    /// Sends a statement. An unanswered statement is never sent again: its connection is closed instead. The statement
-    /// is marked as a retry if the whole acquisition is being retried.
+    /// Sends a statement. If it times out, the connection is closed and the statement is not resent. It is marked as a
+    /// retry only when the whole acquisition is retried.
     pub(super) fn send(&mut self, attempt: &RowLockAttempt, action: RowLockAction, out: &mut Outputs) -> CommandId {
         self.commands = self.commands.wrapping_add(1);
         let command = CommandId(self.commands);

@@ -18,7 +18,7 @@ const OTHER_PLANS: [&str; 5] =
 pub struct JobRecipe {
     mutant: Option<&'static str>,
     idle_ms: u64,
-    /// How long the insert may wait for a replica that has inserted and locked the same row just before.
+    /// How long the insert may block. It blocks if another replica has just inserted and locked the same row.
     lock_timeout_ms: u64,
     is_in_transaction: bool,
 }

@@ -14,8 +14,8 @@ impl<R: Recipe> RecipeMachine<R> {
     pub(super) fn on_input(&mut self, attempt: &mut Attempt, now: At, input: &Input, out: &mut Outputs<R>) {
         match input {
             Input::Cancel { .. } | Input::Shutdown => attempt.is_cancelled = true,
-            // A connection lost before the grant needs no handling here: the next command that needs the connection
-            // fails with `NotSent`, which ends the attempt.
+            // Ignore a connection loss before the grant. The next command will fail with `NotSent`, which ends the
+            // attempt.
             Input::SessionLost { session } => {
                 attempt.has_lost_session |= *session == LOCK && !R::INFO.has_lease && attempt.held_since.is_some();
             }
@@ -124,7 +124,7 @@ impl<R: Recipe> RecipeMachine<R> {
                 _ => attempt.phase = Phase::Settling,
             }
         } else {
-            // The release failed, so close the connection: that frees a lock that is bound to it.
+            // The release failed. Close the connection, which frees the lock if it is bound to the connection.
             if !attempt.has_lost_session {
                 out.push(Output::Discard { session: LOCK });
             }

@@ -37,7 +37,8 @@ pub(super) struct Attempt {
     pub jitter: u16,
     /// The number of retries of the current operation: acquire, renew or release.
     pub tries: u16,
-    /// The deadline for retries. It first applies to the acquisition, and is set again when the release begins.
+    /// The deadline for retries of the acquisition. It is reset when the release begins, and then limits retries of the
+    /// release.
     pub give_up_at: At,
     /// When the grant or its latest renewal was requested. `None` before the grant.
     pub held_since: Option<At>,

@@ -7,8 +7,7 @@ use crate::ids::{At, Slot, Token};
 use crate::strategy::recipe::{Action, Request, int, text};
 use crate::strategy::{Language, Param, Reply, Wire};
 
-/// The script `REAP_BY_AGE` treats every worker as dead once it has been registered this long. The script tests `age >
-/// 1` in whole seconds.
+/// The age at which the script `REAP_BY_AGE` treats a worker as dead. The script tests `age > 1` in whole seconds.
 const REAPED_AFTER_MS: u64 = 2000;
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

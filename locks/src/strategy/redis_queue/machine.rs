@@ -15,10 +15,10 @@ const LONGEST_WAIT_MS: u64 = 250;
 pub struct QueueRecipe {
     mutant: Option<&'static str>,
     lease_ms: u64,
-    /// When the worker sent its last heartbeat before it got a slot. The lease counts from this time.
+    /// When the worker sent the last heartbeat before getting its slot. The lease starts at this time.
     alive_since: At,
-    /// Whether the last command has timed out and may still reach Redis. A late `acquire` could move a slot to this
-    /// worker's list. The worker therefore stays registered, so that other workers can requeue that slot.
+    /// Whether the last command timed out and may still reach Redis. If so, the worker stays registered: a late
+    /// `acquire` could move a slot to its list, and other workers must be able to requeue that slot.
     is_in_doubt: bool,
 }
 

@@ -81,8 +81,8 @@ pub const INFO: Info = Info {
     about: include_str!("about.md"),
 };
 
-/// Returns how many milliseconds a restarted Redis node must stay offline. Under `redlock/delayed-restart`, the node
-/// waits until every lease that it may have forgotten has expired.
+/// Returns how long a restarted Redis node must stay offline, in milliseconds. Under `redlock/delayed-restart`, this is
+/// long enough for all leases from before the restart to expire.
 pub fn restart_delay_ms(setup: &Setup) -> u64 {
     let is_delayed =
         |name: &StrategyName| name.strategy == INFO.name && name.mutant.as_deref() == Some(DELAYED_RESTART);

@@ -97,7 +97,7 @@ impl Bare {
             let key = (command.to, command.session.clone());
             return ask(sessions.get_mut(&key).ok_or("no such session")?, command, params).await;
         }
-        // Each command of the batch goes to a different node, so no connection is needed twice.
+        // The commands of a batch go to different nodes, so each has its own connection.
         let asked = sessions.iter_mut().filter_map(|(key, session)| {
             let (command, params) =
                 commands.iter().find(|(command, _)| (command.to, &command.session) == (key.0, &key.1))?;

@@ -20,8 +20,8 @@ use crate::Failure;
 
 /// How long the replica may take to write its next event.
 const SILENCE: Duration = Duration::from_secs(10);
-/// With a single contender, wait this long before reading its events, so that reading cannot slow down its lock
-/// attempt. An attempt takes much less time.
+/// How long to wait before reading the events of a single contender. Its attempt is over well before then, so reading
+/// cannot slow it down.
 const ALONE: Duration = Duration::from_millis(8);
 
 pub(crate) struct Replica {

@@ -36,8 +36,8 @@ pub struct Report {
     pub failure: Option<String>,
 }
 
-/// Runs the check and prints the [`Report`]. Standard input is one JSON line: the adapter's program, the store
-/// addresses for the adapter, and the store addresses for the check itself.
+/// Runs the check and prints the [`Report`]. Reads one JSON line from standard input, with the adapter's command line
+/// and two sets of store addresses: one for the adapter, and one for the check itself.
 pub fn main() -> ExitCode {
     let run = || -> std::io::Result<String> {
         let mut line = String::new();
@@ -95,7 +95,7 @@ impl Report {
             );
             self.expect(second.fence > first.fence, "the fence grows", mistake);
         }
-        // A Redis key that has the same value for both clients cannot identify the lock holder, so ignore the key.
+        // If the key has the same value for both clients, it cannot identify the lock holder. Ignore it.
         if self.stored_token(for_reading).await == first_token {
             self.profile.key = None;
         }

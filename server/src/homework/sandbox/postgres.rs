@@ -102,7 +102,7 @@ async fn fill(cluster: &Cluster) -> Result<(), StoreError> {
     for sql in [only_one, "drop database template0", "drop database template1", FILL, "vacuum analyze"] {
         sqlx::raw_sql(sql).execute(&mut admin).await?;
     }
-    // Keep the template small: the second checkpoint removes the WAL segments written before the first.
+    // Checkpoint twice, so that Postgres removes its old WAL segments and the template stays small.
     for _ in 0..2 {
         sqlx::raw_sql("checkpoint").execute(&mut admin).await?;
     }

@@ -249,8 +249,8 @@ fn to_standing(rows: Vec<Row>) -> Standing {
 
 /// Loads an exercise page with the learner's draft and latest submission.
 async fn load(app: &App, learner: &Learner, exercise: &'static Exercise) -> Result<ExercisePage, LabError> {
-    // Read the progress before the results. If grading ends between the two reads, the page still shows it as running,
-    // so the browser polls and gets the result.
+    // Read the progress before the results. If grading ends in between, the page shows it as still running, and the
+    // next poll gets the result.
     let grading = app.homework.progress(&learner.0, exercise);
     let control = app.homework.control().await?;
     let draft = control.draft(&learner.0, exercise.slug).await?;

@@ -1,5 +1,5 @@
-//! Decodes the traffic between a user-supplied lock's adapter and a store. The event log shows the result, and `hold`
-//! faults use it to decide which messages to hold back.
+//! Decodes the traffic between an adapter and a store. The decoded messages appear in the event log, and tell `hold`
+//! faults which messages to hold back.
 //!
 //! Many lock libraries connect inside `acquire`. If a `hold` fault blocked their handshake, they would never send the
 //! lock command. So on an adapter's connections, the fault blocks only requests that may write, and their replies.
@@ -24,8 +24,7 @@ pub struct Decoded {
     /// The sequence number of the request on its connection. A reply has the same number as its request.
     pub nth: u64,
     pub text: String,
-    /// Whether a `hold` fault starts to block the connection at this request. The fault holds back either the request
-    /// or its reply.
+    /// Whether a `hold` fault holds back this request or its reply.
     pub is_held: bool,
 }
 

@@ -6,8 +6,7 @@ use super::{Cursor, Protocol, Request, Unreadable, one_line};
 const NOTIFICATION: i64 = -1;
 const PING: i64 = -2;
 
-/// Decodes one ZooKeeper connection. Tracks whether each direction has sent its first message, because that is a
-/// handshake without a header.
+/// Decodes one ZooKeeper connection. The first message in each direction is a handshake without a header.
 #[derive(Default)]
 pub(super) struct ZooKeeper {
     has_request: bool,

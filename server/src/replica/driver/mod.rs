@@ -60,8 +60,7 @@ pub(super) enum Message {
     Elapsed,
     /// Stops the driver after the current attempt. A new driver handles later slots.
     Retire,
-    /// A newer driver has received a slot. If this driver's attempt waits at the breakpoint `done`, it must now pass
-    /// that breakpoint.
+    /// A newer driver has received a slot. If this driver's attempt waits at the breakpoint `done`, let it continue.
     Replaced,
     /// Release all locks, then end.
     Shutdown,
@@ -123,8 +122,8 @@ impl<S: Strategy> Driver<S> {
                     break;
                 }
             }
-            // Commands are sent as soon as this task awaits, so their events must be written now. Events about replies
-            // may stay buffered.
+            // Flush now, because the commands are sent as soon as this task awaits. Events about replies may stay
+            // buffered.
             if std::mem::take(&mut self.has_sent)
                 || self.context.flush_deadline().is_some_and(|until| until <= Instant::now())
             {
@@ -280,7 +279,7 @@ impl<S: Strategy> Driver<S> {
             Some(Output::Send { command, op, .. }) => {
                 let not_sent = |command| Input::Reply { command, sent: now(), reply: Reply::NotSent };
                 self.inputs.push_back(not_sent(command));
-                // Consecutive commands with the same name wait at one breakpoint, so report them all as not sent.
+                // Commands that were sent together share one breakpoint, so report them all as not sent.
                 let name = op.wire().name;
                 let shares_gate = |output: &mut Output<S::Op>| outputs::command_name(output) == Some(name);
                 while let Some(Output::Send { command, .. }) = waiting.outputs.pop_front_if(shares_gate) {

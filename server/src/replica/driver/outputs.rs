@@ -34,9 +34,10 @@ fn has_passed(not_after: Option<At>) -> bool {
 }
 
 impl<S: Strategy> Driver<S> {
-    /// Performs outputs in order, until one must wait at a breakpoint. `passed` is the name of the command that has
-    /// just passed its breakpoint. Commands with the same name that directly follow it do not wait. This lets Redlock
-    /// send its five commands together.
+    /// Performs outputs in order, until one must wait at a breakpoint.
+    ///
+    /// `passed` names the command that has just passed its breakpoint. Directly following commands with that name do
+    /// not wait again, so that Redlock sends its five commands together.
     pub(super) fn perform(&mut self, mut outputs: VecDeque<Output<S::Op>>, mut passed: Option<&'static str>) {
         while let Some(output) = outputs.pop_front() {
             match self.decide(&output, passed) {
@@ -122,8 +123,8 @@ impl<S: Strategy> Driver<S> {
                 }
                 (attempt, Gate::Enter, false, None)
             }
-            // The last check for lease expiry before the side effect is sent. It is not repeated after a wait at the
-            // breakpoint `effect`.
+            // This is the last check of the lease before the effect is sent. It is not repeated after the breakpoint
+            // `effect`.
             Output::Effect { attempt, not_after, .. } if has_passed(*not_after) => {
                 return Decision::Reject(Input::EffectRefused { attempt: attempt.clone() });
             }

@@ -95,14 +95,15 @@ async fn serve(context: &Context, adapter: &mut Adapter, mut inbox: mpsc::Unboun
 /// Converts a Unix time reported by an adapter to the replica's lease clock. Ignores injected clock offsets, because
 /// adapters read the machine's real clock.
 fn on_lease_clock(wall_ms: u64) -> At {
-    // Read the lease clock first. A pause between the two readings then cannot extend the lease.
+    // Read the lease clock first. If the process is paused between the two readings, the lease then gets shorter, not
+    // longer.
     now().plus(wall_ms).minus(chrono::Utc::now().timestamp_millis().unsigned_abs())
 }
 
 fn crash(context: &Context, failure: impl std::fmt::Display) -> ! {
     let text = format!("The adapter of {} {failure}.", context.name);
     context.emit(Kind::AdapterFailed { name: context.name.clone(), hangs: false, text: text.clone() });
-    // Kill the adapters before their input closes. Otherwise they could release their locks, which a crash never does.
+    // Kill the adapters before closing their input. Otherwise they could release their locks, unlike in a real crash.
     kill_all(processes::descendants_of(std::process::id()));
     context.refuse(text)
 }

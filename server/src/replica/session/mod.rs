@@ -137,7 +137,7 @@ impl<C: Client> Session<C> {
     }
 
     fn queue(&self, pending: PendingCall<C>) {
-        // Sending fails only after the session's task has ended, which is after the last handle was dropped.
+        // Sending cannot fail, because the session's task runs as long as a handle exists.
         let _ = self.requests.send(Request::Call(pending));
     }
 

@@ -49,14 +49,14 @@ impl Socket {
     }
 }
 
-/// Time until the next check. All sessions of a process are checked at the same times, so that the process wakes up
-/// only once for all of them. Different processes check at different times.
+/// Returns the time until the next check. All sessions of a process check at the same time, to save wake-ups. Different
+/// processes are staggered.
 fn until_next_check_us(now_us: u64, process: u32) -> u64 {
     CHECK_INTERVAL_US - (now_us + u64::from(process) * 1_777) % CHECK_INTERVAL_US
 }
 
-/// Whether `bytes` start with an unsolicited Postgres error or a shutdown notice (SQLSTATE 57P..). Postgres closes the
-/// connection after either, but a peek cannot see the EOF behind the unread message.
+/// Whether `bytes` start with an unsolicited Postgres error or a shutdown notice (SQLSTATE 57P..). Both mean that
+/// Postgres is closing the connection. The EOF itself cannot be peeked, because it follows the unread message.
 fn announces_end(bytes: &[u8]) -> bool {
     match bytes.first() {
         Some(b'E') => true,

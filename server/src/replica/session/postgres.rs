@@ -1,5 +1,5 @@
 //! Sessions on Postgres. All statements are prepared when the session opens, so each call is exactly one request on the
-//! wire. If the proxy holds back a reply, Postgres has therefore already executed the command, not merely prepared it.
+//! wire. A held-back reply therefore always belongs to an executed command, never to its preparation.
 
 use std::collections::HashMap;
 use std::rc::Rc;

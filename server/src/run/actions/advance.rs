@@ -93,7 +93,7 @@ async fn pass_gates_until(
                 Ok(replica) => replica,
                 Err(error) => return Some(Err(error)),
             };
-            // Pick an attempt only after the replica has started one for every fired slot.
+            // Wait until the replica has started an attempt for every fired slot.
             if moving.is_none() && replica.fired.is_empty() {
                 moving = attempt_to_move(replica, until);
             }
@@ -108,7 +108,7 @@ async fn pass_gates_until(
             Some(outcome) if ended_before.as_ref() != Some(&waiting.attempt) => {
                 return check_end(name, until, outcome).map(Some);
             }
-            // The attempt had already ended, so it has reached the requested final breakpoint, `done`.
+            // The attempt has already ended, which counts as reaching the breakpoint `done`.
             Some(_) if *until == Gate::Done => return Ok(Some(())),
             Some(outcome) if waiting.gate == Gate::Done && !has_next(env, name) => {
                 let outcome = outcome.name();
@@ -164,7 +164,7 @@ fn check_time_for_work<T>(
     }
 }
 
-/// Whether the replica is running and has not left the breakpoint. `number` identifies its arrival at that breakpoint.
+/// Whether the replica is running and still waits at the breakpoint stop with this `number`.
 fn is_waiting_at(state: &RunState, name: &str, number: u64) -> bool {
     let Some(replica) = state.replicas.get(name).filter(|replica| replica.runs()) else { return false };
     replica.attempts.values().any(|attempt| attempt.at.iter().any(|(_, other)| *other == number))

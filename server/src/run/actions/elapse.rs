@@ -8,8 +8,8 @@ use crate::run::error::ActError;
 use crate::run::outsider;
 use crate::run::{coordinators, keys};
 
-/// Generates one `update` per strategy table, which moves the table's timestamps back by `$1` milliseconds. Key
-/// columns, `fire_at`, the catalog, `audit` and `ledger` are left unchanged.
+/// Generates one `update` per strategy table that moves its timestamps back by `$1` milliseconds. Key columns,
+/// `fire_at`, the catalog, `audit` and `ledger` are left unchanged.
 const SHIFT: &str = "\
 select format('update %I set %s', c.table_name,
               string_agg(format('%1$I = %1$I - interval ''1 millisecond'' * $1', c.column_name), ', '))

@@ -55,8 +55,7 @@ pub async fn step(env: &Environment, step: u32, action: &Action) -> Result<(), A
     } else {
         tokio::select! {
             result = perform(env, action) => result,
-            // A store has crashed. End the step now. Otherwise the step might wait for the store until the step times
-            // out.
+            // A store has crashed. End the step now, instead of waiting for the store until the step times out.
             why = env.stores.wait_for_crash() => Err(ActError::Lab(why)),
         }
     };

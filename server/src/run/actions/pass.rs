@@ -19,8 +19,8 @@ pub(super) struct Waiting {
     pub(super) outcome: Option<Outcome>,
 }
 
-/// Returns the breakpoint at which an attempt has waited longest. Skips breakpoints for which `Pass` was already sent,
-/// because the event log may not show yet that the attempt has moved on.
+/// Returns the breakpoint at which an attempt has waited longest. Breakpoints for which `Pass` was already sent are
+/// skipped, even if the log does not show that yet.
 pub(super) fn gate_of(id: &AttemptId, attempt: &AttemptState, passed: &BTreeMap<AttemptId, u64>) -> Option<Waiting> {
     let passed = passed.get(id).copied().unwrap_or(0);
     let (gate, number) = attempt.at.iter().find(|(_, number)| *number > passed)?;
@@ -28,7 +28,7 @@ pub(super) fn gate_of(id: &AttemptId, attempt: &AttemptState, passed: &BTreeMap<
 }
 
 /// Returns the breakpoint that a replica should pass next, preferring running attempts to finished ones. Returns `None`
-/// while a fired slot has no attempt yet, because that attempt may take priority once it starts.
+/// if the replica has yet to start an attempt for a fired slot, because that attempt may take priority.
 pub(super) fn next_gate(replica: &ReplicaState, passed: &BTreeMap<AttemptId, u64>) -> Option<Waiting> {
     if !replica.fired.is_empty() {
         return None;

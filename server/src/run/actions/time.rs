@@ -21,8 +21,8 @@ pub(super) async fn run(env: &Environment, time: &str) -> Result<(), ActError> {
     // Store the time in the set-up, so that replicas that start later use it too.
     env.state().setup.start_time = Some(time.to_owned());
     env.recorder.note(Kind::TimeSet { time_ms });
-    // `sync` skips paused replicas. They get the time when they resume. If it were sent during the pause, they would
-    // treat the slots that they missed as being on time.
+    // `sync` skips paused replicas, which get the time when they resume. If they got it earlier, they would treat their
+    // overdue slots as being on time.
     for name in env.replicas.names() {
         sync(env, &name).await?;
     }

@@ -29,8 +29,8 @@ async fn wait_for_lock(env: &Environment, states: &[LockState], limit_ms: u64) -
     let setup = env.state().setup.clone();
     let (info, _) = strategy::find(&setup.strategy).map_err(|error| ActError::BadValue(error.to_string()))?;
     if !info.has_lease && states.contains(&LockState::Expired) {
-        // This strategy has no lease that could expire, so sleep instead. The sleep lasts for the longest `lease_ms` of
-        // any replica that has an unfinished slot.
+        // This strategy has no lease to wait for. Instead, sleep for the longest `lease_ms` among the replicas with an
+        // unfinished slot.
         let leases = env.state_watch.look(|state| {
             let replicas = state.replicas.iter().filter(|(_, replica)| replica.has_next());
             replicas.map(|(name, _)| setup.of_replica(name).lease_ms).max()

@@ -19,8 +19,8 @@ pub struct AdapterState {
     hanging: BTreeSet<String>,
     /// The latest attempt for each replica and lock.
     latest: BTreeMap<(String, LockName), AttemptId>,
-    /// For each word in the commands that adapters sent to the stores, the replica that sent the word first. A lock's
-    /// owner token is one of these words, so the map shows which replica owns a token.
+    /// Maps each word that adapters sent to a store to the replica that sent it first. This reveals the owner of a lock
+    /// token.
     senders: HashMap<String, String>,
 }
 

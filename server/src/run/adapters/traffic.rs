@@ -15,8 +15,8 @@ const INTERVAL_US: u64 = 10_000;
 
 #[derive(Default)]
 pub struct AdapterTraffic {
-    /// The rate limiter's state, a timestamp. Each logged request moves it forward by `INTERVAL_US`. While the
-    /// timestamp is too far in the future, requests are not logged.
+    /// The rate limiter's state. Each logged request moves this time forward by `INTERVAL_US`. Requests are not logged
+    /// while it is too far in the future.
     busy_until_us: u64,
     /// The logged requests that have no reply yet, as pairs of connection number and request number.
     unanswered: HashSet<(u64, u64)>,

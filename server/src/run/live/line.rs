@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-/// A learner whose page has not polled for this long counts as absent, and others may go first. The limit is over a
-/// minute, because a hidden browser tab may run its timers only once a minute.
+/// A learner whose page has not polled for this long counts as absent, and others may go first. It is over a minute
+/// because hidden browser tabs may run their timers only once a minute.
 const ABSENT_AFTER: Duration = Duration::from_secs(75);
 /// An absent learner is removed from the waiting queue after this long without polling.
 const FORGOTTEN_AFTER: Duration = Duration::from_secs(300);

@@ -52,8 +52,8 @@ struct Shared {
     /// Held while a session is opened, so that two pages of one learner get the same session.
     opening: tokio::sync::Mutex<()>,
     line: Mutex<Line>,
-    /// For each learner whose lab session was closed for being idle, the run id and set-up of that session. An entry is
-    /// kept until the learner sees their next lab session.
+    /// The run id and set-up of each learner's lab session that was closed for being idle. The entry is removed when
+    /// the learner sees their next session.
     suspended: Mutex<BTreeMap<String, (RunId, Setup)>>,
 }
 
@@ -112,8 +112,8 @@ impl Sessions {
         self.open_lab(owner, setup, false).await
     }
 
-    /// Closes the learner's lab session, if any, and opens a new one. No waiting learner can take the freed place in
-    /// between.
+    /// Closes the learner's lab session, if any, and opens a new one. The learner keeps their place and does not have
+    /// to queue.
     pub async fn replace(&self, owner: &str, setup: Setup) -> Result<Arc<LiveSession>, OpenError> {
         self.open_lab(owner, setup, true).await
     }
@@ -208,7 +208,7 @@ impl Sessions {
         self.0.suspended().remove(owner).map(|(id, _)| id)
     }
 
-    /// Finds the live session in which `id` is the run id of an earlier log segment. Each segment has its own run id.
+    /// Finds the live session that had an earlier log segment with the run id `id`.
     pub fn continuing(&self, id: &str) -> Option<Arc<LiveSession>> {
         self.0.open().iter().find(|live| live.continues(id)).cloned()
     }

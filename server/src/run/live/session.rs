@@ -173,8 +173,8 @@ impl LiveSession {
         }
     }
 
-    /// Executes an action. For a scripted action, `script` holds the value of `undo_count` at the start of the script.
-    /// The action is refused if the learner has used undo since then.
+    /// Executes an action. For an action of a script, `script` is the `undo_count` at which the script began. The
+    /// action is refused if the learner has used undo since then.
     async fn act_in_script(&self, action: Action, script: Option<u32>) -> Result<u32, ActError> {
         let mut history = self.history.lock().await;
         if self.is_over() || script.is_some_and(|undo_count| undo_count != history.undo_count) {

@@ -1,6 +1,5 @@
-//! One-click faults for lab sessions whose replicas run freely. The server picks the replica and the moment, because a
-//! critical section is too short for a user to click in time. The event log shows only the ordinary actions that make
-//! up such a fault.
+//! One-click faults for lab sessions. The server picks the replica and the moment, because a critical section is too
+//! short to hit with a click. Each such fault is logged as a series of ordinary actions.
 
 use std::sync::Arc;
 use std::time::Duration;

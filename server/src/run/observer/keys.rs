@@ -21,15 +21,14 @@ use crate::run::log::Recorder;
 pub(super) const GONE: i64 = -2;
 /// The maximum number of characters of a Redis value that the event log records.
 const LOGGED_CHARS: usize = 1000;
-/// The end index for reading a value: enough bytes for `LOGGED_CHARS` characters. A huge value is not read whole,
-/// because the reply would fill the Redis node's memory, and the node would then refuse to store locks.
+/// The index of the last byte to read from a value, which is enough for `LOGGED_CHARS` characters. Reading a huge value
+/// in full could fill the node's memory and make it refuse locks.
 const LAST_BYTE: isize = 4 * LOGGED_CHARS as isize;
 /// The pause before a lost connection is opened again.
 const RETRY_DELAY: Duration = Duration::from_millis(20);
 
 /// Observes one Redis node until the task is aborted, and reconnects after an outage. Calls `on_change` with each
-/// changed key and the name of its keyspace event. Signals that the first subscription is active by dropping
-/// `subscribing`.
+/// changed key and its keyspace event. Drops `subscribing` once the first subscription is active.
 pub(super) async fn observe(
     arena: Arc<Arena>,
     node: u8,

@@ -187,8 +187,8 @@ impl Reader {
             Some(token) => {
                 let mut ends: Vec<Option<Instant>> =
                     valid.iter().filter(|seen| seen.token == *token).map(|seen| seen.expires).collect();
-                // Sort by expiry, latest first, with keys that never expire at the front. The key at position `quorum`
-                // then gives the lock's expiry, because fewer than a quorum of keys outlive it.
+                // Sort the keys by expiry, latest first. The lock expires with the key at position `quorum`, because
+                // too few keys remain after that.
                 ends.sort_by_key(|end| std::cmp::Reverse(end.map_or((1, now), |end| (0, end))));
                 (LockState::Held, ends.get(usize::from(quorum) - 1).copied().flatten())
             }

@@ -59,8 +59,8 @@ struct Holder {
     ends_us: Option<i64>,
     /// When the observer first saw that the holder's etcd key or ZooKeeper node was gone.
     gone_us: Option<u64>,
-    /// The revision of a Kubernetes Lease, and the time when the observer first saw that revision. The time is in
-    /// microseconds on the clock that the replicas use for leases.
+    /// The revision of a Kubernetes Lease, and when the observer first saw it, in microseconds on the replicas' lease
+    /// clock.
     seen: (i64, i64),
 }
 
@@ -212,8 +212,8 @@ async fn read_line(admin: &mut Admin, lock: &str, holder: &mut Holder, watch: &S
     let line = admin.line(lock).await?;
     let attempt_of = |token: &String| watch.look(|run| run.owners.get(&Token(token.clone())).cloned());
     if let Some(first) = line.tokens.first() {
-        // etcd rounds the remaining TTL down to seconds, and reports 0 for an expired lease that it has not removed
-        // yet. So keep the earlier estimate of the expiry unless the TTL contradicts it.
+        // etcd rounds the TTL down to seconds, and reports 0 for a lease that has expired but is not yet removed. The
+        // earlier estimate of the expiry is more precise, so keep it unless the TTL contradicts it.
         let earlier = holder.ends_us.filter(|_| holder.token.as_ref() == Some(first));
         let ends_us = line.seconds_left.map(|seconds| {
             let earliest_us = now_us() as i64 + seconds * SECOND_US;

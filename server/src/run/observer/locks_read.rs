@@ -13,7 +13,7 @@ use crate::clock;
 use crate::run::log::Recorder;
 use crate::run::state_watch::StateWatch;
 
-/// A lock is read again this long after its computed expiry. The delay ensures that the database also sees the lock as
+/// How long after its expiry a lock is read again. The delay ensures that the database agrees that the lock has
 /// expired.
 pub(super) const BEHIND_EXPIRY: Duration = Duration::from_micros(500);
 

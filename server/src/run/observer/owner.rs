@@ -7,8 +7,7 @@ use locks::ids::Token;
 use super::locks_read::Reading;
 use crate::run::state_watch::StateWatch;
 
-/// How long to wait for a replica to report that it sent a new token. If a scenario wrote the token, no replica ever
-/// reports it.
+/// How long to wait for a replica to report a new token. No report comes if the token was written by a scenario step.
 pub(super) const EVENT_LIMIT: Duration = Duration::from_millis(250);
 
 /// Returns the owner of a lock that an adapter took. `before` is the previous reading of the same lock.

@@ -1,7 +1,6 @@
-//! Turns notifications from Postgres triggers into events. Each changed row becomes a `row` event. A row of the `audit`
-//! table also yields an `audited` event. A row of the `ledger` table, which records a job's side effect, also yields an
-//! `effect_settled` event. These two events use the row's timestamp, because the notification only arrives after the
-//! commit.
+//! Turns notifications from Postgres triggers into events. Each changed row becomes a `row` event. Rows of `audit` also
+//! yield an `audited` event, and rows of `ledger` an `effect_settled` event. Those two use the row's own timestamp,
+//! because the notification only arrives after the commit.
 
 use std::collections::{BTreeMap, HashMap};
 

@@ -9,8 +9,8 @@ use tokio_util::sync::CancellationToken;
 use crate::lab::Lab;
 use crate::run::runner::{Finished, Outcome, run_cancellable};
 
-/// Runs the scenario, and retries once if the predicted failure (`harm`) did not occur: on a busy machine, a short
-/// lease can expire too early. Returns the second run only if it shows the failure.
+/// Runs the scenario. Retries once if `harm` did not occur, because a short lease can expire too early on a busy
+/// machine. The second run is returned only if `harm` occurred in it.
 pub async fn play(lab: &Lab, scenario: &Scenario, harm: Harm, cancel: &CancellationToken) -> Finished {
     let run = || run_cancellable(lab, scenario, Some(format!("search/{}", harm.name())), cancel);
     let first = run().await;

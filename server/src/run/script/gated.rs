@@ -17,8 +17,8 @@ const GENEROUS_TIMEOUT_MS: u64 = 2000;
 /// For a lease longer than this, the scenario skips time with `elapse` instead of waiting.
 const MAX_AWAITED_LEASE_MS: u64 = 5000;
 
-/// Extends the acquire timeout of each replica that takes over a Kubernetes Lease. A replica must watch the Lease for a
-/// full lease duration before taking it over. In the original run, that time passed before the incident began.
+/// Extends the acquire timeout of each replica that takes over a Kubernetes Lease. Such a replica must first watch the
+/// Lease for a full lease duration. In the original run, it had done so before the incident began.
 pub(super) fn let_candidates_watch(incident: &mut Incident) {
     for attempt in incident.attempts.iter().filter(|attempt| attempt.times.granted.is_some()).skip(1) {
         let own = incident.setup.of_replica(&attempt.id.replica);
@@ -43,8 +43,8 @@ pub(super) fn setup(incident: &Incident) -> Setup {
         setup.store_timeout_ms = setup.store_timeout_ms.max(GENEROUS_TIMEOUT_MS);
         setup.node_timeout_ms = setup.node_timeout_ms.max(GENEROUS_TIMEOUT_MS);
     }
-    // If a fault interrupted a replica's job, make the job longer, so that it is still running when the fault is
-    // replayed. There is no breakpoint inside a job.
+    // If a fault interrupted the job, make the job longer, so that the replayed fault hits it too. A job has no
+    // breakpoint at which it could wait.
     for name in setup.replicas.clone() {
         let mut entered =
             attempts.iter().filter(|attempt| attempt.id.replica == name && attempt.times.entered.is_some()).peekable();
@@ -97,8 +97,8 @@ fn advances(incident: &Incident, attempt: &Attempt) -> Vec<(u64, Action)> {
     let lost_at = times.finished.filter(|_| got_lock.is_none());
     let winner_at = lost_at.map_or(0, |at| after_the_winner(incident, at));
     let asked = times.asked.filter(|at| has_move(*at, got_lock.or(times.finished))).map(|at| at.max(winner_at));
-    // The receiver may have logged the side effect after the replica left its critical section. In that case, order
-    // this step by when the replica left, unless an injected action happened between the two events.
+    // The sink may have logged the effect after the replica left its critical section. Use the earlier time then,
+    // unless an action happened in between.
     let settled = times
         .effect_settled
         .map(|at| times.left.filter(|left| !has_move(*left, Some(at))).map_or(at, |left| at.min(left)));
@@ -113,8 +113,8 @@ fn advances(incident: &Incident, attempt: &Attempt) -> Vec<(u64, Action)> {
         steps.extend([(times.entered, advance(None)), (times.entered, wait_for("entered", |times| times.entered))]);
     }
     let done = match got_lock {
-        // Order this step by when the attempt left its critical section, not by when it finished. The reason is that
-        // the next holder can acquire the lock before this attempt gets the reply to its release command.
+        // Use the time at which the attempt left its critical section, not the time at which it finished. The next
+        // holder can get the lock before this attempt hears that its release succeeded.
         Some(_) => times.finished.map(|at| times.left.filter(|left| !has_move(*left, Some(at))).unwrap_or(at)),
         None => lost_at.map(|at| at.max(winner_at)),
     };
@@ -122,8 +122,8 @@ fn advances(incident: &Incident, attempt: &Attempt) -> Vec<(u64, Action)> {
     steps.into_iter().filter_map(|(at, action)| Some((at?, action))).collect()
 }
 
-/// Returns the earliest time at which to replay an attempt that lost the race for the lock. In the log, the loser can
-/// finish before the winner learns that it has the lock. In the scenario, the winner must go first.
+/// Returns the earliest time at which to replay an attempt that lost the race for the lock. The winner must go first in
+/// the scenario, even if the log shows the loser finishing first.
 fn after_the_winner(incident: &Incident, finished: u64) -> u64 {
     let rivals = incident.attempts.iter().filter(|other| other.times.asked.is_some_and(|at| at < finished));
     rivals.filter_map(|other| other.times.granted).map(|at| at + 1).fold(0, u64::max)
@@ -147,7 +147,7 @@ fn expiry(incident: &Incident, attempt: &Attempt) -> Option<(u64, Action)> {
     Some((at, Action::Wait(wait)))
 }
 
-/// Appends `action` to `steps`. Merges it with the last steps where one step can do the work of several.
+/// Appends `action` to `steps`, merging it with the preceding steps where possible.
 fn push_merged(steps: &mut Vec<Action>, action: Action) {
     match (&action, steps.last_mut()) {
         (Action::Fire(Fire { to: Some(more), again: true, .. }), Some(Action::Fire(Fire { to: Some(to), .. }))) => {

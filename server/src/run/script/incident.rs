@@ -20,7 +20,7 @@ pub(super) struct Incident {
     /// The attempts, ordered by start time.
     pub attempts: Vec<Attempt>,
     pub moves: Vec<Move>,
-    /// Whether the incident includes an overlap, a stale effect and a foreign release, in the order of [`findings`].
+    /// Three flags: whether the incident includes an overlap, a stale effect, and a foreign release.
     pub violations: [bool; 3],
 }
 
@@ -99,7 +99,7 @@ pub(super) fn find(events: &[Arc<Event>], schedule: &str) -> Option<Incident> {
     let main = main_attempt(&all, &moves, &verdict)?;
     let attempts = involved(main, &all);
     let start = attempts.first()?.times.due;
-    // If an attempt never continued after an action such as a kill, use the time of that action as its end.
+    // If an attempt never continued after an action such as a kill, it ends at the time of that action.
     let stopped_at = |attempt: &Attempt| moves.iter().find(|one| one.at >= attempt.times.last && one.disturbs(attempt));
     let end = attempts.iter().map(|attempt| stopped_at(attempt).map_or(attempt.times.last, |one| one.at)).max()?;
     moves.retain(|one| one.until >= start && one.at <= end && attempts.iter().any(|attempt| one.affects(attempt)));
@@ -108,8 +108,8 @@ pub(super) fn find(events: &[Arc<Event>], schedule: &str) -> Option<Incident> {
     Some(Incident { setup: setup_at(events, start)?, attempts, moves, violations })
 }
 
-/// Returns the lock attempts since the last reset or change of strategy or guard. In a run without breakpoints, omits a
-/// whole slot if one of its attempts is still running and no fault has hit that attempt.
+/// Returns the attempts since the last reset or change of strategy or guard. In a run without breakpoints, slots that
+/// are still in progress are left out, unless a fault has hit the running attempt.
 fn current_attempts(events: &[Arc<Event>], moves: &[Move]) -> Option<Vec<Attempt>> {
     let start = events.iter().rposition(|event| match &event.kind {
         Kind::Set { change, .. } => change.strategy.is_some() || change.guard.is_some(),
@@ -126,8 +126,8 @@ fn current_attempts(events: &[Arc<Event>], moves: &[Move]) -> Option<Vec<Attempt
     Some(all)
 }
 
-/// Picks the lock attempt to reproduce. Prefers one whose job took effect more than once, then one involved in another
-/// violation, then one that a fault hit. Ties go to the latest attempt.
+/// Picks the attempt to reproduce. In order of preference: one with a duplicate effect, one with another violation, one
+/// that a fault hit. Ties go to the latest attempt.
 fn main_attempt<'a>(all: &'a [Attempt], moves: &[Move], verdict: &Verdict) -> Option<&'a Attempt> {
     let certain = findings(verdict).into_iter().flatten().filter(|finding| finding.certain);
     let proofs: BTreeSet<u64> = certain.flat_map(|finding| finding.events.iter().copied()).collect();
@@ -192,8 +192,8 @@ pub(super) fn attempts(events: &[Arc<Event>]) -> Vec<Attempt> {
             );
         }
     }
-    // Collect each attempt's events in a second pass, because the receiver of a side effect can log it before the
-    // replica's `slot_due` event arrives.
+    // Collect the events in a second pass, because the sink can log an effect before the attempt's `slot_due` event
+    // arrives.
     for event in events {
         let Some(attempt) = attempt_of(&event.kind).and_then(|id| attempts.get_mut(id)) else { continue };
         attempt.events.insert(event.seq);
@@ -250,8 +250,8 @@ fn moves(events: &[Arc<Event>]) -> Vec<Move> {
                 }
             }
             (Kind::StepEnded { .. }, Some(index)) => {
-                // A pause or kill gets the timestamp of the end of its step, because the replica keeps running until
-                // the signal arrives.
+                // Use the end of the step as the time of a pause or kill, because the replica keeps running until the
+                // signal arrives.
                 if matches!(moves[index].action, Action::Pause(_) | Action::Kill(_)) {
                     moves[index].at = event.at_us;
                 }

@@ -17,12 +17,13 @@ use locks::role::{Role, Roles};
 use locks::scenario::LIMIT_MS;
 use locks::setup::{Gated, Setup, SetupChange};
 
-/// A replay inserts no wait between two actions that were closer together than this. Executing an action can itself
-/// take that long.
+/// The shortest gap between two actions for which a replay inserts a wait. Shorter gaps are covered by the time that an
+/// action takes.
 const GAP_US: u64 = 20_000;
 /// A safety margin added to each generated wait, because the replay may be slower than the original run.
 const SLACK_US: u64 = 50_000;
-/// How long a replay gives a replica to reach its next gate. An `advance` step without `until` does not wait for that.
+/// How long a replay waits for a replica to reach its next gate. This is needed after an `advance` without `until`,
+/// which returns immediately.
 const SETTLES_US: u64 = 300_000;
 
 /// Builds the steps that replay a log. `events` must be sorted by time. `setup` is the set-up before the first event.
@@ -75,8 +76,8 @@ fn timers<'a>(events: &[&'a Event]) -> BTreeMap<&'a Slot, BTreeSet<String>> {
         {
             timers.entry(slot).or_default().insert(attempt.replica.clone());
         }
-        // A scenario can only re-fire the latest slot. So if the log re-fires an older slot, omit the newer slots that
-        // timers fired in between.
+        // A scenario can only repeat the latest slot. If the log repeats an older one, omit the slots that timers fired
+        // in between.
         if let Kind::SlotFired { slot, .. } = &event.kind
             && (!fired.insert(slot) || timers.contains_key(slot))
         {
@@ -90,8 +91,7 @@ struct Writer<'a> {
     events: &'a [&'a Event],
     setup: Setup,
     roles: Roles,
-    /// The replicas that already have a `role` step, such as "B is the holder". Each replica maps to the lock attempt
-    /// that its role is based on.
+    /// The replicas that already have a `role` step, each with the attempt on which its role is based.
     cast: BTreeMap<String, Option<AttemptId>>,
     /// When the latest action ended in the original run.
     since_us: u64,
@@ -158,8 +158,8 @@ impl Writer<'_> {
         (self.joins, self.settles) = (false, false);
     }
 
-    /// Builds a `role` step, which makes `name` refer to whichever replica has the same role in the replay, such as
-    /// lock holder. Returns `None` if that step was already emitted, or if all replicas are idle.
+    /// Builds a `role` step, so that `name` refers to the replica that has the same role in the replay. Returns `None`
+    /// if the step was already emitted, or if all replicas are idle.
     fn role(&mut self, name: &str) -> Option<RoleStep> {
         let part = self.roles.part(name, None);
         let attempt = part.map(|(attempt, _)| attempt.clone());
@@ -173,8 +173,7 @@ impl Writer<'_> {
         Some(RoleStep { replica: name.to_owned(), is, schedule, limit_ms: LIMIT_MS })
     }
 
-    /// Emits `wait` steps, so that the replay includes the lease expiry and the work that happened between the previous
-    /// action and `at_us`.
+    /// Emits `wait` steps for any lease expiry or work that happened between the previous action and `at_us`.
     fn wait_until(&mut self, at_us: u64, role_is_awaited: bool) {
         let since_us = self.since_us;
         if at_us.saturating_sub(since_us) < GAP_US {
@@ -206,7 +205,7 @@ impl Writer<'_> {
     }
 
     /// Finds a replica whose lease expired between `since_us` and `at_us`, and returns its name and the expiry time.
-    /// Several replicas can match, because the strategy `none` makes each one a holder. Prefers one that a fault hit.
+    /// Under the strategy `none`, several replicas can match. One that was hit by a fault is preferred.
     fn lease_over(&self, since_us: u64, at_us: u64) -> Option<(String, u64)> {
         let over = self.setup.replicas.iter().flat_map(|name| {
             let setup = self.setup.of_replica(name);
@@ -237,8 +236,8 @@ impl Writer<'_> {
             }
         }
         let until = match (passed, reached) {
-            // Emit nothing if the replica did not move, or only left the final breakpoint `done`. The next `advance`
-            // leaves `done` anyway.
+            // Emit nothing if the replica did not move. Leaving the breakpoint `done` does not count, because the next
+            // `advance` does that anyway.
             (None, _) | (Some(Gate::Done), None) => return,
             // Advance without a target breakpoint, because the breakpoints before `acquire` differ between strategies.
             (_, None) | (Some(Gate::Done), _) => None,

@@ -99,8 +99,8 @@ impl Admin {
                     client.execute(&format!("delete /locks/{lock}"), &[]).await?;
                 }
                 client.execute("delete /locks", &[]).await?;
-                // On a shared ZooKeeper, `/` maps to this run's own node, which is deleted too. On a ZooKeeper that the
-                // lab started, `/` is the real root, which cannot be deleted.
+                // On a shared ZooKeeper, `/` is this run's own node and is deleted too. On a private ZooKeeper, it is
+                // the real root, which cannot be deleted.
                 client.execute("delete /", &[]).await.map(drop)
             }
         }

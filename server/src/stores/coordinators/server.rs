@@ -85,7 +85,8 @@ impl Server {
     pub async fn start(&self, warden: &Warden, user: Option<&User>) -> Result<Process, StoreError> {
         let (log, what) = (self.data.with_extension("log"), self.store.to_string());
         let mut env = environment();
-        // Disable fsync with a variable, not an option: older etcd versions reject the option but ignore the variable.
+        // Disable fsync through the environment. Older etcd versions reject the command-line option, but ignore an
+        // unknown variable.
         env.push(("ETCD_UNSAFE_NO_FSYNC".to_owned(), "true".to_owned()));
         let spawn = Spawn {
             program: self.installed.program().to_owned(),

@@ -12,8 +12,8 @@ const PAUSE: &str = "const button = document.querySelector('.dock .pause');
 
 pub async fn play(learner: &Learner, step: u8, scene: &SceneData) {
     let name = |moment: &str| format!("{step}-{}-{moment}", scene.id);
-    // An accessibility check takes seconds, so run it only for scenes that pause to ask a question. Those scenes show
-    // every state of the page.
+    // Accessibility checks are slow, so run them only for scenes with a question. Those scenes cover every state of the
+    // page.
     let with_axe = scene.key.is_some();
     learner.at_moment("predict").await;
     learner.inspect(&name("predict"), with_axe).await;
@@ -62,8 +62,8 @@ async fn by_hand(learner: &Learner, scene: &SceneData, name: &impl Fn(&str) -> S
     match scene.id.as_str() {
         "alone" => learner.step("AAAA").await,
         "both" => {
-            // The task is to make A and B overlap. If A takes the lock before B has checked it, that is impossible. The
-            // page says so, and the learner undoes the move.
+            // The task is to make A and B overlap. That becomes impossible once A takes the lock before B has checked
+            // it. The page says so, and the learner undoes the move.
             learner.step("AA").await;
             learner.reads(".dock .reply", "cannot work at the same time any more").await;
             learner.inspect(&name("step"), true).await;

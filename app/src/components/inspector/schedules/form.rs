@@ -36,8 +36,8 @@ impl Draft {
         let mut change =
             json!({ "time_zone": self.time_zone.get(), "work_ms": work_ms, "misfire": self.misfire.get() });
         change[if old.is_some() { "edit" } else { "add" }] = json!(self.name.get().trim());
-        // Send the cron expression only if it was edited. A built-in schedule follows the `every_s` setting only as
-        // long as it has no expression of its own.
+        // Send the cron expression only if it was edited. Once a built-in schedule has its own expression, the
+        // `every_s` setting no longer applies to it.
         if old.is_none_or(|old| old.cron != self.cron.get()) {
             change["cron"] = json!(self.cron.get());
         }

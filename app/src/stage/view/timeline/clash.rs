@@ -1,5 +1,5 @@
-//! Finds overlapping critical sections of the same job, for display only. The rule is the same as for the run's
-//! verdict, but overlaps that coincide in time are merged into one.
+//! Finds overlapping critical sections of the same job, for display only. Uses the same rule as the verdict, but merges
+//! simultaneous overlaps into one.
 
 use locks::judge::Job;
 
@@ -15,7 +15,7 @@ pub struct Clash {
     pub lock: String,
     pub replicas: Vec<String>,
     pub from_us: u64,
-    /// When the overlap ended. `None` if it is still going on.
+    /// When the overlap ended, or `None` if it is still going on.
     pub until_us: Option<u64>,
 }
 

@@ -88,8 +88,8 @@ fn gap(svg: &mut String, x: f64, height: f64, length: String) {
     );
 }
 
-/// Draw upcoming events to the right of the playback position: the lease's expiry in the store, and the arrival of
-/// delayed effects. Also draw the whole round trip of `picked`, the request that is sent at the playback position.
+/// Draw upcoming events to the right of the playhead: the expiry of the lease, and the arrival of delayed effects. Also
+/// draw the full round trip of `picked`, the request at the playhead.
 pub fn scheduled(
     stage: &Stage,
     shown: &ShownSchedules,

@@ -32,7 +32,7 @@ pub const CAUSES: f64 = 22.0;
 pub const REPLICA: f64 = 32.0;
 /// Height of a replica's lane if all schedules are shown.
 pub const REPLICA_ALL: f64 = 44.0;
-/// Height of the timeline lane for side effects. The store's lane has this height too if one schedule is shown.
+/// Height of the sink's lane, and of the store's lane if one schedule is shown.
 pub const STORE: f64 = 28.0;
 /// Height of the store's lane if all schedules are shown.
 pub const STORE_ALL: f64 = 36.0;

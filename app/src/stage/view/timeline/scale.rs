@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 /// The width to which a long idle period is collapsed, in pixels.
 pub const GAP: f64 = 44.0;
-/// Padding before and after a busy period, in pixels. `AFTER` is larger, to leave room for the last label.
+/// Padding before a busy period, in pixels. The padding after it is larger, to leave room for the last label.
 const BEFORE: f64 = 26.0;
 const AFTER: f64 = 92.0;
 
@@ -41,8 +41,8 @@ impl Scale {
         let mut starts: BTreeMap<u64, u64> = BTreeMap::new();
         for (from, to) in busy {
             let from = from.saturating_sub(before).max(origin_us);
-            // The end of an ongoing period is the page's current time, which may be earlier than the period's start.
-            // Clamp the end, so that it is never before the start.
+            // An ongoing period ends at the page's current time, which may lag behind the period's start. Clamp it to
+            // the start.
             let to = to.saturating_add(after).max(from);
             let end = starts.entry(from).or_default();
             *end = (*end).max(to);

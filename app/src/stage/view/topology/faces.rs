@@ -26,8 +26,8 @@ pub struct Face {
     pub class: &'static str,
     /// The name of an icon before the text.
     pub icon: Option<&'static str>,
-    /// The replica whose badge the box shows: the lock's holder or, in the bank's box, the sender of the accepted
-    /// effect.
+    /// The replica whose badge is shown. For a store, this is the lock holder. For the bank, it is the sender of the
+    /// accepted effect.
     pub of: Option<String>,
     pub text: String,
 }
@@ -89,7 +89,7 @@ pub fn face(view: &MapView<'_>, endpoint: Endpoint) -> Face {
     plain("", None, text)
 }
 
-/// How a store came back from a restart or failover. `None` if that did not happen within the last `RESTART_SHOWN_US`.
+/// How a store recovered from a restart or failover, if that happened within the last `RESTART_SHOWN_US`.
 pub(super) fn recent_restart(view: &MapView<'_>, endpoint: Endpoint) -> Option<Back> {
     let (back, at) = view.stage.topology.store(endpoint)?.back?;
     (view.now_us.saturating_sub(at) < RESTART_SHOWN_US).then_some(back)
@@ -180,7 +180,7 @@ fn at_bank(view: &MapView<'_>) -> Option<Face> {
     let count = of_slot.count() + 1;
     let class = if count > 1 { "harm" } else { "" };
     let icon = (count > 1).then_some("oct");
-    // A narrow screen has no room for both the replica's badge and the warning icon of a duplicate. The icon wins.
+    // A narrow screen has room for only one symbol. Prefer the warning about a duplicate to the replica's badge.
     let of = (count == 1 || !view.geometry.small).then(|| last.attempt.replica.clone());
     let text = match (view.geometry.small, count) {
         (true, _) => format!("{count} ×"),
@@ -217,7 +217,7 @@ pub fn svg(view: &MapView<'_>) -> String {
     out
 }
 
-/// A store's box is a nested `svg` element, which cuts off text that is too long.
+/// Draws a store's box as a nested `svg` element, so that long text is clipped.
 fn store(view: &MapView<'_>, area: Area, name: &str, face: &Face, out: &mut String) {
     let Area { x, y, w, h } = area;
     let pad = if view.geometry.small { 3 } else { 8 };

@@ -114,8 +114,8 @@ impl Geometry {
         x += unit(other) + wide;
         stores.push((Endpoint::Bank, Area { x, y, w: width - x, h }));
         let mut height = y + h;
-        // The box of etcd takes the place of two Redis nodes, and so does the box of ZooKeeper. If those Redis nodes
-        // are in use, the box goes below them instead.
+        // etcd and ZooKeeper each take the space of two Redis nodes. If those nodes are in use, place the box below
+        // them.
         for (store, first) in [(Endpoint::Etcd, 2), (Endpoint::ZooKeeper, 4)] {
             if !is_used(stage, store) {
                 continue;

@@ -19,7 +19,7 @@ use crate::stage::wire::Answer;
 
 /// The minimum and maximum time that an animated message takes to travel half of its link, in microseconds.
 const HALF_US: (u64, u64) = (150_000, 600_000);
-/// A message's label shows its waiting time once it has waited this long, in microseconds.
+/// After this many microseconds of waiting, a message's label shows the waiting time.
 const LONG_US: u64 = 150_000;
 
 #[derive(Clone, Copy, Debug, PartialEq)]

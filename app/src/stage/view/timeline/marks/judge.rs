@@ -26,8 +26,7 @@ impl MarkWriter<'_> {
             })
             .collect();
         placed.iter().for_each(|one| self.stripes(one));
-        // Labels are placed from the newest to the oldest. Where space is short, older overlaps have only stripes and a
-        // tooltip.
+        // Place labels from newest to oldest. If space runs out, older overlaps get only stripes and a tooltip.
         let mut free_to = f64::INFINITY;
         for (nth, one) in placed.iter().enumerate().rev() {
             let taken_to = placed[..nth].iter().map(|older| older.to).fold(f64::NEG_INFINITY, f64::max);

@@ -26,7 +26,7 @@ impl MarkWriter<'_> {
     }
 }
 
-/// Draw a request and its reply on the timeline, as far as the log shows that they have travelled.
+/// Draw the part of a request's round trip that the log shows so far.
 pub(in super::super) fn message(row: &WireRow, scale: &Scale, lanes: &Lanes) -> Option<String> {
     let top = lanes.of(&row.replica)? + lanes.replica_height - 12.0;
     let bottom = if row.command.is_some() { lanes.store + 5.0 } else { lanes.sink + 14.0 };

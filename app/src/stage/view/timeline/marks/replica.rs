@@ -107,8 +107,8 @@ impl MarkWriter<'_> {
                         text_width(&text) * 0.92 + 6.0
                     );
                 }
-                // If the label does not fit on the line, it goes after the line. Draw it there only if the wait ended
-                // without the lock. After a successful wait, the bar of the critical section takes that space.
+                // The label does not fit on the line, so draw it after the line's end. Skip it if the replica got the
+                // lock, because the critical section's bar starts there.
                 let granted = stage.track.sections.iter().any(|section| section.attempt == wait.attempt);
                 if wide || (wait.span.1.is_some() && !granted) {
                     _ = write!(svg, r#"<text x="{x:.1}" y="{:.1}" class="t t-s t-halo">{text}</text>"#, y + 4.0);
