@@ -16,7 +16,7 @@ use std::process::{Command, ExitCode};
 const TARGET: &str = "wasm32-unknown-unknown";
 
 /// Environment variables that configure the server's build. They are removed for the nested frontend build.
-const NOT_FOR_THE_PAGE: [&str; 8] = [
+const SERVER_ONLY_VARIABLES: [&str; 8] = [
     "CARGO_BUILD_BUILD_DIR",
     "CARGO_BUILD_RUSTFLAGS",
     "CARGO_BUILD_TARGET",
@@ -78,7 +78,7 @@ fn build(root: &Path, target_dir: &Path, page: &Path) -> Result<(), Box<dyn Erro
     }
     let cargo = |subcommand: &str| {
         let mut cargo = Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
-        NOT_FOR_THE_PAGE.iter().for_each(|name| _ = cargo.env_remove(name));
+        SERVER_ONLY_VARIABLES.iter().for_each(|name| _ = cargo.env_remove(name));
         cargo.current_dir(root).args([subcommand, "--locked", "--target-dir"]).arg(target_dir);
         cargo
     };

@@ -11,15 +11,15 @@
 #[path = "../tests/sample/mod.rs"]
 mod sample;
 
-use app::data::{Counted, PageProblem, RunLine, RunPage};
+use app::data::{PageProblem, RunLine, RunMetrics, RunPage};
 use app::stage::Stage;
-use app::stage::era::listed;
+use app::stage::setup_period::listed;
 use app::{Page, document};
 use axum::Router;
 use axum::extract::{Path, Query};
 use axum::response::Html;
 use axum::routing::get;
-use locks::event::{EndReason, Event, Whose};
+use locks::event::{Blame, EndReason, Event};
 use locks::packed::pack_text;
 
 fn events(id: &str) -> Option<Vec<Event>> {
@@ -42,7 +42,7 @@ fn run(id: &str, live: bool) -> Html<String> {
         None => Page::Problem(PageProblem {
             title: "There is no such run".to_owned(),
             detail: "It may have been deleted.".to_owned(),
-            whose: Whose::Yours,
+            whose: Blame::Yours,
         }),
     };
     Html(document(page))
@@ -59,7 +59,7 @@ fn runs() -> Html<String> {
             began_ms: stage.wall_ms,
             events: stage.seq,
             ended: Some(EndReason::Closed),
-            counted: Some(Counted {
+            counted: Some(RunMetrics {
                 overlaps: stage.verdict.overlaps.len() as u32,
                 effects_per_slot: stage.verdict.most_effects(),
             }),

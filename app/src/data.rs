@@ -2,7 +2,7 @@
 //! browser starts from the same state without another request.
 
 use borsh::{BorshDeserialize, BorshSerialize};
-use locks::event::{EndReason, Event, Whose};
+use locks::event::{Blame, EndReason, Event};
 use serde::{Deserialize, Serialize};
 
 use crate::homework::replay::{self, StepLine};
@@ -81,7 +81,7 @@ pub struct MovesPage {
 
 /// The data of the waiting page, which a learner sees while all lab instances are in use.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct LinePage {
+pub struct QueuePage {
     /// The learner's position in the waiting queue, starting at 1. It is 0 while the learner's lab is starting.
     pub position: usize,
     pub labs: usize,
@@ -140,14 +140,14 @@ pub struct RunLine {
     pub ended: Option<EndReason>,
     /// The metrics computed from the event log. `None` if the log has not been checked yet. Also `None` for a homework
     /// run without critical sections.
-    pub counted: Option<Counted>,
+    pub counted: Option<RunMetrics>,
     /// Whether the run's verdict comes from the current version of the log checker (the judge).
     pub judged: bool,
 }
 
 /// The metrics that the run list shows for each run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Counted {
+pub struct RunMetrics {
     pub overlaps: u32,
     /// The most effects (such as payments) that were accepted for one job occurrence. More than 1 means a duplicate.
     pub effects_per_slot: u32,
@@ -162,7 +162,7 @@ pub struct PageProblem {
     /// Details, and what to do.
     pub detail: String,
     /// Who caused the problem, such as the reader or the lab.
-    pub whose: Whose,
+    pub whose: Blame,
 }
 
 /// The id of the element that holds a page's embedded data.

@@ -5,7 +5,7 @@
 use leptos::prelude::*;
 
 use crate::components::run_view;
-use crate::data::{ComparedRun, LinePage, MovesPage, PageProblem, RunLine, RunPage};
+use crate::data::{ComparedRun, MovesPage, PageProblem, QueuePage, RunLine, RunPage};
 use crate::homework::{self, HomeworkPage};
 use crate::lesson::LessonPage;
 use crate::matrix::MatrixPage;
@@ -31,7 +31,7 @@ pub enum Page {
     /// `/lab/moves`: lists the moves of a step-by-step run and offers to replay them.
     Moves(MovesPage),
     /// `/lab` while all lab instances are in use: the waiting page.
-    Line(LinePage),
+    Queue(QueuePage),
     /// The 404 page.
     Missing,
     /// An error page.
@@ -48,8 +48,8 @@ impl Page {
             Page::Lesson(page @ LessonPage::Systems) => ("/systems", page.title(), page.main().to_html()),
             Page::Lesson(lesson) => ("/lesson", lesson.title(), lesson.main().to_html()),
             Page::Matrix(matrix) => ("/matrix", "Matrix", crate::matrix::ROOT.render(*matrix).to_html()),
-            Page::Homework(HomeworkPage::List(standing)) => {
-                ("/homework", "Homework", homework::list::main(&standing).to_html())
+            Page::Homework(HomeworkPage::List(progress)) => {
+                ("/homework", "Homework", homework::list::main(&progress).to_html())
             }
             Page::Homework(HomeworkPage::Exercise(of)) => {
                 ("/homework", of.exercise.title, homework::page::main(&of).to_html())
@@ -60,7 +60,7 @@ impl Page {
                 ("/runs", "Two runs", page::compare::choose::page(&run, &others).to_html())
             }
             Page::Moves(moves) => ("/lab", "Moves", page::moves::page(moves).to_html()),
-            Page::Line(line) => ("/lab", "Waiting for a lab", crate::line::ROOT.render(line).to_html()),
+            Page::Queue(queue) => ("/lab", "Waiting for a lab", crate::queue::ROOT.render(queue).to_html()),
             Page::Missing => ("", "Not found", page::missing::page().to_html()),
             Page::Problem(problem) => ("", "Not shown", page::problem::page(problem).to_html()),
         }
@@ -77,8 +77,8 @@ pub fn document(page: Page) -> String {
     let program = match &page {
         Page::Start | Page::Run(_) | Page::Matrix(_) | Page::Runs(_) => PROGRAM.to_owned(),
         Page::Lesson(lesson) if lesson.is_interactive() => PROGRAM.to_owned(),
-        Page::Line(line) if line.fields.is_empty() => format!("{PROGRAM}{RELOAD_WITHOUT_SCRIPTS}"),
-        Page::Homework(_) | Page::Line(_) => PROGRAM.to_owned(),
+        Page::Queue(queue) if queue.fields.is_empty() => format!("{PROGRAM}{RELOAD_WITHOUT_SCRIPTS}"),
+        Page::Homework(_) | Page::Queue(_) => PROGRAM.to_owned(),
         _ => String::new(),
     };
     let owner = Owner::new();

@@ -168,7 +168,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_left_open_is_closed() {
+    fn finish_closes_open_elements() {
         let mut html = Html::new();
         html.class("ul", "").class("li", "x").badge(Some("A"), Size::Small);
         assert_eq!(html.finish(), "<ul><li class=\"x\"><span class=\"rep a rep-s\">A</span></li></ul>");

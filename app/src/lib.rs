@@ -14,7 +14,7 @@
 //! | [`steps`] | the next step of each replica, in a run that is stepped by hand |
 //! | [`picture`] | still pictures of finished runs |
 //! | `page` | top bar, help, start page, list of runs, comparison and error pages |
-//! | `line` | the page on which a learner waits for a lab |
+//! | `queue` | the page on which a learner waits for a lab |
 //! | `document` | the document around every page; server only |
 //! | `root` | renders an interactive part of a page with its data, and hydrates it |
 //! | `components` | the components of the stage |
@@ -44,11 +44,11 @@ pub mod homework;
 pub mod html;
 #[cfg(feature = "ssr")]
 pub mod lesson;
-mod line;
 pub mod machine;
 pub mod matrix;
 mod page;
 pub mod picture;
+mod queue;
 mod root;
 pub mod scenes;
 pub mod stage;
@@ -61,7 +61,7 @@ pub fn hydrate() {
     scenes::hydrate();
     homework::view::ROOT.hydrate();
     matrix::ROOT.hydrate();
-    line::ROOT.hydrate();
+    queue::ROOT.hydrate();
     page::runs::ROOT.hydrate();
     page::start::ROOT.hydrate();
 }

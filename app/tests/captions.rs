@@ -11,7 +11,7 @@ use locks::setup::{ReplicaSetup, Setup, SetupChange};
 use app::stage::Stage;
 use app::stage::view::caption::{Caption, caption};
 use app::stage::view::figures::{figures, pending};
-use app::stage::view::timeline::{ShownSchedules, clashes};
+use app::stage::view::timeline::{ShownSchedules, overlap_periods};
 use sample::{Log, SETTLE};
 
 fn caption_of(log: &Log) -> (Stage, Caption) {
@@ -41,7 +41,7 @@ fn lock_slots(log: &mut Log, name: &str) {
 
 /// The number of overlapping critical sections that the timeline draws, and the number in the run's verdict.
 fn overlaps(stage: &Stage) -> (usize, String) {
-    (clashes(stage, &ShownSchedules::One(SETTLE.to_owned())).len(), figures(stage)[0].value.clone())
+    (overlap_periods(stage, &ShownSchedules::One(SETTLE.to_owned())).len(), figures(stage)[0].value.clone())
 }
 
 #[test]

@@ -7,7 +7,7 @@ use locks::ids::{Endpoint, Token};
 use locks::machine::LockState;
 use locks::setup::Setup;
 
-use crate::sample::{Go, Log, SETTLE};
+use crate::sample::{Log, SETTLE, SampleAttempt};
 
 fn previous_holder(log: &Log) -> String {
     let stage = Stage::of(&log.events);
@@ -15,7 +15,7 @@ fn previous_holder(log: &Log) -> String {
 }
 
 #[test]
-fn release_during_a_read_of_the_store_is_no_theft() {
+fn release_during_a_store_read_is_shown_as_a_release() {
     let mut log = Log::new(Setup { strategy: "pg-lease".into(), ..Setup::live() });
     let a = log.due(1000.0, "A", SETTLE);
     log.acquire(1002.0, &a, Some(1));
@@ -31,7 +31,7 @@ fn release_during_a_read_of_the_store_is_no_theft() {
 #[test]
 fn kubernetes_leader_keeps_its_lease_between_slots() {
     let mut log = Log::new(Setup { strategy: "k8s-lease".into(), ..Setup::live() });
-    let leads = |log: &mut Log, at_ms: f64, go: &Go| {
+    let leads = |log: &mut Log, at_ms: f64, go: &SampleAttempt| {
         let reading = Kind::StoreSays {
             lock: SETTLE.to_owned(),
             state: LockState::Held,
@@ -40,7 +40,7 @@ fn kubernetes_leader_keeps_its_lease_between_slots() {
             epoch: Some(1),
             ttl_ms: None,
         };
-        log.say(at_ms, Source::Store(Endpoint::Etcd), reading);
+        log.record(at_ms, Source::Store(Endpoint::Etcd), reading);
     };
     for at_ms in [1000.0, 2000.0] {
         let a = log.due(at_ms, "A", SETTLE);

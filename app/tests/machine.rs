@@ -5,9 +5,9 @@ use crate::sample;
 use app::machine::{Positions, Trace, html};
 use locks::event::{Event, Kind};
 use locks::setup::{Setup, SetupChange};
-use sample::{Go, Log, SETTLE};
+use sample::{Log, SETTLE, SampleAttempt};
 
-fn moves(log: &mut Log, at_ms: f64, go: &Go, states: &[&str]) {
+fn moves(log: &mut Log, at_ms: f64, go: &SampleAttempt, states: &[&str]) {
     for (i, two) in states.windows(2).enumerate() {
         let kind = Kind::Strategy {
             attempt: Some(go.id.clone()),
@@ -87,7 +87,7 @@ fn picture_of_an_earlier_event_ignores_later_ones() {
 #[test]
 fn finished_replica_stays_at_the_end_until_its_next_slot() {
     let mut log = log();
-    let a = Go { id: "A.1.1".parse().unwrap(), slot: sample::settle_slot(1) };
+    let a = SampleAttempt { id: "A.1.1".parse().unwrap(), slot: sample::settle_slot(1) };
     moves(&mut log, 1400.0, &a, &["working", "effecting", "effect sent", "leaving", "releasing", "idle"]);
     let drawn = positions(&log.events, "A");
     assert_eq!(drawn.replicas_in("."), ["A"]);
@@ -113,7 +113,7 @@ fn dead_replica_is_shown_as_dead() {
     log.kill(1500.0, "A");
     assert!(html(&log.events, SETTLE, "A").contains(">dead<"));
     let trace = Trace::of(&log.events, SETTLE);
-    assert_eq!(trace.who["A"].process, "dead");
+    assert_eq!(trace.by_replica["A"].process, "dead");
 }
 
 #[test]

@@ -4,7 +4,7 @@
 mod sample;
 
 mod captions;
-mod ladder;
+mod guard_panel;
 mod lock_card;
 mod machine;
 mod matrix;

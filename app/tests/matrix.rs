@@ -5,7 +5,7 @@
 use std::sync::Arc;
 
 use app::matrix::{
-    Cell, CellName, Expected, MatrixPage, Measured, OpenedCell, Place, Prediction, Race, Row, Score, UnderWay,
+    Cell, CellName, Expected, MatrixPage, MatrixQuery, Measured, OpenedCell, Prediction, Race, Row, RunStatus, Score,
 };
 use app::picture::strip::{RaceScale, strip};
 use app::picture::timeline::{FinishedRun, active_period};
@@ -26,7 +26,7 @@ fn runs() -> Vec<Arc<FinishedRun>> {
 }
 
 fn cell(strategy: &str) -> Cell {
-    Cell { strategy: strategy.to_owned(), applies: true, prediction: None, measured: None, under_way: None }
+    Cell { strategy: strategy.to_owned(), applies: true, prediction: None, measured: None, run_status: None }
 }
 
 fn measured(coverage: Coverage) -> Option<Measured> {
@@ -48,7 +48,7 @@ fn cells() -> Vec<Cell> {
         Cell { prediction: prediction(true), measured: measured(Coverage::NotCovered), ..cell("pg-row-lock") },
         Cell { prediction: prediction(false), measured: measured(Coverage::NotCovered), ..cell("redis-set-nx") },
         Cell { prediction: prediction(false), measured: measured(Coverage::Inconclusive), ..cell("redlock") },
-        Cell { under_way: Some(UnderWay::Runs), ..cell("k8s-lease") },
+        Cell { run_status: Some(RunStatus::Runs), ..cell("k8s-lease") },
     ]
 }
 
@@ -58,7 +58,7 @@ fn matrix(cells: Vec<Cell>) -> MatrixPage {
     let row = Row { fault: FAULT.to_owned(), title: "A long pause".to_owned(), group: "Processes".to_owned(), cells };
     let expected = Expected { coverage: Coverage::Covered, limit: None, why: "the session <is> lost".to_owned() };
     MatrixPage {
-        place: Place { cell: Some(CellName::new("pg-row-lock", FAULT)), ..Place::default() },
+        place: MatrixQuery { cell: Some(CellName::new("pg-row-lock", FAULT)), ..MatrixQuery::default() },
         strategies: row.cells.iter().map(|cell| cell.strategy.clone()).collect(),
         score: Score { predicted: 4, revealed: 2, right: 1 },
         opened: Some(OpenedCell::new(&row, &row.cells[OPENED], Some(expected), Some(&run))),
@@ -162,7 +162,7 @@ fn browser_can_read_the_data_of_the_page() {
 
 #[test]
 fn race_of_a_stored_run_counts_in_addition_to_the_table() {
-    let waiting = Cell { under_way: Some(UnderWay::Waits), ..cell("none") };
+    let waiting = Cell { run_status: Some(RunStatus::Waits), ..cell("none") };
     let race = Race::new("c51e".repeat(8), "run c51e".to_owned(), String::new(), &[(waiting, None)]);
     assert!(render(MatrixPage { race, ..matrix(cells()) }).contains("1 running, 1 waiting"));
 }
@@ -235,9 +235,9 @@ fn quorum_is_shown_per_node() {
     }
     for (node, token) in [(1, "aaaa"), (2, "aaaa"), (3, "aaaa"), (4, "bbbb"), (5, "bbbb")] {
         let value = Some(token.to_owned());
-        log.say(1002.0, Source::Store(Endpoint::Redis(node)), Kind::Key { key: key.clone(), value, pttl_ms: 1500 });
+        log.record(1002.0, Source::Store(Endpoint::Redis(node)), Kind::Key { key: key.clone(), value, pttl_ms: 1500 });
     }
-    log.say(1400.0, Source::Store(Endpoint::Redis(4)), Kind::Key { key: key.clone(), value: None, pttl_ms: -2 });
+    log.record(1400.0, Source::Store(Endpoint::Redis(4)), Kind::Key { key: key.clone(), value: None, pttl_ms: -2 });
     let run = FinishedRun::of(&log.events);
     assert_eq!(run.quorum.nodes, 5);
     let of = |name: &str| run.quorum.periods.iter().filter(|one| one.replica.as_deref() == Some(name)).count();

@@ -2,22 +2,22 @@
 
 use app::stage::Stage;
 use locks::action::Action;
-use locks::event::{Kind, Problem, Source, Whose};
+use locks::event::{Blame, Kind, Problem, Source};
 use locks::setup::Setup;
 
 use crate::sample::Log;
 
-fn failed_pause(whose: Whose) -> Log {
+fn failed_pause(whose: Blame) -> Log {
     let mut log = Log::new(Setup::live());
-    log.say(100.0, Source::Runner, Kind::StepBegan { step: 1, action: Action::Pause(vec!["Z".to_owned()]) });
+    log.record(100.0, Source::Runner, Kind::StepBegan { step: 1, action: Action::Pause(vec!["Z".to_owned()]) });
     let problem = Some(Problem { whose, text: "Z cannot be paused".to_owned() });
-    log.say(101.0, Source::Runner, Kind::StepEnded { step: 1, problem });
+    log.record(101.0, Source::Runner, Kind::StepEnded { step: 1, problem });
     log
 }
 
 #[test]
 fn refused_action_is_not_drawn_and_its_notice_ends_with_the_next_action() {
-    let mut log = failed_pause(Whose::Yours);
+    let mut log = failed_pause(Blame::Yours);
     let stage = Stage::of(&log.events);
     assert_eq!((stage.track.causes.len(), stage.trouble.is_some()), (0, true));
     log.pause(200.0, "A");
@@ -27,7 +27,7 @@ fn refused_action_is_not_drawn_and_its_notice_ends_with_the_next_action() {
 
 #[test]
 fn failure_of_the_lab_stays_visible() {
-    let mut log = failed_pause(Whose::Lab);
+    let mut log = failed_pause(Blame::Lab);
     log.pause(200.0, "A");
     let stage = Stage::of(&log.events);
     assert_eq!((stage.track.causes.len(), stage.trouble.is_some()), (2, true));

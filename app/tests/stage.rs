@@ -11,11 +11,11 @@ use locks::setup::{Setup, SetupChange};
 
 use app::data::RunPage;
 use app::stage::Stage;
-use app::stage::era::{eras, listed};
 use app::stage::history::History;
 use app::stage::replica::Process;
+use app::stage::setup_period::{listed, setup_periods};
 use app::stage::view::caption::{caption, strategy_note};
-use app::stage::view::card::{Card, Joint, card};
+use app::stage::view::card::{Card, RowAgreement, card};
 use app::stage::view::figures::{duplicates, figures};
 use app::stage::view::lock_card::{Transition, lock_card};
 use app::stage::view::rows;
@@ -44,7 +44,7 @@ fn without_a_lock_all_replicas_overlap_and_settle() {
     for name in ["A", "B", "C"] {
         let card = card_of(&log, name);
         assert_eq!(card.believes.of.as_deref(), Some(name));
-        assert_eq!((card.store.value.as_str(), card.first), ("not asked", Joint::Harm));
+        assert_eq!((card.store.value.as_str(), card.first), ("not asked", RowAgreement::Harm));
         assert_eq!(card.state, "Running");
     }
     let (stage, now) = at_end(&log);
@@ -77,13 +77,13 @@ fn paused_holder_contradicts_the_store() {
     assert_eq!(a.process, Process::Stopped);
     assert_eq!((a.believes.value.as_str(), a.store.value.as_str()), ("holds epoch 8", "holds epoch 9"));
     assert!(a.believes.note.starts_with("deadline ") && a.store.note.starts_with("A expired "), "{a:?}");
-    assert_eq!((a.first, a.second), (Joint::Harm, Joint::Equal));
+    assert_eq!((a.first, a.second), (RowAgreement::Harm, RowAgreement::Equal));
     let b = card_of(&log, "B");
-    assert_eq!((b.first, b.agrees()), (Joint::Equal, true));
+    assert_eq!((b.first, b.agrees()), (RowAgreement::Equal, true));
     let c = card_of(&log, "C");
     assert_eq!(
         (c.believes.value.as_str(), c.first),
-        ("holds nothing", Joint::Equal),
+        ("holds nothing", RowAgreement::Equal),
         "C believes nothing, so it cannot contradict the store"
     );
 
@@ -102,7 +102,7 @@ fn expired_belief_is_harmless_until_another_replica_enters() {
     let until = log.events.iter().find(entered).unwrap().seq as usize - 3;
     let stage = Stage::of(&log.events[..until]);
     let a = card(&stage, "A", SETTLE, stage.at_us);
-    assert_eq!((a.first, a.store.value.as_str()), (Joint::Differs, "expired"));
+    assert_eq!((a.first, a.store.value.as_str()), (RowAgreement::Differs, "expired"));
     let lock = lock_card(&stage, SETTLE, stage.at_us);
     assert_eq!((lock.holder, lock.before.as_str()), (None, "A, epoch 8, expired"));
 }
@@ -111,7 +111,7 @@ fn expired_belief_is_harmless_until_another_replica_enters() {
 fn rejected_effect_is_harmless() {
     let log = rejected_effect();
     let a = card_of(&log, "A");
-    assert_eq!((a.state, a.first, a.second), ("Failed", Joint::Equal, Joint::Equal));
+    assert_eq!((a.state, a.first, a.second), ("Failed", RowAgreement::Equal, RowAgreement::Equal));
     assert_eq!(a.sink.note, "rejected by current-epoch");
     let (stage, now) = at_end(&log);
     assert_eq!(caption(&stage, SETTLE, now).chip, None);
@@ -145,14 +145,14 @@ fn store_contradicts_a_replica_that_enters_after_it_lost_the_lock() {
     log.acquire(1010.0, &b, Some(2));
     log.enter(1500.0, &a, Some(1));
     let card = card_of(&log, "A");
-    assert_eq!((card.store.value.as_str(), card.first), ("holds epoch 2", Joint::Harm));
+    assert_eq!((card.store.value.as_str(), card.first), ("holds epoch 2", RowAgreement::Harm));
 }
 
 #[test]
 fn killed_holder_still_holds_the_lock_in_the_store() {
     let log = dead_holder();
     let c = card_of(&log, "C");
-    assert_eq!((c.process, c.believes.value.as_str(), c.first), (Process::Dead, "nothing", Joint::Differs));
+    assert_eq!((c.process, c.believes.value.as_str(), c.first), (Process::Dead, "nothing", RowAgreement::Differs));
     assert_eq!(c.store.value, "holds epoch 2");
     let (stage, now) = at_end(&log);
     assert_eq!(caption(&stage, SETTLE, now).what, "C is dead, but the store still lists it as the holder.");
@@ -175,7 +175,7 @@ fn caption_promises_a_takeover_only_if_the_lock_expires() {
 }
 
 #[test]
-fn stage_in_history_equals_the_stage_of_the_log_up_to_there() {
+fn seeking_gives_the_same_stage_as_replaying_the_log() {
     let log = rejected_effect();
     let mut history = History::default();
     log.events.iter().cloned().for_each(|event| history.push(event));
@@ -199,7 +199,7 @@ fn checkpoints_do_not_change_the_stage() {
 }
 
 #[test]
-fn known_events_are_ignored() {
+fn repeated_events_are_ignored() {
     let log = paused_holder();
     let mut stage = Stage::of(&log.events);
     let before = stage.clone();
@@ -305,7 +305,7 @@ fn epoch_is_not_shown_after_a_change_of_strategy() {
             epoch,
             ttl_ms: None,
         };
-        log.say(3010.0, Source::Store(endpoint), says(Some(4)));
+        log.record(3010.0, Source::Store(endpoint), says(Some(4)));
         let (stage, now) = at_end(&log);
         let lock = lock_card(&stage, SETTLE, now);
         assert_eq!((lock.epoch.as_str(), lock.holder.as_deref()), ("–", Some("A")), "{strategy}");
@@ -321,7 +321,7 @@ fn store_that_was_never_read_does_not_agree_with_a_holder() {
     log.acquire(1003.0, &a, Some(1));
     log.events.retain(|event| !matches!(event.kind, Kind::StoreSays { .. }));
     let (stage, now) = at_end(&log);
-    assert_eq!(card(&stage, "A", SETTLE, now).first, Joint::Open);
+    assert_eq!(card(&stage, "A", SETTLE, now).first, RowAgreement::Open);
 }
 
 #[test]
@@ -347,10 +347,10 @@ fn reading_of_another_strategys_store_contradicts_no_section() {
         epoch: None,
         ttl_ms: None,
     };
-    log.say(1210.0, Source::Store(Endpoint::Redis(1)), free);
+    log.record(1210.0, Source::Store(Endpoint::Redis(1)), free);
     let (stage, now) = at_end(&log);
     assert!(stage.track.sections.iter().all(|section| section.denied.is_empty()), "{:?}", stage.track.sections);
-    assert_eq!(card(&stage, "A", SETTLE, now).first, Joint::Open, "the store of pg-lease is not read any more");
+    assert_eq!(card(&stage, "A", SETTLE, now).first, RowAgreement::Open, "the store of pg-lease is not read any more");
     let shown = caption(&stage, SETTLE, now);
     assert_eq!((shown.chip, shown.why.contains("A began under pg-lease")), (None, true), "{}", shown.why);
 }
@@ -376,7 +376,7 @@ fn stale_after_a_guard_change() -> Log {
     let mut log = paused_holder();
     let guard = SetupChange { guard: Some(vec![Guard::MaxSeen]), ..SetupChange::default() };
     log.set(18_000.0, guard);
-    let a = sample::Go { id: "A.1.5".parse().unwrap(), slot: sample::settle_slot(16) };
+    let a = sample::SampleAttempt { id: "A.1.5".parse().unwrap(), slot: sample::settle_slot(16) };
     log.settled(18_300.0, &a, Some(8), EffectAnswer::Accepted, 2);
     log
 }
@@ -421,7 +421,7 @@ fn stored_run_opens_at_the_first_finding() {
     lost.enter(1001.0, &a, None);
     lost.leave(1100.0, &a, "handler failed");
     lost.finish(1101.0, &a, TaskState::Releasing, Outcome::Failed, "handler failed");
-    lost.say(3000.0, Source::Runner, Kind::Ended { why: locks::event::EndReason::Closed });
+    lost.record(3000.0, Source::Runner, Kind::Ended { why: locks::event::EndReason::Closed });
     assert_eq!(opening(&lost), None, "a missed slot is visible only at the end");
     assert_eq!(opening(&Log::new(Setup::live())), None, "a run without critical sections is shown at its end");
 }
@@ -435,7 +435,7 @@ fn stored_run_shows_all_strategies_and_the_verdict_on_the_whole_run() {
     log.set(15_000.0, SetupChange { guard: Some(vec![]), lease_ms: Some(900), ..SetupChange::default() });
     let (stage, _) = at_end(&log);
     assert_eq!(listed(&stage.history), "none, then pg-lease, then guard max-seen, then redlock, then guard none");
-    assert_eq!(eras(&log.events), stage.history);
+    assert_eq!(setup_periods(&log.events), stage.history);
     assert!(figures(&stage).iter().all(|figure| figure.value == "0" || figure.value == "–"), "since redlock");
     let html = page(&log);
     assert!(html.contains("none, then pg-lease") && html.contains("the most recent occurrence"), "{html}");
@@ -476,7 +476,7 @@ fn missed_slot_counts_as_harm_and_figures_have_explanations() {
 }
 
 /// Log one round of acquire commands to five Redis nodes. A node grants the lock if its entry in `answers` is `true`.
-fn try_of_five(log: &mut Log, at_ms: f64, go: &sample::Go, answers: [bool; 5]) {
+fn try_of_five(log: &mut Log, at_ms: f64, go: &sample::SampleAttempt, answers: [bool; 5]) {
     let ask = |n: u8| locks::event::StoreCommand {
         command: locks::ids::CommandId(u32::from(n) + at_ms as u32),
         name: "acquire".to_owned(),
@@ -506,7 +506,7 @@ fn try_of_five(log: &mut Log, at_ms: f64, go: &sample::Go, answers: [bool; 5]) {
 }
 
 #[test]
-fn asking_a_quorum_is_one_try_and_the_winner_is_not_busy() {
+fn quorum_request_counts_as_one_try_and_the_winner_is_not_busy() {
     let mut log = Log::new(Setup { strategy: "redlock".into(), ..Setup::live() });
     let (a, b) = (log.due(1000.0, "A", SETTLE), log.due(1000.0, "B", SETTLE));
     try_of_five(&mut log, 1001.0, &a, [true, true, true, true, false]);
@@ -520,7 +520,7 @@ fn asking_a_quorum_is_one_try_and_the_winner_is_not_busy() {
     for n in 1..=4 {
         let key = format!("x{}{SETTLE}", Param::KEY);
         let kind = Kind::Key { key, value: Some(token.0.clone()), pttl_ms: 1400 };
-        log.say(1004.0, Source::Store(Endpoint::Redis(n)), kind);
+        log.record(1004.0, Source::Store(Endpoint::Redis(n)), kind);
     }
     let says = Kind::StoreSays {
         lock: SETTLE.to_owned(),
@@ -530,7 +530,7 @@ fn asking_a_quorum_is_one_try_and_the_winner_is_not_busy() {
         epoch: None,
         ttl_ms: Some(1400),
     };
-    log.say(1004.0, Source::Store(Endpoint::Redis(1)), says);
+    log.record(1004.0, Source::Store(Endpoint::Redis(1)), says);
     let (stage, now) = at_end(&log);
     let busy = |name: &str| stage.replicas[name].attempts[SETTLE].busy;
     assert_eq!((busy("A"), busy("B")), (0, 1));
@@ -559,7 +559,7 @@ fn row_lock_shows_its_idle_bound() {
         epoch: None,
         ttl_ms: None,
     };
-    log.say(1003.0, Source::Store(Endpoint::Postgres), says);
+    log.record(1003.0, Source::Store(Endpoint::Postgres), says);
     let card = card_of(&log, "A");
     assert!(card.believes.note.starts_with("idle limit in 4,"), "{}", card.believes.note);
     assert_eq!(card.store.note, "no expiry; idle limit 4,500 ms", "the idle limit is three leases");

@@ -3,7 +3,7 @@
 use crate::sample;
 
 use app::stage::Stage;
-use app::stage::view::timeline::{Lanes, ShownSchedules, clashes, ground, marks, scale, table};
+use app::stage::view::timeline::{Lanes, ShownSchedules, background, marks, overlap_periods, scale, table};
 use locks::machine::{Outcome, TaskState};
 use locks::setup::Setup;
 use sample::{Log, SETTLE, collision, paused_holder, rejected_effect};
@@ -25,17 +25,17 @@ fn drawn(log: &Log) -> String {
 }
 
 #[test]
-fn three_replicas_inside_are_one_clash() {
+fn three_replicas_inside_are_drawn_as_one_overlap() {
     let stage = Stage::of(&collision().events);
-    let clashes = clashes(&stage, &settle_only());
-    assert_eq!(clashes.len(), 4);
-    assert!(clashes.iter().all(|clash| clash.replicas == ["A", "B", "C"]));
-    assert_eq!(clashes[3].until_us, None, "the last overlap has not ended");
+    let overlap_periods = overlap_periods(&stage, &settle_only());
+    assert_eq!(overlap_periods.len(), 4);
+    assert!(overlap_periods.iter().all(|clash| clash.replicas == ["A", "B", "C"]));
+    assert_eq!(overlap_periods[3].until_us, None, "the last overlap has not ended");
 }
 
 /// A long run on a narrow timeline crowds many overlaps together. All must be drawn, and their labels must not collide.
 #[test]
-fn labels_of_many_clashes_do_not_overlap() {
+fn labels_of_many_overlaps_do_not_collide() {
     let mut log = Log::new(Setup { strategy: "none".into(), ..Setup::live() });
     for n in 0..60 {
         let at = 1000.0 + f64::from(n) * 700.0;
@@ -75,7 +75,7 @@ fn duplicate_effects_have_a_ring_and_a_number() {
 }
 
 #[test]
-fn section_is_hollow_from_the_time_the_store_denies_it() {
+fn section_is_hollow_once_the_store_names_another_holder() {
     let log = paused_holder();
     let stage = Stage::of(&log.events);
     let section = stage.track.sections.iter().find(|section| section.epoch == Some(8)).unwrap();
@@ -102,10 +102,10 @@ fn reading_from_after_a_section_does_not_contradict_it() {
 }
 
 #[test]
-fn store_denies_nothing_if_the_strategy_does_not_ask_it() {
+fn store_is_ignored_if_the_strategy_has_no_lock() {
     use locks::machine::LockState;
     let mut log = collision();
-    let go = sample::Go { id: "A.1.6".parse().unwrap(), slot: sample::settle_slot(11) };
+    let go = sample::SampleAttempt { id: "A.1.6".parse().unwrap(), slot: sample::settle_slot(11) };
     log.store_says(11_360.0, &go, LockState::Free, None);
     let stage = Stage::of(&log.events);
     assert!(stage.track.sections.iter().all(|section| section.denied.is_empty()));
@@ -195,10 +195,10 @@ fn tick_labels_do_not_cover_gaps() {
     let stage = Stage::of(&log.events);
     let scale = scale(&stage, &settle_only(), stage.at_us, ZOOM, WIDTH);
     let lanes = Lanes::new(&stage, &settle_only());
-    let ground = ground(&stage, &scale, &lanes, (0.0, scale.x(stage.at_us)));
+    let background = background(&stage, &scale, &lanes, (0.0, scale.x(stage.at_us)));
     let places =
-        ground.split("class=\"ax\"").filter_map(|before| before.rsplit_once("<text x=\"")?.1.split('"').next());
-    let gaps: Vec<_> = scale.pieces.iter().filter(|piece| piece.gap).collect();
+        background.split("class=\"ax\"").filter_map(|before| before.rsplit_once("<text x=\"")?.1.split('"').next());
+    let gaps: Vec<_> = scale.segments.iter().filter(|piece| piece.gap).collect();
     assert!(!gaps.is_empty());
     for x in places.map(|x| x.parse::<f64>().unwrap()) {
         assert!(gaps.iter().all(|gap| x + 18.0 < gap.x || x - 18.0 > gap.x_to), "a label at {x} lies on a gap");
@@ -208,7 +208,7 @@ fn tick_labels_do_not_cover_gaps() {
 #[test]
 fn stale_effect_is_marked_in_picture_and_table() {
     let mut log = paused_holder();
-    let a = sample::Go { id: "A.1.5".parse().unwrap(), slot: sample::settle_slot(16) };
+    let a = sample::SampleAttempt { id: "A.1.5".parse().unwrap(), slot: sample::settle_slot(16) };
     log.settled(18_300.0, &a, Some(8), locks::event::EffectAnswer::Accepted, 2);
     assert!(drawn(&log).contains("2×, stale"));
     let stage = Stage::of(&log.events);
@@ -242,10 +242,10 @@ fn delayed_message_is_always_drawn_and_a_quick_one_only_if_selected() {
     };
     let link = || Source::Link { replica: "C".to_owned(), endpoint: Endpoint::Postgres };
     let quick = log.events.clone();
-    log.say(sent + 400.0, link(), passed(398_000));
+    log.record(sent + 400.0, link(), passed(398_000));
     assert!(drawn(&log).contains("acquire from C to postgres, delayed 398 ms by its link"));
     log.events = quick;
-    log.say(sent + 2.0, link(), passed(100));
+    log.record(sent + 2.0, link(), passed(100));
     assert!(!drawn(&log).contains("acquire from C"), "the message was not delayed");
 
     let stage = Stage::of(&log.events);

@@ -11,11 +11,11 @@ use app::stage::Stage;
 use app::stage::history::History;
 use app::stage::menu::{Entry, EntryKind, Target, entries};
 use app::stage::replica::Process;
-use app::stage::topology::{Back, Packet};
+use app::stage::topology::{Packet, Recovery};
 use app::stage::view::topology::geometry::Geometry;
 use app::stage::view::topology::packets::{self, place};
-use app::stage::view::topology::{MapView, faces, links, targets};
-use sample::{Go, Log, SETTLE, paused_holder, rejected_effect};
+use app::stage::view::topology::{MapView, boxes, links, targets};
+use sample::{Log, SETTLE, SampleAttempt, paused_holder, rejected_effect};
 
 const POSTGRES: Endpoint = Endpoint::Postgres;
 
@@ -25,23 +25,23 @@ fn log_of(names: &[&str], strategy: &str) -> Log {
 }
 
 fn began(log: &mut Log, at_ms: f64, what: Fault) {
-    log.say(at_ms, Source::Runner, Kind::FaultBegan { fault: 1, what });
+    log.record(at_ms, Source::Runner, Kind::FaultBegan { fault: 1, what });
 }
 
 fn ended(log: &mut Log, at_ms: f64, what: Fault) {
-    log.say(at_ms, Source::Runner, Kind::FaultEnded { fault: 1, what });
+    log.record(at_ms, Source::Runner, Kind::FaultEnded { fault: 1, what });
 }
 
 fn store(log: &mut Log, at_ms: f64, endpoint: Endpoint, state: ProcessState) {
     let process = ProcessName::Store(endpoint);
-    log.say(at_ms, Source::Runner, Kind::Process { process, pid: 7, incarnation: 1, state });
+    log.record(at_ms, Source::Runner, Kind::Process { process, pid: 7, incarnation: 1, state });
 }
 
-fn passed(log: &mut Log, at_ms: f64, go: &Go, direction: Direction) {
+fn passed(log: &mut Log, at_ms: f64, go: &SampleAttempt, direction: Direction) {
     let source = Source::Link { replica: go.id.replica.clone(), endpoint: POSTGRES };
     let (command, name) = (Some(CommandId(1)), Some("acquire".to_owned()));
     let attempt = Some(go.id.clone());
-    log.say(at_ms, source, Kind::LinkPassed { session: None, command, name, attempt, direction, kept_us: 100 });
+    log.record(at_ms, source, Kind::LinkPassed { session: None, command, name, attempt, direction, kept_us: 100 });
 }
 
 fn cut() -> Fault {
@@ -103,15 +103,15 @@ fn restarted_redis_is_empty_and_restarted_postgres_is_not() {
     assert!(fresh.topology.has_own_stores());
     store(&mut log, 50.0, node, ProcessState::Stopped);
     assert_eq!(Stage::of(&log.events).topology.process(node), Process::Stopped);
-    assert!(drawn(&Stage::of(&log.events), faces::svg, 1000).contains("paused"));
+    assert!(drawn(&Stage::of(&log.events), boxes::svg, 1000).contains("paused"));
     store(&mut log, 60.0, node, ProcessState::Gone);
     assert!(drawn(&Stage::of(&log.events), targets::svg, 1000).contains("aria-label=\"redis-1: dead\""));
     store(&mut log, 70.0, node, ProcessState::Started);
     store(&mut log, 70.0, POSTGRES, ProcessState::Started);
     let stage = Stage::of(&log.events);
-    assert_eq!(stage.topology.store(node).unwrap().back.unwrap().0, Back::Empty);
-    assert_eq!(stage.topology.store(POSTGRES).unwrap().back.unwrap().0, Back::Kept);
-    assert!(drawn(&stage, faces::svg, 1000).contains("restarted empty"));
+    assert_eq!(stage.topology.store(node).unwrap().back.unwrap().0, Recovery::Empty);
+    assert_eq!(stage.topology.store(POSTGRES).unwrap().back.unwrap().0, Recovery::Kept);
+    assert!(drawn(&stage, boxes::svg, 1000).contains("restarted empty"));
 }
 
 #[test]
@@ -128,7 +128,7 @@ fn after_a_failover_the_node_is_marked_as_taken_over() {
     store(&mut log, 61.0, Endpoint::RedisReplica(1), ProcessState::Gone);
     ended(&mut log, 62.0, failover);
     let stage = Stage::of(&log.events);
-    assert_eq!(stage.topology.store(node).unwrap().back.unwrap().0, Back::Promoted);
+    assert_eq!(stage.topology.store(node).unwrap().back.unwrap().0, Recovery::Promoted);
     assert!(drawn(&stage, targets::svg, 1000).contains("Replication link of redis-1"));
     assert!(Geometry::new(&stage, 1000).curve("redis-1", Endpoint::RedisReplica(1)).is_some());
 }
@@ -147,7 +147,7 @@ fn message(until: usize) -> (Packet, u64) {
         passed(&mut log, 102.5, &go, Direction::Reply);
     }
     if until >= 3 {
-        log.say(102.7, answered.source, answered.kind);
+        log.record(102.7, answered.source, answered.kind);
     }
     let stage = Stage::of(&log.events);
     let packet = stage.topology.packets[0].clone();
@@ -225,7 +225,7 @@ fn late_effect_is_marked_stale_until_it_is_accepted() {
     assert!(svg.contains(">stale<") && svg.contains("epoch 8"), "{svg}");
     let packet = &mut stage.topology.packets[0];
     packet.passed_us = Some(packet.sent_us);
-    packet.answer = Some(app::stage::wire::Answer::Sink(EffectAnswer::Accepted));
+    packet.answer = Some(app::stage::wire::WireReply::Sink(EffectAnswer::Accepted));
     assert!(!drawn(&stage, packets::svg, 1000).contains(">stale<"));
 }
 
@@ -237,7 +237,7 @@ fn history_gives_the_same_stage_as_the_log_up_to_that_event() {
         for seq in 1..=history.len() {
             let (scrubbed, folded) = (history.at(seq), Stage::of(&log.events[..seq as usize]));
             assert_eq!(scrubbed.topology, folded.topology);
-            for what in [links::lines, links::labels, faces::svg, targets::svg, packets::svg] {
+            for what in [links::lines, links::labels, boxes::svg, targets::svg, packets::svg] {
                 assert_eq!(drawn(&scrubbed, what, 1040), drawn(&folded, what, 1040));
             }
         }
@@ -269,7 +269,7 @@ fn boxes_never_overlap_and_do_not_depend_on_the_strategy() {
 #[test]
 fn unused_stores_are_shown_as_not_used() {
     let count =
-        |strategy| drawn(&Stage::of(&log_of(&["A"], strategy).events), faces::svg, 1000).matches("not used").count();
+        |strategy| drawn(&Stage::of(&log_of(&["A"], strategy).events), boxes::svg, 1000).matches("not used").count();
     assert_eq!((count("none"), count("redis-set-nx"), count("redlock")), (5, 4, 0));
 }
 

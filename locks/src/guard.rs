@@ -7,7 +7,7 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
-use crate::ids::{BadName, as_text};
+use crate::ids::{InvalidName, as_text};
 
 /// A check that decides whether a receiver accepts a job's side effect. Guards can be combined, because each catches
 /// different mistakes.
@@ -27,7 +27,7 @@ pub enum Guard {
 
 impl Guard {
     /// All guards, in the order in which the lesson introduces them.
-    pub const LADDER: [Guard; 3] = [Guard::MaxSeen, Guard::CurrentEpoch, Guard::UniqueSlot];
+    pub const ALL: [Guard; 3] = [Guard::MaxSeen, Guard::CurrentEpoch, Guard::UniqueSlot];
 
     pub fn needs_epoch(self) -> bool {
         matches!(self, Guard::MaxSeen | Guard::CurrentEpoch)
@@ -45,9 +45,9 @@ impl fmt::Display for Guard {
 }
 
 impl FromStr for Guard {
-    type Err = BadName;
-    fn from_str(text: &str) -> Result<Self, BadName> {
-        Guard::LADDER.into_iter().find(|guard| guard.to_string() == text).ok_or_else(|| BadName {
+    type Err = InvalidName;
+    fn from_str(text: &str) -> Result<Self, InvalidName> {
+        Guard::ALL.into_iter().find(|guard| guard.to_string() == text).ok_or_else(|| InvalidName {
             text: text.to_owned(),
             wanted: "a guard: none, max-seen, current-epoch or unique-slot",
         })
@@ -57,7 +57,7 @@ as_text!(Guard);
 
 /// The receiver's state that the guards check an incoming write against.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Seen {
+pub struct SinkState {
     /// The highest epoch among the writes accepted so far for this lock.
     pub highest_epoch: Option<u64>,
     /// The epoch in the lock's row, or `None` if the row is missing or could not be read.
@@ -68,7 +68,7 @@ pub struct Seen {
 
 /// Returns the first guard that rejects a write with this epoch. A write without an epoch passes `MaxSeen` only if no
 /// epoch was accepted yet, and never passes `CurrentEpoch`.
-pub fn rejects(guards: &[Guard], epoch: Option<u64>, seen: &Seen) -> Option<Guard> {
+pub fn rejects(guards: &[Guard], epoch: Option<u64>, seen: &SinkState) -> Option<Guard> {
     guards.iter().copied().find(|guard| match guard {
         Guard::MaxSeen => epoch < seen.highest_epoch,
         Guard::CurrentEpoch => epoch.is_none() || epoch != seen.current_epoch,
@@ -80,8 +80,10 @@ pub fn rejects(guards: &[Guard], epoch: Option<u64>, seen: &Seen) -> Option<Guar
 mod tests {
     use super::*;
 
-    const NEW_HOLDER_HAS_SENT: Seen = Seen { highest_epoch: Some(8), current_epoch: Some(8), effects_of_slot: 1 };
-    const NEW_HOLDER_HAS_NOT_SENT: Seen = Seen { highest_epoch: Some(6), current_epoch: Some(8), effects_of_slot: 0 };
+    const NEW_HOLDER_HAS_SENT: SinkState =
+        SinkState { highest_epoch: Some(8), current_epoch: Some(8), effects_of_slot: 1 };
+    const NEW_HOLDER_HAS_NOT_SENT: SinkState =
+        SinkState { highest_epoch: Some(6), current_epoch: Some(8), effects_of_slot: 0 };
 
     #[test]
     fn each_guard_catches_what_the_others_miss() {
@@ -103,7 +105,7 @@ mod tests {
 
     #[test]
     fn current_epoch_rejects_everything_without_a_known_epoch() {
-        let unknown = Seen { current_epoch: None, ..NEW_HOLDER_HAS_NOT_SENT };
+        let unknown = SinkState { current_epoch: None, ..NEW_HOLDER_HAS_NOT_SENT };
         assert_eq!(rejects(&[Guard::CurrentEpoch], Some(7), &unknown), Some(Guard::CurrentEpoch));
         assert_eq!(rejects(&[Guard::CurrentEpoch], None, &unknown), Some(Guard::CurrentEpoch));
     }

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 /// The error returned when an identifier fails to parse.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{text:?} is not {wanted}")]
-pub struct BadName {
+pub struct InvalidName {
     pub text: String,
     /// Describes the expected format, for the error message.
     pub wanted: &'static str,
@@ -25,8 +25,8 @@ macro_rules! as_text {
             }
         }
         impl TryFrom<String> for $t {
-            type Error = BadName;
-            fn try_from(text: String) -> Result<Self, BadName> {
+            type Error = InvalidName;
+            fn try_from(text: String) -> Result<Self, InvalidName> {
                 text.parse()
             }
         }
@@ -52,11 +52,14 @@ impl fmt::Display for Slot {
 }
 
 impl FromStr for Slot {
-    type Err = BadName;
-    fn from_str(text: &str) -> Result<Self, BadName> {
+    type Err = InvalidName;
+    fn from_str(text: &str) -> Result<Self, InvalidName> {
         text.rsplit_once('@')
             .and_then(|(schedule, ms)| Some(Slot { schedule: schedule.to_owned(), fire_ms: ms.parse().ok()? }))
-            .ok_or_else(|| BadName { text: text.to_owned(), wanted: "a slot id of the form `schedule@milliseconds`" })
+            .ok_or_else(|| InvalidName {
+                text: text.to_owned(),
+                wanted: "a slot id of the form `schedule@milliseconds`",
+            })
     }
 }
 as_text!(Slot);
@@ -81,10 +84,10 @@ impl fmt::Display for AttemptId {
 }
 
 impl FromStr for AttemptId {
-    type Err = BadName;
-    fn from_str(text: &str) -> Result<Self, BadName> {
+    type Err = InvalidName;
+    fn from_str(text: &str) -> Result<Self, InvalidName> {
         let bad =
-            || BadName { text: text.to_owned(), wanted: "an attempt id of the form `replica.incarnation.number`" };
+            || InvalidName { text: text.to_owned(), wanted: "an attempt id of the form `replica.incarnation.number`" };
         let mut parts = text.rsplitn(3, '.');
         let n = parts.next().and_then(|p| p.parse().ok()).ok_or_else(bad)?;
         let incarnation = parts.next().and_then(|p| p.parse().ok()).ok_or_else(bad)?;
@@ -189,8 +192,8 @@ impl fmt::Display for Endpoint {
 }
 
 impl FromStr for Endpoint {
-    type Err = BadName;
-    fn from_str(text: &str) -> Result<Self, BadName> {
+    type Err = InvalidName;
+    fn from_str(text: &str) -> Result<Self, InvalidName> {
         let node = |digits: &str| digits.parse().ok().filter(|n| (1..=Endpoint::REDIS_NODES).contains(n));
         let found = match text {
             "postgres" => Some(Endpoint::Postgres),
@@ -203,7 +206,7 @@ impl FromStr for Endpoint {
                 None => node(rest).map(Endpoint::Redis),
             }),
         };
-        found.ok_or_else(|| BadName {
+        found.ok_or_else(|| InvalidName {
             text: text.to_owned(),
             wanted: "an endpoint: postgres, redis-1 to redis-5, etcd, zookeeper, redis-1/replica, postgres/replica \
                      or bank",
@@ -301,7 +304,7 @@ impl Gate {
     ];
     /// Auxiliary commands that have no breakpoint by default. This way, the first breakpoint of every strategy is right
     /// before its lock request.
-    pub const USUALLY_OPEN: [&'static str; 8] =
+    pub const OPEN_BY_DEFAULT: [&'static str; 8] =
         ["renew", "mint", "look", "ensure", "begin", "rollback", "reap", "wait"];
 
     /// Whether this breakpoint from a scenario matches the one that a replica reached. A plain `send` matches any
@@ -325,8 +328,8 @@ impl fmt::Display for Gate {
 }
 
 impl FromStr for Gate {
-    type Err = BadName;
-    fn from_str(text: &str) -> Result<Self, BadName> {
+    type Err = InvalidName;
+    fn from_str(text: &str) -> Result<Self, InvalidName> {
         Ok(match text {
             "send" => Gate::Send(None),
             "enter" => Gate::Enter,
@@ -336,7 +339,7 @@ impl FromStr for Gate {
             _ => match text.strip_prefix("send:") {
                 Some(command) if Gate::COMMANDS.contains(&command) => Gate::Send(Some(command.to_owned())),
                 _ => {
-                    return Err(BadName {
+                    return Err(InvalidName {
                         text: text.to_owned(),
                         wanted: "a gate: send, send:<command>, enter, effect, leave or done; commands: acquire, \
                                  renew, release, mint, publish, complete, rescue, look, key, ensure, begin, rollback, \

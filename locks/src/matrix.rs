@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn overlap_is_harmless_behind_a_guard_only() {
+    fn overlap_is_harmless_only_with_a_guard() {
         let figures = Figures { overlaps: 1, ..one_effect() };
         assert_eq!(figures.coverage(false), Coverage::NotCovered);
         assert_eq!(figures.coverage(true), Coverage::Covered);

@@ -39,7 +39,7 @@ impl Role {
 
 /// An attempt that holds a lock or waits for it. This includes a holder whose process was killed.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Part {
+pub struct Contender {
     pub schedule: String,
     pub lock: LockName,
     /// When the attempt got the lock, in microseconds. `None` while it is waiting.
@@ -52,7 +52,7 @@ pub struct Part {
     pub is_gone: bool,
 }
 
-impl Part {
+impl Contender {
     /// Returns when the attempt's lease expires. For a lock without a lease, returns the grant time plus
     /// `setup.lease_ms`.
     pub fn lease_over_us(&self, setup: &Setup) -> Option<u64> {
@@ -65,7 +65,7 @@ impl Part {
 /// Tracks each replica's role (holder, waiter or idle) as events are added.
 #[derive(Clone, Debug, Default)]
 pub struct Roles {
-    parts: BTreeMap<AttemptId, Part>,
+    parts: BTreeMap<AttemptId, Contender>,
 }
 
 impl Roles {
@@ -78,7 +78,7 @@ impl Roles {
     pub fn push(&mut self, event: &Event) {
         match &event.kind {
             Kind::SlotDue { attempt, slot, lock, .. } | Kind::SlotTaken { attempt, slot, lock } => {
-                let part = Part {
+                let part = Contender {
                     schedule: slot.schedule.clone(),
                     lock: lock.clone(),
                     held_us: None,
@@ -120,13 +120,16 @@ impl Roles {
     }
 
     /// All attempts of a replica, including those of its killed processes.
-    pub fn parts<'a, 'n>(&'a self, replica: &'n str) -> impl Iterator<Item = (&'a AttemptId, &'a Part)> + use<'a, 'n> {
+    pub fn parts<'a, 'n>(
+        &'a self,
+        replica: &'n str,
+    ) -> impl Iterator<Item = (&'a AttemptId, &'a Contender)> + use<'a, 'n> {
         self.parts.iter().filter(move |(attempt, _)| attempt.replica == replica)
     }
 
     /// Finds the replica's attempt that holds or awaits the lock of `schedule`, or any lock if `schedule` is `None`.
     /// Prefers the attempt with the most recent grant.
-    pub fn part(&self, replica: &str, schedule: Option<&str>) -> Option<(&AttemptId, &Part)> {
+    pub fn part(&self, replica: &str, schedule: Option<&str>) -> Option<(&AttemptId, &Contender)> {
         let mine = self.parts(replica).filter(|(_, part)| !part.is_gone);
         mine.filter(|(_, part)| schedule.is_none_or(|schedule| part.schedule == schedule))
             .max_by_key(|(_, part)| part.held_us)
@@ -150,7 +153,7 @@ impl Roles {
     /// If `attempt` is waiting for a lock, returns the attempt that holds this lock.
     pub fn holder_before(&self, attempt: &AttemptId) -> Option<&AttemptId> {
         let waiting = self.parts.get(attempt).filter(|part| part.held_us.is_none())?;
-        let holds = |(other, part): &(&AttemptId, &Part)| {
+        let holds = |(other, part): &(&AttemptId, &Contender)| {
             *other != attempt && part.lock == waiting.lock && part.held_us.is_some()
         };
         self.parts.iter().find(holds).map(|(other, _)| other)

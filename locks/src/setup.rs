@@ -125,7 +125,7 @@ pub enum Gated {
     /// Attempts never stop at a breakpoint.
     No,
     /// Attempts stop at the default breakpoints, and at extra ones for the listed commands. For a command in
-    /// [`Gate::USUALLY_OPEN`], the extra breakpoint is before the command. For any other command, it is before each
+    /// [`Gate::OPEN_BY_DEFAULT`], the extra breakpoint is before the command. For any other command, it is before each
     /// retry.
     Yes(Vec<String>),
 }
@@ -135,7 +135,7 @@ impl Gated {
     pub fn closed_at(&self, gate: &Gate, retry: bool) -> bool {
         let Gated::Yes(further) = self else { return false };
         match gate {
-            Gate::Send(Some(command)) if retry || Gate::USUALLY_OPEN.contains(&command.as_str()) => {
+            Gate::Send(Some(command)) if retry || Gate::OPEN_BY_DEFAULT.contains(&command.as_str()) => {
                 further.iter().any(|name| name == command)
             }
             _ => true,

@@ -29,11 +29,11 @@ pub(crate) fn no_answer(variable: &'static str, url: &str, error: impl std::fmt:
 }
 
 fn wrong(variable: &'static str, url: &str, error: impl std::fmt::Display, to_do: &str) -> LabError {
-    LabError::Config(unfit(variable, &[url], format_args!("{error}; {to_do}")))
+    LabError::Config(unsuitable(variable, &[url], format_args!("{error}; {to_do}")))
 }
 
 /// The error message for a store that is reachable, but unsuitable for the lab.
-pub(crate) fn unfit(variable: &'static str, urls: &[&str], why: impl std::fmt::Display) -> String {
+pub(crate) fn unsuitable(variable: &'static str, urls: &[&str], why: impl std::fmt::Display) -> String {
     let urls: Vec<String> = urls.iter().map(|url| without_password(url)).collect();
     format!("{variable} ({}): {why}", urls.join(", "))
 }

@@ -17,7 +17,7 @@ use crate::output;
 static FILES: Dir = include_dir!("$CARGO_MANIFEST_DIR/scenarios");
 
 /// The file name suffix of a scenario that runs a deliberately broken variant of a strategy.
-const WRONG: &str = "-wrong";
+const WRONG_SUFFIX: &str = "-wrong";
 
 #[derive(Clone, Debug, ClapArgs)]
 pub struct Args {
@@ -58,7 +58,7 @@ pub fn scenarios() -> Result<Vec<Scenario>, String> {
 }
 
 /// A deliberately broken variant of a strategy, and the test scenarios that detect it.
-pub struct Caught<'a> {
+pub struct DetectedVariant<'a> {
     /// The variant's name, in the form `<strategy>/<mutant>`. For a defect outside the lock strategies, a name from
     /// `BROKEN_PARTS`.
     pub variant: String,
@@ -68,7 +68,7 @@ pub struct Caught<'a> {
     pub by: Vec<&'a Scenario>,
 }
 
-pub fn caught(scenarios: &[Scenario]) -> Vec<Caught<'_>> {
+pub fn caught(scenarios: &[Scenario]) -> Vec<DetectedVariant<'_>> {
     let variants = |info: &'static Info| {
         let broken = info.mutants.iter().filter(|mutant| mutant.broken);
         broken.map(move |mutant| (format!("{}/{}", info.name, mutant.name), mutant.text))
@@ -77,10 +77,10 @@ pub fn caught(scenarios: &[Scenario]) -> Vec<Caught<'_>> {
     let all = strategy::ALL.iter().copied().flat_map(variants).chain(parts);
     all.map(|(variant, text)| {
         let has_wrong = |right: &&Scenario| {
-            let wrong = format!("{}{WRONG}", right.name);
+            let wrong = format!("{}{WRONG_SUFFIX}", right.name);
             scenarios.iter().any(|scenario| scenario.name == wrong && broken(scenario).contains(&variant))
         };
-        Caught { by: scenarios.iter().filter(has_wrong).collect(), variant, text }
+        DetectedVariant { by: scenarios.iter().filter(has_wrong).collect(), variant, text }
     })
     .collect()
 }
@@ -91,19 +91,19 @@ fn broken(scenario: &Scenario) -> Vec<String> {
     scenario.setup.mutant.iter().cloned().chain([strategy]).collect()
 }
 
-fn markdown(caught: &[Caught]) -> String {
+fn markdown(caught: &[DetectedVariant]) -> String {
     let mut out = "| variant | what differs | caught by |\n|---|---|---|\n".to_owned();
-    for Caught { variant, text, by } in caught {
+    for DetectedVariant { variant, text, by } in caught {
         let by: Vec<_> = by.iter().map(|scenario| format!("{} ({})", scenario.name, scenario.title)).collect();
         out.push_str(&format!("| `{variant}` | {text} | {} |\n", by.join("; ")));
     }
     out
 }
 
-fn json(caught: &[Caught]) -> serde_json::Value {
+fn json(caught: &[DetectedVariant]) -> serde_json::Value {
     caught
         .iter()
-        .map(|Caught { variant, text, by }| {
+        .map(|DetectedVariant { variant, text, by }| {
             json!({
                 "variant": variant,
                 "text": text,
@@ -120,7 +120,7 @@ mod tests {
     #[test]
     fn every_broken_variant_is_detected_by_a_case() {
         let scenarios = scenarios().unwrap();
-        for Caught { variant, by, .. } in caught(&scenarios) {
+        for DetectedVariant { variant, by, .. } in caught(&scenarios) {
             assert!(!by.is_empty(), "no case detects {variant}");
         }
     }

@@ -6,7 +6,7 @@ use std::process::ExitCode;
 use clap::{Parser, Subcommand};
 use tracing_subscriber::EnvFilter;
 
-use crate::command::{BAD, GOOD};
+use crate::command::{EXIT_OK, EXIT_USAGE};
 use crate::{adapter, cases, doctor, homework, http, matrix, output, own, replica, run, schedule, warden};
 
 /// The log levels if `AEGIS_LOG` is not set.
@@ -62,7 +62,7 @@ pub fn main() -> ExitCode {
             output::error(format_args!(
                 "AEGIS_LOG={levels:?} is invalid: {error}. Set log levels, for example warn,server=debug"
             ));
-            return ExitCode::from(BAD);
+            return ExitCode::from(EXIT_USAGE);
         }
     };
     let colours = std::io::stderr().is_terminal();
@@ -73,7 +73,7 @@ pub fn main() -> ExitCode {
         Command::Schedule(command) => schedule::main(command),
         Command::Format => {
             output::line(locks::scenario::FORMAT.trim());
-            ExitCode::from(GOOD)
+            ExitCode::from(EXIT_OK)
         }
         Command::Cases(args) => cases::main(&args),
         Command::Matrix(args) => matrix::cli::main(args),

@@ -13,13 +13,13 @@ use crate::lab::{Lab, LabConfig};
 use crate::{output, shutdown, text};
 
 /// Exit code: everything is as expected.
-pub const GOOD: u8 = 0;
+pub const EXIT_OK: u8 = 0;
 /// Exit code: the command ran, but a result did not meet its expectation.
-pub const DIFFERS: u8 = 1;
+pub const EXIT_MISMATCH: u8 = 1;
 /// Exit code: wrong usage, or an invalid input file.
-pub const BAD: u8 = 2;
+pub const EXIT_USAGE: u8 = 2;
 /// Exit code: the result is inconclusive, or the lab itself failed.
-pub const NO_RESULT: u8 = 3;
+pub const EXIT_INCONCLUSIVE: u8 = 3;
 
 /// Read a file, or standard input if its name is `-`. Reads at most `max_bytes`, because devices and pipes may be
 /// endless.
@@ -53,22 +53,22 @@ pub fn run<I, F: Future<Output = u8>>(
         Ok(input) => input,
         Err(problems) => {
             problems.iter().for_each(output::error);
-            return ExitCode::from(BAD);
+            return ExitCode::from(EXIT_USAGE);
         }
     };
     let runtime = match tokio::runtime::Builder::new_multi_thread().enable_all().build() {
         Ok(runtime) => runtime,
         Err(error) => {
             output::error(error);
-            return ExitCode::from(NO_RESULT);
+            return ExitCode::from(EXIT_INCONCLUSIVE);
         }
     };
     let status = runtime.block_on(async {
-        let cancel = shutdown::cancel_on_signal(NO_RESULT)
+        let cancel = shutdown::cancel_on_signal(EXIT_INCONCLUSIVE)
             .inspect_err(|error| output::error(format_args!("cannot listen for signals: {error}")))
             .ok()?;
         let lab = Lab::open(config).await.inspect_err(|error| output::error(error)).ok()?;
         Some(work(input, lab, cancel).await)
     });
-    ExitCode::from(status.unwrap_or(NO_RESULT))
+    ExitCode::from(status.unwrap_or(EXIT_INCONCLUSIVE))
 }

@@ -144,7 +144,7 @@ impl DataDir {
             tracing::info!(folder = %folder.display(), killed, "cleaning up after a lab that ended unexpectedly");
             for arena in fs::read_dir(&folder).into_iter().flatten().filter_map(Result::ok) {
                 for part in [arena.path(), arena.path().join(standby::STANDBY), arena.path().join(standby::BANK)] {
-                    memory::give_back(&part.join(POSTGRES));
+                    memory::free(&part.join(POSTGRES));
                     sockets::remove_left_over(&part);
                 }
             }
@@ -211,7 +211,7 @@ fn kill_left_over_now(folder: &Path, programs: Vec<PathBuf>) -> usize {
         };
         programs.extend(fs::canonicalize(program));
         if processes::started(pid) == Some(started) {
-            killed += usize::from(processes::kill_stranger(pid, started, until));
+            killed += usize::from(processes::kill_unrelated(pid, started, until));
         }
     }
     let is_ours = |program: &Path| programs.iter().any(|known| known == program);
@@ -226,7 +226,7 @@ fn kill_left_over_now(folder: &Path, programs: Vec<PathBuf>) -> usize {
         }
         for pid in left {
             if let Some(started) = processes::started(pid) {
-                killed += usize::from(processes::kill_stranger(pid, started, until));
+                killed += usize::from(processes::kill_unrelated(pid, started, until));
             }
         }
     }

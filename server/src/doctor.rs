@@ -13,7 +13,7 @@ use crate::arena::shared;
 use crate::control::DATABASE_URL;
 use crate::data_dir::DataDir;
 use crate::error::LabError;
-use crate::http::origin::{Names, host_name};
+use crate::http::origin::{AllowedHosts, host_name};
 use crate::lab::{LabConfig, check_environment};
 use crate::output;
 use crate::site::Site;
@@ -52,7 +52,7 @@ struct Finding {
 enum State {
     Good,
     /// The lab can start, but some features will not work.
-    Lacking,
+    Warning,
     /// A problem that prevents the lab from starting.
     Problem,
 }
@@ -61,7 +61,7 @@ impl State {
     fn name(self) -> &'static str {
         match self {
             State::Good => "ok",
-            State::Lacking => "lacking",
+            State::Warning => "lacking",
             State::Problem => "problem",
         }
     }
@@ -88,7 +88,7 @@ pub fn main(args: Args) -> ExitCode {
     let count = |state| findings.iter().filter(|finding| finding.state == state).count();
     match count(State::Problem) {
         0 => {
-            output::line(match count(State::Lacking) {
+            output::line(match count(State::Warning) {
                 0 => "The lab can start.",
                 _ => "The lab can start, but some features will not work: see above.",
             });
@@ -126,7 +126,7 @@ async fn check(args: &Args) -> Vec<Finding> {
             for (what, store) in [("etcd", Endpoint::Etcd), ("zookeeper", Endpoint::ZooKeeper)] {
                 all.0.push(match Installed::find(store) {
                     Ok(found) => Finding::new(what, Ok(format!("starts on demand ({})", found.program().display()))),
-                    Err(text) => Finding { what, state: State::Lacking, text: text.to_owned() },
+                    Err(text) => Finding { what, state: State::Warning, text: text.to_owned() },
                 });
             }
         }
@@ -138,7 +138,7 @@ async fn check(args: &Args) -> Vec<Finding> {
                 format!("Postgres and five Redis nodes respond; Postgres has {connections} connections for runs")
             });
             all.add("shared stores", with_message(text));
-            let lacking = |text| Finding { what: "shared stores", state: State::Lacking, text };
+            let lacking = |text| Finding { what: "shared stores", state: State::Warning, text };
             all.0.extend(advice.into_iter().map(lacking));
         }
         _ => all.add("shared stores", Err("set both AEGIS_POSTGRES_URL and AEGIS_REDIS_URLS, or neither".to_owned())),
@@ -172,7 +172,7 @@ async fn check(args: &Args) -> Vec<Finding> {
         )),
     };
     all.add("port", port);
-    all.add("host names", Ok(Names::new(args.host, &args.allowed_hosts).to_string()));
+    all.add("host names", Ok(AllowedHosts::new(args.host, &args.allowed_hosts).to_string()));
     let links = TcpListener::bind(("127.0.0.1", 0))
         .map(|_| "127.0.0.1 has free ports for the connections of replicas".to_owned());
     all.add("loopback", with_message(links));
@@ -180,7 +180,7 @@ async fn check(args: &Args) -> Vec<Finding> {
     // Missing web page files are not fatal, because scenarios can run without a browser.
     all.0.push(match site.problem() {
         None => Finding::new("page", Ok(site.to_string())),
-        Some(text) => Finding { what: "page", state: State::Lacking, text },
+        Some(text) => Finding { what: "page", state: State::Warning, text },
     });
     all.0
 }

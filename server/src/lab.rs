@@ -23,10 +23,10 @@ use crate::error::LabError;
 use crate::output;
 use crate::stores::programs::{self, Postgres};
 use crate::stores::sockets::Sockets;
-use crate::stores::template::{self, Recipe, Template};
+use crate::stores::template::{self, Template, TemplateRecipe};
 use crate::stores::user::store_user;
 use crate::stores::{cluster, private_folder};
-use crate::warden::limits::Limits;
+use crate::warden::limits::ResourceLimits;
 use crate::warden::{User, Warden};
 
 /// How long an orderly shutdown may take before every process is killed.
@@ -124,7 +124,7 @@ impl Lab {
                     warden: warden.clone(),
                     postgres: postgres.clone(),
                     user: user.clone(),
-                    limits: Limits::default(),
+                    limits: ResourceLimits::default(),
                 };
                 let template = template(&template::arena(), &data_dir, &folder, &launcher).await?;
                 StoreConfig::Embedded(arena::embedded::EmbeddedConfig { postgres, redis, template })
@@ -234,7 +234,7 @@ impl Lab {
     /// Returns the Postgres template cluster for `recipe`, creating it if needed.
     pub(crate) async fn template(
         &self,
-        recipe: &Recipe,
+        recipe: &TemplateRecipe,
         launcher: &cluster::PostgresLauncher,
     ) -> Result<Template, LabError> {
         template(recipe, &self.data_dir, &self.folder, launcher).await
@@ -330,7 +330,7 @@ async fn join(task: JoinHandle<Result<Arena, LabError>>) -> Result<Arena, LabErr
 /// Returns the Postgres template cluster for `recipe`, creating it if needed. Locks the templates folder, because
 /// another `aegis` process may be creating the same template.
 async fn template(
-    recipe: &Recipe,
+    recipe: &TemplateRecipe,
     data_dir: &DataDir,
     lab: &LabFolder,
     launcher: &cluster::PostgresLauncher,

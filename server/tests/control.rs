@@ -5,7 +5,7 @@ use crate::common;
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
-use common::{config, data_dir, lab, processes_of, until, until_asked};
+use common::{config, data_dir, lab, processes_of, until, until_async};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde_json::json;
@@ -42,8 +42,8 @@ async fn runs_and_progress_survive_a_restart_of_the_lab() {
     let data = data_dir();
     let first = lab(data.path()).await;
     let control = first.control().await.unwrap();
-    until_asked("the control plane answers", LIMIT, async || control.ping().await.is_ok()).await;
-    control.see_learner("ann").await.unwrap();
+    until_async("the control plane answers", LIMIT, async || control.ping().await.is_ok()).await;
+    control.touch_learner("ann").await.unwrap();
     control.set_progress("ann", "step", &json!(1)).await.unwrap();
     control.set_progress("ann", "step", &json!(2)).await.unwrap();
     let log = "{\"seq\":1}\n".repeat(200_000);
@@ -129,7 +129,7 @@ async fn crashed_control_plane_is_restarted_with_its_data() {
     kill(Pid::from_raw(i32::try_from(first[0]).unwrap()), Signal::SIGKILL).unwrap();
     let another = || postmaster().iter().any(|pid| *pid != first[0]);
     until("another Postgres runs", LIMIT, another).await;
-    until_asked("the control plane answers again", LIMIT, async || control.ping().await.is_ok()).await;
+    until_async("the control plane answers again", LIMIT, async || control.ping().await.is_ok()).await;
     assert_eq!(control.list_runs("ann", 10).await.unwrap().len(), 1);
     lab.close().await;
     assert_eq!(processes_of(data.path()), []);

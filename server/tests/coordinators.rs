@@ -6,9 +6,9 @@ use std::process::Command;
 
 use locks::ids::{At, AttemptId, Endpoint, Slot, Token};
 use locks::strategy::etcd_lease::EtcdAction;
-use locks::strategy::k8s_lease::{LeaseAction, LeaseSpec};
+use locks::strategy::k8s_lease::{LeaseObjectAction, LeaseSpec};
 use locks::strategy::recipe::{Action, Request};
-use locks::strategy::zookeeper::NodeAction;
+use locks::strategy::zookeeper::ZnodeAction;
 use locks::strategy::{Param, Reply, Wire};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
@@ -131,10 +131,10 @@ async fn models_answer_like_the_real_stores() {
     let mut etcd = Etcd::connect(&arena.upstream(Endpoint::Etcd).unwrap(), "test", "").await.unwrap();
 
     let lease = |client, dice: usize| match dice % 6 {
-        5 => LeaseAction::Look,
+        5 => LeaseObjectAction::Look,
         revision => {
             let spec = LeaseSpec { holder_identity: format!("token{client}"), ..LeaseSpec::default() };
-            LeaseAction::Write { name: "acquire", revision: revision as u64, spec }
+            LeaseObjectAction::Write { name: "acquire", revision: revision as u64, spec }
         }
     };
     compare(lease, async |_, mut wire| {
@@ -164,12 +164,12 @@ async fn models_answer_like_the_real_stores() {
     let node = |client: usize, dice: usize| {
         steps[client] += 1;
         match (steps[client] % 8, dice % 3) {
-            (1, _) => NodeAction::Connect { timeout_ms: 600_000 },
-            (2, _) => NodeAction::Ensure,
-            (7, _) => NodeAction::Release,
-            (_, 0) => NodeAction::Acquire,
-            (_, 1) => NodeAction::Look,
-            _ => NodeAction::Renew { node: format!("token{client}-{:010}", dice / 3) },
+            (1, _) => ZnodeAction::Connect { timeout_ms: 600_000 },
+            (2, _) => ZnodeAction::Ensure,
+            (7, _) => ZnodeAction::Release,
+            (_, 0) => ZnodeAction::Acquire,
+            (_, 1) => ZnodeAction::Look,
+            _ => ZnodeAction::Renew { node: format!("token{client}-{:010}", dice / 3) },
         }
     };
     compare(node, async |client, wire| clients[client].execute(wire.text, &wire.params).await.unwrap()).await;

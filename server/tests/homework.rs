@@ -32,7 +32,7 @@ macro_rules! test_store_exercises {
         #[test]
         fn no_exercise_is_missing() {
             let exercises = locks::homework::EXERCISES.into_iter();
-            let on_stores = exercises.filter(|exercise| exercise.language.is_run_by_a_store());
+            let on_stores = exercises.filter(|exercise| exercise.language.needs_sandbox());
             assert_eq!(on_stores.map(|exercise| exercise.slug).collect::<Vec<_>>(), [$(stringify!($slug)),*]);
         }
     };
@@ -50,13 +50,13 @@ const CONCURRENT: usize = 2;
 struct Answers {
     /// The expected grading result of the exercise's starter code.
     starter: String,
-    right: Vec<Right>,
+    right: Vec<CorrectAnswer>,
     wrong: Vec<Wrong>,
 }
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Right {
+struct CorrectAnswer {
     name: String,
     text: String,
     /// The oldest major version of Redis that supports the commands in this submission.
@@ -89,7 +89,7 @@ async fn check_answers(exercise: &'static Exercise, answers: &str) {
     assert!(right.len() >= 3 && wrong.len() >= 6);
     let redis = find_redis().unwrap().version.0;
     let right = right.into_iter().filter(|right| right.redis.is_none_or(|oldest| redis >= oldest));
-    let right = right.map(|Right { name, text, .. }| Case { name, text, expected: "passed".to_owned() });
+    let right = right.map(|CorrectAnswer { name, text, .. }| Case { name, text, expected: "passed".to_owned() });
     let wrong = wrong.into_iter().map(|Wrong { name, text, schedule, reason, code }| Case {
         name,
         text,

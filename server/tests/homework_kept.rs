@@ -61,14 +61,14 @@ async fn the_best_answer_is_the_first_with_the_lowest_score() {
         ("d", passed(4)),
         ("e", Graded::LabFailed { why: "no Redis".to_owned() }),
     ] {
-        control.keep_submission("ann", "break", text, graded, None).await.unwrap();
+        control.save_submission("ann", "break", text, graded, None).await.unwrap();
     }
-    let standing = control.homework("ann").await.unwrap();
-    assert_eq!(standing.len(), 1);
-    assert_eq!((standing[0].submissions, standing[0].best, standing[0].score), (5, Some(3), Some(4)));
-    assert_eq!(standing[0].schedules, Some(3));
-    assert_eq!(standing[0].attempts, 4, "failures of the lab do not count");
-    assert!(standing[0].passed_at.is_some());
+    let progress = control.homework("ann").await.unwrap();
+    assert_eq!(progress.len(), 1);
+    assert_eq!((progress[0].submissions, progress[0].best, progress[0].score), (5, Some(3), Some(4)));
+    assert_eq!(progress[0].schedules, Some(3));
+    assert_eq!(progress[0].attempts, 4, "failures of the lab do not count");
+    assert!(progress[0].passed_at.is_some());
     let latest = control.submissions("ann", "break", 2).await.unwrap();
     assert_eq!(latest.iter().map(|one| one.text.as_str()).collect::<Vec<_>>(), ["e", "d"]);
     assert_eq!(control.homework("bob").await.unwrap(), []);

@@ -12,7 +12,7 @@ use common::{data_dir, lab};
 use locks::homework::{EXERCISES, Language};
 use server::homework::grade;
 
-const TIMES: usize = 20;
+const REPEATS: usize = 20;
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "takes a quarter of an hour"]
@@ -23,14 +23,14 @@ async fn every_model_answer_passes_twenty_times() {
     // Skip the exercise whose answer is a program, which cannot be submitted as text. The tests in `own` cover it.
     for exercise in EXERCISES.into_iter().filter(|exercise| exercise.language != Language::Program) {
         let (mut passed, began) = (0, Instant::now());
-        for time in 1..=TIMES {
+        for time in 1..=REPEATS {
             let graded = grade(&lab, exercise, exercise.model.as_bytes()).await;
             passed += usize::from(graded.is_passed());
             if !graded.is_passed() {
                 failures.push(format!("{}, time {time}: {graded:?}", exercise.slug));
             }
         }
-        println!("{}: {passed} of {TIMES}, in {} s", exercise.slug, began.elapsed().as_secs());
+        println!("{}: {passed} of {REPEATS}, in {} s", exercise.slug, began.elapsed().as_secs());
     }
     lab.close().await;
     assert!(failures.is_empty(), "{}", failures.join("\n"));

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use server::control::matrix::MeasuredRow;
 use server::matrix::cell::Cell;
 use server::matrix::faults;
-use server::matrix::today::is_todays;
+use server::matrix::outdated::is_current;
 
 fn matrix(args: &[&str]) -> Output {
     let data = common::data_dir();
@@ -81,8 +81,8 @@ async fn stored_result_counts_as_covered_only_with_the_current_script_and_withou
             run: None,
             script_hash: hash,
         };
-        control.keep_measured("somebody", &row).await.unwrap();
-        let cells = control.lesson_cells("somebody", is_todays).await.unwrap();
+        control.save_measured("somebody", &row).await.unwrap();
+        let cells = control.lesson_cells("somebody", is_current).await.unwrap();
         assert_eq!(cells[0].covered, Some(covered), "{row:?}");
     }
     lab.close().await;

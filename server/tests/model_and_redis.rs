@@ -31,12 +31,12 @@ fn commands() -> impl Strategy<Value = KeyLockCommand> {
         0 | 1 => KeyAction::Set { lease_ms },
         2 => KeyAction::SetSeconds { lease_s: lease_ms / 1000 },
         3 => KeyAction::SetOrSame { lease_ms },
-        4 => KeyAction::SetForEver,
+        4 => KeyAction::SetWithoutExpiry,
         5 => KeyAction::Expire { lease_ms },
         6 => KeyAction::ExtendOwn { lease_ms },
         7 => KeyAction::DeleteOwn,
         8 => KeyAction::Look,
-        9 => KeyAction::SetOver { lease_ms },
+        9 => KeyAction::Overwrite { lease_ms },
         10 => KeyAction::DeleteOwnAndSignal,
         _ => KeyAction::Delete,
     });
@@ -48,9 +48,9 @@ fn commands() -> impl Strategy<Value = KeyLockCommand> {
     );
     let lock = || select(vec!["one", "two"]).prop_map(str::to_owned);
     let publish = (lock(), 1..9_u64).prop_map(|(lock, epoch)| EpochStatement::Publish { lock, epoch });
-    let seeing = lock().prop_map(|lock| EpochStatement::MintSeeing { lock });
+    let seeing = lock().prop_map(|lock| EpochStatement::MintAndRead { lock });
     let over = (lock(), 1..9_u64, proptest::option::of(1..9_u64))
-        .prop_map(|(lock, epoch, seen)| EpochStatement::PublishOver { lock, epoch, seen });
+        .prop_map(|(lock, epoch, seen)| EpochStatement::PublishIfUnchanged { lock, epoch, seen });
     let of_epoch = prop_oneof![Just(EpochStatement::Mint), publish, seeing, over];
     prop_oneof![4 => of_key, 1 => of_epoch.prop_map(KeyLockCommand::Epoch)]
 }

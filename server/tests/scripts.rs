@@ -56,33 +56,33 @@ const APT: [(&str, &str); 2] = [
 fn ubuntu_2204_gets_instructions_for_a_newer_redis_and_a_browser() {
     let common = [CARGO, POSTGRES, ("initdb", ""), ("cc", ""), APT[0], APT[1]];
     // Redis is not installed, and the version in apt is too old.
-    let said = System::with(&common).error_of("run");
-    assert!(said.contains("Redis 6.2 or newer.") && said.contains("packages.redis.io"), "{said}");
+    let errors = System::with(&common).error_of("run");
+    assert!(errors.contains("Redis 6.2 or newer.") && errors.contains("packages.redis.io"), "{errors}");
 
     // An outdated Redis is installed, and Chromium is a snap package.
     let snap = "exec /snap/bin/chromium \"$@\"";
     let old = [("redis-server", "echo 'Redis server v=6.0.16 sha=00000000:0'"), ("chromium-browser", snap)];
     let system = System::with(&[&common[..], &old].concat());
-    let said = system.error_of("run");
-    assert!(said.contains("this machine has 6.0.16") && !said.contains("snap"), "{said}");
-    let said = system.error_of("test");
-    assert!(said.contains("packages.redis.io") && said.contains("google-chrome-stable"), "{said}");
-    assert!(!said.contains("was called"), "{said}");
+    let errors = system.error_of("run");
+    assert!(errors.contains("this machine has 6.0.16") && !errors.contains("snap"), "{errors}");
+    let errors = system.error_of("test");
+    assert!(errors.contains("packages.redis.io") && errors.contains("google-chrome-stable"), "{errors}");
+    assert!(!errors.contains("was called"), "{errors}");
 }
 
 #[test]
 fn system_without_a_package_manager_gets_the_required_version() {
     let old = [CARGO, POSTGRES, ("initdb", ""), ("cc", ""), ("redis-server", "echo 'Redis server v=5.0.7'")];
-    let said = System::with(&old).error_of("run");
-    assert!(said.contains("this machine has Redis 5.0.7, but the lab needs 6.2 or newer"), "{said}");
+    let errors = System::with(&old).error_of("run");
+    assert!(errors.contains("this machine has Redis 5.0.7, but the lab needs 6.2 or newer"), "{errors}");
 }
 
 #[test]
 fn redis_62_is_accepted() {
     let good = [CARGO, POSTGRES, ("initdb", ""), ("cc", ""), ("redis-server", "echo 'Redis server v=6.2.5'")];
-    let said = System::with(&good).error_of("run");
+    let errors = System::with(&good).error_of("run");
     // The script must have reached the build. It builds the frontend first, or the server if the frontend is up to
     // date.
-    let has_begun = said.contains("compiler for wasm32") || said.contains("cargo was called");
-    assert!(has_begun && !said.contains("Redis"), "{said}");
+    let has_begun = errors.contains("compiler for wasm32") || errors.contains("cargo was called");
+    assert!(has_begun && !errors.contains("Redis"), "{errors}");
 }

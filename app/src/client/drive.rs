@@ -9,15 +9,15 @@ use leptos::prelude::*;
 use wasm_bindgen::prelude::*;
 
 use super::stream::Listener;
-use super::{less_motion, performance_ms};
-use crate::components::view_state::{Head, Stream, ViewState};
+use super::{performance_ms, prefers_reduced_motion};
+use crate::components::view_state::{Playhead, Stream, ViewState};
 
 /// Minimum time between two updates of the displayed texts and numbers.
-const WORDS_MS: f64 = 100.0;
+const TEXT_INTERVAL_MS: f64 = 100.0;
 /// Minimum time between two updates if the reader prefers reduced motion.
-const CALM_MS: f64 = 500.0;
+const REDUCED_MOTION_INTERVAL_MS: f64 = 500.0;
 /// Playback fast-forwards through idle periods that are longer than this.
-const QUIET_MS: f64 = 500.0;
+const MAX_IDLE_MS: f64 = 500.0;
 
 /// The animation frame callback. It lives in a shared cell so that it can reschedule itself.
 type Tick = Rc<RefCell<Option<Closure<dyn FnMut()>>>>;
@@ -96,14 +96,14 @@ impl FrameLoop {
             }
         }
         let at_us = match self.state.head.get_untracked() {
-            Head::End if self.state.stream.get_untracked() != Stream::None => Some(self.follow_present(now)),
-            Head::At(_) if self.state.playing.get_untracked() => self.play_on(passed),
-            Head::End | Head::At(_) => None,
+            Playhead::End if self.state.stream.get_untracked() != Stream::None => Some(self.follow_present(now)),
+            Playhead::At(_) if self.state.playing.get_untracked() => self.advance_playback(passed),
+            Playhead::End | Playhead::At(_) => None,
         };
         // When playback is stopped, only new events trigger a redraw.
         let due_ms = match at_us {
-            Some(_) if less_motion() => CALM_MS,
-            Some(_) => WORDS_MS,
+            Some(_) if prefers_reduced_motion() => REDUCED_MOTION_INTERVAL_MS,
+            Some(_) => TEXT_INTERVAL_MS,
             None => f64::INFINITY,
         };
         self.state.draw_next(at_us.unwrap_or_default(), now, due_ms);
@@ -112,7 +112,7 @@ impl FrameLoop {
     /// Advance the displayed time to the live run's current time, and return the new value.
     fn follow_present(&self, now: f64) -> u64 {
         let at_us = ((now * 1000.0 + self.offset.get()) as u64).max(self.state.last_us());
-        if !less_motion() || now - self.last_slide.get() >= CALM_MS {
+        if !prefers_reduced_motion() || now - self.last_slide.get() >= REDUCED_MOTION_INTERVAL_MS {
             self.last_slide.set(now);
             self.state.frame_now.set(at_us);
         }
@@ -121,13 +121,13 @@ impl FrameLoop {
 
     /// Advance the playhead, fast-forwarding through idle periods. Returns the new time, or `None` at the end of the
     /// run.
-    fn play_on(&self, passed: f64) -> Option<u64> {
+    fn advance_playback(&self, passed: f64) -> Option<u64> {
         let at = self.state.frame_now.get_untracked();
         let mut by = passed * 1000.0 * self.state.speed.get_untracked();
         if let Some(next) = self.state.next_us() {
             let quiet = next.saturating_sub(at) as f64;
-            if quiet > QUIET_MS * 1000.0 {
-                by = by.max(quiet * passed / QUIET_MS);
+            if quiet > MAX_IDLE_MS * 1000.0 {
+                by = by.max(quiet * passed / MAX_IDLE_MS);
             }
         }
         let to = at + by as u64;

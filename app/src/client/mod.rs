@@ -20,7 +20,7 @@ use http::{Body, send};
 pub(crate) use moves::Moves;
 
 /// Number of events per request when the log is fetched.
-const PAGE: u64 = 5000;
+const EVENTS_PER_REQUEST: u64 = 5000;
 
 /// Returns `performance.now()`, in milliseconds.
 pub(crate) fn performance_ms() -> f64 {
@@ -43,7 +43,7 @@ pub(crate) fn reveal(selector: &str) {
     }
 }
 
-pub(crate) fn less_motion() -> bool {
+pub(crate) fn prefers_reduced_motion() -> bool {
     let query = window().match_media("(prefers-reduced-motion: reduce)");
     query.ok().flatten().is_some_and(|query| query.matches())
 }
@@ -106,7 +106,7 @@ pub(crate) fn fetch_log(state: ViewState) {
         let id = state.id.get_value();
         let mut after = 0;
         loop {
-            let path = format!("/api/runs/{id}/log?after={after}&limit={PAGE}&packed=true");
+            let path = format!("/api/runs/{id}/log?after={after}&limit={EVENTS_PER_REQUEST}&packed=true");
             let page = send("GET", &path, Body::Empty).await.and_then(|text| {
                 unpack_text::<Vec<Event>>(&text).map_err(|_| Notice {
                     title: "The log cannot be read".to_owned(),

@@ -42,14 +42,14 @@ pub(crate) struct Listener {
     open: Rc<RefCell<Option<OpenStream>>>,
     inbox: Rc<RefCell<Vec<Event>>>,
     /// When the server last answered, on the page's clock.
-    heard_ms: Rc<Cell<f64>>,
+    last_response_ms: Rc<Cell<f64>>,
 }
 
 impl Listener {
     /// Opens a run's event stream. The connection status is written to the `stream` signal.
     pub(crate) fn new(run: String, stream: RwSignal<Stream>, last_seq: Rc<dyn Fn() -> u64>) -> Listener {
-        let (open, inbox, heard_ms) = (Rc::default(), Rc::default(), Rc::default());
-        let listener = Listener { run, stream, last_seq, open, inbox, heard_ms };
+        let (open, inbox, last_response_ms) = (Rc::default(), Rc::default(), Rc::default());
+        let listener = Listener { run, stream, last_seq, open, inbox, last_response_ms };
         listener.open();
         listener
     }
@@ -79,7 +79,7 @@ impl Listener {
         if ready_state.is_none() || self.stream.get_untracked() == Stream::None {
             return;
         }
-        if performance_ms() - self.heard_ms.get() >= LOST_AFTER_MS as f64 {
+        if performance_ms() - self.last_response_ms.get() >= LOST_AFTER_MS as f64 {
             self.stream.set(Stream::Lost);
         }
         if ready_state == Some(web_sys::EventSource::CLOSED) {
@@ -93,7 +93,7 @@ impl Listener {
         let Ok(source) = web_sys::EventSource::new(&format!("/api/runs/{id}/events?after={after}&packed=true")) else {
             return;
         };
-        let (stream, inbox, heard_ms) = (self.stream, self.inbox.clone(), self.heard_ms.clone());
+        let (stream, inbox, last_response_ms) = (self.stream, self.inbox.clone(), self.last_response_ms.clone());
         let on_events = Closure::<dyn FnMut(_)>::new(move |message: web_sys::MessageEvent| {
             let text = message.data().as_string().unwrap_or_default();
             match unpack_text::<Vec<Event>>(&text) {
@@ -102,7 +102,7 @@ impl Listener {
             }
         });
         let on_open = Closure::<dyn FnMut(_)>::new(move |_: web_sys::Event| {
-            heard_ms.set(performance_ms());
+            last_response_ms.set(performance_ms());
             if stream.get_untracked() == Stream::Lost {
                 stream.set(Stream::Open);
             }

@@ -7,7 +7,7 @@ use super::icons::Icon;
 use super::map::{self, Map};
 use super::task_machine::TaskMachine;
 use super::view_state::view_state;
-use super::witnesses::{JointMark, Witnesses};
+use super::witnesses::{AgreementMark, Witnesses};
 use crate::stage::menu::Target;
 use crate::stage::replica::Process;
 use crate::stage::view::{card, hue};
@@ -81,7 +81,7 @@ fn CardHeader(name: String, card: Memo<card::Card>) -> impl IntoView {
     let is_halted = move || matches!(card.read().process, Process::Stopped | Process::Dead);
     // A collapsed card has room for only one of the two `=`/`≠` signs. Prefer the sign between replica and store if it
     // shows a disagreement.
-    let joint =
+    let agreement =
         Memo::new(move |_| card.with(|card| if card.first.is_disagreement() { card.first } else { card.second }));
     view! {
         <header class="card-h">
@@ -93,7 +93,7 @@ fn CardHeader(name: String, card: Memo<card::Card>) -> impl IntoView {
                 <svg class="ic" aria-hidden="true"><use href=move || format!("#i-{}", card.read().chip.0) /></svg>
                 {move || card.read().chip.1.clone()}
             </span>
-            <span class="fold show-s"><JointMark joint /></span>
+            <span class="fold show-s"><AgreementMark agreement /></span>
             {view_state().owner.then(|| view! { <MenuButton name=name.clone() /> })}
         </header>
     }

@@ -16,7 +16,7 @@ pub(crate) enum Part {
 const PARTS: usize = 4;
 
 /// With at most this many replicas, the whole run view is redrawn in one animation frame.
-const SMALL_STAGE: usize = 3;
+const MAX_REPLICAS_PER_FRAME: usize = 3;
 
 /// The redraw state of one part of the run view.
 #[derive(Clone, Copy)]
@@ -82,7 +82,7 @@ impl DrawSchedule {
     /// one).
     pub fn draw_next(self, replicas: usize, at_us: u64, page_ms: f64, max_age_ms: f64) {
         let last = self.last_drawn.get_value();
-        let mut room = (PARTS * SMALL_STAGE / replicas.max(1)).max(1);
+        let mut room = (PARTS * MAX_REPLICAS_PER_FRAME / replicas.max(1)).max(1);
         for next in (1..=PARTS).map(|by| (last + by) % PARTS) {
             let part = self.parts[next];
             let (stale, old) = (part.stale.get_value(), page_ms - part.set_ms.get_value() >= max_age_ms);

@@ -8,7 +8,7 @@ use super::view_state::view_state;
 use crate::data::Heading;
 use crate::homework::replay::StepLine;
 use crate::homework::view::StepTable;
-use crate::stage::era;
+use crate::stage::setup_period;
 use crate::stage::view::figures::whole_figures;
 
 #[component]
@@ -38,7 +38,7 @@ fn NewLab(previous_run: String) -> impl IntoView {
 #[component]
 fn WholeVerdict() -> impl IntoView {
     let state = view_state();
-    let (strategies, figures) = state.peek(|stage| (era::listed(&stage.history), whole_figures(stage)));
+    let (strategies, figures) = state.peek(|stage| (setup_period::listed(&stage.history), whole_figures(stage)));
     view! {
         <h2>{state.title}</h2>
         <code>{strategies}</code>

@@ -11,7 +11,7 @@ use super::view_state::ViewState;
 use crate::stage::menu::{EntryKind, Target};
 
 /// Whether a key press is a shortcut: no modifier is pressed, no text field has the focus, and no dialog is open.
-pub(crate) fn is_for_page(event: &KeyboardEvent) -> bool {
+pub(crate) fn is_shortcut(event: &KeyboardEvent) -> bool {
     if event.ctrl_key() || event.meta_key() || event.alt_key() || event.default_prevented() {
         return false;
     }
@@ -24,7 +24,7 @@ pub(crate) fn is_for_page(event: &KeyboardEvent) -> bool {
 /// Listen for keyboard shortcuts until the run view is unmounted.
 pub(crate) fn listen(state: ViewState) {
     let handle = window_event_listener(leptos::ev::keydown, move |event| {
-        if is_for_page(&event) && press(state, &event) {
+        if is_shortcut(&event) && press(state, &event) {
             event.prevent_default();
         }
     });

@@ -8,12 +8,12 @@ use leptos::{html, svg};
 use wasm_bindgen::JsCast;
 use web_sys::{Element, HtmlElement};
 
-use super::menu::Opened;
-use super::view_state::{Head, Part, ViewState, view_state_of};
+use super::menu::OpenMenu;
+use super::view_state::{Part, Playhead, ViewState, view_state_of};
 use crate::client;
 use crate::stage::menu::Target;
 use crate::stage::view::topology::geometry::Geometry;
-use crate::stage::view::topology::{MapView, faces, links, packets, targets};
+use crate::stage::view::topology::{MapView, boxes, links, packets, targets};
 
 /// Width of the map in pixels until the browser has measured it. Typical for a desktop screen.
 const DEFAULT_WIDTH: i32 = 1040;
@@ -47,7 +47,7 @@ pub(crate) fn Map() -> impl IntoView {
         state.with(|stage| what(&MapView { stage, geometry: &geometry, schedule: &schedule, now_us, still }))
     };
     let lines = Memo::new(move |_| draw(links::lines));
-    let faces = Memo::new(move |_| draw(faces::svg));
+    let boxes = Memo::new(move |_| draw(boxes::svg));
     let labels = Memo::new(move |_| draw(links::labels));
     let names = Memo::new(move |_| draw(targets::svg));
     let step = Memo::new(move |_| state.frame_now.get() / MESSAGES_STEP_US);
@@ -70,7 +70,7 @@ pub(crate) fn Map() -> impl IntoView {
         <div class="wires" node_ref=frame>
             <svg class=move || map_class(&geometry.read()) width="100%" height=move || geometry.read().height role="group" aria-label="Links and stores">
                 <g aria-hidden="true" inner_html=move || lines.get()></g>
-                <g aria-hidden="true" inner_html=move || faces.get()></g>
+                <g aria-hidden="true" inner_html=move || boxes.get()></g>
                 <g aria-hidden="true" inner_html=move || labels.get()></g>
                 <g node_ref=layer></g>
             </svg>
@@ -96,7 +96,7 @@ fn map_class(geometry: &Geometry) -> &'static str {
 
 /// Whether to draw without animation, because playback is stopped or the reader prefers reduced motion.
 fn is_still(state: ViewState) -> bool {
-    matches!(state.head.get(), Head::At(_)) && !state.playing.get() || client::less_motion()
+    matches!(state.head.get(), Playhead::At(_)) && !state.playing.get() || client::prefers_reduced_motion()
 }
 
 /// Replace the map's clickable elements, and restore the keyboard focus afterwards.
@@ -140,7 +140,7 @@ fn open(state: ViewState, element: &Element, place: Option<(f64, f64)>) {
     let area = element.get_bounding_client_rect();
     let middle = (area.left() + area.width() / 2.0, area.top() + area.height().min(40.0));
     let back = format!("{} [data-to='{to}']", if on_map { ".map" } else { ".cards" });
-    state.menu.set(Some(Opened { target, back, place: place.unwrap_or(middle) }));
+    state.menu.set(Some(OpenMenu { target, back, place: place.unwrap_or(middle) }));
 }
 
 /// Handle a key press on the network map: Enter opens a menu, and arrow keys focus the next or previous element.

@@ -19,7 +19,7 @@ use crate::stage::view::words;
 const POPOVER_WIDTH: f64 = 320.0;
 
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) struct Opened {
+pub(crate) struct OpenMenu {
     pub target: Target,
     /// The selector of the element that gets the focus when the menu closes.
     pub back: String,
@@ -39,9 +39,9 @@ pub(crate) fn Menu() -> impl IntoView {
 }
 
 #[component]
-fn Popover(opened: Opened) -> impl IntoView {
+fn Popover(opened: OpenMenu) -> impl IntoView {
     let state = view_state();
-    let Opened { target, place, .. } = opened;
+    let OpenMenu { target, place, .. } = opened;
     let label = format!("Actions for {}", target.words());
     // A stack of open menus, each as (title, entries), with the root menu at the bottom. Only the top one is visible.
     let lists = RwSignal::new(vec![(None::<String>, live_entries(state, &target))]);

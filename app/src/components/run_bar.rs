@@ -223,7 +223,7 @@ fn strategies(setup: &Setup) -> Vec<Group> {
 
 fn guards() -> Vec<Group> {
     let mut values = vec![choice("none", "checks nothing")];
-    values.extend(locks::guard::Guard::LADDER.map(|guard| choice(guard.to_string(), words::guard_text(guard))));
+    values.extend(locks::guard::Guard::ALL.map(|guard| choice(guard.to_string(), words::guard_text(guard))));
     vec![("", values)]
 }
 

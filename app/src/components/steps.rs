@@ -5,7 +5,7 @@ use leptos::prelude::*;
 use serde_json::json;
 
 use super::badge::Badge;
-use super::keys::is_for_page;
+use super::keys::is_shortcut;
 use super::view_state::{ViewState, view_state};
 use crate::client::Moves;
 use crate::steps::{MoveHistory, NextStep, next_steps};
@@ -31,7 +31,7 @@ pub(crate) fn Steps() -> impl IntoView {
     });
     Effect::new(move |_| {
         let listener = window_event_listener(leptos::ev::keydown, move |event| {
-            if event.key() == "z" && is_for_page(&event) {
+            if event.key() == "z" && is_shortcut(&event) {
                 event.prevent_default();
                 moves.undo();
             }

@@ -3,15 +3,15 @@
 use leptos::prelude::*;
 
 use super::icons::Icon;
-use super::view_state::{Head, Part, Stream, ViewState, view_state_of};
+use super::view_state::{Part, Playhead, Stream, ViewState, view_state_of};
 use crate::stage::view::words;
 
 #[component]
 pub(crate) fn Transport() -> impl IntoView {
     let state = view_state_of(Part::Timeline);
     let plays = move || match state.head.get() {
-        Head::End => state.stream.get() != Stream::None,
-        Head::At(_) => state.playing.get(),
+        Playhead::End => state.stream.get() != Stream::None,
+        Playhead::At(_) => state.playing.get(),
     };
     let speeds = [(0.125, "⅛"), (0.25, "¼"), (0.5, "½"), (1.0, "1×"), (2.0, "2"), (4.0, "4"), (8.0, "8")];
     view! {
@@ -95,9 +95,9 @@ pub(crate) fn PlayheadPosition() -> impl IntoView {
 fn position_text(state: ViewState) -> String {
     let live = state.stream.get() != Stream::None;
     match (state.head.get(), live) {
-        (Head::End, true) => "Live".to_owned(),
-        (Head::End, false) => "At the end".to_owned(),
-        (Head::At(_), live) => {
+        (Playhead::End, true) => "Live".to_owned(),
+        (Playhead::End, false) => "At the end".to_owned(),
+        (Playhead::At(_), live) => {
             let now = state.now.get();
             let ahead_us = state.with_live(|stage| stage.at_us).saturating_sub(now);
             let ahead = words::short(ahead_us);

@@ -7,12 +7,12 @@ use serde_json::Value;
 
 pub(crate) use super::draw_schedule::Part;
 use super::draw_schedule::{DrawSchedule, PartClock};
-use super::menu::Opened;
+use super::menu::OpenMenu;
 use crate::client;
 use crate::data::RunPage;
 use crate::stage::Stage;
 use crate::stage::history::History;
-use crate::stage::view::deed;
+use crate::stage::view::confirmation;
 use crate::stage::view::timeline::ShownSchedules;
 
 mod playhead;
@@ -46,7 +46,7 @@ pub(crate) enum Stream {
 
 /// The position of the playhead, the cursor that selects which moment of the run is displayed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Head {
+pub(crate) enum Playhead {
     /// The playhead is at the run's latest event, and follows new events as they arrive.
     End,
     /// At the event with this number.
@@ -72,7 +72,7 @@ pub(crate) struct ViewState {
     pub now: RwSignal<u64>,
     /// The displayed time, updated on every animation frame for smooth motion.
     pub frame_now: RwSignal<u64>,
-    pub head: RwSignal<Head>,
+    pub head: RwSignal<Playhead>,
     /// Whether playback is running.
     pub playing: RwSignal<bool>,
     /// Playback speed, where 1 is real time.
@@ -89,7 +89,7 @@ pub(crate) struct ViewState {
     pub pan: RwSignal<f64>,
     /// The replica that keyboard shortcuts act on.
     pub selected: RwSignal<Option<String>>,
-    pub menu: RwSignal<Option<Opened>>,
+    pub menu: RwSignal<Option<OpenMenu>>,
     /// The notice to show, such as the reason why the last action was rejected.
     pub notice: RwSignal<Option<Notice>>,
     /// A message that confirms the last action. Set only if the user has rewound and so cannot see the action's result.
@@ -104,7 +104,7 @@ pub(crate) struct ViewState {
     pub log_complete: RwSignal<bool>,
     fetching_log: StoredValue<bool>,
     /// A pending seek, which runs once the log has been fetched. A newer seek replaces it.
-    waiting_move: StoredValue<Option<Box<dyn FnOnce() + Send + Sync>>>,
+    pending_seek: StoredValue<Option<Box<dyn FnOnce() + Send + Sync>>>,
 }
 
 impl ViewState {
@@ -125,7 +125,7 @@ impl ViewState {
             frame_now: RwSignal::new(stage.at_us),
             live: StoredValue::new(stage),
             scrubbed: StoredValue::new(None),
-            head: RwSignal::new(Head::End),
+            head: RwSignal::new(Playhead::End),
             playing: RwSignal::new(false),
             speed: RwSignal::new(1.0),
             stream: RwSignal::new(if page.live { Stream::Open } else { Stream::None }),
@@ -142,7 +142,7 @@ impl ViewState {
             tail: StoredValue::new(Vec::new()),
             log_complete: RwSignal::new(false),
             fetching_log: StoredValue::new(false),
-            waiting_move: StoredValue::new(None),
+            pending_seek: StoredValue::new(None),
         }
     }
 
@@ -208,7 +208,7 @@ impl ViewState {
     }
 
     pub(crate) fn is_at_end(self) -> bool {
-        self.head.get() == Head::End
+        self.head.get() == Playhead::End
     }
 
     /// Apply the events that the stream delivered.
@@ -251,8 +251,8 @@ impl ViewState {
     /// Show a confirmation for `action` if the user has rewound and so cannot see the result.
     pub(crate) fn confirm(self, action: &Value) {
         let ahead = self.last_us().saturating_sub(self.now.get_untracked());
-        let elsewhere = self.head.get_untracked() != Head::End;
-        self.confirmation.set(elsewhere.then(|| deed::in_live_run(action, ahead)));
+        let elsewhere = self.head.get_untracked() != Playhead::End;
+        self.confirmation.set(elsewhere.then(|| confirmation::confirmation_text(action, ahead)));
     }
 
     /// Start fetching the whole log, unless it is already loaded or loading.
@@ -264,7 +264,7 @@ impl ViewState {
     }
 
     fn after_fetching_log(self, move_playhead: impl FnOnce() + Send + Sync + 'static) {
-        self.waiting_move.set_value(Some(Box::new(move_playhead)));
+        self.pending_seek.set_value(Some(Box::new(move_playhead)));
         self.fetch_log();
     }
 
@@ -286,9 +286,9 @@ impl ViewState {
         self.fetching_log.set_value(false);
         self.log_complete.set(self.history.with_value(History::len) >= self.last_seq());
         self.draws.mark_stale();
-        let waiting_move = self.waiting_move.write_value().take();
-        if let Some(waiting_move) = waiting_move.filter(|_| self.log_complete.get_untracked()) {
-            waiting_move();
+        let pending_seek = self.pending_seek.write_value().take();
+        if let Some(pending_seek) = pending_seek.filter(|_| self.log_complete.get_untracked()) {
+            pending_seek();
         }
     }
 

@@ -4,13 +4,13 @@ use leptos::prelude::*;
 use locks::homework::{EXERCISES, Exercise, Language};
 
 use super::content::Text;
-use super::state::{Passed, Stand, Standing};
+use super::state::{ExerciseProgress, HomeworkProgress, Passed};
 use super::view::number_mark;
 use crate::scenes::import::PROGRESS;
 
-pub(crate) fn main(standing: &Standing) -> AnyView {
-    let next = standing.next().map(|next| {
-        let has_begun = standing.exercises.values().any(|stand| stand.attempts > 0);
+pub(crate) fn main(progress: &HomeworkProgress) -> AnyView {
+    let next = progress.next().map(|next| {
+        let has_begun = progress.exercises.values().any(|exercise_progress| exercise_progress.attempts > 0);
         let label = if has_begun { format!("Continue with exercise {}", next.number) } else { "Begin".to_owned() };
         view! { <a class="btn btn-main btn-l" href=format!("/homework/{}", next.slug)>{label}</a> }
     });
@@ -25,9 +25,9 @@ pub(crate) fn main(standing: &Standing) -> AnyView {
             <p class="row">
                 {next}
                 <a class="btn" href="/lesson/certificate">"What you proved"</a>
-                <span class="muted num">{format!("{} of {} passed", standing.passed(), EXERCISES.len())}</span>
+                <span class="muted num">{format!("{} of {} passed", progress.passed(), EXERCISES.len())}</span>
             </p>
-            <ol class="agenda-l">{EXERCISES.iter().map(|exercise| row(exercise, &standing.of(exercise))).collect_view()}</ol>
+            <ol class="agenda-l">{EXERCISES.iter().map(|exercise| row(exercise, &progress.of(exercise))).collect_view()}</ol>
             <p class="ink2">"To continue in another browser, export your homework and lesson progress as one file."</p>
             {PROGRESS.render(())}
         </main>
@@ -35,31 +35,31 @@ pub(crate) fn main(standing: &Standing) -> AnyView {
     .into_any()
 }
 
-fn row(exercise: &Exercise, stand: &Stand) -> AnyView {
+fn row(exercise: &Exercise, exercise_progress: &ExerciseProgress) -> AnyView {
     view! {
         <li class="panel">
-            {number_mark(exercise.number, stand.passed.is_some())}
+            {number_mark(exercise.number, exercise_progress.passed.is_some())}
             <div class="grow">
                 <h2><a href=format!("/homework/{}", exercise.slug)>{exercise.title}</a></h2>
                 <p class="ink2">{Text::of(exercise.slug).map(|text| text.plain.as_str())}</p>
             </div>
-            <span class="hw-s num"><span>{status(stand)}</span><span class="muted">{written_in(exercise.language)}</span></span>
+            <span class="hw-s num"><span>{status(exercise_progress)}</span><span class="muted">{written_in(exercise.language)}</span></span>
         </li>
     }
     .into_any()
 }
 
 /// Formats the learner's progress on an exercise, such as "passed, 2 attempts".
-fn status(stand: &Stand) -> String {
-    let attempts = match stand.attempts {
+fn status(exercise_progress: &ExerciseProgress) -> String {
+    let attempts = match exercise_progress.attempts {
         0 => String::new(),
         1 => ", 1 attempt".to_owned(),
         n => format!(", {n} attempts"),
     };
-    match &stand.passed {
+    match &exercise_progress.passed {
         Some(Passed { score: Some(score), .. }) => format!("passed, best {score}{attempts}"),
         Some(_) => format!("passed{attempts}"),
-        None if stand.attempts > 0 => format!("not passed yet{attempts}"),
+        None if exercise_progress.attempts > 0 => format!("not passed yet{attempts}"),
         None => "not started".to_owned(),
     }
 }

@@ -37,15 +37,15 @@ pub(crate) mod view;
 #[cfg(feature = "ssr")]
 pub use page::ExercisePage;
 #[cfg(feature = "ssr")]
-pub(crate) use result::passed_in_a_line;
+pub(crate) use result::passed_summary_line;
 #[cfg(feature = "ssr")]
-pub use state::{Passed, Stand, Standing, SubmissionView};
+pub use state::{ExerciseProgress, HomeworkProgress, Passed, SubmissionView};
 
 #[cfg(feature = "ssr")]
 #[derive(Clone, Debug)]
 pub enum HomeworkPage {
     /// `/homework`: the list of exercises.
-    List(Standing),
+    List(HomeworkProgress),
     /// `/homework/{slug}`: one exercise.
     Exercise(Box<ExercisePage>),
 }

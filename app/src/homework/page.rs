@@ -8,7 +8,7 @@ use super::data::{AttemptLine, ExerciseData, ExerciseLink, Grading, Results, Sol
 use super::list::written_in;
 use super::replay::StepLine;
 use super::result;
-use super::state::{Standing, SubmissionView};
+use super::state::{HomeworkProgress, SubmissionView};
 use super::view::{ROOT, changed_parts};
 use crate::components::static_html;
 use crate::stage::view::words;
@@ -17,7 +17,7 @@ use crate::stage::view::words;
 pub struct ExercisePage {
     pub exercise: &'static Exercise,
     /// The learner's progress with all exercises.
-    pub standing: Standing,
+    pub progress: HomeworkProgress,
     /// The text in the editor.
     pub text: String,
     /// When the draft was saved, in milliseconds since the Unix epoch.
@@ -42,7 +42,7 @@ impl ExercisePage {
     }
 
     pub fn results(&self) -> Results {
-        let is_passed = |exercise| self.standing.of(exercise).passed.is_some();
+        let is_passed = |exercise| self.progress.of(exercise).passed.is_some();
         let exercises = EXERCISES.map(|exercise| ExerciseLink {
             number: exercise.number,
             slug: exercise.slug.to_owned(),
@@ -53,7 +53,7 @@ impl ExercisePage {
             number: attempt.number,
             name: attempt.name(),
             date: words::date(attempt.at_ms),
-            summary: result::in_a_line(&attempt.graded),
+            summary: result::summary_line(&attempt.graded),
         });
         let solution = Text::of(self.exercise.slug)
             .filter(|_| is_passed(self.exercise))

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use crate::stage::Stage;
 use crate::stage::view::rows::{self, Sheet, WireLine};
 use crate::stage::view::sessions;
-use crate::stage::wire::{Answer, WireRow};
+use crate::stage::wire::{WireReply, WireRow};
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 pub struct StepLine {
@@ -58,7 +58,7 @@ pub(crate) fn wire(stage: &Stage, now_us: u64, max: usize) -> Vec<WireLine> {
     let mut lines = rows::wire(stage, None, now_us, max);
     for (line, row) in lines.iter_mut().zip(stage.wire.rows.iter().rev()) {
         line.params = parameters(row);
-        if let Some((Answer::Store(reply), _)) = &row.answer {
+        if let Some((WireReply::Store(reply), _)) = &row.answer {
             line.result = reply_text(&row.text, reply);
         }
     }

@@ -53,7 +53,7 @@ pub(super) fn report(page: &ExercisePage, attempt: &SubmissionView) -> Report {
 /// Links to the next exercise that is not passed, or to the certificate if there is none.
 fn next_link(page: &ExercisePage) -> (String, String) {
     let mut later = EXERCISES.into_iter().skip(page.exercise.number.into());
-    match later.find(|exercise| page.standing.of(exercise).passed.is_none()).or_else(|| page.standing.next()) {
+    match later.find(|exercise| page.progress.of(exercise).passed.is_none()).or_else(|| page.progress.next()) {
         Some(next) => (format!("/homework/{}", next.slug), format!("Next exercise: {}", next.title)),
         None => ("/lesson/certificate".to_owned(), "All passed: see what you proved".to_owned()),
     }
@@ -96,9 +96,9 @@ fn run_links(failure: &Failure) -> Vec<(String, String)> {
 }
 
 /// The result in one line, for the list of submissions.
-pub(super) fn in_a_line(graded: &Graded) -> String {
+pub(super) fn summary_line(graded: &Graded) -> String {
     match graded {
-        Graded::Passed { schedules, score, .. } => passed_in_a_line(*schedules, *score),
+        Graded::Passed { schedules, score, .. } => passed_summary_line(*schedules, *score),
         Graded::Failed(failure) => format!("failed: {}", failure.reason),
         Graded::YourError(mistake) => format!("error in your code: {}", mistake.message),
         Graded::LabFailed { .. } => "the lab failed".to_owned(),
@@ -106,7 +106,7 @@ pub(super) fn in_a_line(graded: &Graded) -> String {
 }
 
 /// Summarizes a passing submission in one line, with the number of test cases and the score.
-pub(crate) fn passed_in_a_line(schedules: u32, score: Option<u32>) -> String {
+pub(crate) fn passed_summary_line(schedules: u32, score: Option<u32>) -> String {
     match score {
         None => format!("passed: {}", no_violation(schedules).to_lowercase()),
         Some(score) => format!("passed with {score} in {schedules} parts"),

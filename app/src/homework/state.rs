@@ -6,7 +6,7 @@ use locks::homework::{EXERCISES, Exercise, Graded};
 
 /// The learner's progress with one exercise.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Stand {
+pub struct ExerciseProgress {
     /// The number of submissions, except those that could not be graded because of an internal error.
     pub attempts: u32,
     pub passed: Option<Passed>,
@@ -27,13 +27,13 @@ pub struct Passed {
 
 /// The learner's progress with all exercises.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Standing {
+pub struct HomeworkProgress {
     /// Progress by the exercise's slug. Exercises without a submission are missing.
-    pub exercises: BTreeMap<String, Stand>,
+    pub exercises: BTreeMap<String, ExerciseProgress>,
 }
 
-impl Standing {
-    pub fn of(&self, exercise: &Exercise) -> Stand {
+impl HomeworkProgress {
+    pub fn of(&self, exercise: &Exercise) -> ExerciseProgress {
         self.exercises.get(exercise.slug).cloned().unwrap_or_default()
     }
 

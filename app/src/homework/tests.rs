@@ -5,7 +5,7 @@ use locks::homework::{EXERCISES, Exercise, Failure, Graded, Mistake, exercise};
 use super::content::{self, Text};
 use super::data::{Grading, RunningSchedule};
 use super::page::{self, ExercisePage};
-use super::state::{Passed, Stand, Standing, SubmissionView};
+use super::state::{ExerciseProgress, HomeworkProgress, Passed, SubmissionView};
 use crate::components::static_html;
 
 fn shown(slug: &str, text: &str, graded: Option<Graded>) -> ExercisePage {
@@ -13,10 +13,10 @@ fn shown(slug: &str, text: &str, graded: Option<Graded>) -> ExercisePage {
     let passed = graded.as_ref().is_some_and(Graded::is_passed);
     let shown =
         graded.map(|graded| SubmissionView { number: 4, counted: Some(3), at_ms: 0, graded, text: text.to_owned() });
-    let stand = Stand { attempts: 3, passed: passed.then(Passed::default) };
+    let exercise_progress = ExerciseProgress { attempts: 3, passed: passed.then(Passed::default) };
     ExercisePage {
         exercise,
-        standing: Standing { exercises: [(slug.to_owned(), stand)].into() },
+        progress: HomeworkProgress { exercises: [(slug.to_owned(), exercise_progress)].into() },
         text: text.to_owned(),
         kept_ms: None,
         attempts: shown.clone().into_iter().collect(),
@@ -118,13 +118,13 @@ fn a_violation_of_keep_is_shown_as_picture_and_table() {
 
 #[test]
 fn the_list_shows_the_progress() {
-    let mut standing = Standing::default();
-    let html = static_html(|| super::list::main(&standing));
+    let mut progress = HomeworkProgress::default();
+    let html = static_html(|| super::list::main(&progress));
     assert!(html.contains(">Begin<") && html.contains(&format!("0 of {} passed", EXERCISES.len())), "{html}");
-    standing.exercises.insert("release".to_owned(), Stand { attempts: 2, passed: Some(Passed::default()) });
+    progress.exercises.insert("release".to_owned(), ExerciseProgress { attempts: 2, passed: Some(Passed::default()) });
     let passed = Some(Passed { score: Some(9), ..Passed::default() });
-    standing.exercises.insert("break".to_owned(), Stand { attempts: 1, passed });
-    let html = static_html(|| super::list::main(&standing));
+    progress.exercises.insert("break".to_owned(), ExerciseProgress { attempts: 1, passed });
+    let html = static_html(|| super::list::main(&progress));
     assert!(html.contains(">Continue with exercise 2"), "{html}");
     assert!(html.contains("passed, 2 attempts") && html.contains("passed, best 9, 1 attempt"), "{html}");
 }
@@ -150,7 +150,7 @@ fn a_pass_links_to_the_next_open_exercise() {
     let next_after_lease = |open: &[&str]| {
         let mut page = shown("lease", "", Some(Graded::passed(1)));
         for exercise in EXERCISES.iter().filter(|exercise| !open.contains(&exercise.slug)) {
-            page.standing.exercises.entry(exercise.slug.to_owned()).or_default().passed = Some(Passed::default());
+            page.progress.exercises.entry(exercise.slug.to_owned()).or_default().passed = Some(Passed::default());
         }
         page.results().shown.unwrap().links.remove(0).0
     };

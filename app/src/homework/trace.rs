@@ -15,8 +15,8 @@ use crate::components::static_html;
 use crate::html::escaped;
 
 /// The width of one move's column, in pixels.
-const WIDE: usize = 58;
-const AXIS: usize = 18;
+const COLUMN_WIDTH: usize = 58;
+const AXIS_HEIGHT: usize = 18;
 const LANE: usize = 32;
 
 /// Renders the counterexample for a submitted transition table as HTML. Returns `None` if there is none.
@@ -77,7 +77,7 @@ fn runs<T: PartialEq>(values: impl Iterator<Item = T>) -> Vec<(usize, usize, T)>
 }
 
 fn picture(trace: &Trace, lines: &[TraceLine]) -> String {
-    let (wide, high) = (trace.len() * WIDE + 8, AXIS + 3 * LANE);
+    let (wide, high) = (trace.len() * COLUMN_WIDTH + 8, AXIS_HEIGHT + 3 * LANE);
     let states = || trace.iter().map(|(_, state)| state);
     let mut svg = String::new();
     let summary = lines.last().map_or("", |line| line.what.as_str());
@@ -88,15 +88,15 @@ fn picture(trace: &Trace, lines: &[TraceLine]) -> String {
         escaped(summary)
     );
     // Highlight the last move, which is the one that breaks the rule.
-    let last = (trace.len() - 1) * WIDE;
+    let last = (trace.len() - 1) * COLUMN_WIDTH;
     _ = write!(
         svg,
-        r#"<rect x="{last}" y="{AXIS}" width="{WIDE}" height="{0}" class="viol-f"/><rect x="{last}" y="{AXIS}" width="{WIDE}" height="{0}" fill="url(#vi)" opacity=".5"/>"#,
+        r#"<rect x="{last}" y="{AXIS_HEIGHT}" width="{COLUMN_WIDTH}" height="{0}" class="viol-f"/><rect x="{last}" y="{AXIS_HEIGHT}" width="{COLUMN_WIDTH}" height="{0}" fill="url(#vi)" opacity=".5"/>"#,
         2 * LANE
     );
     for (from, to, tick) in runs(states().map(|state| state.now)) {
-        let x = from * WIDE;
-        let room = (to - from) * WIDE;
+        let x = from * COLUMN_WIDTH;
+        let room = (to - from) * COLUMN_WIDTH;
         let text = if room > 40 { format!("tick {tick}") } else { tick.to_string() };
         _ = write!(
             svg,
@@ -105,13 +105,13 @@ fn picture(trace: &Trace, lines: &[TraceLine]) -> String {
         );
     }
     for lane in 0..=2 {
-        let y = AXIS + lane * LANE;
+        let y = AXIS_HEIGHT + lane * LANE;
         _ = write!(svg, r#"<path d="M0 {y}.5H{wide}" class="lane-l"/>"#);
     }
     draw_a(&mut svg, states());
     for (from, to, inside) in runs(states().map(|state| state.row == Row::HeldByB)) {
         if inside {
-            bar(&mut svg, "b", (from, to), AXIS + LANE, "B inside");
+            bar(&mut svg, "b", (from, to), AXIS_HEIGHT + LANE, "B inside");
         }
     }
     draw_store(&mut svg, states());
@@ -124,10 +124,10 @@ fn draw_a<'a>(svg: &mut String, states: impl Iterator<Item = &'a State>) {
     // disagrees.
     let state = |state: &State| (state.a, state.is_a_inside() && state.row != Row::HeldByA);
     for (from, to, (phase, denied)) in runs(states.map(state)) {
-        let (x, wide) = (from * WIDE, (to - from) * WIDE);
+        let (x, wide) = (from * COLUMN_WIDTH, (to - from) * COLUMN_WIDTH);
         match phase {
             Phase::Asking => {
-                _ = write!(svg, r#"<path d="M{x} {}H{}" class="wait s-a"/>"#, AXIS + 12, x + wide);
+                _ = write!(svg, r#"<path d="M{x} {}H{}" class="wait s-a"/>"#, AXIS_HEIGHT + 12, x + wide);
             }
             Phase::Stopped => {}
             phase if denied => {
@@ -135,20 +135,20 @@ fn draw_a<'a>(svg: &mut String, states: impl Iterator<Item = &'a State>) {
                     svg,
                     r#"<rect x="{0}.75" y="{1}.75" width="{2}" height="13.5" rx="2" class="hollow s-a"/><rect x="{0}.75" y="{1}.75" width="{2}" height="13.5" rx="2" fill="url(#oa)"/><text x="{3}" y="{4}" class="t t-b t-halo">{phase:?}</text>"#,
                     x,
-                    AXIS + 7,
+                    AXIS_HEIGHT + 7,
                     wide - 2,
                     x + 5,
-                    AXIS + 18,
+                    AXIS_HEIGHT + 18,
                 );
             }
-            phase => bar(svg, "a", (from, to), AXIS, &format!("{phase:?}")),
+            phase => bar(svg, "a", (from, to), AXIS_HEIGHT, &format!("{phase:?}")),
         }
     }
 }
 
 /// Draws a solid, labelled bar in one row of the diagram, from column `from` to column `to`.
 fn bar(svg: &mut String, hue: &str, (from, to): (usize, usize), lane: usize, text: &str) {
-    let (x, wide) = (from * WIDE, (to - from) * WIDE);
+    let (x, wide) = (from * COLUMN_WIDTH, (to - from) * COLUMN_WIDTH);
     _ = write!(
         svg,
         r#"<rect x="{x}" y="{0}" width="{1}" height="15" rx="3" class="f-{hue}"/><rect x="{x}" y="{0}" width="{1}" height="15" rx="3" fill="url(#h{hue})"/><text x="{2}" y="{3}" class="t t-6 i-{hue} h-{hue}">{text}</text>"#,
@@ -160,7 +160,7 @@ fn bar(svg: &mut String, hue: &str, (from, to): (usize, usize), lane: usize, tex
 }
 
 fn draw_store<'a>(svg: &mut String, states: impl Iterator<Item = &'a State>) {
-    let y = AXIS + 2 * LANE + 6;
+    let y = AXIS_HEIGHT + 2 * LANE + 6;
     let state = |state: &State| match state.row {
         Row::Empty => ("free", "n"),
         Row::HeldByA if state.now < state.expires => ("A", "a"),
@@ -169,7 +169,7 @@ fn draw_store<'a>(svg: &mut String, states: impl Iterator<Item = &'a State>) {
         Row::HeldByB => ("B", "b"),
     };
     for (from, to, (text, hue)) in runs(states.map(state)) {
-        let (x, wide) = (from * WIDE, (to - from) * WIDE - 1);
+        let (x, wide) = (from * COLUMN_WIDTH, (to - from) * COLUMN_WIDTH - 1);
         match text {
             "free" => _ = write!(svg, r#"<path d="M{x} {}h{wide}" class="lk-free"/>"#, y + 8),
             "expired" | "deleted" => {

@@ -7,23 +7,23 @@ use locks::homework::EXERCISES;
 use locks::lesson::{Check, STEPS, Step};
 
 use super::content::Lesson;
-use super::state::{Known, ProofAt};
+use super::state::{LessonProgress, ProofAt};
 use crate::components::icons::Icon;
-use crate::homework::{Passed, Standing, passed_in_a_line};
+use crate::homework::{HomeworkProgress, Passed, passed_summary_line};
 use crate::stage::view::words;
 
 #[derive(Clone, Debug, Default)]
-pub struct Proved {
-    pub known: Known,
+pub struct CertificateData {
+    pub progress: LessonProgress,
     /// The ids of the runs that still exist on this server. The certificate links only to these.
     pub here: BTreeSet<String>,
-    pub homework: Standing,
+    pub homework: HomeworkProgress,
     /// The current time, in milliseconds since the Unix epoch.
     pub at_ms: i64,
 }
 
-pub(super) fn main(proved: &Proved) -> AnyView {
-    let steps = proved.known.progress();
+pub(super) fn main(proved: &CertificateData) -> AnyView {
+    let steps = proved.progress.progress();
     let tasks: usize = steps.iter().map(|step| step.tasks).sum();
     let done: usize = steps.iter().map(|step| step.done).sum();
     let passed = proved.homework.passed();
@@ -54,12 +54,12 @@ fn section(title: String, items: impl Iterator<Item = AnyView>) -> Option<AnyVie
     (!items.is_empty()).then(|| view! { <section><h2>{title}</h2> <ul>{items}</ul></section> }.into_any())
 }
 
-fn tasks_of(step: &Step, proved: &Proved) -> Option<AnyView> {
-    let done = step.tasks.iter().filter(|task| proved.known.is_done(step.number, task));
+fn tasks_of(step: &Step, proved: &CertificateData) -> Option<AnyView> {
+    let done = step.tasks.iter().filter(|task| proved.progress.is_done(step.number, task));
     let items = done.filter_map(|task| {
         let text = Lesson::step(step.number)?.task(task.id)?;
         let proofs = task.marks.iter().filter_map(|mark| {
-            let source = evidence(proved, proved.known.proof(step.number, task.id, mark)?, task.check);
+            let source = evidence(proved, proved.progress.proof(step.number, task.id, mark)?, task.check);
             let mark = text.marks.get(*mark).map(|html| view! { ": " <span inner_html=html.clone()></span> });
             Some(view! { <p class="ev num">{source} {mark}</p> })
         });
@@ -69,22 +69,22 @@ fn tasks_of(step: &Step, proved: &Proved) -> Option<AnyView> {
 }
 
 /// The exercises that the learner passed.
-fn homework(standing: &Standing) -> Option<AnyView> {
+fn homework(homework_progress: &HomeworkProgress) -> Option<AnyView> {
     let items = EXERCISES.into_iter().filter_map(|exercise| {
-        let Passed { at_ms, schedules, best, score } = standing.of(exercise).passed?;
+        let Passed { at_ms, schedules, best, score } = homework_progress.of(exercise).passed?;
         let path = format!("/homework/{}", exercise.slug);
         let answer = match best {
             Some(number) => view! { <a href=format!("{path}?attempt={number}#h-result")>"the answer"</a> }.into_any(),
             None => "an answer".into_any(),
         };
-        let line = passed_in_a_line(schedules, score);
+        let line = passed_summary_line(schedules, score);
         let line = format!(" {}, first on {}", line.trim_end_matches('.'), words::date(at_ms));
         Some(view! { <p><a href=path>{exercise.title}</a></p> <p class="ev num">{answer} {line}</p> }.into_any())
     });
     section("Homework".to_owned(), items)
 }
 
-fn evidence(proved: &Proved, ProofAt { run, event }: &ProofAt, check: Check) -> AnyView {
+fn evidence(proved: &CertificateData, ProofAt { run, event }: &ProofAt, check: Check) -> AnyView {
     let id = view! { <code>{run.clone()}</code> };
     match (event, check) {
         (0, Check::Log(_)) => "completed, but the id of the run was not saved".into_any(),

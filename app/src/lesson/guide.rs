@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use leptos::prelude::*;
 
 use super::content::{Lesson, Text};
-use crate::scenes::data::{Learned, SceneData, StepProgress};
+use crate::scenes::data::{LearnerState, SceneData, StepProgress};
 use crate::scenes::decision::{self, Decision};
 use crate::scenes::view::step_bar::step_bar;
 use crate::stage::view::words;
@@ -20,13 +20,13 @@ pub struct Guide {
     pub decision: Decision,
     pub steps: Vec<StepProgress>,
     /// The learner's results, by step number.
-    pub tables: BTreeMap<u8, Learned>,
+    pub tables: BTreeMap<u8, LearnerState>,
     /// The current time, in milliseconds since the Unix epoch.
     pub at_ms: i64,
 }
 
 pub(super) fn main(guide: Guide) -> AnyView {
-    let tables: Vec<(&Text, &Learned)> =
+    let tables: Vec<(&Text, &LearnerState)> =
         guide.tables.iter().filter_map(|(number, learned)| Some((Lesson::step(*number)?, learned))).collect();
     let questions: String = tables.iter().map(|(text, _)| text.guide.as_str()).collect();
     let popovers = super::glossary::popovers(locks::lesson::STEPS.last().map_or("", |step| step.text));
@@ -53,7 +53,7 @@ pub(super) fn main(guide: Guide) -> AnyView {
     .into_any()
 }
 
-fn next_steps(tables: &[(&Text, &Learned)]) -> AnyView {
+fn next_steps(tables: &[(&Text, &LearnerState)]) -> AnyView {
     let open = tables.iter().find_map(|(text, learned)| {
         let scene = text.page.scenes.iter().find(|scene| !learned.is_complete(scene))?;
         let href = format!("/lesson/{}?scene={}", text.page.step, scene.id);
@@ -69,7 +69,7 @@ fn next_steps(tables: &[(&Text, &Learned)]) -> AnyView {
     .into_any()
 }
 
-fn results(tables: &[(&Text, &Learned)]) -> AnyView {
+fn results(tables: &[(&Text, &LearnerState)]) -> AnyView {
     let rows = tables.iter().flat_map(|(text, learned)| {
         let seen = text.page.scenes.iter().filter(|scene| learned.has_result(scene));
         seen.map(|scene| result_row(text.page.step, scene, learned))
@@ -82,7 +82,7 @@ fn results(tables: &[(&Text, &Learned)]) -> AnyView {
     view! { <h2>"What you found"</h2> {list} }.into_any()
 }
 
-fn result_row(step: u8, scene: &SceneData, learned: &Learned) -> AnyView {
+fn result_row(step: u8, scene: &SceneData, learned: &LearnerState) -> AnyView {
     let cells = scene.runs.iter().filter_map(|run| {
         let result = &learned.results.get(&run.stage)?.result;
         let note = if result.note.is_empty() { String::new() } else { format!(", {}", result.note) };

@@ -23,7 +23,7 @@ mod tests;
 
 pub use content::{Lesson, Text};
 use leptos::prelude::AnyView;
-pub use state::{Known, ProofAt};
+pub use state::{LessonProgress, ProofAt};
 
 use crate::scenes::data::{ScenePage, StepProgress};
 
@@ -40,7 +40,7 @@ pub enum LessonPage {
     /// The comparison of locks in real systems, at `/systems`.
     Systems,
     /// The printable list of completed tasks, at `/lesson/certificate`.
-    Certificate(Box<certificate::Proved>),
+    Certificate(Box<certificate::CertificateData>),
 }
 
 impl LessonPage {

@@ -15,14 +15,14 @@ pub struct ProofAt {
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Known {
+pub struct LessonProgress {
     /// Answers by step and question, such as `1/p1`. An answer with several choices is a comma-separated list.
     pub answers: BTreeMap<String, String>,
     /// The event that proves each completed subgoal. Keys have the form `step/task/subgoal`, such as `1/a/done`.
     pub proofs: BTreeMap<String, ProofAt>,
 }
 
-impl Known {
+impl LessonProgress {
     pub fn proof(&self, step: u8, task: &str, mark: &str) -> Option<&ProofAt> {
         self.proofs.get(&format!("{step}/{task}/{mark}"))
     }

@@ -33,7 +33,7 @@ pub(super) fn main() -> AnyView {
 
 fn commands(info: &'static Info) -> AnyView {
     let acquire: &[&str] = match info.lock_at {
-        LockAt::ZooKeeperLine => &["begin", "acquire", "look", "wait"],
+        LockAt::ZooKeeperQueue => &["begin", "acquire", "look", "wait"],
         _ => &["begin", "acquire"],
     };
     let hold = info

@@ -78,10 +78,13 @@ fn no_text_calls_something_safe_without_saying_against_what() {
         let text = source.replace('\n', " ");
         for sentence in text.split(['.', '?', '!', ':']) {
             let lower = sentence.to_lowercase();
-            let said = |word: &str| lower.split(|c: char| !c.is_alphanumeric()).any(|other| other == word);
+            let has_word = |word: &str| lower.split(|c: char| !c.is_alphanumeric()).any(|other| other == word);
             for word in ["safe", "safely", "correct", "correctly", "secure", "guaranteed", "guarantees", "bulletproof"]
             {
-                assert!(!said(word) || said("against"), "step {number}: {word:?} needs `against` in:{sentence}.");
+                assert!(
+                    !has_word(word) || has_word("against"),
+                    "step {number}: {word:?} needs `against` in:{sentence}."
+                );
             }
         }
     }

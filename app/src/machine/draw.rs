@@ -53,7 +53,7 @@ impl Drawing {
             Orientation::Across => (along, across),
             Orientation::Down => (across, along),
         };
-        let arrows = graph.edges.iter().zip(&layout.ways).map(|(edge, corners)| {
+        let arrows = graph.edges.iter().zip(&layout.routes).map(|(edge, corners)| {
             let corners: Vec<_> = corners.iter().copied().map(turn).collect();
             let transition = (graph.states[edge.from], edge.on, graph.states[edge.to]);
             Arrow { transition, line: path(&corners), head: head(&corners) }

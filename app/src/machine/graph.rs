@@ -9,7 +9,7 @@ use super::Row;
 /// The lookup key of the end state. It cannot collide with the name of a real state.
 pub(super) const END: &str = ".";
 /// The step limit for the longest-path search. Every existing strategy stays far below it.
-const PATIENCE: u32 = 2_000_000;
+const MAX_SEARCH_STEPS: u32 = 2_000_000;
 
 /// A transition. `from` and `to` are indices into [`Graph::states`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -21,7 +21,7 @@ pub(super) struct Edge {
 
 /// A state's position in the diagram.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Spot {
+pub(super) struct GridPosition {
     pub column: usize,
     /// Whether the state is on the spine, the longest path from start to end.
     pub spine: bool,
@@ -32,7 +32,7 @@ pub(super) struct Graph {
     /// The state names in order of appearance. The initial state is repeated as the last entry, to serve as the end.
     pub states: Vec<&'static str>,
     pub edges: Vec<Edge>,
-    pub spots: Vec<Spot>,
+    pub grid_positions: Vec<GridPosition>,
 }
 
 impl Graph {
@@ -54,8 +54,8 @@ impl Graph {
         if let Some(first) = states.first().copied() {
             states.push(first);
         }
-        let spots = spots(&edges, states.len());
-        Graph { states, edges, spots }
+        let grid_positions = grid_positions(&edges, states.len());
+        Graph { states, edges, grid_positions }
     }
 
     /// The index of the end state.
@@ -69,11 +69,11 @@ impl Graph {
     }
 
     pub fn columns(&self) -> usize {
-        self.spots.iter().map(|spot| spot.column + 1).max().unwrap_or(0)
+        self.grid_positions.iter().map(|spot| spot.column + 1).max().unwrap_or(0)
     }
 }
 
-fn spots(edges: &[Edge], states: usize) -> Vec<Spot> {
+fn grid_positions(edges: &[Edge], states: usize) -> Vec<GridPosition> {
     let Some(end) = states.checked_sub(1) else { return Vec::new() };
     let spine = Search::new(edges, end).longest();
     let mut columns: Vec<Option<usize>> = vec![None; states];
@@ -97,8 +97,10 @@ fn spots(edges: &[Edge], states: usize) -> Vec<Spot> {
         taken.push(column);
         columns[state] = Some(column);
     }
-    let spot =
-        |(state, column): (usize, Option<usize>)| Spot { column: column.unwrap_or(0), spine: spine.contains(&state) };
+    let spot = |(state, column): (usize, Option<usize>)| GridPosition {
+        column: column.unwrap_or(0),
+        spine: spine.contains(&state),
+    };
     columns.into_iter().enumerate().map(spot).collect()
 }
 
@@ -114,11 +116,11 @@ struct Search<'a> {
 
 impl Search<'_> {
     fn new(edges: &[Edge], end: usize) -> Search<'_> {
-        Search { edges, end, way: vec![0], best: Vec::new(), left: PATIENCE }
+        Search { edges, end, way: vec![0], best: Vec::new(), left: MAX_SEARCH_STEPS }
     }
 
     fn longest(mut self) -> Vec<usize> {
-        self.go_on();
+        self.extend_path();
         self.best
     }
 
@@ -128,7 +130,7 @@ impl Search<'_> {
         self.edges.iter().filter(|edge| at(edge.from).zip(at(edge.to)).is_some_and(|(from, to)| from > to)).count()
     }
 
-    fn go_on(&mut self) {
+    fn extend_path(&mut self) {
         let Some(at) = self.way.last().copied() else { return };
         self.left = self.left.saturating_sub(1);
         if at == self.end {
@@ -141,7 +143,7 @@ impl Search<'_> {
         for edge in self.edges.iter().filter(|edge| edge.from == at) {
             if self.left > 0 && !self.way.contains(&edge.to) {
                 self.way.push(edge.to);
-                self.go_on();
+                self.extend_path();
                 self.way.pop();
             }
         }

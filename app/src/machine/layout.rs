@@ -10,20 +10,20 @@
 //! - Transitions from and to states beside the spine run on lanes between the two rows.
 //! - Each line has its own port at a box, so that lines do not overlap.
 
-use super::graph::{Graph, Spot};
+use super::graph::{Graph, GridPosition};
 
 /// Distance between two parallel routing lanes for transition lines.
-const LANE: f64 = 9.0;
+const LANE_SPACING: f64 = 9.0;
 /// Distance between a state's box and the nearest routing lane.
-const NEAR: f64 = 12.0;
+const LANE_MARGIN: f64 = 12.0;
 /// Distance between two columns.
-const GAP: f64 = 20.0;
+const COLUMN_GAP: f64 = 20.0;
 /// The minimum gap between the ends of two routing lanes that lie on the same line.
-const APART: f64 = 10.0;
+const LANE_END_GAP: f64 = 10.0;
 /// Space at the edges of the picture.
 const MARGIN: f64 = 3.0;
 /// Half the distance between the two lines that connect boxes in the same column.
-const PAIR: f64 = 4.0;
+const PAIR_OFFSET: f64 = 4.0;
 
 /// The direction in which the diagram's main path (the spine) runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -36,14 +36,14 @@ pub(crate) enum Orientation {
 
 /// The position and size of a state's box.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) struct Box_ {
+pub(super) struct StateBox {
     pub along: f64,
     pub across: f64,
     pub length: f64,
     pub breadth: f64,
 }
 
-impl Box_ {
+impl StateBox {
     fn middle(self) -> f64 {
         self.along + self.length / 2.0
     }
@@ -52,16 +52,16 @@ impl Box_ {
 /// The positions of all boxes and lines.
 #[derive(Clone, Debug)]
 pub(super) struct Layout {
-    pub boxes: Vec<Box_>,
+    pub boxes: Vec<StateBox>,
     /// The corner points of each transition's line, as coordinates along and across the diagram's main path.
-    pub ways: Vec<Vec<(f64, f64)>>,
+    pub routes: Vec<Vec<(f64, f64)>>,
     /// The diagram's size, parallel and perpendicular to its main path.
     pub size: (f64, f64),
 }
 
 /// How a transition's line is routed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Band {
+enum Routing {
     /// The line goes straight to the next state on the main path.
     Straight,
     /// The line directly connects two states in the same column.
@@ -72,18 +72,18 @@ enum Band {
     Inner,
 }
 
-fn band(from: Spot, to: Spot) -> Band {
+fn band(from: GridPosition, to: GridPosition) -> Routing {
     match (from.spine && to.spine, from.column, to.column) {
-        (true, from, to) if to == from + 1 => Band::Straight,
-        (true, ..) => Band::Outer,
-        (false, a, b) if a == b => Band::Facing,
-        _ => Band::Inner,
+        (true, from, to) if to == from + 1 => Routing::Straight,
+        (true, ..) => Routing::Outer,
+        (false, a, b) if a == b => Routing::Facing,
+        _ => Routing::Inner,
     }
 }
 
 /// A routing track that is shared by transitions with the same target state.
 struct Lane {
-    band: Band,
+    band: Routing,
     to: usize,
     from: f64,
     until: f64,
@@ -107,45 +107,47 @@ impl Layout {
     /// perpendicular to the main path, and is the same for all boxes.
     pub fn new(graph: &Graph, length: impl Fn(usize) -> f64, breadth: f64) -> Layout {
         let boxes = boxes(graph, length, breadth);
-        let bands: Vec<Band> = graph.edges.iter().map(|e| band(graph.spots[e.from], graph.spots[e.to])).collect();
+        let bands: Vec<Routing> =
+            graph.edges.iter().map(|e| band(graph.grid_positions[e.from], graph.grid_positions[e.to])).collect();
         let lanes = lanes(graph, &boxes, &bands);
-        let depth = |band: Band| {
+        let depth = |band: Routing| {
             let levels = lanes.iter().filter(|lane| lane.band == band).map(|lane| lane.level + 1).max().unwrap_or(0);
-            if levels == 0 { 0.0 } else { NEAR + (levels - 1) as f64 * LANE }
+            if levels == 0 { 0.0 } else { LANE_MARGIN + (levels - 1) as f64 * LANE_SPACING }
         };
-        let spine = MARGIN + depth(Band::Outer);
-        let is_two = graph.spots.iter().any(|spot| !spot.spine);
-        let beside = spine + breadth + depth(Band::Inner) + NEAR;
-        let place = |(state, one): (usize, &Box_)| Box_ {
-            across: if graph.spots[state].spine { spine } else { beside },
+        let spine = MARGIN + depth(Routing::Outer);
+        let is_two = graph.grid_positions.iter().any(|spot| !spot.spine);
+        let beside = spine + breadth + depth(Routing::Inner) + LANE_MARGIN;
+        let place = |(state, one): (usize, &StateBox)| StateBox {
+            across: if graph.grid_positions[state].spine { spine } else { beside },
             ..*one
         };
-        let boxes: Vec<Box_> = boxes.iter().enumerate().map(place).collect();
+        let boxes: Vec<StateBox> = boxes.iter().enumerate().map(place).collect();
         let ports = ports(graph, &boxes, &bands, &lanes);
         let lane_at = |lane: &Lane| match lane.band {
-            Band::Outer => spine - NEAR - lane.level as f64 * LANE,
-            _ => spine + breadth + NEAR + lane.level as f64 * LANE,
+            Routing::Outer => spine - LANE_MARGIN - lane.level as f64 * LANE_SPACING,
+            _ => spine + breadth + LANE_MARGIN + lane.level as f64 * LANE_SPACING,
         };
         let port = |state: usize, lane: usize, enters: bool| {
             let own = |port: &&(Port, f64)| (port.0.state, port.0.lane, port.0.enters) == (state, lane, enters);
             ports.iter().find(own).map_or(boxes[state].middle(), |(_, along)| *along)
         };
         // Returns the position, perpendicular to the main path, of the box edge where a transition's line attaches.
-        let side = |state: usize, band: Band| {
+        let side = |state: usize, band: Routing| {
             let one = boxes[state];
-            let far = graph.spots[state].spine && band != Band::Outer;
+            let far = graph.grid_positions[state].spine && band != Routing::Outer;
             if far { one.across + one.breadth } else { one.across }
         };
-        let ways = graph.edges.iter().zip(&bands).map(|(edge, band)| {
+        let routes = graph.edges.iter().zip(&bands).map(|(edge, band)| {
             let (from, to) = (boxes[edge.from], boxes[edge.to]);
             match band {
-                Band::Straight => {
+                Routing::Straight => {
                     let across = from.across + breadth / 2.0;
                     vec![(from.along + from.length, across), (to.along, across)]
                 }
-                Band::Facing => {
-                    let along = from.middle() + if graph.spots[edge.from].spine { -PAIR } else { PAIR };
-                    vec![(along, side(edge.from, Band::Inner)), (along, side(edge.to, Band::Inner))]
+                Routing::Facing => {
+                    let along =
+                        from.middle() + if graph.grid_positions[edge.from].spine { -PAIR_OFFSET } else { PAIR_OFFSET };
+                    vec![(along, side(edge.from, Routing::Inner)), (along, side(edge.to, Routing::Inner))]
                 }
                 _ => {
                     let is_its = |lane: &Lane| lane.band == *band && lane.to == edge.to;
@@ -156,37 +158,37 @@ impl Layout {
                 }
             }
         });
-        let ways = ways.collect();
+        let routes = routes.collect();
         let end = boxes.iter().map(|one| one.along + one.length).fold(0.0, f64::max);
         let far = if is_two { beside + breadth } else { spine + breadth };
-        Layout { boxes, ways, size: (end + MARGIN, far + MARGIN) }
+        Layout { boxes, routes, size: (end + MARGIN, far + MARGIN) }
     }
 }
 
-fn boxes(graph: &Graph, length: impl Fn(usize) -> f64, breadth: f64) -> Vec<Box_> {
+fn boxes(graph: &Graph, length: impl Fn(usize) -> f64, breadth: f64) -> Vec<StateBox> {
     let mut widest = vec![0.0_f64; graph.columns()];
-    for (state, spot) in graph.spots.iter().enumerate() {
+    for (state, spot) in graph.grid_positions.iter().enumerate() {
         widest[spot.column] = widest[spot.column].max(length(state));
     }
     let mut starts = Vec::with_capacity(widest.len());
     let mut along = MARGIN;
     for width in &widest {
         starts.push(along);
-        along += width + GAP;
+        along += width + COLUMN_GAP;
     }
-    let place = |(state, spot): (usize, &Spot)| {
+    let place = |(state, spot): (usize, &GridPosition)| {
         let length = length(state);
-        Box_ { along: starts[spot.column] + (widest[spot.column] - length) / 2.0, across: 0.0, length, breadth }
+        StateBox { along: starts[spot.column] + (widest[spot.column] - length) / 2.0, across: 0.0, length, breadth }
     };
-    graph.spots.iter().enumerate().map(place).collect()
+    graph.grid_positions.iter().enumerate().map(place).collect()
 }
 
 /// Builds the routing lanes for transition lines. Shorter lanes are placed first, each as close to the state boxes as
 /// possible without overlapping another lane.
-fn lanes(graph: &Graph, boxes: &[Box_], bands: &[Band]) -> Vec<Lane> {
+fn lanes(graph: &Graph, boxes: &[StateBox], bands: &[Routing]) -> Vec<Lane> {
     let mut lanes: Vec<Lane> = Vec::new();
     for (edge, band) in graph.edges.iter().zip(bands) {
-        if !matches!(band, Band::Outer | Band::Inner) {
+        if !matches!(band, Routing::Outer | Routing::Inner) {
             continue;
         }
         let (a, b) = (boxes[edge.from].middle(), boxes[edge.to].middle());
@@ -202,7 +204,7 @@ fn lanes(graph: &Graph, boxes: &[Box_], bands: &[Band]) -> Vec<Lane> {
         // Lane lengths are measured between box centres, but a line may attach anywhere on its target box. Add half a
         // box to the other lane before testing for overlap.
         let meets = |other: &&Lane| {
-            let reach = APART + boxes[other.to].length / 2.0;
+            let reach = LANE_END_GAP + boxes[other.to].length / 2.0;
             other.band == lane.band && other.from - reach < lane.until && lane.from < other.until + reach
         };
         let taken: Vec<usize> = before.iter().filter(meets).map(|other| other.level).collect();
@@ -213,7 +215,7 @@ fn lanes(graph: &Graph, boxes: &[Box_], bands: &[Band]) -> Vec<Lane> {
 
 /// Places the ports, where lines attach to state boxes. On each box edge, ports of backward lines come before ports of
 /// forward lines. Within each group, they are ordered so that their lines do not cross.
-fn ports(graph: &Graph, boxes: &[Box_], bands: &[Band], lanes: &[Lane]) -> Vec<(Port, f64)> {
+fn ports(graph: &Graph, boxes: &[StateBox], bands: &[Routing], lanes: &[Lane]) -> Vec<(Port, f64)> {
     let mut ports: Vec<Port> = Vec::new();
     for (edge, band) in graph.edges.iter().zip(bands) {
         let Some(lane) = lanes.iter().position(|lane| lane.band == *band && lane.to == edge.to) else { continue };
@@ -226,15 +228,15 @@ fn ports(graph: &Graph, boxes: &[Box_], bands: &[Band], lanes: &[Lane]) -> Vec<(
             // The farther a lane is from the box, the nearer its port is to the box's centre. This keeps the lines of
             // different lanes from crossing.
             let towards = if is_forward { 1.0 / level } else { -1.0 / level };
-            let outer = *band == Band::Outer;
+            let outer = *band == Routing::Outer;
             ports.push(Port { state, outer, lane, enters, towards });
         };
         add(edge.from, edge.to, false);
         add(edge.to, edge.from, true);
     }
     let is_facing = |state: usize| {
-        let of = |(edge, band): (&super::graph::Edge, &Band)| {
-            *band == Band::Facing && (edge.from == state || edge.to == state)
+        let of = |(edge, band): (&super::graph::Edge, &Routing)| {
+            *band == Routing::Facing && (edge.from == state || edge.to == state)
         };
         graph.edges.iter().zip(bands).any(of)
     };
@@ -246,7 +248,7 @@ fn ports(graph: &Graph, boxes: &[Box_], bands: &[Band], lanes: &[Lane]) -> Vec<(
             ports = rest;
             own.sort_by(|a, b| a.towards.total_cmp(&b.towards));
             let back = own.iter().filter(|port| port.towards < 0.0).count();
-            let free = if !outer && is_facing(state) { PAIR + 3.0 } else { 0.0 };
+            let free = if !outer && is_facing(state) { PAIR_OFFSET + 3.0 } else { 0.0 };
             let half = one.length / 2.0 - 3.0;
             let count = own.len();
             for (nth, port) in own.into_iter().enumerate() {

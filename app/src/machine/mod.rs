@@ -23,7 +23,7 @@ pub use crate::components::machine::html;
 pub(crate) use draw::{Arrow, Drawing, StateBox};
 pub(crate) use layout::Orientation;
 pub use positions::Positions;
-pub use trace::{Move, Trace, Way, Who};
+pub use trace::{AttemptPath, ReplicaTrace, TakenTransition, Trace};
 
 /// A row of the transition table: from state, event, to state.
 pub type Row = (&'static str, &'static str, &'static str);

@@ -3,7 +3,7 @@
 use locks::strategy::{self, Info, Mutant};
 
 use super::graph::END;
-use super::trace::{Move, Trace, Way};
+use super::trace::{AttemptPath, TakenTransition, Trace};
 use crate::stage::view::{hue, words};
 
 #[derive(Clone, Debug, PartialEq)]
@@ -18,7 +18,7 @@ pub struct Positions {
 impl Positions {
     /// Selects the replica named `chosen`. Falls back to the replica that most recently entered its critical section.
     pub fn new(trace: Trace, chosen: &str) -> Positions {
-        let selected = trace.whose(chosen);
+        let selected = trace.highlighted_replica(chosen);
         let strategy = selected.and_then(|name| strategy::info(&trace.strategy(name).strategy)).map(|info| info.name);
         Positions { selected: selected.unwrap_or_default().to_owned(), strategy, trace }
     }
@@ -31,13 +31,13 @@ impl Positions {
         self.info().and_then(|info| info.transitions.first()).map_or("", |row| row.0)
     }
 
-    fn path(&self) -> Option<&Way> {
-        self.trace.who.get(&self.selected)?.way.as_ref()
+    fn path(&self) -> Option<&AttemptPath> {
+        self.trace.by_replica.get(&self.selected)?.attempt_path.as_ref()
     }
 
     /// Returns the key that identifies the replica's current state in the diagram.
     fn state_of(&self, replica: &str) -> &str {
-        self.trace.who.get(replica).map_or("", |who| who.key(self.initial_state()))
+        self.trace.by_replica.get(replica).map_or("", |replica_trace| replica_trace.key(self.initial_state()))
     }
 
     fn uses_this_machine(&self, replica: &str) -> bool {
@@ -45,17 +45,22 @@ impl Positions {
     }
 
     pub fn replicas(&self) -> Vec<String> {
-        self.trace.who.keys().cloned().collect()
+        self.trace.by_replica.keys().cloned().collect()
     }
 
     /// Returns the replicas that are in state `key`, excluding dead ones.
     pub fn replicas_in(&self, key: &str) -> Vec<String> {
-        let living = self.trace.who.iter().filter(|(_, who)| who.process != "dead").map(|(name, _)| name);
+        let living = self
+            .trace
+            .by_replica
+            .iter()
+            .filter(|(_, replica_trace)| replica_trace.process != "dead")
+            .map(|(name, _)| name);
         living.filter(|name| self.state_of(name) == key && self.uses_this_machine(name)).cloned().collect()
     }
 
     /// Looks up the transition `from` → `to` in the selected replica's path.
-    pub fn taken(&self, from: &str, to: &str) -> Option<&Move> {
+    pub fn taken(&self, from: &str, to: &str) -> Option<&TakenTransition> {
         self.path()?.took(from, to)
     }
 
@@ -83,7 +88,7 @@ impl Positions {
             END => "idle again",
             key => key,
         };
-        let status = match self.trace.who.get(replica).map(|who| who.process) {
+        let status = match self.trace.by_replica.get(replica).map(|replica_trace| replica_trace.process) {
             Some("dead") => "dead".to_owned(),
             Some("stopped") => format!("{state}, stopped"),
             _ => state.to_owned(),

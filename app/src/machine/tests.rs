@@ -4,7 +4,7 @@ use locks::strategy::ALL;
 
 use super::draw::Drawing;
 use super::graph::Graph;
-use super::layout::{Box_, Layout, Orientation};
+use super::layout::{Layout, Orientation, StateBox};
 
 fn laid_out(graph: &Graph) -> [Layout; 2] {
     [
@@ -13,7 +13,7 @@ fn laid_out(graph: &Graph) -> [Layout; 2] {
     ]
 }
 
-fn inside(point: (f64, f64), one: &Box_) -> bool {
+fn inside(point: (f64, f64), one: &StateBox) -> bool {
     let (along, across) = (point.0 - one.along, point.1 - one.across);
     along > 0.5 && along < one.length - 0.5 && across > 0.5 && across < one.breadth - 0.5
 }
@@ -30,8 +30,9 @@ fn points(corners: &[(f64, f64)]) -> impl Iterator<Item = (f64, f64)> {
 fn the_spine_shows_a_complete_attempt() {
     for info in ALL {
         let graph = Graph::new(info.transitions);
-        let mut spine: Vec<usize> = (0..graph.states.len()).filter(|state| graph.spots[*state].spine).collect();
-        spine.sort_by_key(|state| graph.spots[*state].column);
+        let mut spine: Vec<usize> =
+            (0..graph.states.len()).filter(|state| graph.grid_positions[*state].spine).collect();
+        spine.sort_by_key(|state| graph.grid_positions[*state].column);
         let names: Vec<&str> = spine.iter().map(|state| graph.states[*state]).collect();
         assert_eq!((names.first(), names.last()), (Some(&"idle"), Some(&"idle")), "{}", info.name);
         let story: Vec<usize> = ["entering", "working", "effecting", "effect sent", "leaving"]
@@ -63,7 +64,7 @@ fn boxes_do_not_overlap_and_no_transition_crosses_one() {
                 assert!(a.along >= 0.0 && a.across >= 0.0, "{}", info.name);
                 assert!(a.along + a.length <= layout.size.0 && a.across + a.breadth <= layout.size.1, "{}", info.name);
             }
-            for (edge, way) in graph.edges.iter().zip(&layout.ways) {
+            for (edge, way) in graph.edges.iter().zip(&layout.routes) {
                 let what = format!("{}: {} → {}", info.name, graph.states[edge.from], graph.states[edge.to]);
                 for point in points(way) {
                     assert!(!layout.boxes.iter().any(|one| inside(point, one)), "{what} runs through a box");
@@ -80,7 +81,7 @@ fn transitions_to_different_states_do_not_overlap() {
     for info in ALL {
         let graph = Graph::new(info.transitions);
         for layout in laid_out(&graph) {
-            let stretches = |i: usize| layout.ways[i].windows(2).map(|two| (two[0], two[1])).collect::<Vec<_>>();
+            let stretches = |i: usize| layout.routes[i].windows(2).map(|two| (two[0], two[1])).collect::<Vec<_>>();
             for i in 0..graph.edges.len() {
                 for j in 0..i {
                     let (a, b) = (graph.edges[i], graph.edges[j]);

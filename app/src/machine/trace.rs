@@ -10,7 +10,7 @@ use super::graph::END;
 
 /// A transition that an attempt took.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Move {
+pub struct TakenTransition {
     pub from: String,
     pub to: String,
     /// How often the transition was taken.
@@ -21,7 +21,7 @@ pub struct Move {
 
 /// The path of an attempt through its strategy's state machine.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Way {
+pub struct AttemptPath {
     pub attempt: AttemptId,
     pub slot: Slot,
     /// The strategy at the start of the attempt.
@@ -29,16 +29,16 @@ pub struct Way {
     /// The name of the current state. `END` once the attempt has returned to the initial state.
     pub at: String,
     /// The taken transitions, in the order in which each was first taken.
-    pub moves: Vec<Move>,
+    pub moves: Vec<TakenTransition>,
 }
 
 /// A replica's process state, and the path of its latest attempt through the state machine.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Who {
+pub struct ReplicaTrace {
     /// `stopped` or `dead`, or empty if the process runs.
     pub process: &'static str,
     /// The state transitions of the replica's latest attempt. `None` if the replica has made no attempt yet.
-    pub way: Option<Way>,
+    pub attempt_path: Option<AttemptPath>,
 }
 
 /// Each replica's position in its strategy's state machine, for one cron schedule.
@@ -46,7 +46,7 @@ pub struct Who {
 pub struct Trace {
     setup: Setup,
     /// Replicas by name.
-    pub who: BTreeMap<String, Who>,
+    pub by_replica: BTreeMap<String, ReplicaTrace>,
     /// The replica that most recently entered its critical section.
     entered: Option<String>,
 }
@@ -65,32 +65,38 @@ impl Trace {
         match (&event.source, &event.kind) {
             (_, Kind::Began { setup, .. }) => {
                 self.setup = Setup::clone(setup);
-                self.who = setup.replicas.iter().map(|name| (name.clone(), Who::default())).collect();
+                self.by_replica = setup.replicas.iter().map(|name| (name.clone(), ReplicaTrace::default())).collect();
             }
             (_, Kind::Set { setup, .. }) => self.setup = Setup::clone(setup),
             (_, Kind::Process { process: ProcessName::Replica(name), state, .. }) => {
-                let who = self.who.entry(name.clone()).or_default();
+                let replica_trace = self.by_replica.entry(name.clone()).or_default();
                 match state {
-                    ProcessState::Started => *who = Who::default(),
-                    ProcessState::Stopped => who.process = "stopped",
-                    ProcessState::Continued => who.process = "",
-                    ProcessState::Gone => who.process = "dead",
+                    ProcessState::Started => *replica_trace = ReplicaTrace::default(),
+                    ProcessState::Stopped => replica_trace.process = "stopped",
+                    ProcessState::Continued => replica_trace.process = "",
+                    ProcessState::Gone => replica_trace.process = "dead",
                 }
             }
             (Source::Replica { name, .. }, Kind::SlotDue { attempt, slot, .. }) if slot.schedule == schedule => {
                 let strategy = self.setup.of_replica(name).strategy;
-                let who = self.who.entry(name.clone()).or_default();
+                let replica_trace = self.by_replica.entry(name.clone()).or_default();
                 // Ignore a slot that becomes due while the previous attempt is still running. The replica skips such a
                 // slot.
-                if who.way.as_ref().is_none_or(|way| way.moves.is_empty() || way.at == END) {
+                if replica_trace
+                    .attempt_path
+                    .as_ref()
+                    .is_none_or(|attempt_path| attempt_path.moves.is_empty() || attempt_path.at == END)
+                {
                     let (attempt, slot) = (attempt.clone(), slot.clone());
-                    who.way = Some(Way { attempt, slot, strategy, at: String::new(), moves: Vec::new() });
+                    replica_trace.attempt_path =
+                        Some(AttemptPath { attempt, slot, strategy, at: String::new(), moves: Vec::new() });
                 }
             }
             (Source::Replica { name, .. }, Kind::Strategy { attempt: Some(id), from, to, .. }) => {
-                let way = self.who.get_mut(name).and_then(|who| who.way.as_mut());
-                if let Some(way) = way.filter(|way| way.attempt == *id) {
-                    way.go(event.seq, from, to);
+                let attempt_path =
+                    self.by_replica.get_mut(name).and_then(|replica_trace| replica_trace.attempt_path.as_mut());
+                if let Some(attempt_path) = attempt_path.filter(|attempt_path| attempt_path.attempt == *id) {
+                    attempt_path.go(event.seq, from, to);
                 }
             }
             (Source::Replica { name, .. }, Kind::Entered { lock, .. }) if lock.split('@').next() == Some(schedule) => {
@@ -102,39 +108,41 @@ impl Trace {
 
     /// Returns the replica to highlight: `chosen` if it exists, otherwise the last replica to enter its critical
     /// section.
-    pub fn whose(&self, chosen: &str) -> Option<&str> {
-        let known = |name: &&str| self.who.contains_key(*name);
+    pub fn highlighted_replica(&self, chosen: &str) -> Option<&str> {
+        let known = |name: &&str| self.by_replica.contains_key(*name);
         let chosen = Some(chosen).filter(known).or(self.entered.as_deref().filter(known));
-        let name = chosen.or(self.who.keys().next().map(String::as_str))?;
-        self.who.get_key_value(name).map(|(name, _)| name.as_str())
+        let name = chosen.or(self.by_replica.keys().next().map(String::as_str))?;
+        self.by_replica.get_key_value(name).map(|(name, _)| name.as_str())
     }
 
     /// Returns the strategy of the replica's latest attempt. Before the first attempt, returns the configured strategy.
     pub fn strategy(&self, name: &str) -> StrategyName {
-        let way = self.who.get(name).and_then(|who| who.way.as_ref());
-        way.map_or_else(|| self.setup.of_replica(name).strategy, |way| way.strategy.clone())
+        let attempt_path = self.by_replica.get(name).and_then(|replica_trace| replica_trace.attempt_path.as_ref());
+        attempt_path.map_or_else(|| self.setup.of_replica(name).strategy, |attempt_path| attempt_path.strategy.clone())
     }
 }
 
-impl Who {
+impl ReplicaTrace {
     /// Returns the name of the replica's current state. Before any transition, returns `first`, the initial state.
     pub fn key<'a>(&'a self, first: &'a str) -> &'a str {
-        self.way.as_ref().map_or(first, |way| if way.at.is_empty() { first } else { &way.at })
+        self.attempt_path
+            .as_ref()
+            .map_or(first, |attempt_path| if attempt_path.at.is_empty() { first } else { &attempt_path.at })
     }
 }
 
-impl Way {
+impl AttemptPath {
     fn go(&mut self, seq: u64, from: &str, to: &str) {
         match self.moves.iter_mut().find(|one| one.from == from && one.to == to) {
             Some(again) => (again.times, again.seq) = (again.times + 1, seq),
-            None => self.moves.push(Move { from: from.to_owned(), to: to.to_owned(), times: 1, seq }),
+            None => self.moves.push(TakenTransition { from: from.to_owned(), to: to.to_owned(), times: 1, seq }),
         }
         let ended = self.moves.first().is_some_and(|first| first.from == to);
         self.at = if ended { END.to_owned() } else { to.to_owned() };
     }
 
     /// Looks up the transition `from` → `to`. Returns `None` if this attempt never took it.
-    pub fn took(&self, from: &str, to: &str) -> Option<&Move> {
+    pub fn took(&self, from: &str, to: &str) -> Option<&TakenTransition> {
         self.moves.iter().find(|one| one.from == from && one.to == to)
     }
 }

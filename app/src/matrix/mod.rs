@@ -28,7 +28,7 @@ mod state;
 mod view;
 
 pub use cell::{CellState, Score};
-pub use place::{CellName, Place};
+pub use place::{CellName, MatrixQuery};
 
 pub(crate) const ROOT: Root<MatrixPage> = Root { id: "matrix-page", view: view::matrix_page };
 
@@ -36,7 +36,7 @@ pub(crate) const ROOT: Root<MatrixPage> = Root { id: "matrix-page", view: view::
 /// yet to predict.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct MatrixPage {
-    pub place: Place,
+    pub place: MatrixQuery,
     /// The strategies, one per column.
     pub strategies: Vec<String>,
     /// One row per fault. Rows of the same group are adjacent.
@@ -53,12 +53,12 @@ impl MatrixPage {
     }
 
     /// Returns the status of every queued or active run, in both the matrix and the strategy comparison.
-    fn unfinished_runs(&self) -> impl Iterator<Item = UnderWay> {
+    fn unfinished_runs(&self) -> impl Iterator<Item = RunStatus> {
         // If the strategies are compared on a fault from the matrix, the comparison shares the runs of that matrix row.
         // Do not count those runs twice.
         let is_row = self.rows.iter().any(|row| row.fault == self.race.script);
         let race = self.race.lines.iter().filter(move |_| !is_row).map(|line| &line.cell);
-        self.cells().chain(race).filter_map(|cell| cell.under_way)
+        self.cells().chain(race).filter_map(|cell| cell.run_status)
     }
 
     /// The strategy to display on narrow screens, which fit only one column. Defaults to the first strategy other than
@@ -90,7 +90,7 @@ pub struct Cell {
     /// The latest result.
     pub measured: Option<Measured>,
     /// Whether a run for this matrix cell is queued or in progress. `None` if there is no such run.
-    pub under_way: Option<UnderWay>,
+    pub run_status: Option<RunStatus>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -129,7 +129,7 @@ impl Measured {
 
 /// The state of an unfinished run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum UnderWay {
+pub enum RunStatus {
     /// The run is queued.
     Waits,
     Runs,

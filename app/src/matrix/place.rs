@@ -42,7 +42,7 @@ impl FromStr for CellName {
 
 /// The part of the matrix page's state that is stored in the query string.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Place {
+pub struct MatrixQuery {
     pub guard: Option<Guard>,
     /// The cell whose details panel is open.
     pub cell: Option<CellName>,
@@ -57,7 +57,7 @@ pub fn guard_name(guard: Option<Guard>) -> String {
     guard.map_or_else(|| "none".to_owned(), |guard| guard.to_string())
 }
 
-impl Place {
+impl MatrixQuery {
     pub fn href(&self) -> String {
         format!("/matrix{}", self.query())
     }
@@ -81,23 +81,23 @@ impl Place {
         if parts.is_empty() { String::new() } else { format!("?{}", parts.join("&")) }
     }
 
-    pub fn with_guard(&self, guard: Option<Guard>) -> Place {
-        Place { guard, ..self.clone() }
+    pub fn with_guard(&self, guard: Option<Guard>) -> MatrixQuery {
+        MatrixQuery { guard, ..self.clone() }
     }
 
     /// Returns a copy with the details of `cell` open. Also selects the cell's strategy, so that narrow screens show
     /// its column.
-    pub fn with_cell(&self, cell: Option<CellName>) -> Place {
+    pub fn with_cell(&self, cell: Option<CellName>) -> MatrixQuery {
         let strategy = cell.as_ref().map(|cell| cell.strategy.clone()).or_else(|| self.strategy.clone());
-        Place { cell, strategy, ..self.clone() }
+        MatrixQuery { cell, strategy, ..self.clone() }
     }
 
-    pub fn with_race(&self, race: &str) -> Place {
-        Place { race: Some(race.to_owned()), ..self.clone() }
+    pub fn with_race(&self, race: &str) -> MatrixQuery {
+        MatrixQuery { race: Some(race.to_owned()), ..self.clone() }
     }
 
-    pub fn with_strategy(&self, strategy: &str) -> Place {
-        Place { strategy: Some(strategy.to_owned()), ..self.clone() }
+    pub fn with_strategy(&self, strategy: &str) -> MatrixQuery {
+        MatrixQuery { strategy: Some(strategy.to_owned()), ..self.clone() }
     }
 }
 
@@ -107,9 +107,10 @@ mod tests {
 
     #[test]
     fn an_address_leaves_out_defaults() {
-        assert_eq!(Place::default().href(), "/matrix");
-        let place =
-            Place::default().with_guard(Some(Guard::MaxSeen)).with_cell(Some(CellName::new("redlock", "failover")));
+        assert_eq!(MatrixQuery::default().href(), "/matrix");
+        let place = MatrixQuery::default()
+            .with_guard(Some(Guard::MaxSeen))
+            .with_cell(Some(CellName::new("redlock", "failover")));
         assert_eq!(place.href(), "/matrix?guard=max-seen&cell=redlock/failover&strategy=redlock");
         assert_eq!(place.with_cell(None).href(), "/matrix?guard=max-seen&strategy=redlock");
     }

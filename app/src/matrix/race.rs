@@ -7,7 +7,7 @@ use locks::matrix::{Coverage, Figures};
 use locks::strategy::{self, LockAt};
 
 use super::cell::NOT_APPLICABLE;
-use super::{Cell, CellState, Measured, Race, RaceLine, RacePictures, RaceVerdict, UnderWay};
+use super::{Cell, CellState, Measured, Race, RaceLine, RacePictures, RaceVerdict, RunStatus};
 use crate::picture::strip::{RaceScale, lane_names, strip};
 use crate::picture::timeline::FinishedRun;
 use crate::stage::Stage;
@@ -31,8 +31,8 @@ fn line(cell: &Cell, run: Option<&FinishedRun>, scales: [RaceScale; 2]) -> RaceL
     let reason = match cell.state() {
         CellState::Measured(result) => return measured_line(cell, result, run, scales),
         CellState::NotApplicable => NOT_APPLICABLE,
-        CellState::UnderWay(UnderWay::Runs) => "runs …",
-        CellState::UnderWay(UnderWay::Waits) => "waits for its turn",
+        CellState::RunStatus(RunStatus::Runs) => "runs …",
+        CellState::RunStatus(RunStatus::Waits) => "waits for its turn",
         CellState::Unpredicted | CellState::Predicted(_) => "not run yet",
     };
     let notes = vec![lock_location(&cell.strategy)];
@@ -79,8 +79,8 @@ fn lock_location(strategy: &str) -> String {
         LockAt::JobRow => "a queue in a table".to_owned(),
         LockAt::Queue => "a queue in Redis".to_owned(),
         LockAt::LeaseObject => "a leader".to_owned(),
-        LockAt::EtcdLine => "a line of keys".to_owned(),
-        LockAt::ZooKeeperLine => "a line of nodes".to_owned(),
+        LockAt::EtcdQueue => "a line of keys".to_owned(),
+        LockAt::ZooKeeperQueue => "a line of nodes".to_owned(),
         LockAt::Keys { nodes: 1, .. } => "a key".to_owned(),
         LockAt::Keys { nodes, .. } => format!("keys on {nodes} nodes"),
     }
@@ -139,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn a_line_ends_with_its_worst_finding() {
+    fn race_line_ends_with_its_worst_finding() {
         let harmed = Figures { effects_per_slot: 2, stale_effects: 1, ..Figures::default() };
         let verdict = RaceVerdict::of(&measured(Coverage::NotCovered, harmed), None);
         assert_eq!(

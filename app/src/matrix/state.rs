@@ -5,7 +5,7 @@ use leptos::task::spawn_local;
 use wasm_bindgen::JsValue;
 
 use super::focus::SavedFocus;
-use super::{MatrixPage, Place};
+use super::{MatrixPage, MatrixQuery};
 use crate::client::http::{self, Body, Fields};
 use crate::components::view_state::Notice;
 
@@ -15,7 +15,7 @@ const API: &str = "/api/matrix/page";
 #[derive(Clone, Copy)]
 pub(super) struct MatrixState {
     pub page: RwSignal<MatrixPage>,
-    pub place: Memo<Place>,
+    pub place: Memo<MatrixQuery>,
     /// The strategy to display on narrow screens, which fit only one column.
     pub selected_strategy: Memo<String>,
     /// The error from the last form submission. Shown until the learner's next action.

@@ -67,7 +67,7 @@ fn terms() -> impl Iterator<Item = (String, &'static str)> {
     let handlers = [Handler::Cooperative, Handler::Stubborn, Handler::Blocking];
     let handlers =
         handlers.map(|handler| (format!("handler {}", words::handler(handler)), words::handler_text(handler)));
-    let guards = Guard::LADDER.map(|guard| (format!("guard {guard}"), words::guard_text(guard)));
+    let guards = Guard::ALL.map(|guard| (format!("guard {guard}"), words::guard_text(guard)));
     let figures = [("renew", words::RENEW), ("takeover", figures::TAKEOVER), ("missed", figures::MISSED)];
     let figures = figures.map(|(term, text)| (term.to_owned(), text));
     handlers.into_iter().chain(guards).chain(figures)

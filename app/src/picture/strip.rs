@@ -8,7 +8,7 @@ use super::timeline::{FinishedRun, active_period, shown_schedules, tick_label, t
 use super::{Picture, Shape};
 use crate::stage::Stage;
 use crate::stage::track::{Effect, Span};
-use crate::stage::view::timeline::{Scale, ShownSchedules, clashes};
+use crate::stage::view::timeline::{Scale, ShownSchedules, overlap_periods};
 use crate::stage::view::{hue, words};
 
 // All lengths are in pixels.
@@ -125,8 +125,8 @@ impl Painter<'_> {
     }
 
     fn overlaps(&mut self) {
-        for clash in clashes(self.stage, &self.shown) {
-            let (from, to) = self.x_range((clash.from_us, clash.until_us));
+        for overlap in overlap_periods(self.stage, &self.shown) {
+            let (from, to) = self.x_range((overlap.from_us, overlap.until_us));
             self.shapes.push(Shape::hatched([from, 2.0, to - from, 42.0], 0, "viol-f", "vi"));
         }
     }
@@ -179,7 +179,7 @@ impl Painter<'_> {
     }
 
     fn holds(&mut self) {
-        if !self.stage.asks_a_store() {
+        if !self.stage.uses_store() {
             if self.has_text {
                 self.shapes.push(Shape::text(SPACE_BEFORE, LOCK_Y + 9.0, "start", "t t-s", "no lock"));
             }

@@ -52,11 +52,12 @@ impl FinishedRun {
             shapes.push(Shape::path(format!("M{x:.1} 14V{}", lanes.height), "axl"));
             shapes.push(Shape::text(x, 11.0, anchor, "ax", &tick_label(at_us, tick)));
         }
-        let tops = lanes.replicas.iter().map(|(_, y)| *y).chain([timeline::AXIS, lanes.store, lanes.sink, lanes.judge]);
+        let tops =
+            lanes.replicas.iter().map(|(_, y)| *y).chain([timeline::AXIS_HEIGHT, lanes.store, lanes.sink, lanes.judge]);
         for y in tops.chain(has_nodes.then_some(nodes_y)) {
             shapes.push(Shape::horizontal_line(0.0, width, y - 0.5, "lane-l"));
         }
-        if stage.asks_a_store() {
+        if stage.uses_store() {
             shapes.push(Shape::horizontal_line(0.0, width, lanes.store + lanes.store_height / 2.0, "lk-free"));
         }
         shapes.extend(marks(stage, &scale, &lanes, width, stage.at_us));
@@ -68,14 +69,14 @@ impl FinishedRun {
 /// Draws a run up to `end_us`. `scale` may compress idle periods.
 pub fn timeline_on_scale(stage: &Stage, scale: &Scale, end_us: u64, width: f64, label: String) -> Timeline {
     let lanes = Lanes::new(stage, &shown_schedules(stage));
-    let mut shapes = vec![Shape::TimelineMarks(timeline::ground(stage, scale, &lanes, (0.0, width)))];
+    let mut shapes = vec![Shape::TimelineMarks(timeline::background(stage, scale, &lanes, (0.0, width)))];
     shapes.extend(marks(stage, scale, &lanes, width, end_us));
     with_lane_names(stage, false, Picture { width, height: lanes.height, label, shapes })
 }
 
 fn marks(stage: &Stage, scale: &Scale, lanes: &Lanes, width: f64, end_us: u64) -> Vec<Shape> {
     let y = lanes.store + lanes.store_height / 2.0 + 4.0;
-    let no_lock = (!stage.asks_a_store()).then(|| Shape::text(8.0, y, "start", "t t-s", "no lock"));
+    let no_lock = (!stage.uses_store()).then(|| Shape::text(8.0, y, "start", "t t-s", "no lock"));
     let marks = timeline::marks(stage, &shown_schedules(stage), scale, lanes, (0.0, width), end_us);
     no_lock.into_iter().chain([Shape::TimelineMarks(marks.into_iter().map(|mark| mark.svg).collect())]).collect()
 }

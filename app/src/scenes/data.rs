@@ -1,5 +1,5 @@
 //! The data of a lesson step's page. The server embeds all of it in the page. After each change, it resends only
-//! [`Learned`].
+//! [`LearnerState`].
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,7 +20,7 @@ pub struct ScenePage {
     /// The explanation to read after the runs, as HTML. It includes real-world examples and references.
     pub explanation: String,
     pub scenes: Vec<SceneData>,
-    pub learned: Learned,
+    pub learned: LearnerState,
 }
 
 /// One row of a lesson step's results table: either a scene with runs to watch, or an activity.
@@ -97,7 +97,7 @@ pub struct Choice {
 
 /// The part of the page's data that changes while the learner works.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct Learned {
+pub struct LearnerState {
     pub steps: Vec<StepProgress>,
     /// The id of the selected scene or activity.
     pub scene: String,
@@ -192,7 +192,7 @@ pub enum OwnState {
 
 impl Question {
     /// Whether `values` is a well-formed answer: only known choices, and an allowed number of them.
-    pub fn takes(&self, values: &[impl AsRef<str>]) -> bool {
+    pub fn accepts(&self, values: &[impl AsRef<str>]) -> bool {
         let is_choice = |value: &str| self.choices.iter().any(|choice| choice.value == value);
         let most = if self.several { self.choices.len() } else { 1 };
         (1..=most).contains(&values.len()) && values.iter().all(|value| is_choice(value.as_ref()))
@@ -210,7 +210,7 @@ impl StepProgress {
     }
 }
 
-impl Learned {
+impl LearnerState {
     /// Whether the learner selected at least one correct choice.
     pub fn is_partly_right(&self, question: &Question) -> bool {
         self.chosen(question).iter().any(|choice| choice.right)

@@ -2,7 +2,7 @@
 //! readable, whether they are a millisecond or three seconds apart.
 
 use locks::ids::Slot;
-use locks::lesson::film::{Frame, LINKS_WORK, Node, Replica, Store};
+use locks::lesson::film::{Frame, NO_FAULTS_TEXT, Node, ReplicaLane, StoreLane};
 use locks::lesson::scene::Detail;
 
 use crate::stage::view::{hue, words};
@@ -11,7 +11,7 @@ use crate::stage::view::{hue, words};
 const COLUMN_STEP: usize = 10;
 const MIN_COLUMNS: usize = 20;
 /// The CSS class of a diagram column during which the replica's process was paused.
-const HALT: &str = " halt";
+const PAUSED_CLASS: &str = " halt";
 /// A time gap between two frames gets a label above the lanes if it is at least this long, in microseconds.
 const LONG_PAUSE_US: u64 = 800_000;
 /// How many diagram columns a frame occupies if a long time passes before the next frame.
@@ -26,9 +26,9 @@ pub struct Lane {
     /// What the swimlane shows: a replica's name, `store`, `links` (the network) or `bank`.
     pub id: String,
     /// The symbol to draw in each column of the swimlane, one per displayed frame.
-    pub marks: Vec<Mark>,
+    pub marks: Vec<LaneSymbol>,
     /// The status text of the swimlane in the current playback frame.
-    pub says: String,
+    pub status_text: String,
     /// Details such as the replica's slot and epoch, or the remaining lease time. May be empty.
     pub note: String,
     pub highlights: Vec<NumberedHighlight>,
@@ -39,7 +39,7 @@ pub struct Lane {
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Mark {
+pub struct LaneSymbol {
     /// The CSS classes that give the symbol its shape and colour.
     pub class: String,
     /// The name of the replica that holds the lock or made the payment, so that the picture does not rely on colour
@@ -85,7 +85,7 @@ pub fn lanes(shown: &[Frame], detail: Detail) -> Vec<Lane> {
             ..store_lane(shown, store)
         }
     });
-    let links = last.links.as_ref().map(|says| links_lane(shown, says));
+    let links = last.links.as_ref().map(|status_text| links_lane(shown, status_text));
     let lanes = replicas.chain(store).chain([bank_lane(shown, last)]).chain(links);
     lanes.map(|lane| Lane { highlights: highlights(shown, last, &lane.id), ..lane }).collect()
 }
@@ -114,55 +114,56 @@ fn joined(parts: [Option<String>; 2]) -> String {
     parts.into_iter().flatten().collect::<Vec<_>>().join(" · ")
 }
 
-fn replica_lane(shown: &[Frame], replica: &Replica) -> Lane {
+fn replica_lane(shown: &[Frame], replica: &ReplicaLane) -> Lane {
     let class = |frame: &Frame| {
         let then = frame.replica(&replica.name)?;
         let does = match then {
-            Replica { is_dead: true, .. } => "dead",
-            Replica { is_inside: true, .. } => "works",
-            Replica { is_asking: true, .. } => "asks",
-            Replica { is_stopped: true, .. } => "rests",
+            ReplicaLane { is_dead: true, .. } => "dead",
+            ReplicaLane { is_inside: true, .. } => "works",
+            ReplicaLane { is_asking: true, .. } => "asks",
+            ReplicaLane { is_stopped: true, .. } => "rests",
             _ => return None,
         };
-        Some(format!("{does} {}{}", hue(&replica.name), if then.is_stopped { HALT } else { "" }))
+        Some(format!("{does} {}{}", hue(&replica.name), if then.is_stopped { PAUSED_CLASS } else { "" }))
     };
     Lane {
         id: replica.name.clone(),
-        marks: bars(shown, |frame| Mark { class: class(frame).unwrap_or_default(), label: String::new() }),
-        says: replica.says.clone(),
+        marks: bars(shown, |frame| LaneSymbol { class: class(frame).unwrap_or_default(), label: String::new() }),
+        status_text: replica.status_text.clone(),
         has_changed: has_changed(shown, |frame| frame.replica(&replica.name)),
         ..Lane::default()
     }
 }
 
-fn store_lane(shown: &[Frame], store: &Store) -> Lane {
+fn store_lane(shown: &[Frame], store: &StoreLane) -> Lane {
     let mark = |frame: &Frame| {
         let (class, label) = match &frame.store {
-            Some(Store { holders, .. }) if !holders.is_empty() => {
+            Some(StoreLane { holders, .. }) if !holders.is_empty() => {
                 (format!("held {}", hue(&holders[0])), holders.join("+"))
             }
-            Some(Store { is_expired: true, .. }) => ("expired".to_owned(), String::new()),
-            Some(Store { has_done_claim: true, .. }) => ("held kept".to_owned(), "done".to_owned()),
+            Some(StoreLane { is_expired: true, .. }) => ("expired".to_owned(), String::new()),
+            Some(StoreLane { has_done_claim: true, .. }) => ("held kept".to_owned(), "done".to_owned()),
             _ => ("free".to_owned(), String::new()),
         };
-        Mark { class, label }
+        LaneSymbol { class, label }
     };
     Lane {
         id: "store".to_owned(),
         marks: bars(shown, mark),
-        says: store.says.clone(),
+        status_text: store.status_text.clone(),
         nodes: store.nodes.clone(),
         has_changed: has_changed(shown, |frame| &frame.store),
         ..Lane::default()
     }
 }
 
-fn links_lane(shown: &[Frame], says: &str) -> Lane {
-    let class = |frame: &Frame| if matches!(frame.links.as_deref(), None | Some(LINKS_WORK)) { "free" } else { "cut" };
+fn links_lane(shown: &[Frame], status_text: &str) -> Lane {
+    let class =
+        |frame: &Frame| if matches!(frame.links.as_deref(), None | Some(NO_FAULTS_TEXT)) { "free" } else { "cut" };
     Lane {
         id: "links".to_owned(),
-        marks: bars(shown, |frame| Mark { class: class(frame).to_owned(), label: String::new() }),
-        says: says.to_owned(),
+        marks: bars(shown, |frame| LaneSymbol { class: class(frame).to_owned(), label: String::new() }),
+        status_text: status_text.to_owned(),
         has_changed: has_changed(shown, |frame| &frame.links),
         ..Lane::default()
     }
@@ -174,18 +175,18 @@ fn bank_lane(shown: &[Frame], last: &Frame) -> Lane {
     let marks = shown.iter().map(|frame| {
         let payments = &frame.bank.payments;
         let is_new = std::mem::replace(&mut before, payments.len()) < payments.len();
-        let Some(payment) = payments.last().filter(|_| is_new) else { return Mark::default() };
+        let Some(payment) = payments.last().filter(|_| is_new) else { return LaneSymbol::default() };
         let kind = match payments.iter().filter(|one| one.is_accepted && one.slot == payment.slot).count() {
             _ if !payment.is_accepted => "refused",
             1 => "paid",
             _ => "paid again",
         };
-        Mark { class: format!("{kind} {}", hue(&payment.from)), label: payment.from.clone() }
+        LaneSymbol { class: format!("{kind} {}", hue(&payment.from)), label: payment.from.clone() }
     });
     Lane {
         id: "bank".to_owned(),
         marks: marks.collect(),
-        says: last.bank.says.clone(),
+        status_text: last.bank.status_text.clone(),
         note: joined([
             slot_numbers(last, |slot| last.bank.has_paid(slot)).map(|slots| format!("paid: {slots}")),
             slot_numbers(last, |slot| !last.bank.has_paid(slot)).map(|slots| format!("not paid: {slots}")),
@@ -202,17 +203,17 @@ fn has_changed<'a, T: PartialEq>(shown: &'a [Frame], part: impl Fn(&'a Frame) ->
 
 /// Joins equal symbols in neighbouring columns into bars. A bar's first column gets the label and the CSS class `from`,
 /// and its last column gets the class `to`.
-fn bars(shown: &[Frame], mark: impl Fn(&Frame) -> Mark) -> Vec<Mark> {
-    let marks: Vec<Mark> = shown.iter().map(mark).collect();
+fn bars(shown: &[Frame], mark: impl Fn(&Frame) -> LaneSymbol) -> Vec<LaneSymbol> {
+    let marks: Vec<LaneSymbol> = shown.iter().map(mark).collect();
     // A paused replica is still in its critical section, so a pause does not split its bar.
-    let kind = |at: usize| marks.get(at).map(|mark| (mark.class.trim_end_matches(HALT), &mark.label));
+    let kind = |at: usize| marks.get(at).map(|mark| (mark.class.trim_end_matches(PAUSED_CLASS), &mark.label));
     let bars = marks.iter().enumerate().map(|(at, mark)| {
         if mark.class.is_empty() {
-            return Mark::default();
+            return LaneSymbol::default();
         }
         let begins = at == 0 || kind(at - 1) != kind(at);
         let ends = at + 1 < marks.len() && kind(at + 1) != kind(at);
-        Mark {
+        LaneSymbol {
             class: format!("{}{}{}", mark.class, if begins { " from" } else { "" }, if ends { " to" } else { "" }),
             label: if begins { mark.label.clone() } else { String::new() },
         }

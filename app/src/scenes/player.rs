@@ -7,7 +7,7 @@ use std::time::Duration;
 use leptos::prelude::*;
 
 use super::data::RunStatus;
-use super::state::{Moment, SceneState};
+use super::state::{Phase, SceneState};
 use crate::client::performance_ms;
 
 /// How often the player checks whether the next frame is due.
@@ -31,7 +31,7 @@ pub(super) fn start(state: SceneState) {
             state.refresh();
         }
         // Suspend playback while the tab is hidden, because a result counts only once the learner has seen it.
-        let is_playing = matches!(state.moment(), Moment::Watch | Moment::Step) && !document().hidden();
+        let is_playing = matches!(state.moment(), Phase::Watch | Phase::Step) && !document().hidden();
         if !is_playing && state.is_skipping.get() {
             state.is_skipping.set(false);
         }
@@ -56,7 +56,7 @@ fn poll_ms(state: SceneState) -> Option<f64> {
 
 /// Returns how long to show the current frame. A caption adds reading time only on its first appearance in the run.
 fn frame_ms(state: SceneState) -> f64 {
-    if state.is_skipping.get() || state.moment() == Moment::Step {
+    if state.is_skipping.get() || state.moment() == Phase::Step {
         return 0.0;
     }
     let learned = state.learned.read();

@@ -4,13 +4,13 @@
 use leptos::prelude::*;
 use locks::lesson::film::Frame;
 
-use super::data::{Learned, RunData, RunStatus, SceneData, ScenePage};
+use super::data::{LearnerState, RunData, RunStatus, SceneData, ScenePage};
 use crate::client::http::{self, Body, Fields};
 use crate::components::view_state::Notice;
 
 /// The current phase of a scene, which determines what the learner does next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(crate) enum Moment {
+pub(crate) enum Phase {
     /// The run has not started. The learner predicts its outcome.
     Predict,
     /// The run is playing back frame by frame.
@@ -30,7 +30,7 @@ pub(crate) enum Moment {
 #[derive(Clone, Copy)]
 pub(crate) struct SceneState {
     page: StoredValue<ScenePage>,
-    pub learned: RwSignal<Learned>,
+    pub learned: RwSignal<LearnerState>,
     /// The index of the frame that is shown.
     pub at: RwSignal<usize>,
     pub is_paused: RwSignal<bool>,
@@ -122,23 +122,23 @@ impl SceneState {
         self.page(|page| page.scenes.iter().all(|scene| self.learned.read().is_complete(scene)))
     }
 
-    pub(crate) fn moment(self) -> Moment {
+    pub(crate) fn moment(self) -> Phase {
         let learned = self.learned.read();
         let Some(run) = &learned.run else {
             return self.scene(|scene| match scene.activity {
-                _ if learned.is_complete(scene) => Moment::Keep,
-                Some(_) => Moment::Activity,
-                None => Moment::Predict,
+                _ if learned.is_complete(scene) => Phase::Keep,
+                Some(_) => Phase::Activity,
+                None => Phase::Predict,
             });
         };
         let is_kept = learned.results.get(&run.stage).is_some_and(|stored| stored.run == run.id);
         let is_at_end = self.at.get() >= last_frame(&learned);
         match run.status {
-            RunStatus::Failed(_) if is_at_end => Moment::Retry,
-            RunStatus::Stopped if is_at_end => Moment::Stop,
-            RunStatus::Ended if is_at_end && is_kept => Moment::Keep,
-            _ if !is_kept && self.scene(|scene| scene.is_by_hand) => Moment::Step,
-            _ => Moment::Watch,
+            RunStatus::Failed(_) if is_at_end => Phase::Retry,
+            RunStatus::Stopped if is_at_end => Phase::Stop,
+            RunStatus::Ended if is_at_end && is_kept => Phase::Keep,
+            _ if !is_kept && self.scene(|scene| scene.is_by_hand) => Phase::Step,
+            _ => Phase::Watch,
         }
     }
 
@@ -218,7 +218,7 @@ impl SceneState {
         }
     }
 
-    pub(super) fn show(self, learned: Learned) {
+    pub(super) fn show(self, learned: LearnerState) {
         if *self.learned.read_untracked() == learned {
             return;
         }
@@ -231,6 +231,6 @@ impl SceneState {
     }
 }
 
-fn last_frame(learned: &Learned) -> usize {
+fn last_frame(learned: &LearnerState) -> usize {
     learned.run.as_ref().map_or(0, |run| run.frames.len().saturating_sub(1))
 }

@@ -10,7 +10,7 @@ use locks::setup::Setup;
 
 use super::data::*;
 use super::lanes;
-use super::state::{Moment, SceneState};
+use super::state::{Phase, SceneState};
 
 fn event(seq: u64, kind: Kind) -> Event {
     let source = match &kind {
@@ -53,16 +53,16 @@ fn log() -> Vec<Event> {
     (1..).zip(kinds.into_iter().chain([ended])).map(|(seq, kind)| event(seq, kind)).collect()
 }
 
-fn learned(frames: usize, status: RunStatus) -> Learned {
+fn learned(frames: usize, status: RunStatus) -> LearnerState {
     let frames = Film::of(&log()).frames[..frames].to_vec();
     let run = OpenRun { id: "r".to_owned(), stage: "both".to_owned(), frames, status };
-    Learned { scene: "two".to_owned(), run: Some(run), ..Learned::default() }
+    LearnerState { scene: "two".to_owned(), run: Some(run), ..LearnerState::default() }
 }
 
 fn state(is_by_hand: bool) -> SceneState {
     let runs = vec![RunData { stage: "both".to_owned(), ..RunData::default() }];
     let scenes = vec![SceneData { id: "two".to_owned(), runs, is_by_hand, ..SceneData::default() }];
-    let learned = Learned { scene: "two".to_owned(), ..Learned::default() };
+    let learned = LearnerState { scene: "two".to_owned(), ..LearnerState::default() };
     SceneState::new(ScenePage { scenes, learned, ..ScenePage::default() })
 }
 
@@ -70,20 +70,20 @@ fn state(is_by_hand: bool) -> SceneState {
 fn question_and_result_wait_until_the_picture_has_reached_them() {
     Owner::new().with(|| {
         let state = state(false);
-        assert_eq!(state.moment(), Moment::Predict);
+        assert_eq!(state.moment(), Phase::Predict);
         state.show(learned(4, RunStatus::Stopped));
-        assert_eq!((state.at.get(), state.moment()), (0, Moment::Watch));
+        assert_eq!((state.at.get(), state.moment()), (0, Phase::Watch));
         state.at.set(3);
-        assert_eq!(state.moment(), Moment::Stop);
+        assert_eq!(state.moment(), Phase::Stop);
 
         let mut ended = learned(6, RunStatus::Ended);
         state.show(ended.clone());
-        assert_eq!((state.at.get(), state.moment()), (3, Moment::Watch));
+        assert_eq!((state.at.get(), state.moment()), (3, Phase::Watch));
         state.at.set(5);
-        assert_eq!(state.moment(), Moment::Watch, "the server has not stored the result yet");
+        assert_eq!(state.moment(), Phase::Watch, "the server has not stored the result yet");
         ended.results.insert("both".to_owned(), StoredResult { run: "r".to_owned(), result: RunResult::default() });
         state.show(ended);
-        assert_eq!(state.moment(), Moment::Keep);
+        assert_eq!(state.moment(), Phase::Keep);
     });
 }
 
@@ -95,7 +95,7 @@ fn picture_follows_a_move_that_is_taken_back() {
         state.show(waiting(5));
         state.at.set(4);
         state.show(waiting(3));
-        assert_eq!((state.at.get(), state.moment()), (2, Moment::Step));
+        assert_eq!((state.at.get(), state.moment()), (2, Phase::Step));
     });
 }
 
@@ -151,7 +151,8 @@ fn slots_are_numbered_only_in_a_run_with_several() {
 #[test]
 fn prediction_about_one_run_is_decided_by_that_run() {
     let runs = ["first", "second"].map(|stage| RunData { stage: stage.to_owned(), ..RunData::default() }).to_vec();
-    let learned = Learned { results: [("first".to_owned(), StoredResult::default())].into(), ..Learned::default() };
+    let learned =
+        LearnerState { results: [("first".to_owned(), StoredResult::default())].into(), ..LearnerState::default() };
     let is_decided = |run: Option<&str>| {
         let scene = SceneData { runs: runs.clone(), predicted_run: run.map(str::to_owned), ..SceneData::default() };
         learned.is_prediction_decided(&scene)

@@ -19,7 +19,7 @@ use leptos::prelude::*;
 
 use super::data::{Activity, ScenePage};
 use super::player;
-use super::state::{Moment, SceneState};
+use super::state::{Phase, SceneState};
 use crate::client::{self, http};
 use controls::rebuilt;
 use dock::Dock;
@@ -119,11 +119,11 @@ fn stage(state: SceneState) -> AnyView {
 fn announcement(state: SceneState) -> String {
     let caption = || state.frame(|frame| frame.caption.clone());
     let text = match state.moment() {
-        Moment::Watch if state.is_paused.get() => caption(),
-        Moment::Step => caption(),
-        Moment::Stop => Some("Playback is paused for a question.".to_owned()),
-        Moment::Keep => state.frame(|frame| format!("The run is over. The bank: {}.", frame.bank.says)),
-        Moment::Predict | Moment::Watch | Moment::Retry | Moment::Activity => None,
+        Phase::Watch if state.is_paused.get() => caption(),
+        Phase::Step => caption(),
+        Phase::Stop => Some("Playback is paused for a question.".to_owned()),
+        Phase::Keep => state.frame(|frame| format!("The run is over. The bank: {}.", frame.bank.status_text)),
+        Phase::Predict | Phase::Watch | Phase::Retry | Phase::Activity => None,
     };
     text.unwrap_or_default()
 }

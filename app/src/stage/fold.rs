@@ -1,15 +1,15 @@
 //! Applies events to the run's state, `Stage`, by dispatching each event to the modules that it affects.
 
 use locks::action::Action;
-use locks::event::{Event, Kind, ProcessName, ProcessState, Source, Whose};
+use locks::event::{Blame, Event, Kind, ProcessName, ProcessState, Source};
 use locks::ids::{AttemptId, Endpoint, Slot};
 use locks::log_model::LockReading;
 use locks::machine::TaskState;
 use locks::setup::{Setup, StrategyName};
 use locks::strategy::LockAt;
 
-use super::era::Era;
 use super::replica::{AttemptView, Process, Replica};
+use super::setup_period::SetupPeriod;
 use super::track::{Cause, CauseKind};
 use super::{Stage, replica, track, view};
 
@@ -24,13 +24,13 @@ impl Stage {
         self.judge.push(event);
         match &event.source {
             Source::Runner => self.push_of_runner(event),
-            Source::Replica { name, incarnation } => self.push_of_replica(event, name, *incarnation),
+            Source::Replica { name, incarnation } => self.push_replica_event(event, name, *incarnation),
             Source::Store(endpoint) => self.push_of_store(event, *endpoint),
             Source::Sink(_) => self.push_of_sink(event),
             Source::Link { replica, endpoint } => {
-                self.wire.push_of_link(event);
-                self.wire.push_of_adapter(event, replica, *endpoint, &self.catalog);
-                self.topology.push_of_link(event, replica, *endpoint);
+                self.wire.push_link_event(event);
+                self.wire.push_adapter_event(event, replica, *endpoint, &self.catalog);
+                self.topology.push_link_event(event, replica, *endpoint);
             }
         }
     }
@@ -44,7 +44,7 @@ impl Stage {
                 self.title.clone_from(title);
                 self.origin_us = at;
                 (self.strategy_us, self.guard_us, self.store_us) = (at, at, at);
-                self.history = vec![Era::new(at, setup)];
+                self.history = vec![SetupPeriod::new(at, setup)];
                 self.wall_ms = *wall_ms;
                 self.setup = Setup::clone(setup);
                 self.catalog.clone_from(catalog);
@@ -55,7 +55,7 @@ impl Stage {
             Kind::Set { setup, .. } => {
                 if self.history.last().is_none_or(|last| !last.has_setup(setup)) {
                     self.guard_seq = event.seq;
-                    self.begin_era(at, setup);
+                    self.begin_setup_period(at, setup);
                 }
                 self.setup = Setup::clone(setup);
             }
@@ -79,14 +79,14 @@ impl Stage {
             }
             Kind::StepEnded { problem: Some(problem), .. } => {
                 // A refused action has changed nothing, so remove it from the timeline.
-                if problem.whose == Whose::Yours {
+                if problem.whose == Blame::Yours {
                     self.track.causes.retain(|cause| cause.seq != self.step_seq);
                 }
                 self.trouble = Some((event.seq, problem.clone()));
             }
             // An action that succeeds hides the notice about an earlier, refused one.
             Kind::StepEnded { problem: None, .. } => {
-                self.trouble.take_if(|(seq, problem)| problem.whose == Whose::Yours && *seq < self.step_seq);
+                self.trouble.take_if(|(seq, problem)| problem.whose == Blame::Yours && *seq < self.step_seq);
             }
             Kind::Trouble { problem } => self.trouble = Some((event.seq, problem.clone())),
             Kind::Ended { why } => {
@@ -148,7 +148,7 @@ impl Stage {
         self.replicas.get_mut(&id.replica)?.attempt_mut(id)
     }
 
-    fn push_of_replica(&mut self, event: &Event, name: &str, incarnation: u32) {
+    fn push_replica_event(&mut self, event: &Event, name: &str, incarnation: u32) {
         let at = event.at_us;
         let machine = match &event.kind {
             Kind::Sent { attempt: Some(id), .. } | Kind::EffectSent { attempt: id, .. } => {
@@ -156,8 +156,8 @@ impl Stage {
             }
             _ => None,
         };
-        self.wire.push_of_replica(event, name, incarnation, machine);
-        self.topology.push_of_replica(event, name, incarnation);
+        self.wire.push_replica_event(event, name, incarnation, machine);
+        self.topology.push_replica_event(event, name, incarnation);
         match &event.kind {
             Kind::CatalogBound { catalog } => {
                 self.replicas.entry(name.to_owned()).or_default().catalog = Some(catalog.clone())
@@ -327,7 +327,7 @@ impl Stage {
     }
 
     /// Records a change of strategy or guard.
-    fn begin_era(&mut self, at_us: u64, setup: &Setup) {
+    fn begin_setup_period(&mut self, at_us: u64, setup: &Setup) {
         let at_of = |name: &StrategyName| setup.info(name).map(|info| info.lock_at);
         if self.setup.strategy != setup.strategy {
             self.strategy_us = at_us;
@@ -338,7 +338,7 @@ impl Stage {
             self.track.move_locks(at_us);
         }
         self.guard_us = at_us;
-        self.history.push(Era::new(at_us, setup));
+        self.history.push(SetupPeriod::new(at_us, setup));
     }
 
     /// Whether the current strategy keeps its locks in `endpoint`. Returns false if `at_us` predates the switch to that
@@ -347,8 +347,8 @@ impl Stage {
         let at = self.strategy().map(|info| info.lock_at);
         at_us >= self.store_us
             && match at {
-                Some(LockAt::LeaseObject | LockAt::EtcdLine) => endpoint == Endpoint::Etcd,
-                Some(LockAt::ZooKeeperLine) => endpoint == Endpoint::ZooKeeper,
+                Some(LockAt::LeaseObject | LockAt::EtcdQueue) => endpoint == Endpoint::Etcd,
+                Some(LockAt::ZooKeeperQueue) => endpoint == Endpoint::ZooKeeper,
                 Some(LockAt::Keys { .. } | LockAt::Queue) => matches!(endpoint, Endpoint::Redis(_)),
                 Some(LockAt::Nowhere | LockAt::Hidden) => false,
                 _ => endpoint == Endpoint::Postgres,

@@ -7,7 +7,7 @@ use locks::judge::Job;
 use super::Stage;
 
 /// The number of events between two checkpoints of the run's state.
-const EVERY: u64 = 1000;
+const CHECKPOINT_INTERVAL: u64 = 1000;
 
 /// A run's complete event log, with periodic checkpoints of the run's state.
 #[derive(Clone, Debug, Default)]
@@ -24,7 +24,7 @@ impl History {
         if event.seq != self.len() + 1 {
             return;
         }
-        if self.len().is_multiple_of(EVERY) {
+        if self.len().is_multiple_of(CHECKPOINT_INTERVAL) {
             self.checkpoints.push(self.end.clone());
         }
         self.end.push(&event);
@@ -47,7 +47,8 @@ impl History {
     /// Rebuild the run's state as of event `seq`.
     pub fn at(&self, seq: u64) -> Stage {
         let seq = seq.min(self.len());
-        let mut stage = self.checkpoints.get((seq.saturating_sub(1) / EVERY) as usize).cloned().unwrap_or_default();
+        let mut stage =
+            self.checkpoints.get((seq.saturating_sub(1) / CHECKPOINT_INTERVAL) as usize).cloned().unwrap_or_default();
         let from = stage.seq as usize;
         stage.extend(self.events.get(from..seq as usize).unwrap_or_default());
         stage

@@ -7,7 +7,7 @@
 //! |---|---|
 //! | `fold` | applies events: which event changes which part |
 //! | [`replica`] | each replica's process, and what it believes |
-//! | [`era`] | the strategies and guards that the run had |
+//! | [`setup_period`] | the strategies and guards that the run had |
 //! | [`lock`] | locks as the stores report them |
 //! | [`track`] | the intervals and points of the timeline |
 //! | [`wire`] | commands and effects with their answers |
@@ -26,21 +26,21 @@ use locks::judge::{Finding, Judge, Verdict};
 use locks::setup::{Gated, Setup, StrategyName};
 use locks::strategy::{Info, LockAt};
 
-pub mod era;
 mod fold;
 pub mod history;
 pub mod lock;
 pub mod menu;
 pub mod replica;
+pub mod setup_period;
 pub mod tables;
 pub mod topology;
 pub mod track;
 pub mod view;
 pub mod wire;
 
-use era::Era;
 use lock::Lock;
 use replica::{AttemptView, Replica};
+use setup_period::SetupPeriod;
 use tables::Tables;
 use topology::Topology;
 use track::Track;
@@ -69,7 +69,7 @@ pub struct Stage {
     /// When a strategy change last moved the locks to another store, table or key.
     pub store_us: u64,
     /// The strategies and guards so far, in order. The last entry is the current one.
-    pub history: Vec<Era>,
+    pub history: Vec<SetupPeriod>,
     pub catalog: Vec<Schedule>,
     pub replicas: BTreeMap<String, Replica>,
     /// Locks as their stores report them.
@@ -163,8 +163,8 @@ impl Stage {
         if attempt.began_us >= self.strategy_us {
             return None;
         }
-        let era = self.history.iter().rev().find(|era| era.from_us <= attempt.began_us);
-        era.map(|era| &era.strategy)
+        let setup_period = self.history.iter().rev().find(|setup_period| setup_period.from_us <= attempt.began_us);
+        setup_period.map(|setup_period| &setup_period.strategy)
     }
 
     /// Whether readings of the current lock store apply to `attempt`. They do not if the attempt began before a
@@ -181,22 +181,22 @@ impl Stage {
     /// Whether the log shows who holds the lock. False if the strategy has no lock, or if it is a user-supplied lock
     /// whose key the lab does not know.
     pub fn shows_the_lock(&self) -> bool {
-        self.asks_a_store() && self.strategy().is_none_or(|info| info.lock_at != LockAt::Hidden)
+        self.uses_store() && self.strategy().is_none_or(|info| info.lock_at != LockAt::Hidden)
     }
 
     /// Whether there is a lock, but the lab cannot read it in the store.
     pub fn hides_the_lock(&self) -> bool {
-        self.asks_a_store() && !self.shows_the_lock()
+        self.uses_store() && !self.shows_the_lock()
     }
 
     /// The note that the UI shows instead of the lock's holder when [`Stage::shows_the_lock`] is false.
     pub fn no_lock_note(&self) -> String {
         let strategy = &self.setup.strategy;
-        if self.asks_a_store() { "not readable".to_owned() } else { format!("{strategy} asks no store") }
+        if self.uses_store() { "not readable".to_owned() } else { format!("{strategy} asks no store") }
     }
 
     /// Whether the strategy uses a store.
-    pub fn asks_a_store(&self) -> bool {
+    pub fn uses_store(&self) -> bool {
         self.strategy().is_none_or(|info| !info.uses.is_empty())
     }
 

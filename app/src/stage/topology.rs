@@ -9,12 +9,12 @@ use locks::event::{Event, Fault, Kind, ProcessName, ProcessState, Reply, StoreCo
 use locks::ids::{AttemptId, CommandId, Endpoint, SinkName};
 
 use super::replica::Process;
-use super::wire::Answer;
+use super::wire::WireReply;
 
 /// The maximum number of messages kept for the network map.
 const MAX_PACKETS: usize = 96;
 /// How long an answered message is kept for the network map, in microseconds.
-const OLD_US: u64 = 3_000_000;
+const MESSAGE_RETENTION_US: u64 = 3_000_000;
 
 /// The faults injected into one network link. Only links with a fault are stored. Times are in microseconds.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
@@ -41,7 +41,7 @@ impl Link {
     }
 
     /// Whether the proxy currently holds back messages that travel in `direction`.
-    pub fn keeps(&self, direction: Direction) -> bool {
+    pub fn holds_back(&self, direction: Direction) -> bool {
         let held = match direction {
             Direction::Request => self.requests_us,
             Direction::Reply => self.replies_us,
@@ -57,7 +57,7 @@ impl Link {
 
 /// How a store recovered from an outage.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
-pub enum Back {
+pub enum Recovery {
     /// The store restarted and lost all data.
     Empty,
     /// The store restarted with its committed data intact.
@@ -75,7 +75,7 @@ pub struct Store {
     /// When the store's process entered its current state, in microseconds.
     pub since_us: u64,
     /// How and when the store last recovered from an outage. The time is in microseconds.
-    pub back: Option<(Back, u64)>,
+    pub back: Option<(Recovery, u64)>,
     /// The sum of the jumps of the store's clock, in milliseconds.
     pub jumped_ms: i64,
     /// Whether the store is failing over to its replica or being restarted.
@@ -108,7 +108,7 @@ pub struct Packet {
     pub replied_us: Option<u64>,
     /// When the sender got the answer or timed out.
     pub answered_us: Option<u64>,
-    pub answer: Option<Answer>,
+    pub answer: Option<WireReply>,
 }
 
 /// The network links, stores and messages that the network map draws.
@@ -211,9 +211,11 @@ impl Topology {
             && (before.0 == Process::Dead || before == (Process::Running, true))
         {
             let back = match endpoint {
-                _ if store.changing && (endpoint != Endpoint::Postgres || before.0 == Process::Dead) => Back::Promoted,
-                Endpoint::Postgres | Endpoint::Etcd | Endpoint::ZooKeeper => Back::Kept,
-                _ => Back::Empty,
+                _ if store.changing && (endpoint != Endpoint::Postgres || before.0 == Process::Dead) => {
+                    Recovery::Promoted
+                }
+                Endpoint::Postgres | Endpoint::Etcd | Endpoint::ZooKeeper => Recovery::Kept,
+                _ => Recovery::Empty,
             };
             store.back = Some((back, at));
             // A restart clears any injected clock jump.
@@ -250,7 +252,7 @@ impl Topology {
                 // The lab sees no process events for a store that it does not manage, so infer the restart from the
                 // fault event.
                 if begins && !store.own {
-                    store.back = Some((Back::Kept, at));
+                    store.back = Some((Recovery::Kept, at));
                 }
             }
             Fault::Kill { process: ProcessName::Store(endpoint) } => {
@@ -258,7 +260,7 @@ impl Topology {
                 if !store.own {
                     store.process = if begins { Process::Dead } else { Process::Running };
                     store.since_us = at;
-                    store.back = (!begins).then_some((Back::Empty, at));
+                    store.back = (!begins).then_some((Recovery::Empty, at));
                 }
             }
             _ => {}
@@ -271,7 +273,7 @@ impl Topology {
         self.packets.retain(|packet| packet.replica != replica || packet.to != endpoint);
     }
 
-    pub(super) fn push_of_replica(&mut self, event: &Event, name: &str, incarnation: u32) {
+    pub(super) fn push_replica_event(&mut self, event: &Event, name: &str, incarnation: u32) {
         let at = event.at_us;
         match &event.kind {
             // A user-supplied lock is served by a local adapter process. Requests to it do not cross the network, so
@@ -301,10 +303,10 @@ impl Topology {
                 });
                 if let Some(packet) = found {
                     packet.answered_us = Some(at);
-                    packet.answer = Some(Answer::Store(reply.clone()));
+                    packet.answer = Some(WireReply::Store(reply.clone()));
                 }
                 if *reply == Reply::NotSent {
-                    self.packets.retain(|packet| packet.answer != Some(Answer::Store(Reply::NotSent)));
+                    self.packets.retain(|packet| packet.answer != Some(WireReply::Store(Reply::NotSent)));
                 }
             }
             Kind::EffectAnswered { attempt, answer, .. } => {
@@ -312,7 +314,7 @@ impl Topology {
                     |packet: &&mut Packet| packet.command.is_none() && packet.attempt.as_ref() == Some(attempt);
                 if let Some(packet) = self.packets.iter_mut().rev().find(is_its) {
                     packet.answered_us = Some(at);
-                    packet.answer = Some(Answer::Sink(answer.clone()));
+                    packet.answer = Some(WireReply::Sink(answer.clone()));
                 }
             }
             Kind::SessionOpened { endpoint, .. } => {
@@ -346,7 +348,7 @@ impl Topology {
         let now = packet.sent_us;
         self.packets.retain(|old| {
             let last = old.answered_us.map(|answered| answered.max(old.passed_us.unwrap_or(0)));
-            last.is_none_or(|last| last + OLD_US > now)
+            last.is_none_or(|last| last + MESSAGE_RETENTION_US > now)
         });
         if self.packets.len() >= MAX_PACKETS {
             self.packets.remove(0);
@@ -354,7 +356,7 @@ impl Topology {
         self.packets.push(packet);
     }
 
-    pub(super) fn push_of_link(&mut self, event: &Event, replica: &str, endpoint: Endpoint) {
+    pub(super) fn push_link_event(&mut self, event: &Event, replica: &str, endpoint: Endpoint) {
         let Kind::LinkPassed { command, name, attempt, direction, .. } = &event.kind else { return };
         if self.link(replica, endpoint).is_some_and(|link| link.reset_us.is_some_and(|reset| reset < event.at_us)) {
             self.link_mut(replica, endpoint, |link| link.reset_us = None);

@@ -16,7 +16,7 @@ use super::lock::HoldEnd;
 /// The maximum number of timeline items kept of each kind.
 const MAX_MARKS: usize = 480;
 /// How many of the oldest timeline items are dropped when a list reaches `MAX_MARKS`.
-const DROPPED: usize = 120;
+const DROP_BATCH: usize = 120;
 
 /// A start and end time, in microseconds. The end is `None` while the interval is in progress.
 pub type Span = (u64, Option<u64>);
@@ -83,7 +83,7 @@ pub struct Effect {
 
 /// An in-flight effect: the sender is still waiting for the receiver's reply.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
-pub struct Flight {
+pub struct InFlightEffect {
     pub attempt: AttemptId,
     pub slot: Slot,
     pub epoch: Option<u64>,
@@ -95,7 +95,7 @@ pub struct Flight {
 
 /// An interval during which a replica's process was paused or dead.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
-pub struct Stop {
+pub struct Downtime {
     pub replica: String,
     pub span: Span,
     /// Whether the process was killed. Otherwise it was paused.
@@ -132,14 +132,14 @@ pub struct Track {
     pub holds: Vec<Hold>,
     pub waits: Vec<Wait>,
     pub effects: Vec<Effect>,
-    pub flights: Vec<Flight>,
-    pub stops: Vec<Stop>,
+    pub flights: Vec<InFlightEffect>,
+    pub stops: Vec<Downtime>,
     pub causes: Vec<Cause>,
 }
 
 fn push<T>(list: &mut Vec<T>, item: T) {
     if list.len() >= MAX_MARKS {
-        list.drain(..DROPPED);
+        list.drain(..DROP_BATCH);
     }
     list.push(item);
 }
@@ -181,7 +181,7 @@ impl Track {
         self.flights.retain(|flight| flight.attempt.replica != replica || !flight.settled);
     }
 
-    /// Closes every open `Section`, `Wait` and `Stop`. Called when the run ends.
+    /// Closes every open `Section`, `Wait` and `Downtime`. Called when the run ends.
     pub(super) fn end_all(&mut self, at_us: u64) {
         self.sections.iter_mut().for_each(|section| close_section(section, at_us));
         self.waits.iter_mut().for_each(|wait| _ = wait.span.1.get_or_insert(at_us));
@@ -217,7 +217,7 @@ impl Track {
     }
 
     pub(super) fn begin_stop(&mut self, replica: &str, at_us: u64, dead: bool) {
-        push(&mut self.stops, Stop { replica: replica.to_owned(), span: (at_us, None), dead });
+        push(&mut self.stops, Downtime { replica: replica.to_owned(), span: (at_us, None), dead });
     }
 
     pub(super) fn end_stop(&mut self, replica: &str, at_us: u64) {
@@ -229,7 +229,7 @@ impl Track {
     pub(super) fn send_effect(&mut self, id: &AttemptId, slot: &Slot, epoch: Option<u64>, at_us: u64) {
         push(
             &mut self.flights,
-            Flight { attempt: id.clone(), slot: slot.clone(), epoch, sent_us: at_us, settled: false },
+            InFlightEffect { attempt: id.clone(), slot: slot.clone(), epoch, sent_us: at_us, settled: false },
         );
     }
 

@@ -16,7 +16,7 @@ const SEARCH_EVENTS: usize = 4000;
 
 /// The reply of a store or sink.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
-pub enum Answer {
+pub enum WireReply {
     Store(Reply),
     Sink(EffectAnswer),
 }
@@ -50,7 +50,7 @@ pub struct WireRow {
     pub text: String,
     pub params: Vec<Param>,
     /// The reply and its latency in microseconds. `None` while the reply is pending.
-    pub answer: Option<(Answer, u64)>,
+    pub answer: Option<(WireReply, u64)>,
     /// The total delay that the proxy added to the request and its reply, in microseconds.
     pub kept_us: u64,
     /// When the proxy forwarded the request, in microseconds.
@@ -105,7 +105,7 @@ impl Wire {
         self.unanswered += 1;
     }
 
-    fn answer(&mut self, is_it: impl Fn(&WireRow) -> bool, answer: Answer, took_us: u64) {
+    fn answer(&mut self, is_it: impl Fn(&WireRow) -> bool, answer: WireReply, took_us: u64) {
         self.unanswered = self.unanswered.saturating_sub(1);
         if let Some(row) = self.rows.iter_mut().rev().find(|row| row.answer.is_none() && is_it(row)) {
             row.answer = Some((answer, took_us));
@@ -114,7 +114,7 @@ impl Wire {
 
     /// Update the rows from a replica's event. `machine` is the lock strategy's current state, which is recorded with a
     /// new request.
-    pub(super) fn push_of_replica(&mut self, event: &Event, name: &str, incarnation: u32, machine: Option<String>) {
+    pub(super) fn push_replica_event(&mut self, event: &Event, name: &str, incarnation: u32, machine: Option<String>) {
         let machine = machine.unwrap_or_default();
         let row = |about: &str, attempt: Option<&AttemptId>| WireRow {
             incarnation,
@@ -139,7 +139,7 @@ impl Wire {
                         && row.incarnation == incarnation
                         && row.about == *lock
                 };
-                self.answer(is_it, Answer::Store(reply.clone()), *took_us);
+                self.answer(is_it, WireReply::Store(reply.clone()), *took_us);
             }
             Kind::EffectSent { attempt, slot, sink, text, .. } => {
                 let to = if *sink == SinkName::Bank { Endpoint::Bank } else { Endpoint::Postgres };
@@ -152,7 +152,7 @@ impl Wire {
             }
             Kind::EffectAnswered { attempt, answer, took_us } => {
                 let is_it = |row: &WireRow| row.command.is_none() && row.attempt.as_ref() == Some(attempt);
-                self.answer(is_it, Answer::Sink(answer.clone()), *took_us);
+                self.answer(is_it, WireReply::Sink(answer.clone()), *took_us);
             }
             Kind::Task { attempt, from, to } => {
                 let is_its = |row: &&mut WireRow| row.attempt.as_ref() == Some(attempt);
@@ -166,7 +166,7 @@ impl Wire {
 
     /// Record a message between a user's lock adapter and a store. A request whose text contains a schedule's name is
     /// listed under that schedule.
-    pub(super) fn push_of_adapter(&mut self, event: &Event, replica: &str, to: Endpoint, catalog: &[Schedule]) {
+    pub(super) fn push_adapter_event(&mut self, event: &Event, replica: &str, to: Endpoint, catalog: &[Schedule]) {
         let Kind::AdapterTraffic { connection, nth, direction, text, .. } = &event.kind else { return };
         let route = Route::AdapterToStore { connection: *connection, nth: *nth };
         if *direction == Direction::Request {
@@ -176,11 +176,11 @@ impl Wire {
         }
         let sent_us = self.rows.iter().rfind(|row| row.route == route).map_or(event.at_us, |row| row.at_us);
         let reply = Reply::Adapter { line: text.clone(), valid_until: None };
-        self.answer(|row| row.route == route, Answer::Store(reply), event.at_us.saturating_sub(sent_us));
+        self.answer(|row| row.route == route, WireReply::Store(reply), event.at_us.saturating_sub(sent_us));
     }
 
     /// Record a proxy's delay and forwarding time in the row of the matching request.
-    pub(super) fn push_of_link(&mut self, event: &Event) {
+    pub(super) fn push_link_event(&mut self, event: &Event) {
         let Kind::LinkPassed { command, attempt: Some(attempt), name: Some(_), direction, kept_us, .. } = &event.kind
         else {
             return;
@@ -199,8 +199,8 @@ impl Wire {
         let mut wire = Wire::default();
         for event in events.iter().take(SEARCH_EVENTS) {
             match &event.source {
-                Source::Replica { name, incarnation } => wire.push_of_replica(event, name, *incarnation, None),
-                Source::Link { .. } => wire.push_of_link(event),
+                Source::Replica { name, incarnation } => wire.push_replica_event(event, name, *incarnation, None),
+                Source::Link { .. } => wire.push_link_event(event),
                 _ => {}
             }
             // Stop if the first event was not a request, or once that request has its reply.

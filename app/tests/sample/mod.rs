@@ -27,7 +27,7 @@ pub struct Log {
 
 /// One replica's attempt to run a job, and the slot (the firing of the schedule) that it is for.
 #[derive(Clone)]
-pub struct Go {
+pub struct SampleAttempt {
     pub id: AttemptId,
     pub slot: Slot,
 }
@@ -42,7 +42,7 @@ impl Log {
             });
         let mut log =
             Log { events: Vec::new(), setup: setup.clone(), attempts: BTreeMap::new(), commands: 0, steps: 0 };
-        log.say(
+        log.record(
             0.0,
             Source::Runner,
             Kind::Began {
@@ -63,33 +63,33 @@ impl Log {
         log
     }
 
-    pub fn say(&mut self, at_ms: f64, source: Source, kind: Kind) {
+    pub fn record(&mut self, at_ms: f64, source: Source, kind: Kind) {
         let seq = self.events.len() as u64 + 1;
         let at_us = ORIGIN_US + (at_ms * 1000.0) as u64;
         self.events.push(Event { seq, at_us, until_us: None, source, kind });
     }
 
     pub fn replica(&mut self, at_ms: f64, name: &str, kind: Kind) {
-        self.say(at_ms, Source::Replica { name: name.to_owned(), incarnation: 1 }, kind);
+        self.record(at_ms, Source::Replica { name: name.to_owned(), incarnation: 1 }, kind);
     }
 
     pub fn process(&mut self, at_ms: f64, name: &str, state: ProcessState) {
         let pid = 48_200 + u32::from(name.as_bytes()[0]);
         let process = ProcessName::Replica(name.to_owned());
-        self.say(at_ms, Source::Runner, Kind::Process { process, pid, incarnation: 1, state });
+        self.record(at_ms, Source::Runner, Kind::Process { process, pid, incarnation: 1, state });
     }
 
     pub fn step(&mut self, at_ms: f64, action: Action) {
         self.steps += 1;
         let step = self.steps;
-        self.say(at_ms, Source::Runner, Kind::StepBegan { step, action });
-        self.say(at_ms + 2.0, Source::Runner, Kind::StepEnded { step, problem: None });
+        self.record(at_ms, Source::Runner, Kind::StepBegan { step, action });
+        self.record(at_ms + 2.0, Source::Runner, Kind::StepEnded { step, problem: None });
     }
 
     pub fn set(&mut self, at_ms: f64, change: SetupChange) {
         self.step(at_ms, Action::Set(change.clone()));
         self.setup.apply(&change);
-        self.say(at_ms + 1.0, Source::Runner, Kind::Set { change, setup: Box::new(self.setup.clone()) });
+        self.record(at_ms + 1.0, Source::Runner, Kind::Set { change, setup: Box::new(self.setup.clone()) });
     }
 
     pub fn pause(&mut self, at_ms: f64, name: &str) {
@@ -111,22 +111,22 @@ impl Log {
         self.step(at_ms, Action::Fire(Fire { schedule: schedule.to_owned(), to: None, again: false }));
     }
 
-    fn task(&mut self, at_ms: f64, go: &Go, from: TaskState, to: TaskState) {
+    fn task(&mut self, at_ms: f64, go: &SampleAttempt, from: TaskState, to: TaskState) {
         self.replica(at_ms, &go.id.replica, Kind::Task { attempt: go.id.clone(), from, to });
     }
 
     /// Log that a job becomes due at replica `name`. Its scheduled time is `at_ms`, rounded down to a whole second.
-    pub fn due(&mut self, at_ms: f64, name: &str, schedule: &str) -> Go {
+    pub fn due(&mut self, at_ms: f64, name: &str, schedule: &str) -> SampleAttempt {
         let n = self.attempts.entry(name.to_owned()).or_default();
         *n += 1;
         let id = AttemptId { replica: name.to_owned(), incarnation: 1, n: *n };
         let slot = Slot { schedule: schedule.to_owned(), fire_ms: WALL_MS + (at_ms / 1000.0) as i64 * 1000 };
         let lock = schedule.to_owned();
         self.replica(at_ms, name, Kind::SlotDue { attempt: id.clone(), slot: slot.clone(), lock, by_timer: true });
-        Go { id, slot }
+        SampleAttempt { id, slot }
     }
 
-    pub fn enter(&mut self, at_ms: f64, go: &Go, epoch: Option<u64>) {
+    pub fn enter(&mut self, at_ms: f64, go: &SampleAttempt, epoch: Option<u64>) {
         let from = if epoch.is_some() { TaskState::Acquiring } else { TaskState::Due };
         let lock = go.slot.schedule.clone();
         self.replica(at_ms, &go.id.replica, Kind::Entered { attempt: go.id.clone(), lock, epoch });
@@ -134,7 +134,7 @@ impl Log {
     }
 
     /// Log an acquire command and its reply 1.6 ms later. `granted` is the new epoch, or `None` if the lock is busy.
-    pub fn acquire(&mut self, at_ms: f64, go: &Go, granted: Option<u64>) {
+    pub fn acquire(&mut self, at_ms: f64, go: &SampleAttempt, granted: Option<u64>) {
         self.commands += 1;
         let command = CommandId(self.commands);
         let attempt = Some(go.id.clone());
@@ -187,7 +187,7 @@ impl Log {
         }
     }
 
-    pub fn store_says(&mut self, at_ms: f64, go: &Go, state: LockState, held: Option<(&str, u64, i64)>) {
+    pub fn store_says(&mut self, at_ms: f64, go: &SampleAttempt, state: LockState, held: Option<(&str, u64, i64)>) {
         let lock = go.slot.schedule.clone();
         let kind = Kind::StoreSays {
             lock: lock.clone(),
@@ -197,7 +197,7 @@ impl Log {
             epoch: held.map(|(_, epoch, _)| epoch),
             ttl_ms: held.map(|(_, _, ttl)| ttl),
         };
-        self.say(at_ms, Source::Store(Endpoint::Postgres), kind);
+        self.record(at_ms, Source::Store(Endpoint::Postgres), kind);
         let row = held.map(|(token, epoch, _)| {
             BTreeMap::from([
                 ("name".to_owned(), lock.clone().into()),
@@ -206,15 +206,15 @@ impl Log {
                 ("expires_at".to_owned(), "2026-11-29 21:00:13.500+00".into()),
             ])
         });
-        self.say(at_ms, Source::Store(Endpoint::Postgres), Kind::Row { table: "locks".to_owned(), key: lock, row });
+        self.record(at_ms, Source::Store(Endpoint::Postgres), Kind::Row { table: "locks".to_owned(), key: lock, row });
     }
 
-    pub fn busy(&mut self, at_ms: f64, go: &Go) {
+    pub fn busy(&mut self, at_ms: f64, go: &SampleAttempt) {
         self.acquire(at_ms, go, None);
         self.finish(at_ms + 1.8, go, TaskState::Acquiring, Outcome::Skipped, "busy");
     }
 
-    pub fn effect_sent(&mut self, at_ms: f64, go: &Go, epoch: Option<u64>) {
+    pub fn effect_sent(&mut self, at_ms: f64, go: &SampleAttempt, epoch: Option<u64>) {
         let epoch_text = epoch.map(|epoch| format!(",\"epoch\":{epoch}")).unwrap_or_default();
         let text = format!("POST /settlements {{\"slot\":\"{}\"{epoch_text},\"attempt\":\"{}\"}}", go.slot, go.id);
         self.replica(
@@ -231,7 +231,7 @@ impl Log {
         );
     }
 
-    pub fn settled(&mut self, at_ms: f64, go: &Go, epoch: Option<u64>, answer: EffectAnswer, nth: u32) {
+    pub fn settled(&mut self, at_ms: f64, go: &SampleAttempt, epoch: Option<u64>, answer: EffectAnswer, nth: u32) {
         let kind = Kind::EffectSettled {
             attempt: go.id.clone(),
             lock: go.slot.schedule.clone(),
@@ -240,33 +240,33 @@ impl Log {
             answer,
             nth,
         };
-        self.say(at_ms, Source::Sink(SinkName::Bank), kind);
+        self.record(at_ms, Source::Sink(SinkName::Bank), kind);
     }
 
-    pub fn effect_answered(&mut self, at_ms: f64, go: &Go, answer: EffectAnswer) {
+    pub fn effect_answered(&mut self, at_ms: f64, go: &SampleAttempt, answer: EffectAnswer) {
         self.replica(at_ms, &go.id.replica, Kind::EffectAnswered { attempt: go.id.clone(), answer, took_us: 3900 });
     }
 
-    pub fn leave(&mut self, at_ms: f64, go: &Go, why: &str) {
+    pub fn leave(&mut self, at_ms: f64, go: &SampleAttempt, why: &str) {
         let lock = go.slot.schedule.clone();
         self.replica(at_ms, &go.id.replica, Kind::Left { attempt: go.id.clone(), lock, why: why.to_owned() });
         self.task(at_ms, go, TaskState::Running, TaskState::Releasing);
     }
 
-    pub fn finish(&mut self, at_ms: f64, go: &Go, from: TaskState, outcome: Outcome, why: &str) {
+    pub fn finish(&mut self, at_ms: f64, go: &SampleAttempt, from: TaskState, outcome: Outcome, why: &str) {
         let to = outcome.state().unwrap();
         self.task(at_ms, go, from, to);
         let (attempt, slot) = (go.id.clone(), go.slot.clone());
         self.replica(at_ms, &go.id.replica, Kind::Finished { attempt, slot, outcome, why: why.to_owned() });
         if outcome != Outcome::Skipped {
             let kind = Kind::Audited { attempt: go.id.clone(), slot: go.slot.clone(), outcome, epoch: None };
-            self.say(at_ms + 1.0, Source::Store(Endpoint::Postgres), kind);
+            self.record(at_ms + 1.0, Source::Store(Endpoint::Postgres), kind);
         }
     }
 
     /// Log the end of a job: the replica sends its side effect, the sink accepts it, and the replica leaves the
     /// critical section.
-    pub fn execute(&mut self, at_ms: f64, go: &Go, epoch: Option<u64>, nth: u32) {
+    pub fn execute(&mut self, at_ms: f64, go: &SampleAttempt, epoch: Option<u64>, nth: u32) {
         self.effect_sent(at_ms, go, epoch);
         self.settled(at_ms + 2.0, go, epoch, EffectAnswer::Accepted, nth);
         self.effect_answered(at_ms + 3.9, go, EffectAnswer::Accepted);
@@ -275,7 +275,7 @@ impl Log {
 
     /// Log one slot without a lock (strategy `none`). Every replica runs the job, and every effect is accepted.
     pub fn none_slot(&mut self, at_ms: f64, schedule: &str, names: &[&str]) {
-        let goes: Vec<(Go, f64)> = names
+        let goes: Vec<(SampleAttempt, f64)> = names
             .iter()
             .enumerate()
             .map(|(i, name)| (self.due(at_ms + i as f64 * 4.0, name, schedule), i as f64))
@@ -291,7 +291,7 @@ impl Log {
 
     /// Log one firing of a job under `pg-lease`: the first replica gets the lock, and the others are told "busy".
     pub fn lease_slot(&mut self, at_ms: f64, schedule: &str, names: &[&str], epoch: u64) {
-        let goes: Vec<Go> =
+        let goes: Vec<SampleAttempt> =
             names.iter().enumerate().map(|(i, name)| self.due(at_ms + i as f64, name, schedule)).collect();
         self.acquire(at_ms + 3.0, &goes[0], Some(epoch));
         for (i, go) in goes[1..].iter().enumerate() {
@@ -313,7 +313,7 @@ pub fn collision() -> Log {
     log.none_slot(8000.0, "dispatch-orders", &names);
     log.fire(9200.0, SETTLE);
     log.none_slot(9204.0, SETTLE, &["B", "A", "C"]);
-    let goes: Vec<Go> =
+    let goes: Vec<SampleAttempt> =
         names.iter().enumerate().map(|(i, name)| log.due(11_000.0 + i as f64 * 4.0, name, SETTLE)).collect();
     for (i, go) in goes.iter().enumerate() {
         log.enter(11_001.0 + i as f64 * 5.0, go, None);
@@ -355,8 +355,8 @@ pub fn paused_holder() -> Log {
 /// Continues [`paused_holder`]: A's effect arrives late, and the guard rejects it.
 pub fn rejected_effect() -> Log {
     let mut log = paused_holder();
-    let a = Go { id: "A.1.5".parse().unwrap(), slot: settle_slot(16) };
-    let b = Go { id: "B.1.5".parse().unwrap(), slot: settle_slot(16) };
+    let a = SampleAttempt { id: "A.1.5".parse().unwrap(), slot: settle_slot(16) };
+    let b = SampleAttempt { id: "B.1.5".parse().unwrap(), slot: settle_slot(16) };
     log.effect_answered(17_977.0, &b, EffectAnswer::Accepted);
     log.leave(17_978.0, &b, "work done");
     log.store_says(17_985.0, &b, LockState::Free, None);

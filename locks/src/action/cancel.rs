@@ -8,7 +8,7 @@ pub(super) fn describe(names: &[String]) -> Description<'_> {
     Description::new("cancel")
         .menu("x", "Cancel its attempt", "gives back", "x")
         .mark(MarkKind::Other, format!("cancel {}", names.join(", ")))
-        .strikes("cancelled", names)
+        .victims("cancelled", names)
 }
 
 #[cfg(feature = "scenario")]

@@ -7,7 +7,7 @@ use super::{Description, MarkKind};
 pub(super) fn describe(names: &[String], shift_ms: i64) -> Description<'_> {
     let description =
         Description::new("clock").mark(MarkKind::Other, format!("clock of {} {shift_ms:+} ms", names.join(", ")));
-    if shift_ms != 0 { description.strikes("shifted the clock of", names) } else { description }
+    if shift_ms != 0 { description.victims("shifted the clock of", names) } else { description }
 }
 
 #[cfg(feature = "scenario")]

@@ -7,7 +7,7 @@ use super::{Description, Links, MarkKind, Timeouts};
 pub(super) fn describe(links: &Links) -> Description<'_> {
     Description::new("cut")
         .mark(MarkKind::Cut, format!("cut {}", links.words()))
-        .strikes("disconnected", &links.replica)
+        .victims("disconnected", &links.replica)
         .timeouts(Timeouts::Of(&links.replica))
 }
 

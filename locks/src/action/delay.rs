@@ -8,7 +8,7 @@ pub(super) fn describe(links: &Links, ms: u64) -> Description<'_> {
     let description = Description::new("delay")
         .mark(MarkKind::Delay, format!("delay {} {ms} ms", links.words()))
         .timeouts(Timeouts::Of(&links.replica));
-    if ms > 0 { description.strikes("slowed down", &links.replica) } else { description }
+    if ms > 0 { description.victims("slowed down", &links.replica) } else { description }
 }
 
 pub(super) fn write(links: &Links, ms: u64, jitter_ms: u64) -> String {

@@ -13,7 +13,7 @@ pub struct Description<'a> {
     /// The icon and text that represent the action on the timeline. `None` if the timeline does not show the action.
     pub mark: Option<(MarkKind, String)>,
     /// How reports describe the fault: a verb such as `paused`, and the affected replicas.
-    pub strikes: Option<(&'static str, &'a [String])>,
+    pub victims: Option<(&'static str, &'a [String])>,
     pub timeouts: Timeouts<'a>,
 }
 
@@ -56,7 +56,7 @@ pub enum Timeouts<'a> {
 
 impl<'a> Description<'a> {
     pub(super) fn new(name: &'static str) -> Self {
-        Description { name, menu: None, mark: None, strikes: None, timeouts: Timeouts::None }
+        Description { name, menu: None, mark: None, victims: None, timeouts: Timeouts::None }
     }
 
     pub(super) fn menu(self, icon: &'static str, label: &'static str, how: &'static str, key: &'static str) -> Self {
@@ -67,8 +67,8 @@ impl<'a> Description<'a> {
         Description { mark: Some((kind, text)), ..self }
     }
 
-    pub(super) fn strikes(self, verb: &'static str, replicas: &'a [String]) -> Self {
-        Description { strikes: Some((verb, replicas)), ..self }
+    pub(super) fn victims(self, verb: &'static str, replicas: &'a [String]) -> Self {
+        Description { victims: Some((verb, replicas)), ..self }
     }
 
     pub(super) fn timeouts(self, timeouts: Timeouts<'a>) -> Self {

@@ -7,7 +7,7 @@ use super::{Description, Direction, Links, MarkKind, Timeouts};
 pub(super) fn describe(links: &Links) -> Description<'_> {
     Description::new("hold")
         .mark(MarkKind::Hold, format!("hold {}", links.words()))
-        .strikes("held messages of", &links.replica)
+        .victims("held messages of", &links.replica)
         .timeouts(Timeouts::Of(&links.replica))
 }
 

@@ -8,7 +8,7 @@ pub(super) fn describe(names: &[String]) -> Description<'_> {
     Description::new("kill")
         .menu("kill", "Kill", "SIGKILL", "k")
         .mark(MarkKind::Kill, format!("kill {}", names.join(", ")))
-        .strikes("killed", names)
+        .victims("killed", names)
         .timeouts(Timeouts::Of(names))
 }
 

@@ -180,8 +180,8 @@ impl Action {
     }
 
     /// The replicas that the action disturbs.
-    pub fn strikes(&self) -> &[String] {
-        self.describe().strikes.map_or(&[], |(_, names)| names)
+    pub fn victims(&self) -> &[String] {
+        self.describe().victims.map_or(&[], |(_, names)| names)
     }
 
     /// The network links that the action affects, if any.
@@ -251,7 +251,7 @@ impl Action {
     }
 
     /// Whether the action is allowed outside homework grading. True for every action except `session`.
-    pub fn is_for_a_lab(&self) -> bool {
+    pub fn is_allowed_in_lab(&self) -> bool {
         !matches!(self, Action::Session(_))
     }
 

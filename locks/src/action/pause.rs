@@ -8,7 +8,7 @@ pub(super) fn describe(names: &[String]) -> Description<'_> {
     Description::new("pause")
         .menu("pause", "Pause", "SIGSTOP", "p")
         .mark(MarkKind::Pause, format!("pause {}", names.join(", ")))
-        .strikes("paused", names)
+        .victims("paused", names)
         .timeouts(Timeouts::Of(names))
 }
 

@@ -28,7 +28,7 @@ pub(super) fn write(session: &BTreeMap<String, Value>) -> String {
 #[cfg(feature = "scenario")]
 pub(super) fn read(node: &Node, problems: &mut Problems) -> Option<Action> {
     /// The optional keys of a `session` step that runs a statement, each with the type of its value.
-    const OF_STATEMENTS: [(&str, &str); 4] =
+    const STATEMENT_KEYS: [(&str, &str); 4] =
         [("with", "a list"), ("until", "text"), ("sql", "text"), ("own", "a boolean")];
 
     let mut table = Table::of(node, "`session`", problems)?;
@@ -52,7 +52,7 @@ pub(super) fn read(node: &Node, problems: &mut Problems) -> Option<Action> {
         }
         session.insert("set".to_owned(), node.to_json()?);
     }
-    for (key, kind) in OF_STATEMENTS {
+    for (key, kind) in STATEMENT_KEYS {
         if let Some(node) = table.get(key) {
             if node.kind() != kind {
                 problems.add(&node.span, format!("`{key}` must be {kind}, not {}", node.kind()), "");

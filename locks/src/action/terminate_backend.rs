@@ -8,7 +8,7 @@ pub(super) fn describe(names: &[String]) -> Description<'_> {
     Description::new("terminate_backend")
         .menu("kill", "End its backends", "pg_terminate_backend", "")
         .mark(MarkKind::Kill, format!("backends of {}", names.join(", ")))
-        .strikes("ended the sessions of", names)
+        .victims("ended the sessions of", names)
         .timeouts(Timeouts::Of(names))
 }
 

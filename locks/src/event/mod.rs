@@ -21,7 +21,7 @@ pub use command::{Param, Reply, StoreCommand};
 pub use effect::{EffectAnswer, WorkEnd};
 pub use fault::Fault;
 pub use kind::{EndReason, Kind};
-pub use problem::{Problem, Whose};
+pub use problem::{Blame, Problem};
 pub use process::{ProcessName, ProcessState};
 pub use source::Source;
 

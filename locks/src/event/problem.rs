@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 /// Who is responsible for a problem.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Whose {
+pub enum Blame {
     /// The user caused the problem, through a scenario file or an action in the lab.
     Yours,
     /// The lab itself failed.
@@ -19,7 +19,7 @@ pub enum Whose {
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 pub struct Problem {
-    pub whose: Whose,
+    pub whose: Blame,
     /// What happened and what to do about it.
     pub text: String,
 }

@@ -3,7 +3,7 @@
 use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
 
-use crate::ids::{BadName, Endpoint, SinkName, as_text};
+use crate::ids::{Endpoint, InvalidName, SinkName, as_text};
 
 /// The component that reported an event. Prints as `runner`, `replica A.1`, `link A postgres` (a proxy), `store
 /// redis-1` or `sink bank`. Events with equal timestamps are sorted by source.
@@ -41,9 +41,9 @@ impl std::fmt::Display for Source {
 }
 
 impl std::str::FromStr for Source {
-    type Err = BadName;
-    fn from_str(text: &str) -> Result<Self, BadName> {
-        let bad = || BadName { text: text.to_owned(), wanted: "a source of events" };
+    type Err = InvalidName;
+    fn from_str(text: &str) -> Result<Self, InvalidName> {
+        let bad = || InvalidName { text: text.to_owned(), wanted: "a source of events" };
         let (first, rest) = text.split_once(' ').unwrap_or((text, ""));
         Ok(match (first, rest) {
             ("runner", "") => Source::Runner,

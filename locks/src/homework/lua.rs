@@ -2,13 +2,13 @@
 
 use super::Exercise;
 use super::reason::{BrokenRule, Reason};
-use super::schedule::{Environment, Schedule, Step};
+use super::schedule::{ExerciseSettings, Schedule, Step};
 
 /// An exercise in which the learner submits Redis scripts. When a test calls a script, its first parameter becomes
 /// `KEYS[1]`, and the others become `ARGV`.
 pub struct LuaExercise {
     pub exercise: &'static Exercise,
-    pub environment: Environment,
+    pub environment: ExerciseSettings,
     /// Whether a submission may contain several scripts, separated by lines with `---`. Each script then gets the
     /// previous script's reply as its last parameter.
     pub allows_several_scripts: bool,

@@ -80,7 +80,7 @@ impl Language {
     }
 
     /// Whether the learner's code is executed by Redis or Postgres. Such code needs a sandbox.
-    pub fn is_run_by_a_store(self) -> bool {
+    pub fn needs_sandbox(self) -> bool {
         matches!(self, Language::Lua | Language::Sql)
     }
 

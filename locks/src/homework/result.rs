@@ -134,7 +134,7 @@ impl Graded {
 
     /// Replaces the embedded event log with the id of the stored run that contains it.
     #[must_use]
-    pub fn kept_as(mut self, run: Option<String>) -> Graded {
+    pub fn stored_as(mut self, run: Option<String>) -> Graded {
         if let Graded::Failed(failure) = &mut self {
             failure.evidence.clear();
             failure.run = run;

@@ -34,7 +34,7 @@ impl Schedule {
 }
 
 /// The settings that all test cases of an exercise share.
-pub struct Environment {
+pub struct ExerciseSettings {
     /// The locking strategy on which the exercise is based.
     pub strategy: &'static str,
     pub replicas: &'static [Replica],

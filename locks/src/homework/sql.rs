@@ -2,13 +2,13 @@
 
 use super::Exercise;
 use super::reason::{BrokenRule, Reason};
-use super::schedule::{Environment, Schedule, Step};
+use super::schedule::{ExerciseSettings, Schedule, Step};
 
 /// An exercise in which the learner submits one SQL statement. The server checks the statement's results and row
 /// changes against a model of the tables.
 pub struct SqlExercise {
     pub exercise: &'static Exercise,
-    pub environment: Environment,
+    pub environment: ExerciseSettings,
     pub tables: Tables,
     /// Builds all test cases: hand-written ones first, then random ones.
     pub schedules: fn() -> Vec<Schedule>,

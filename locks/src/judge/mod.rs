@@ -114,14 +114,14 @@ struct View<'a> {
     done_us: u64,
     /// All confirmed grants, keyed by the job schedule's name and in time order. Includes grants from before the judged
     /// period.
-    grants: BTreeMap<&'a str, Vec<GrantOf<'a>>>,
+    grants: BTreeMap<&'a str, Vec<AttemptGrant<'a>>>,
     /// All confirmed grants, by lock. Each grant is paired with the highest epoch that its lock had issued up to then.
-    epochs: BTreeMap<&'a str, Vec<(Option<u64>, GrantOf<'a>)>>,
+    epochs: BTreeMap<&'a str, Vec<(Option<u64>, AttemptGrant<'a>)>>,
 }
 
 /// A grant, and the attempt that got it.
 #[derive(Clone, Copy)]
-struct GrantOf<'a> {
+struct AttemptGrant<'a> {
     id: &'a AttemptId,
     attempt: &'a AttemptFacts,
     lock: &'a str,
@@ -134,18 +134,18 @@ impl<'a> View<'a> {
         let by_quorum = |attempt: &AttemptFacts| attempt.granted.as_ref().is_some_and(|grant| grant.nodes.len() > 1);
         let confirmed =
             facts.attempts.iter().filter(|(_, attempt)| !attempt.is_grant_unconfirmed || by_quorum(attempt));
-        let mut all: Vec<GrantOf> = confirmed
+        let mut all: Vec<AttemptGrant> = confirmed
             .filter_map(|(id, attempt)| {
                 let (lock, grant) = (attempt.lock.as_deref()?, attempt.granted.as_ref()?);
-                Some(GrantOf { id, attempt, lock, grant })
+                Some(AttemptGrant { id, attempt, lock, grant })
             })
             .collect();
         all.sort_by_key(|one| (one.grant.at.at_us, one.grant.at.seq));
         let (mut grants, mut epochs) = (BTreeMap::new(), BTreeMap::new());
         for one in all {
-            let of_schedule: &mut Vec<GrantOf> = grants.entry(Job::of_lock(one.lock).schedule).or_default();
+            let of_schedule: &mut Vec<AttemptGrant> = grants.entry(Job::of_lock(one.lock).schedule).or_default();
             of_schedule.push(one);
-            let of_lock: &mut Vec<(Option<u64>, GrantOf)> = epochs.entry(one.lock).or_default();
+            let of_lock: &mut Vec<(Option<u64>, AttemptGrant)> = epochs.entry(one.lock).or_default();
             let highest = of_lock.last().and_then(|(highest, _)| *highest);
             of_lock.push((highest.max(one.grant.epoch), one));
         }
@@ -171,7 +171,7 @@ impl<'a> View<'a> {
     }
 
     /// The grants since `since_us`, in time order, of every lock that protects the same job as `lock`.
-    fn grants(&self, lock: &'a str, since_us: u64) -> impl Iterator<Item = &GrantOf<'a>> {
+    fn grants(&self, lock: &'a str, since_us: u64) -> impl Iterator<Item = &AttemptGrant<'a>> {
         let job = Job::of_lock(lock);
         let of_schedule = self.grants.get(job.schedule).map_or(&[][..], |of_schedule| &of_schedule[..]);
         let from = of_schedule.partition_point(|one| one.grant.at.at_us < since_us);

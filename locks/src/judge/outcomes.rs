@@ -7,7 +7,7 @@ use crate::ids::{AttemptId, Slot};
 use crate::machine::Outcome;
 
 /// The grace period before a slot counts as missed in a live run. A replica may start this much later than the others.
-const LATE_US: u64 = 500_000;
+const GRACE_US: u64 = 500_000;
 
 /// Each replica's outcomes, ordered by slot and then by attempt.
 pub(super) fn by_replica(view: &View) -> BTreeMap<String, Vec<Outcome>> {
@@ -62,7 +62,7 @@ pub(super) fn slots_without_effect(view: &View) -> (Vec<Slot>, Vec<Slot>) {
         // An effect that was sent can arrive even if its sender is gone.
         let is_unsettled = attempt.has_sent_effect && !attempt.is_effect_settled;
         attempts.has_unsettled_effect |= is_unsettled;
-        let may_arrive = is_unsettled && facts.can_still_arrive(LATE_US);
+        let may_arrive = is_unsettled && facts.can_still_arrive(GRACE_US);
         match attempt.finished.map(|(_, finished)| finished).or(gone).filter(|_| !may_arrive) {
             Some(ended) => attempts.ended_us = attempts.ended_us.max(ended.at_us),
             None => attempts.open += 1,
@@ -79,8 +79,8 @@ pub(super) fn slots_without_effect(view: &View) -> (Vec<Slot>, Vec<Slot>) {
         let fired = facts.fired.get(slot);
         let are_all_done =
             fired.is_some_and(|fired| attempts.total >= fired.replicas) && !attempts.has_unsettled_effect;
-        let is_due = slot.fire_ms.saturating_add_unsigned(LATE_US / 1000) <= wall_ms;
-        let is_late = is_due && attempts.ended_us.saturating_add(LATE_US) <= facts.now_us;
+        let is_due = slot.fire_ms.saturating_add_unsigned(GRACE_US / 1000) <= wall_ms;
+        let is_late = is_due && attempts.ended_us.saturating_add(GRACE_US) <= facts.now_us;
         is_over && (are_all_done || is_late)
     };
     let (mut missed, mut open) = (Vec::new(), Vec::new());

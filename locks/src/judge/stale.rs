@@ -10,7 +10,7 @@
 //! ordered by time.
 
 use super::facts::AttemptFacts;
-use super::{Finding, GrantOf, View, names};
+use super::{AttemptGrant, Finding, View, names};
 use crate::event::Fault;
 use crate::ids::Endpoint;
 use crate::log_model::{Grant, SettledEffect};
@@ -22,8 +22,8 @@ pub(super) fn find(view: &View) -> Vec<Finding> {
 }
 
 /// Finds the first grant that superseded the sender's grant before the sink accepted the effect.
-fn first_newer<'v>(view: &'v View, effect: &'v SettledEffect) -> Option<&'v GrantOf<'v>> {
-    let in_time = |newer: &&GrantOf| newer.grant.at.may_be_before(&effect.at);
+fn first_newer<'v>(view: &'v View, effect: &'v SettledEffect) -> Option<&'v AttemptGrant<'v>> {
+    let in_time = |newer: &&AttemptGrant| newer.grant.at.may_be_before(&effect.at);
     let failover = Fault::Failover { node: Endpoint::Postgres };
     let may_repeat = view.facts.faults.iter().any(|fault| fault.what == failover && fault.began.is_before(&effect.at));
     let epoch = effect.epoch.filter(|_| !may_repeat);
@@ -43,7 +43,13 @@ fn first_newer<'v>(view: &'v View, effect: &'v SettledEffect) -> Option<&'v Gran
 
 /// Whether `later` supersedes the grant under which `effect` was sent. Returns `false` if both grants are for the same
 /// lock and have epochs, because [`first_newer`] handles that case.
-fn replaces(later: &GrantOf, sender: &AttemptFacts, grant: &Grant, effect: &SettledEffect, epoch: Option<u64>) -> bool {
+fn replaces(
+    later: &AttemptGrant,
+    sender: &AttemptFacts,
+    grant: &Grant,
+    effect: &SettledEffect,
+    epoch: Option<u64>,
+) -> bool {
     let at_one_store = grant.nodes.iter().any(|node| later.grant.nodes.contains(node));
     let is_same_lock =
         effect.lock == later.lock && at_one_store && sender.is_in_transaction == later.attempt.is_in_transaction;
@@ -53,7 +59,7 @@ fn replaces(later: &GrantOf, sender: &AttemptFacts, grant: &Grant, effect: &Sett
     }
 }
 
-fn finding(effect: &SettledEffect, newer: &GrantOf) -> Finding {
+fn finding(effect: &SettledEffect, newer: &AttemptGrant) -> Finding {
     let granted = newer.grant.at;
     let certain = granted.is_before(&effect.at);
     let (late, holder) = names(&effect.attempt, newer.id);

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use super::record::{AttemptRecord, Record};
 
 /// Commands that only serve the lab's own bookkeeping. They do not count towards a strategy's cost.
-const NOT_FOR_THE_LOCK: [&str; 1] = ["audit"];
+const BOOKKEEPING_COMMANDS: [&str; 1] = ["audit"];
 
 /// The measured cost of a strategy. A field is `None` if the run provided no measurement for it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -22,7 +22,7 @@ pub struct Cost {
 impl Cost {
     pub fn of(record: &Record) -> Cost {
         let sent = record.attempts.values().flat_map(|attempt| attempt.commands.values());
-        let sent = sent.filter(|one| one.sent.is_some() && !NOT_FOR_THE_LOCK.contains(&one.name.as_str())).count();
+        let sent = sent.filter(|one| one.sent.is_some() && !BOOKKEEPING_COMMANDS.contains(&one.name.as_str())).count();
         let slots = record.slots().len();
         Cost {
             grant_us: record.attempts.values().filter_map(grant_us).min(),

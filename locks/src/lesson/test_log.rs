@@ -171,7 +171,7 @@ impl Log {
         self.add(ms, Source::Link { replica: id(attempt).replica, endpoint: Endpoint::Redis(1) }, kind)
     }
 
-    pub(super) fn says(&mut self, ms: u64, state: LockState, owner: Option<&str>) -> &mut Self {
+    pub(super) fn store_reports(&mut self, ms: u64, state: LockState, owner: Option<&str>) -> &mut Self {
         let (lock, owner) = (SCHEDULE.to_owned(), owner.map(id));
         let kind = Kind::StoreSays { lock, state, token: None, owner, epoch: None, ttl_ms: None };
         self.add(ms, Source::Store(Endpoint::Postgres), kind)

@@ -60,7 +60,7 @@ pub trait ModelCommand: Op {
 
     /// Moves a node's clock ahead by `by_ms`, or deletes its keys if `by_ms` is `None`. Returns whether the node had
     /// keys.
-    fn disturb(_store: &mut Self::Store, _node: Endpoint, _by_ms: Option<u64>) -> bool {
+    fn inject_fault(_store: &mut Self::Store, _node: Endpoint, _by_ms: Option<u64>) -> bool {
         false
     }
 
@@ -129,7 +129,7 @@ impl ModelCommand for KeyLockCommand {
         store.keys.retain(|_, key| key.expires_at.is_none_or(|at| at > now));
     }
 
-    fn disturb(store: &mut KeyLockModel, node: Endpoint, by_ms: Option<u64>) -> bool {
+    fn inject_fault(store: &mut KeyLockModel, node: Endpoint, by_ms: Option<u64>) -> bool {
         let there = store.keys.keys().any(|(at, _)| *at == node);
         match by_ms {
             None => store.keys.retain(|(at, _), _| *at != node),

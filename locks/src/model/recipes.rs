@@ -4,12 +4,12 @@
 use super::command::{LockChange, ModelCommand};
 use crate::ids::{At, Endpoint};
 use crate::strategy::etcd_lease::EtcdAction;
-use crate::strategy::k8s_lease::LeaseAction;
+use crate::strategy::k8s_lease::LeaseObjectAction;
 use crate::strategy::pg_advisory::AdvisoryAction;
 use crate::strategy::pg_skip_locked::JobAction;
 use crate::strategy::recipe::{Action, RecipeCommand};
 use crate::strategy::redis_queue::QueueAction;
-use crate::strategy::zookeeper::NodeAction;
+use crate::strategy::zookeeper::ZnodeAction;
 use crate::strategy::{Reply, Session};
 
 #[diagnostic::on_unimplemented(note = "implement `ModelAction` for this type in locks/src/model/recipes.rs")]
@@ -57,7 +57,7 @@ impl<A: ModelAction> ModelCommand for RecipeCommand<A> {
     }
 
     /// Simulates the store losing its data. Clock jumps are not modelled for these strategies.
-    fn disturb(store: &mut Self::Store, _: Endpoint, by_ms: Option<u64>) -> bool {
+    fn inject_fault(store: &mut Self::Store, _: Endpoint, by_ms: Option<u64>) -> bool {
         by_ms.is_none() && std::mem::take(&mut store.lock) != A::Store::default()
     }
 }
@@ -101,7 +101,7 @@ impl ModelAction for QueueAction {
     }
 }
 
-impl ModelAction for LeaseAction {
+impl ModelAction for LeaseObjectAction {
     fn holder(store: &Self::Store, _: At) -> Option<&str> {
         Some(&store.holder)
     }
@@ -113,7 +113,7 @@ impl ModelAction for EtcdAction {
     }
 }
 
-impl ModelAction for NodeAction {
+impl ModelAction for ZnodeAction {
     fn holder(store: &Self::Store, now: At) -> Option<&str> {
         store.holder(now)
     }

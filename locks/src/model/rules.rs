@@ -12,7 +12,7 @@
 use super::command::{LockChange, ModelCommand};
 use super::world::{CLOSE, GUARDS, LOCK, Message, MessageId, NAMES, Position, World};
 use crate::action::Direction;
-use crate::guard::{Seen, rejects};
+use crate::guard::{SinkState, rejects};
 use crate::ids::{AttemptId, Endpoint};
 use crate::setup::{Handler, Setup};
 use crate::strategy::{EffectAnswer, Input, LockAt, Op, Output, Param, Reply, Strategy, WorkEnd, pg_row_lock};
@@ -31,7 +31,7 @@ pub struct Bounds {
     /// The Redis nodes that each replica can reach. An empty list means all nodes.
     pub reach: [&'static [u8]; 2],
     /// A fault that may happen to a store, once.
-    pub fault: Option<Fault>,
+    pub fault: Option<NodeFault>,
     /// If true, every message arrives before the clock advances. Checks that measure durations need this.
     pub no_delays: bool,
     /// If true, a dead replica's connections close at once, as after a process crash. If false, the stores do not
@@ -63,7 +63,7 @@ impl Bounds {
     }
 
     /// Bounds that allow lost messages and one store fault, but no replica pauses or crashes.
-    pub fn faulty(fault: Fault) -> Bounds {
+    pub fn faulty(fault: NodeFault) -> Bounds {
         Bounds { deaths: 0, fault: Some(fault), ..Bounds::no_pauses() }
     }
 
@@ -76,9 +76,9 @@ impl Bounds {
 
 /// A fault of one Redis node.
 #[derive(Clone, Copy)]
-pub enum Fault {
+pub enum NodeFault {
     /// The node loses all its keys, and does not answer for `away_ms`.
-    Forgets { node: u8, away_ms: u64 },
+    LosesKeys { node: u8, away_ms: u64 },
     /// The node's clock jumps ahead.
     Jumps { node: u8, by_ms: u64 },
     /// The node's standby becomes the primary, with the data replicated so far. All connections are reset, and the new
@@ -114,7 +114,7 @@ where
     /// How long a grant by a store is valid.
     fn grant_ms(&self) -> u64 {
         match S::info().lock_at {
-            LockAt::RowLock => self.setup.lease_ms * pg_row_lock::BOUND,
+            LockAt::RowLock => self.setup.lease_ms * pg_row_lock::IDLE_LIMIT_LEASES,
             _ => self.setup.lease_ms,
         }
     }
@@ -241,7 +241,7 @@ where
             None => world.observed.latest != Some(id.replica),
         };
         for (sink, guard) in world.sinks.iter_mut().zip(GUARDS) {
-            let seen = Seen { highest_epoch: sink.highest_epoch, current_epoch, effects_of_slot: sink.effects };
+            let seen = SinkState { highest_epoch: sink.highest_epoch, current_epoch, effects_of_slot: sink.effects };
             if rejects(guard.as_slice(), epoch, &seen).is_none() {
                 sink.effects += 1;
                 sink.highest_epoch = sink.highest_epoch.max(epoch);

@@ -4,7 +4,7 @@
 //! before time passes. Starting an attempt, sending an effect and timing out are listed last, in that order.
 
 use super::command::ModelCommand;
-use super::rules::{Fault, Rules};
+use super::rules::{NodeFault, Rules};
 use super::world::{CLOSE, LOCK, Message, MessageId, NAMES, Observations, Position, Replica, Step, World};
 use crate::action::Direction;
 use crate::ids::{At, Endpoint, Slot, Token};
@@ -37,15 +37,15 @@ where
 
     fn fault(&self, world: &mut World<S>) -> Option<()> {
         let (node, by_ms) = match self.bounds.fault? {
-            Fault::Forgets { node, away_ms } => {
+            NodeFault::LosesKeys { node, away_ms } => {
                 world.away = (away_ms > 0).then(|| (Endpoint::Redis(node), world.now.plus(away_ms)));
                 (node, None)
             }
-            Fault::Jumps { node, by_ms } => (node, Some(by_ms)),
-            Fault::FailsOver { node } => return self.fail_over(world, Endpoint::Redis(node)),
+            NodeFault::Jumps { node, by_ms } => (node, Some(by_ms)),
+            NodeFault::FailsOver { node } => return self.fail_over(world, Endpoint::Redis(node)),
         };
         world.faults += 1;
-        let disturbed = S::Op::disturb(&mut world.store, Endpoint::Redis(node), by_ms);
+        let disturbed = S::Op::inject_fault(&mut world.store, Endpoint::Redis(node), by_ms);
         S::Op::drop_expired(&mut world.store, world.now);
         disturbed.then_some(())
     }
@@ -83,7 +83,7 @@ where
         World {
             now: At(0),
             store: Default::default(),
-            standby: matches!(self.bounds.fault, Some(Fault::FailsOver { .. })).then(Default::default),
+            standby: matches!(self.bounds.fault, Some(NodeFault::FailsOver { .. })).then(Default::default),
             replicas: self.strategies.iter().map(replica).collect(),
             in_flight: BTreeMap::new(),
             sinks: Default::default(),

@@ -39,7 +39,7 @@ impl EventPattern {
 
     /// Scores a partial match: counts the pattern's fields (including `replica`) that the event matches. Returns `None`
     /// if the event is of another kind.
-    pub fn nearness(&self, event: &Event) -> Option<usize> {
+    pub fn match_score(&self, event: &Event) -> Option<usize> {
         let Ok(Value::Object(written)) = serde_json::to_value(&event.kind) else { return None };
         if written.get("kind").and_then(Value::as_str) != Some(&self.kind) {
             return None;

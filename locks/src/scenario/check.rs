@@ -82,7 +82,7 @@ fn check_findings(what: &str, bound: Bound, found: &[Finding]) -> Checked {
 fn check_effects(bound: Bound, verdict: &Verdict, events: &[Event]) -> Checked {
     let most = u64::from(verdict.most_effects());
     let mut of_slot: BTreeMap<&Slot, Vec<u64>> = BTreeMap::new();
-    for event in in_time(events) {
+    for event in sorted_by_time(events) {
         if let Kind::EffectSettled { slot, answer: EffectAnswer::Accepted, .. } = &event.kind {
             of_slot.entry(slot).or_default().push(event.seq);
         }
@@ -167,7 +167,7 @@ fn last_event_of_attempt(replica: &str, at: usize, events: &[Event]) -> Option<u
 }
 
 fn check_events(expected: &ExpectEvent, events: &[Event]) -> Checked {
-    let mut matching = in_time(events);
+    let mut matching = sorted_by_time(events);
     matching.retain(|event| expected.event.matches(event));
     let count = matching.len() as u64;
     let mut expected_text = expected.count.to_string();
@@ -228,8 +228,8 @@ fn largest_group<'a>(of: &AtOnce, events: &[&'a Event]) -> Vec<&'a Event> {
 /// Describes the event that best matches the pattern, as a hint when an expected event is missing.
 fn nearest(expected: &ExpectEvent, events: &[Event]) -> String {
     let mut best: Option<(usize, &Event)> = None;
-    for event in in_time(events).into_iter().filter(|event| !expected.event.matches(event)) {
-        if let Some(near) = expected.event.nearness(event).filter(|near| best.is_none_or(|(most, _)| *near > most)) {
+    for event in sorted_by_time(events).into_iter().filter(|event| !expected.event.matches(event)) {
+        if let Some(near) = expected.event.match_score(event).filter(|near| best.is_none_or(|(most, _)| *near > most)) {
             best = Some((near, event));
         }
     }
@@ -244,7 +244,7 @@ fn nearest(expected: &ExpectEvent, events: &[Event]) -> String {
 }
 
 /// Sorts the events by time, in the same order as the judge does.
-fn in_time(events: &[Event]) -> Vec<&Event> {
+fn sorted_by_time(events: &[Event]) -> Vec<&Event> {
     let mut sorted: Vec<&Event> = events.iter().collect();
     sorted.sort_by(|a, b| a.order().cmp(&b.order()));
     sorted

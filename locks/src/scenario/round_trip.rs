@@ -55,7 +55,7 @@ fn handler() -> impl Strategy<Value = Handler> {
 }
 
 fn guards() -> impl Strategy<Value = Vec<Guard>> {
-    subsequence(Guard::LADDER.to_vec(), 0..=3)
+    subsequence(Guard::ALL.to_vec(), 0..=3)
 }
 
 fn json_value() -> impl Strategy<Value = Value> {

@@ -13,7 +13,7 @@ use crate::role::Role;
 use crate::setup::{Gated, Setup, SetupChange};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Impossible {
+pub(super) struct ImpossibleStep {
     /// The word in the scenario step that the error points to. If `None`, the error points to the action's name.
     pub(super) about: Option<String>,
     pub(super) what: String,
@@ -68,7 +68,7 @@ pub(super) struct ScriptState {
     /// Whether an earlier step failed to parse or named an unknown replica. The simulated state may then differ from
     /// what the scenario's author intended.
     pub(super) is_uncertain: bool,
-    problems: Vec<Impossible>,
+    problems: Vec<ImpossibleStep>,
 }
 
 impl ScriptState {
@@ -89,7 +89,7 @@ impl ScriptState {
 
     /// Applies an action and returns the reasons why it is impossible, if any. The simulation continues either way, so
     /// that later steps are checked too. Errors that may be caused by an earlier error are omitted.
-    pub(super) fn apply(&mut self, action: &Action) -> Vec<Impossible> {
+    pub(super) fn apply(&mut self, action: &Action) -> Vec<ImpossibleStep> {
         let was_uncertain = self.is_uncertain;
         match action {
             Action::Fire(fire) => self.fire(fire),
@@ -166,7 +166,7 @@ impl ScriptState {
 
     fn add_problem(&mut self, about: &str, what: String, allowed: impl Into<String>) {
         let (about, allowed) = (Some(about.to_owned()), allowed.into());
-        self.problems.push(Impossible { about, what, allowed, is_always: false });
+        self.problems.push(ImpossibleStep { about, what, allowed, is_always: false });
     }
 
     /// Returns a replica's process state. Reports an error if the replica does not exist.
@@ -179,7 +179,7 @@ impl ScriptState {
                 false => format!("no replica is called `{name}`{}", hint(name, self.names())),
             };
             let (about, allowed) = (Some(name.to_owned()), list(self.names()));
-            self.problems.push(Impossible { about, what, allowed, is_always: !was_removed });
+            self.problems.push(ImpossibleStep { about, what, allowed, is_always: !was_removed });
             self.is_uncertain |= !was_removed;
         }
         status
@@ -254,7 +254,7 @@ impl ScriptState {
 
     fn advance(&mut self, advance: &Advance) {
         if self.setup.gated == Gated::No {
-            self.problems.push(Impossible {
+            self.problems.push(ImpossibleStep {
                 about: None,
                 what: "this run has no gates".to_owned(),
                 allowed: "set `gated = true` in `[setup]`, or use `wait` instead of `advance`".to_owned(),

@@ -27,8 +27,8 @@ mod tests;
 #[cfg(feature = "strategies")]
 pub use {
     scope::{Scope, SearchError},
-    script::Way,
-    shortest::{Searched, search},
+    script::Counterexample,
+    shortest::{SearchResult, search},
 };
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Deserialize)]

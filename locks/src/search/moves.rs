@@ -2,7 +2,7 @@
 
 use super::Harm;
 use super::scope::{MAX_FAULTS, Scope};
-use super::script::{Deed, Move};
+use super::script::{Activity, Move};
 use super::state::State;
 use crate::ids::Gate;
 use crate::machine::Outcome;
@@ -48,7 +48,7 @@ impl<S: Strategy<Op: ModelCommand>> Moves<'_, S> {
         }
         let mut state = before.clone();
         if state.paused[r] {
-            state.deeds.push(Deed::Resumes);
+            state.activities.push(Activity::Resumes);
             state.resume(&self.rules, r);
         }
         // Keep only the first move for each breakpoint name. A scenario could not replay the others, because `advance`
@@ -56,7 +56,7 @@ impl<S: Strategy<Op: ModelCommand>> Moves<'_, S> {
         let mut seen = Vec::new();
         if is_again || !replica.fired {
             state.has_fired_again |= is_again;
-            state.deeds.push(if is_again { Deed::GetsSlotAgain } else { Deed::GetsSlot });
+            state.activities.push(if is_again { Activity::GetsSlotAgain } else { Activity::GetsSlot });
             state.fire(&self.rules, r);
         } else {
             seen.extend(before.gate(&self.rules, r));
@@ -66,11 +66,11 @@ impl<S: Strategy<Op: ModelCommand>> Moves<'_, S> {
             let Some(gate) = state.reach_gate(&self.rules, r) else { break };
             if !seen.contains(&gate) {
                 if gate == Gate::Enter && self.scope.has_lock() {
-                    state.deeds.push(Deed::TakesLock);
+                    state.activities.push(Activity::TakesLock);
                 }
                 let mut after = state.clone();
-                let (deeds, outcome) = (std::mem::take(&mut after.deeds), after.world.replicas[r].outcome);
-                runs.push((Move::Run { replica: r, deeds, until: gate.clone(), outcome }, after));
+                let (activities, outcome) = (std::mem::take(&mut after.activities), after.world.replicas[r].outcome);
+                runs.push((Move::Run { replica: r, activities, until: gate.clone(), outcome }, after));
                 seen.push(gate.clone());
             }
             if gate == Gate::Done || state.pass_gate(&self.rules, r).is_none() {

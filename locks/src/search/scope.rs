@@ -57,7 +57,7 @@ impl Scope {
             acquire_timeout_ms: scaled(wait_ms),
             handler: wanted.handler,
             renew: wanted.renew,
-            guard: Guard::LADDER.into_iter().filter(|guard| wanted.guard.contains(guard)).collect(),
+            guard: Guard::ALL.into_iter().filter(|guard| wanted.guard.contains(guard)).collect(),
             sink: wanted.sink,
             clock: wanted.clock,
             store_timeout_ms: TIMEOUT_MS,

@@ -18,7 +18,7 @@ const CLOSE_MS: u64 = 300;
 pub(super) enum Move {
     Run {
         replica: usize,
-        deeds: Vec<Deed>,
+        activities: Vec<Activity>,
         until: Gate,
         outcome: Option<Outcome>,
     },
@@ -32,7 +32,7 @@ pub(super) enum Move {
 
 /// Something that a replica does during a move, such as taking the lock. Used to describe a counterexample in words.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
-pub(super) enum Deed {
+pub(super) enum Activity {
     Resumes,
     GetsSlot,
     GetsSlotAgain,
@@ -50,14 +50,14 @@ pub(super) enum Deed {
 }
 
 #[derive(Clone, Debug)]
-pub struct Way {
+pub struct Counterexample {
     /// The counterexample in words, with one sentence per move.
     pub moves: Vec<String>,
     pub scenario: Scenario,
 }
 
-impl Way {
-    pub(super) fn new(scope: &Scope, harm: Harm, moves: &[Move]) -> Way {
+impl Counterexample {
+    pub(super) fn new(scope: &Scope, harm: Harm, moves: &[Move]) -> Counterexample {
         let actions = moves.iter().enumerate().flat_map(|(index, one)| one.actions(scope, index == 0));
         let scenario = Scenario {
             name: format!("search-{}", harm.name()),
@@ -68,7 +68,7 @@ impl Way {
             expect: Expect::default(),
             homework: None,
         };
-        Way { moves: moves.iter().map(|one| one.sentence(scope)).collect(), scenario }
+        Counterexample { moves: moves.iter().map(|one| one.sentence(scope)).collect(), scenario }
     }
 }
 
@@ -80,10 +80,10 @@ impl Move {
             |r, gate| Action::Advance(Advance { replica: name(r), until: Some(gate), limit_ms: ADVANCE_LIMIT_MS });
         let outlast_grants = Action::Wait(Wait::Ms(scope.pause_ms()));
         match *self {
-            Move::Run { replica, ref deeds, ref until, .. } => {
-                let start = deeds.iter().filter_map(|deed| match deed {
-                    Deed::Resumes => Some(Action::Resume(name(replica))),
-                    Deed::GetsSlot | Deed::GetsSlotAgain => Some(fire(replica, !is_first)),
+            Move::Run { replica, ref activities, ref until, .. } => {
+                let start = activities.iter().filter_map(|activity| match activity {
+                    Activity::Resumes => Some(Action::Resume(name(replica))),
+                    Activity::GetsSlot | Activity::GetsSlotAgain => Some(fire(replica, !is_first)),
                     _ => None,
                 });
                 start.chain([advance(replica, until.clone())]).collect()
@@ -106,13 +106,13 @@ impl Move {
         let seconds = scope.pause_ms() / 1000;
         let limit = if scope.info.has_lease { "the lease" } else { "Postgres lets a lock's session stay idle" };
         match self {
-            Move::Run { replica, deeds, until, outcome } => {
+            Move::Run { replica, activities, until, outcome } => {
                 let (name, end) = (NAMES[*replica], ending(until, *outcome));
-                let deeds: Vec<String> = deeds.iter().map(|deed| deed.words()).collect();
-                if deeds.is_empty() {
+                let activities: Vec<String> = activities.iter().map(|activity| activity.words()).collect();
+                if activities.is_empty() {
                     format!("{name} {end}.")
                 } else {
-                    format!("{name} {} and {end}.", deeds.join(", "))
+                    format!("{name} {} and {end}.", activities.join(", "))
                 }
             }
             Move::Pause(paused) => {
@@ -157,23 +157,23 @@ fn ending(gate: &Gate, outcome: Option<Outcome>) -> String {
     format!("is about to {next}")
 }
 
-impl Deed {
+impl Activity {
     fn words(self) -> String {
         match self {
-            Deed::Resumes => "wakes up",
-            Deed::GetsSlot => "gets the slot",
-            Deed::GetsSlotAgain => "gets the same slot again",
-            Deed::Waits => "waits",
-            Deed::TakesLock => "takes the lock",
-            Deed::Works => "does the work",
-            Deed::WorksLong => "works for longer than an unrenewed lock lasts",
-            Deed::GivesUp => "stops working (its lock has expired)",
-            Deed::Pays => "pays",
-            Deed::PaysAgain => "makes a second payment",
-            Deed::PaysInTransaction => "pays in its open transaction",
-            Deed::Commits => "commits",
-            Deed::CannotPay => "cannot pay (its connection is closed)",
-            Deed::IsRejected(guard) => return format!("has its payment rejected by the guard {guard}"),
+            Activity::Resumes => "wakes up",
+            Activity::GetsSlot => "gets the slot",
+            Activity::GetsSlotAgain => "gets the same slot again",
+            Activity::Waits => "waits",
+            Activity::TakesLock => "takes the lock",
+            Activity::Works => "does the work",
+            Activity::WorksLong => "works for longer than an unrenewed lock lasts",
+            Activity::GivesUp => "stops working (its lock has expired)",
+            Activity::Pays => "pays",
+            Activity::PaysAgain => "makes a second payment",
+            Activity::PaysInTransaction => "pays in its open transaction",
+            Activity::Commits => "commits",
+            Activity::CannotPay => "cannot pay (its connection is closed)",
+            Activity::IsRejected(guard) => return format!("has its payment rejected by the guard {guard}"),
         }
         .to_owned()
     }

@@ -6,17 +6,17 @@ use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use super::Harm;
 use super::moves::Moves;
 use super::scope::{MAX_MOVES, Scope, SearchError};
-use super::script::{Move, Way};
+use super::script::{Counterexample, Move};
 use super::state::State;
 use crate::model::ModelVisitor;
 use crate::model::command::ModelCommand;
-use crate::model::rules::{Bounds, Fault, Rules};
+use crate::model::rules::{Bounds, NodeFault, Rules};
 use crate::model::world::{NAMES, Observations};
 use crate::strategy::{Strategy, dispatch_model};
 
 #[derive(Clone, Debug)]
-pub struct Searched {
-    pub way: Option<Way>,
+pub struct SearchResult {
+    pub way: Option<Counterexample>,
     /// The number of different states that were checked.
     pub states: usize,
     /// The search depth that was completed. No counterexample has this many moves or fewer.
@@ -27,7 +27,7 @@ pub struct Searched {
 
 /// Finds the shortest counterexample for `harm`. Calls `must_stop` regularly with the number of states visited, so that
 /// the caller can limit time and memory.
-pub fn search(scope: &Scope, harm: Harm, must_stop: &dyn Fn(usize) -> bool) -> Result<Searched, SearchError> {
+pub fn search(scope: &Scope, harm: Harm, must_stop: &dyn Fn(usize) -> bool) -> Result<SearchResult, SearchError> {
     dispatch_model(scope.info.name, Search { scope, harm, must_stop }).ok_or(SearchError::NoModel)
 }
 
@@ -38,12 +38,12 @@ struct Search<'a> {
 }
 
 impl ModelVisitor for Search<'_> {
-    type Out = Searched;
+    type Out = SearchResult;
 
-    fn visit<S: Strategy<Op: ModelCommand>>(self) -> Searched {
+    fn visit<S: Strategy<Op: ModelCommand>>(self) -> SearchResult {
         let Search { scope, harm, must_stop } = self;
         let strategies = NAMES.map(|host| S::new(&scope.setup, scope.mutant.map(|mutant| mutant.name), host));
-        let bounds = Bounds { closes: true, ..Bounds::faulty(Fault::Forgets { node: 1, away_ms: 0 }) };
+        let bounds = Bounds { closes: true, ..Bounds::faulty(NodeFault::LosesKeys { node: 1, away_ms: 0 }) };
         let moves = Moves { rules: Rules { strategies: &strategies, setup: &scope.setup, bounds: &bounds }, scope };
         // To save memory, keep full states only for the current depth, and only hashes of earlier states.
         let (mut seen, hasher) = (BTreeSet::new(), BuildHasherDefault::<DefaultHasher>::default());
@@ -52,8 +52,8 @@ impl ModelVisitor for Search<'_> {
             let mut shortest: Option<(usize, Vec<Move>)> = None;
             for (path, before) in std::mem::take(&mut level) {
                 if must_stop(seen.len()) {
-                    let way = shortest.map(|(_, path)| Way::new(scope, harm, &path));
-                    return Searched { way, states: seen.len(), safe_moves, was_stopped: true };
+                    let way = shortest.map(|(_, path)| Counterexample::new(scope, harm, &path));
+                    return SearchResult { way, states: seen.len(), safe_moves, was_stopped: true };
                 }
                 for (next, mut state) in moves.after(&before) {
                     // Clear the recorded observations before hashing. They do not affect later moves, but would make
@@ -73,22 +73,22 @@ impl ModelVisitor for Search<'_> {
                 }
             }
             if let Some((_, path)) = shortest {
-                return Searched {
-                    way: Some(Way::new(scope, harm, &path)),
+                return SearchResult {
+                    way: Some(Counterexample::new(scope, harm, &path)),
                     states: seen.len(),
                     safe_moves,
                     was_stopped: false,
                 };
             }
         }
-        Searched { way: None, states: seen.len(), safe_moves: MAX_MOVES, was_stopped: false }
+        SearchResult { way: None, states: seen.len(), safe_moves: MAX_MOVES, was_stopped: false }
     }
 }
 
-impl Searched {
+impl SearchResult {
     /// Summarizes the result for the user. The result holds for the model only, not for real stores.
     pub fn summary(&self) -> String {
-        let Searched { states, safe_moves, .. } = self;
+        let SearchResult { states, safe_moves, .. } = self;
         match (&self.way, self.was_stopped) {
             (Some(_), _) => "The shortest way in the model:".to_owned(),
             (None, false) => format!(

@@ -3,8 +3,8 @@
 //! replica works, waits or is paused.
 
 use super::scope::{MAX_WAIT_MS, grant_ms};
-use super::script::Deed;
-use crate::guard::{Seen, rejects};
+use super::script::Activity;
+use crate::guard::{SinkState, rejects};
 use crate::ids::{At, Gate, Slot, Token};
 use crate::model::command::ModelCommand;
 use crate::model::rules::Rules;
@@ -35,7 +35,7 @@ pub(super) struct State<S: Strategy> {
     /// Whether both replicas were in their critical sections before any payment.
     pub had_two_holders: bool,
     /// What happened in the current move. Empty between moves.
-    pub deeds: Vec<Deed>,
+    pub activities: Vec<Activity>,
 }
 
 impl<S: Strategy<Op: ModelCommand>> State<S> {
@@ -50,7 +50,7 @@ impl<S: Strategy<Op: ModelCommand>> State<S> {
             highest_epoch: None,
             uncommitted: [None; 2],
             had_two_holders: false,
-            deeds: Vec::new(),
+            activities: Vec::new(),
         }
     }
 
@@ -100,8 +100,8 @@ impl<S: Strategy<Op: ModelCommand>> State<S> {
             if let Some(gate) = self.gate(rules, r) {
                 return Some(gate);
             }
-            if self.deeds.last() != Some(&Deed::Waits) {
-                self.deeds.push(Deed::Waits);
+            if self.activities.last() != Some(&Activity::Waits) {
+                self.activities.push(Activity::Waits);
             }
             self.pass_time(rules, self.timer(rules, r).filter(|at| *at <= limit)?);
         }
@@ -137,11 +137,11 @@ impl<S: Strategy<Op: ModelCommand>> State<S> {
         if is_working(self) {
             let Setup { work_ms, lease_ms, .. } = *rules.setup;
             let is_long = S::info().lock_at != LockAt::Nowhere && work_ms >= grant_ms(S::info(), lease_ms);
-            self.deeds.push(if is_long { Deed::WorksLong } else { Deed::Works });
+            self.activities.push(if is_long { Activity::WorksLong } else { Activity::Works });
             rules.take_step(&mut self.world, Step::Finish(r))?;
         }
         if !self.world.replicas[r].inside {
-            self.deeds.push(Deed::GivesUp);
+            self.activities.push(Activity::GivesUp);
         }
         Some(())
     }
@@ -151,21 +151,21 @@ impl<S: Strategy<Op: ModelCommand>> State<S> {
     fn pay(&mut self, rules: &Rules<S>, r: usize, epoch: Option<u64>, is_in_session: bool) {
         let own = self.world.replicas[r].taken.clone().unwrap_or_else(|| slot(self.slot));
         let current_epoch = S::Op::epoch(&self.world.store, &S::info().scope.lock_of(&own));
-        let seen = Seen { highest_epoch: self.highest_epoch, current_epoch, effects_of_slot: self.payments };
-        let (answer, deed) = match rejects(&rules.setup.guard, epoch, &seen) {
-            _ if is_in_session && !self.has_session(r) => (EffectAnswer::Unknown, Deed::CannotPay),
-            Some(guard) => (EffectAnswer::Rejected(guard), Deed::IsRejected(guard)),
-            None if own != slot(0) => (EffectAnswer::Accepted, Deed::Pays),
+        let seen = SinkState { highest_epoch: self.highest_epoch, current_epoch, effects_of_slot: self.payments };
+        let (answer, activity) = match rejects(&rules.setup.guard, epoch, &seen) {
+            _ if is_in_session && !self.has_session(r) => (EffectAnswer::Unknown, Activity::CannotPay),
+            Some(guard) => (EffectAnswer::Rejected(guard), Activity::IsRejected(guard)),
+            None if own != slot(0) => (EffectAnswer::Accepted, Activity::Pays),
             None if is_in_session && S::Op::HAS_TRANSACTION => {
                 self.uncommitted[r] = Some(epoch);
-                (EffectAnswer::Accepted, Deed::PaysInTransaction)
+                (EffectAnswer::Accepted, Activity::PaysInTransaction)
             }
             None => {
                 self.count_payment(epoch);
-                (EffectAnswer::Accepted, if self.payments > 1 { Deed::PaysAgain } else { Deed::Pays })
+                (EffectAnswer::Accepted, if self.payments > 1 { Activity::PaysAgain } else { Activity::Pays })
             }
         };
-        self.deeds.push(deed);
+        self.activities.push(activity);
         self.world.replicas[r].position = Position::Nowhere;
         rules.feed(&mut self.world, r, Input::EffectSent { attempt: rules.attempt(r) });
         rules.feed(&mut self.world, r, Input::EffectAnswered { attempt: rules.attempt(r), answer });
@@ -238,7 +238,7 @@ impl<S: Strategy<Op: ModelCommand>> State<S> {
             *sent = self.world.now;
             if let Some(epoch) = self.uncommitted[id.replica].take_if(|_| op.commits()) {
                 self.count_payment(epoch);
-                self.deeds.push(Deed::Commits);
+                self.activities.push(Activity::Commits);
             }
             // The search assumes instant replication, so `confirm` sees a standby that is up to date.
             self.world.standby = (op.wire().name == "confirm").then(|| self.world.store.clone());

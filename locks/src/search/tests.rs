@@ -9,12 +9,12 @@ fn setup(strategy: &str, guard: &[Guard], sink: SinkName) -> Setup {
     Setup { strategy: strategy.into(), guard: guard.to_vec(), sink, ..Setup::live() }
 }
 
-fn way(setup: &Setup, harm: Harm) -> Option<Way> {
+fn way(setup: &Setup, harm: Harm) -> Option<Counterexample> {
     search(&Scope::of(setup).unwrap(), harm, &|_| false).unwrap().way
 }
 
 #[test]
-fn a_paused_holder_is_the_shortest_way_to_two_holders() {
+fn a_paused_holder_is_the_shortest_path_to_two_holders() {
     assert_eq!(
         way(&setup("pg-lease", &[], Bank), Harm::TwoHolders).unwrap().moves,
         [
@@ -66,7 +66,7 @@ fn work_longer_than_the_lease_is_lost_without_a_fault_unless_the_lease_is_renewe
 }
 
 #[test]
-fn every_strategy_and_variant_has_a_way_that_is_a_valid_scenario() {
+fn every_strategy_and_variant_has_a_counterexample_that_is_a_valid_scenario() {
     for info in strategy::ALL {
         let variants = info.mutants.iter().map(|mutant| format!("{}/{}", info.name, mutant.name));
         for name in variants.chain([info.name.to_owned()]) {

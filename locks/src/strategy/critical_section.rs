@@ -48,9 +48,9 @@ enum SectionState {
     /// The handler was asked to stop, and has not ended yet.
     Stopping,
     /// The work is done. The strategy must write the slot's idempotency key before the effect is sent.
-    Keying,
+    WritingKey,
     /// The side effect is about to be sent: the driver is checking the grant, or is stopped at the breakpoint `effect`.
-    Effecting,
+    SendingEffect,
     /// The side effect was sent and has no answer yet.
     Sent,
     /// The attempt waits for the driver to confirm that it has left the critical section.
@@ -116,8 +116,8 @@ impl CriticalSection {
             SectionState::Entering => "entering",
             SectionState::Working => "working",
             SectionState::Stopping => "stopping",
-            SectionState::Keying => "keying",
-            SectionState::Effecting => "effecting",
+            SectionState::WritingKey => "keying",
+            SectionState::SendingEffect => "effecting",
             SectionState::Sent => "effect sent",
             SectionState::Leaving | SectionState::Outside => "leaving",
         }
@@ -132,12 +132,12 @@ impl CriticalSection {
     /// Whether the attempt still needs the lock, so that the lease should be renewed.
     pub fn needs_grant(&self) -> bool {
         self.stop_reason.is_none()
-            && matches!(self.state, SectionState::Working | SectionState::Effecting | SectionState::Sent)
+            && matches!(self.state, SectionState::Working | SectionState::SendingEffect | SectionState::Sent)
     }
 
     /// Whether the work is done, and the strategy must now write the idempotency key.
     pub fn needs_key_now(&self) -> bool {
-        self.state == SectionState::Keying
+        self.state == SectionState::WritingKey
     }
 
     pub fn has_sent_effect(&self) -> bool {
@@ -146,13 +146,13 @@ impl CriticalSection {
 
     /// When the grant's deadline must next be checked, if at all.
     pub fn next_timer(&self) -> Option<At> {
-        let is_checked = matches!(self.state, SectionState::Working | SectionState::Keying | SectionState::Sent);
+        let is_checked = matches!(self.state, SectionState::Working | SectionState::WritingKey | SectionState::Sent);
         self.deadline.filter(|_| self.stop_reason.is_none() && is_checked)
     }
 
     /// Sends the side effect, now that the slot's idempotency key is written.
     pub fn key_written<O>(&mut self, out: &mut Vec<Output<O>>) {
-        if self.state == SectionState::Keying {
+        if self.state == SectionState::WritingKey {
             self.send_effect(out);
         }
     }
@@ -160,7 +160,7 @@ impl CriticalSection {
     /// Leaves without sending the side effect, because the slot's idempotency key could not be written. This also
     /// applies to a `stubborn` handler.
     pub fn key_refused<O>(&mut self, end: AttemptEnd, out: &mut Vec<Output<O>>) {
-        if self.state == SectionState::Keying {
+        if self.state == SectionState::WritingKey {
             self.leave(Some(end), true, out);
         }
     }
@@ -207,7 +207,7 @@ impl CriticalSection {
             }
             (SectionState::Working, Input::WorkEnded { how: WorkEnd::Done, .. }) => {
                 if self.needs_key {
-                    self.state = SectionState::Keying;
+                    self.state = SectionState::WritingKey;
                 } else {
                     self.send_effect(out);
                 }
@@ -220,14 +220,14 @@ impl CriticalSection {
                 };
                 self.leave(Some(end), self.stop_reason.is_some(), out);
             }
-            (SectionState::Effecting, Input::EffectSent { .. }) => {
+            (SectionState::SendingEffect, Input::EffectSent { .. }) => {
                 self.state = SectionState::Sent;
                 self.has_sent_effect = true;
                 if self.stop_reason.is_some() {
                     self.leave(None, true, out);
                 }
             }
-            (SectionState::Effecting, Input::EffectRefused { .. }) => {
+            (SectionState::SendingEffect, Input::EffectRefused { .. }) => {
                 self.leave(Some(self.stop_reason.unwrap_or(GRANT_OVER)), true, out);
             }
             (SectionState::Sent, Input::EffectAnswered { answer, .. }) => {
@@ -249,14 +249,14 @@ impl CriticalSection {
         self.stop_reason.get_or_insert(end);
         match self.state {
             SectionState::Working => self.stop_handler(out),
-            SectionState::Keying => self.leave(self.stop_reason, true, out),
+            SectionState::WritingKey => self.leave(self.stop_reason, true, out),
             SectionState::Sent => self.leave(None, true, out),
             _ => {}
         }
     }
 
     fn send_effect<O>(&mut self, out: &mut Vec<Output<O>>) {
-        self.state = SectionState::Effecting;
+        self.state = SectionState::SendingEffect;
         let (attempt, epoch, not_after) = (self.attempt.clone(), self.epoch, self.deadline);
         out.push(Output::Effect { attempt, epoch, not_after, within: self.within });
     }

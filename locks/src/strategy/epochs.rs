@@ -12,7 +12,7 @@
 pub(super) const MINT: &str = "select nextval('lock_epochs_minted')";
 
 /// Takes the next epoch from the sequence, and reads the lock's published epoch.
-pub(super) const MINT_SEEING: &str = "\
+pub(super) const MINT_AND_READ: &str = "\
 select nextval('lock_epochs_minted'),
        (select epoch from lock_epochs where name = $1::text) as seen";
 
@@ -24,8 +24,8 @@ on conflict (name) do update
    set epoch = excluded.epoch
  where published.epoch < excluded.epoch";
 
-/// Publishes an epoch by compare-and-set: only if the published epoch has not changed since [`MINT_SEEING`] read it.
-pub(super) const PUBLISH_OVER: &str = "\
+/// Publishes an epoch by compare-and-set: only if the published epoch has not changed since [`MINT_AND_READ`] read it.
+pub(super) const PUBLISH_IF_UNCHANGED: &str = "\
 insert into lock_epochs as published (name, epoch)
 values ($1::text, $2::bigint)
 on conflict (name) do update
@@ -42,7 +42,7 @@ pub(in crate::strategy) use statements::{minted_epoch, published_epoch};
 mod statements {
     use std::collections::BTreeMap;
 
-    use super::{MINT, MINT_SEEING, PUBLISH, PUBLISH_OVER};
+    use super::{MINT, MINT_AND_READ, PUBLISH, PUBLISH_IF_UNCHANGED};
     use crate::ids::LockName;
     use crate::strategy::{Language, Param, Reply, Wire};
 
@@ -55,11 +55,11 @@ mod statements {
             epoch: u64,
         },
         /// Takes a new epoch from the sequence, and reads the published one.
-        MintSeeing {
+        MintAndRead {
             lock: LockName,
         },
         /// Publish `epoch`, but only if the published epoch is still `seen` and is lower than `epoch`.
-        PublishOver {
+        PublishIfUnchanged {
             lock: LockName,
             epoch: u64,
             /// The published epoch at the time `epoch` was minted, or `None` if the lock had no row.
@@ -78,7 +78,7 @@ mod statements {
     impl EpochStatement {
         /// Returns the SQL of all epoch statements, so that a session can prepare them.
         pub fn texts() -> Vec<&'static str> {
-            vec![MINT, PUBLISH, MINT_SEEING, PUBLISH_OVER]
+            vec![MINT, PUBLISH, MINT_AND_READ, PUBLISH_IF_UNCHANGED]
         }
 
         /// Returns the SQL text and parameters to send. See [`Op::wire`](crate::strategy::Op::wire).
@@ -86,10 +86,10 @@ mod statements {
             let name_of = |lock: &LockName| Param::Text(lock.clone());
             let (name, text, params) = match self {
                 EpochStatement::Mint => ("mint", MINT, Vec::new()),
-                EpochStatement::MintSeeing { lock } => ("mint", MINT_SEEING, vec![name_of(lock)]),
+                EpochStatement::MintAndRead { lock } => ("mint", MINT_AND_READ, vec![name_of(lock)]),
                 EpochStatement::Publish { lock, epoch } => ("publish", PUBLISH, vec![name_of(lock), int(*epoch)]),
-                EpochStatement::PublishOver { lock, epoch, seen } => {
-                    ("publish", PUBLISH_OVER, vec![name_of(lock), int(*epoch), seen.map_or(Param::Null, int)])
+                EpochStatement::PublishIfUnchanged { lock, epoch, seen } => {
+                    ("publish", PUBLISH_IF_UNCHANGED, vec![name_of(lock), int(*epoch), seen.map_or(Param::Null, int)])
                 }
             };
             Wire { name, language: Language::Sql, text, params }
@@ -99,12 +99,12 @@ mod statements {
         pub fn apply(&self, tables: &mut EpochTables) -> Reply {
             match self {
                 EpochStatement::Mint => Reply::Rows { affected: 1, row: vec![tables.mint()] },
-                EpochStatement::MintSeeing { lock } => {
+                EpochStatement::MintAndRead { lock } => {
                     let seen = tables.published.get(lock).map_or(Param::Null, |epoch| int(*epoch));
                     Reply::Rows { affected: 1, row: vec![tables.mint(), seen] }
                 }
                 EpochStatement::Publish { lock, epoch } => tables.publish(lock, *epoch, |_| true),
-                EpochStatement::PublishOver { lock, epoch, seen } => {
+                EpochStatement::PublishIfUnchanged { lock, epoch, seen } => {
                     tables.publish(lock, *epoch, |published| Some(published) == *seen)
                 }
             }
@@ -131,12 +131,12 @@ mod statements {
         Param::Int(i64::try_from(epoch).unwrap_or(i64::MAX))
     }
 
-    /// The new epoch in the reply to [`EpochStatement::Mint`] or [`EpochStatement::MintSeeing`].
+    /// The new epoch in the reply to [`EpochStatement::Mint`] or [`EpochStatement::MintAndRead`].
     pub(in crate::strategy) fn minted_epoch(reply: &Reply) -> Option<u64> {
         epoch_in(reply, 0)
     }
 
-    /// The published epoch in the reply to [`EpochStatement::MintSeeing`].
+    /// The published epoch in the reply to [`EpochStatement::MintAndRead`].
     pub(in crate::strategy) fn published_epoch(reply: &Reply) -> Option<u64> {
         epoch_in(reply, 1)
     }

@@ -103,9 +103,9 @@ pub enum LockAt {
     /// A Kubernetes Lease object in etcd.
     LeaseObject,
     /// The oldest key under `/locks/NAME/` in etcd.
-    EtcdLine,
+    EtcdQueue,
     /// The node with the lowest number under `/locks/NAME` in ZooKeeper.
-    ZooKeeperLine,
+    ZooKeeperQueue,
 }
 
 /// Where a grant's epoch (its fencing token) comes from. Granted epochs are stored in the table `lock_epochs`.

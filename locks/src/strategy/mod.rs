@@ -36,10 +36,10 @@ mod critical_section;
 pub mod epochs;
 mod info;
 mod lease;
-#[cfg(feature = "strategies")]
-pub mod line;
 pub mod recipe;
 pub mod redis_keys;
+#[cfg(feature = "strategies")]
+pub mod wait_queue;
 
 #[cfg(feature = "strategies")]
 pub use contract::{

@@ -36,13 +36,13 @@ if redis.call('GET', KEYS[1]) == ARGV[1] then
   return redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[2])
 end
 return redis.call('SET', KEYS[1], ARGV[1], 'NX', 'PX', ARGV[2])";
-/// Checks whether the lock is free. This is the first half of a non-atomic acquisition, before [`SET_OVER`].
+/// Checks whether the lock is free. This is the first half of a non-atomic acquisition, before [`OVERWRITE`].
 pub(super) const LOOK: &str = "GET $1";
 /// Takes the lock after [`LOOK`], overwriting any key that was set in between.
-pub(super) const SET_OVER: &str = "SET $1 $2 PX $3";
+pub(super) const OVERWRITE: &str = "SET $1 $2 PX $3";
 /// Takes the lock without an expiry. A separate [`EXPIRE`] command follows.
-pub(super) const SET_FOR_EVER: &str = "SETNX $1 $2";
-/// Sets the expiry of a lock that was taken with [`SET_FOR_EVER`].
+pub(super) const SET_WITHOUT_EXPIRY: &str = "SETNX $1 $2";
+/// Sets the expiry of a lock that was taken with [`SET_WITHOUT_EXPIRY`].
 pub(super) const EXPIRE: &str = "PEXPIRE $1 $2";
 /// Blocks until one Redis standby has acknowledged all writes made on this connection.
 pub(super) const WAIT: &str = "WAIT 1 $1";
@@ -91,9 +91,9 @@ mod commands {
         /// Read the key to check whether the lock is free.
         Look,
         /// Set the key, even if another replica holds the lock.
-        SetOver { lease_ms: u64 },
+        Overwrite { lease_ms: u64 },
         /// Take the lock if its key is missing, without an expiry.
-        SetForEver,
+        SetWithoutExpiry,
         /// Set the key's expiry, without checking the owner.
         Expire { lease_ms: u64 },
         /// Renew the lease if the key still holds this replica's token.
@@ -104,8 +104,8 @@ mod commands {
         DeleteOwnAndSignal,
         /// Delete the key, without checking the owner.
         Delete,
-        /// Wait up to `most_ms` until one Redis standby has acknowledged this connection's writes.
-        Wait { most_ms: u64 },
+        /// Wait up to `timeout_ms` until one Redis standby has acknowledged this connection's writes.
+        Wait { timeout_ms: u64 },
     }
 
     impl KeyAction {
@@ -169,8 +169,8 @@ mod commands {
                 KeyAction::SetSeconds { lease_s } => ("acquire", plain, SET_SECONDS, vec![key, token, int(lease_s)]),
                 KeyAction::SetOrSame { lease_ms } => ("acquire", lua, SET_OR_SAME, vec![key, token, int(lease_ms)]),
                 KeyAction::Look => ("look", plain, LOOK, vec![key]),
-                KeyAction::SetOver { lease_ms } => ("acquire", plain, SET_OVER, vec![key, token, int(lease_ms)]),
-                KeyAction::SetForEver => ("acquire", plain, SET_FOR_EVER, vec![key, token]),
+                KeyAction::Overwrite { lease_ms } => ("acquire", plain, OVERWRITE, vec![key, token, int(lease_ms)]),
+                KeyAction::SetWithoutExpiry => ("acquire", plain, SET_WITHOUT_EXPIRY, vec![key, token]),
                 KeyAction::Expire { lease_ms } => ("expire", plain, EXPIRE, vec![key, int(lease_ms)]),
                 KeyAction::ExtendOwn { lease_ms } => ("renew", lua, EXTEND_OWN, vec![key, token, int(lease_ms)]),
                 KeyAction::DeleteOwn => ("release", lua, DELETE_OWN, vec![key, token]),
@@ -179,7 +179,7 @@ mod commands {
                     ("release", lua, DELETE_OWN_AND_SIGNAL, vec![key, signal, token])
                 }
                 KeyAction::Delete => ("release", plain, DELETE, vec![key]),
-                KeyAction::Wait { most_ms } => ("confirm", plain, WAIT, vec![int(most_ms)]),
+                KeyAction::Wait { timeout_ms } => ("confirm", plain, WAIT, vec![int(timeout_ms)]),
             };
             Wire { name, language, text, params }
         }
@@ -196,7 +196,7 @@ mod commands {
             };
             match self.action {
                 KeyAction::Set { lease_ms: 0 }
-                | KeyAction::SetOver { lease_ms: 0 }
+                | KeyAction::Overwrite { lease_ms: 0 }
                 | KeyAction::SetSeconds { lease_s: 0 }
                 | KeyAction::SetOrSame { lease_ms: 0 } => {
                     let message = "invalid expire time in 'set' command".to_owned();
@@ -204,7 +204,7 @@ mod commands {
                 }
                 KeyAction::Set { .. } | KeyAction::SetSeconds { .. } if current.is_some() => Reply::Redis(Param::Null),
                 KeyAction::SetOrSame { .. } if current.is_some() && !is_ours => Reply::Redis(Param::Null),
-                KeyAction::Set { lease_ms } | KeyAction::SetOver { lease_ms } | KeyAction::SetOrSame { lease_ms } => {
+                KeyAction::Set { lease_ms } | KeyAction::Overwrite { lease_ms } | KeyAction::SetOrSame { lease_ms } => {
                     put(Some(lease_ms));
                     ok()
                 }
@@ -213,7 +213,7 @@ mod commands {
                     put(Some(lease_s * 1000));
                     ok()
                 }
-                KeyAction::SetForEver => {
+                KeyAction::SetWithoutExpiry => {
                     if current.is_none() {
                         put(None);
                     }

@@ -8,9 +8,9 @@ use crate::setup::Handler;
 use crate::strategy::none::NoLock;
 
 /// A small random number generator with a fixed seed, so that every run of the test is the same.
-struct Dice(u64);
+struct Rng(u64);
 
-impl Dice {
+impl Rng {
     fn roll(&mut self, sides: usize) -> usize {
         self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
         (self.0 >> 33) as usize % sides
@@ -32,7 +32,7 @@ enum Unanswered {
 }
 
 /// Runs one attempt to completion, giving the strategy random replies.
-fn run_attempt<S: Strategy>(driver: &mut FakeDriver<S>, dice: &mut Dice) {
+fn run_attempt<S: Strategy>(driver: &mut FakeDriver<S>, rng: &mut Rng) {
     let mut unanswered: Vec<Unanswered> = Vec::new();
     let mut is_finished = false;
     let mut out = driver.due();
@@ -69,7 +69,7 @@ fn run_attempt<S: Strategy>(driver: &mut FakeDriver<S>, dice: &mut Dice) {
             return;
         }
         // Inject `SessionLost` only for strategies whose lock is tied to a database session.
-        out = match dice.roll(if matches!(S::info().lock_at, LockAt::RowLock | LockAt::Advisory | LockAt::JobRow) {
+        out = match rng.roll(if matches!(S::info().lock_at, LockAt::RowLock | LockAt::Advisory | LockAt::JobRow) {
             11
         } else {
             10
@@ -77,7 +77,7 @@ fn run_attempt<S: Strategy>(driver: &mut FakeDriver<S>, dice: &mut Dice) {
             0 => driver.cancel(),
             10 => driver.feed(Input::SessionLost { session: Session("lock") }),
             1 | 2 => {
-                driver.now = driver.now.plus(dice.pick(&[1, 10, 100, 1000, 4000]));
+                driver.now = driver.now.plus(rng.pick(&[1, 10, 100, 1000, 4000]));
                 Vec::new()
             }
             3 | 4 => {
@@ -88,8 +88,8 @@ fn run_attempt<S: Strategy>(driver: &mut FakeDriver<S>, dice: &mut Dice) {
             }
             _ if unanswered.is_empty() => Vec::new(),
             _ => {
-                let next = dice.roll(unanswered.len());
-                answer(driver, unanswered.swap_remove(next), &mut unanswered, dice)
+                let next = rng.roll(unanswered.len());
+                answer(driver, unanswered.swap_remove(next), &mut unanswered, rng)
             }
         };
     }
@@ -117,7 +117,7 @@ fn slot_rows<O: Op>(sent: &[(CommandId, At, O)]) -> Vec<[Reply; 4]> {
 
 /// Strategies that parse the values in replies. Random values would be invalid, so their replies come from the
 /// simulated store.
-const FOLLOW_A_RECIPE: [&str; 6] =
+const RECIPE_STRATEGIES: [&str; 6] =
     ["pg-advisory", "pg-skip-locked", "redis-queue", "k8s-lease", "etcd-lease", "zookeeper"];
 
 /// Returns the simulated store's reply to the latest command, assuming that all commands arrived and no other replica
@@ -136,7 +136,7 @@ fn answer<S: Strategy>(
     driver: &mut FakeDriver<S>,
     output: Unanswered,
     unanswered: &mut Vec<Unanswered>,
-    dice: &mut Dice,
+    rng: &mut Rng,
 ) -> Vec<Output<S::Op>> {
     let attempt = attempt(driver.attempts);
     let now = driver.now;
@@ -146,11 +146,11 @@ fn answer<S: Strategy>(
             let refused = Reply::Refused { code: "57014".to_owned(), message: String::new() };
             let name = driver.sent.iter().find(|(sent, ..)| *sent == command).map_or("", |(_, _, op)| op.wire().name);
             let from_store = match language {
-                _ if FOLLOW_A_RECIPE.contains(&S::info().name) => {
+                _ if RECIPE_STRATEGIES.contains(&S::info().name) => {
                     let usual = reply_without_rivals(&driver.sent);
-                    [usual.clone(), usual.clone(), usual, dice.pick(&[rows(0), Reply::Busy])]
+                    [usual.clone(), usual.clone(), usual, rng.pick(&[rows(0), Reply::Busy])]
                 }
-                Language::Sql if name == "look" => dice.pick(&slot_rows(&driver.sent)),
+                Language::Sql if name == "look" => rng.pick(&slot_rows(&driver.sent)),
                 Language::Sql if name == "rescue" => {
                     [rescued("claimed"), rescued("claimed"), rescued("doubtful"), rows(0)]
                 }
@@ -159,8 +159,8 @@ fn answer<S: Strategy>(
             };
             // Inject fewer errors if the strategy sends many commands per attempt. Otherwise few attempts would get the
             // lock.
-            let is_spared = FOLLOW_A_RECIPE.contains(&S::info().name) && dice.roll(3) > 0;
-            let reply = match if is_spared { 0 } else { dice.roll(7) } {
+            let is_spared = RECIPE_STRATEGIES.contains(&S::info().name) && rng.roll(3) > 0;
+            let reply = match if is_spared { 0 } else { rng.roll(7) } {
                 4 => Reply::NotSent,
                 5 => Reply::Unknown,
                 6 => refused,
@@ -168,18 +168,18 @@ fn answer<S: Strategy>(
             };
             driver.feed(Input::Reply { command, sent, reply })
         }
-        Unanswered::Enter { not_after } if is_in_time(not_after) && dice.roll(8) > 0 => {
+        Unanswered::Enter { not_after } if is_in_time(not_after) && rng.roll(8) > 0 => {
             unanswered.push(Unanswered::Work { must_stop: false });
             driver.feed(Input::Entered { attempt })
         }
         Unanswered::Enter { .. } => driver.feed(Input::EnterRefused { attempt }),
         Unanswered::Work { must_stop: false } => {
-            driver.work_ended(dice.pick(&[WorkEnd::Done, WorkEnd::Done, WorkEnd::Failed]))
+            driver.work_ended(rng.pick(&[WorkEnd::Done, WorkEnd::Done, WorkEnd::Failed]))
         }
         Unanswered::Work { must_stop: true } => {
-            driver.work_ended(dice.pick(&[WorkEnd::Stopped, WorkEnd::Done, WorkEnd::Failed]))
+            driver.work_ended(rng.pick(&[WorkEnd::Stopped, WorkEnd::Done, WorkEnd::Failed]))
         }
-        Unanswered::Effect { not_after } if is_in_time(not_after) && dice.roll(8) > 0 => {
+        Unanswered::Effect { not_after } if is_in_time(not_after) && rng.roll(8) > 0 => {
             unanswered.push(Unanswered::EffectAnswer);
             driver.feed(Input::EffectSent { attempt })
         }
@@ -191,7 +191,7 @@ fn answer<S: Strategy>(
                 EffectAnswer::GuardUnreachable(Guard::CurrentEpoch),
                 EffectAnswer::Unknown,
             ];
-            driver.answered(dice.pick(&answers))
+            driver.answered(rng.pick(&answers))
         }
         Unanswered::Leave => driver.left(),
     }
@@ -206,7 +206,7 @@ impl Visitor for ExploreTransitions {
     fn visit<S: Strategy>(self, _: Option<&'static str>) {
         let info = S::info();
         let mut seen = Transitions::new();
-        let mut dice = Dice(1);
+        let mut rng = Rng(1);
         let mutants: Vec<_> = info.mutants.iter().map(|mutant| Some(mutant.name)).chain([None]).collect();
         for round in 0..240 {
             for mutant in &mutants {
@@ -217,7 +217,7 @@ impl Visitor for ExploreTransitions {
                 let setup = Setup { handler, renew: round % 2 == 0, acquire_timeout_ms, guard, sink, ..setup() };
                 let mut driver = FakeDriver::<S>::new(&setup, *mutant);
                 for _ in 0..10 {
-                    run_attempt(&mut driver, &mut dice);
+                    run_attempt(&mut driver, &mut rng);
                 }
                 seen.append(&mut driver.transitions);
             }

@@ -78,7 +78,7 @@ impl Lab {
         replica.attempt = Some((attempt.clone(), slot.clone()));
         let token = Token(format!("token of {attempt}"));
         let lock = "s".to_owned();
-        self.say(
+        self.record(
             name,
             Kind::SlotDue { attempt: attempt.clone(), slot: slot.clone(), lock: lock.clone(), by_timer: false },
         );
@@ -86,7 +86,7 @@ impl Lab {
     }
 
     /// Lets a replica finish its attempt.
-    pub fn go_on(&mut self, name: &str) {
+    pub fn finish(&mut self, name: &str) {
         let replica = self.of(name);
         replica.stop = Stop::Nowhere;
         match replica.attempt.clone() {
@@ -176,7 +176,7 @@ impl Lab {
                 let lock = "s".to_owned();
                 let trusted_until_us = not_after.map(|At(ms)| ms * 1000);
                 let token = token.unwrap();
-                self.say(
+                self.record(
                     name,
                     Kind::Granted {
                         attempt: attempt.clone(),
@@ -187,7 +187,7 @@ impl Lab {
                         nodes,
                     },
                 );
-                self.say(name, Kind::Entered { attempt: attempt.clone(), lock, epoch });
+                self.record(name, Kind::Entered { attempt: attempt.clone(), lock, epoch });
                 self.of(name).at_work = true;
                 self.feed(name, Input::Entered { attempt });
                 if self.of(name).stop != Stop::Working {
@@ -208,15 +208,15 @@ impl Lab {
                 self.feed(name, Input::EffectAnswered { attempt, answer: EffectAnswer::Accepted });
             }
             Output::Leave { attempt, why, .. } => {
-                self.say(name, Kind::Left { attempt: attempt.clone(), lock: "s".to_owned(), why: why.to_owned() });
+                self.record(name, Kind::Left { attempt: attempt.clone(), lock: "s".to_owned(), why: why.to_owned() });
                 self.feed(name, Input::Left { attempt });
             }
             Output::Extended { attempt, not_after: At(ms) } => {
-                self.say(name, Kind::Extended { attempt, trusted_until_us: ms * 1000 });
+                self.record(name, Kind::Extended { attempt, trusted_until_us: ms * 1000 });
             }
             Output::Finish { attempt, outcome, why } => {
                 let (_, slot) = self.of(name).attempt.take().unwrap();
-                self.say(name, Kind::Finished { attempt, slot, outcome, why: why.to_owned() });
+                self.record(name, Kind::Finished { attempt, slot, outcome, why: why.to_owned() });
             }
             Output::Discard { .. } | Output::Takes { .. } => {}
         }
@@ -251,7 +251,7 @@ impl Lab {
             timeout_ms,
         };
         let lock = "s".to_owned();
-        self.say(name, Kind::Sent { attempt: attempt.clone(), lock: lock.clone(), command: stored });
+        self.record(name, Kind::Sent { attempt: attempt.clone(), lock: lock.clone(), command: stored });
         if self.of(name).cut {
             return self.of(name).lost.push((sent, command, sent.plus(timeout_ms)));
         }
@@ -267,11 +267,11 @@ impl Lab {
         self.event(link, passed);
         let reply = op.apply(&mut self.store, At(self.now));
         let name_of = wire.name.to_owned();
-        self.say(name, Kind::Answered { attempt, lock, command, name: name_of, reply: reply.clone(), took_us: 1 });
+        self.record(name, Kind::Answered { attempt, lock, command, name: name_of, reply: reply.clone(), took_us: 1 });
         self.feed(name, Input::Reply { command, sent, reply });
     }
 
-    fn say(&mut self, name: &str, kind: Kind) {
+    fn record(&mut self, name: &str, kind: Kind) {
         self.event(Source::Replica { name: name.to_owned(), incarnation: 1 }, kind);
     }
 

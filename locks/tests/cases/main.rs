@@ -49,8 +49,8 @@ fn stubborn(strategy: &str) -> Setup {
 #[test]
 fn c01_work_past_the_lease_overlaps_but_releases_no_foreign_lock() {
     let mut lab = work_past_lease(stubborn("pg-lease"));
-    lab.go_on("A");
-    lab.go_on("B");
+    lab.finish("A");
+    lab.finish("B");
     let verdict = lab.end();
     assert_eq!(figures(&verdict), [1, 1, 0, 1]);
     assert_eq!(verdict.outcomes["A"], [Outcome::Executed]);
@@ -60,9 +60,9 @@ fn c01_work_past_the_lease_overlaps_but_releases_no_foreign_lock() {
 fn c01_a_cooperative_handler_stops_and_a_renewed_lease_lasts() {
     for (renew, outcome) in [(false, Outcome::Lost), (true, Outcome::Executed)] {
         let mut lab = work_past_lease(Setup { renew, handler: Handler::Cooperative, ..stubborn("pg-lease") });
-        lab.go_on("A");
+        lab.finish("A");
         lab.elapse(200);
-        lab.go_on("B");
+        lab.finish("B");
         let verdict = lab.end();
         assert_eq!(figures(&verdict), [0, 0, 0, 1], "renew: {renew}");
         assert_eq!(verdict.outcomes["A"], [outcome]);
@@ -99,11 +99,11 @@ fn c09_c10_a_late_release_frees_a_foreign_lock_only_without_the_owner_check() {
     // Without the owner check, A's late release frees B's lock and C enters. B's release then frees C's lock.
     for (strategy, overlaps, foreign) in [("pg-lease", 1, 0), ("pg-lease/no-owner-check", 2, 2)] {
         let mut lab = work_past_lease(stubborn(strategy));
-        lab.go_on("A");
+        lab.finish("A");
         lab.elapse(10);
         lab.fire("C", 3, Stop::Working);
         lab.elapse(10);
-        lab.go_on("B");
+        lab.finish("B");
         let verdict = lab.end();
         assert_eq!(verdict.overlaps.len(), overlaps, "{strategy}: {:?}", verdict.overlaps);
         assert_eq!(verdict.foreign_releases.len(), foreign, "{strategy}: {:?}", verdict.foreign_releases);
@@ -134,7 +134,7 @@ fn c12_a_timeout_is_not_a_grant() {
         lab.fire("A", 1, Stop::Working);
         lab.fire("B", 1, Stop::Working);
         lab.elapse(500);
-        lab.go_on("B");
+        lab.finish("B");
         lab.elapse(6000);
         let verdict = lab.end();
         assert_eq!(figures(&verdict)[0], overlaps, "{strategy}");
@@ -169,7 +169,7 @@ fn a_pause_after_the_last_check_overlaps_under_any_lease() {
     lab.fire("B", 1, Stop::Nowhere);
     lab.elapse(4000);
     lab.pause("A", false);
-    lab.go_on("A");
+    lab.finish("A");
     let verdict = lab.end();
     assert_eq!(figures(&verdict), [1, 1, 0, 2]);
     assert_eq!(verdict.outcomes["A"], [Outcome::Executed]);

@@ -1,13 +1,13 @@
 //! Adapts `locks::model` to the model checker Stateright.
 
 use locks::model::rules::Rules;
-pub use locks::model::rules::{Bounds, Fault};
+pub use locks::model::rules::{Bounds, NodeFault};
 use locks::model::world::{Step, World};
 use locks::setup::Setup;
 use locks::strategy::Strategy;
 use stateright::{Model, Property};
 
-use crate::story::Checkable;
+use crate::report::Checkable;
 
 /// An invariant's description, paired with the predicate that must hold in every state.
 pub type Invariant<S> = (&'static str, fn(&Lab<S>, &World<S>) -> bool);

@@ -18,7 +18,7 @@ mod random_runs;
 mod recipes;
 mod redis_set_nx;
 mod redlock;
+mod report;
 mod saved_scenarios;
 mod scenario;
-mod story;
 mod takeover;

@@ -6,7 +6,7 @@ use locks::strategy::none::NoLock;
 
 use crate::invariants::{no_effect_without_epochs, one_effect, one_effect_under_unique_slot, sections_never_overlap};
 use crate::lab::{Bounds, Lab};
-use crate::story::check;
+use crate::report::check;
 
 #[test]
 fn none_overlaps_without_pauses_and_only_unique_slot_helps() {

@@ -10,7 +10,7 @@ use locks::strategy::pg_claim::PgClaim;
 
 use crate::invariants::*;
 use crate::lab::{Bounds, Invariant, Lab};
-use crate::story::check;
+use crate::report::check;
 
 fn lab(bounds: Bounds, mutant: Option<&'static str>, invariants: Vec<Invariant<PgClaim>>) -> Lab<PgClaim> {
     let strategy = "pg-claim".into();

@@ -10,7 +10,7 @@ use locks::strategy::pg_lease::PgLease;
 
 use crate::invariants::*;
 use crate::lab::{Bounds, Invariant, Lab};
-use crate::story::check;
+use crate::report::check;
 
 const LEASE: u64 = 3;
 

@@ -10,7 +10,7 @@ use locks::strategy::pg_row_lock::PgRowLock;
 
 use crate::invariants::*;
 use crate::lab::{Bounds, Invariant, Lab};
-use crate::story::check;
+use crate::report::check;
 
 fn lab(bounds: Bounds, mutant: Option<&'static str>, invariants: Vec<Invariant<PgRowLock>>) -> Lab<PgRowLock> {
     lab_of(Handler::Cooperative, bounds, mutant, invariants)

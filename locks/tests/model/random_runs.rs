@@ -22,12 +22,12 @@ use stateright::Model;
 use crate::invariants::*;
 use crate::lab::{Bounds, Invariant, Lab};
 use crate::pg_claim::slot_ends_once;
-use crate::story::Checkable;
+use crate::report::Checkable;
 
 const RUNS: u32 = 1000;
 const STEPS: usize = 250;
-/// Makes crashes rare: on average, only one step in `DEATH_RARITY` may be a crash.
-const DEATH_RARITY: u16 = 64;
+/// Makes crashes rare: on average, only one step in `STEPS_PER_CRASH` may be a crash.
+const STEPS_PER_CRASH: u16 = 64;
 
 /// The settings that differ from run to run.
 #[derive(Clone, Copy, Debug)]
@@ -95,7 +95,7 @@ fn random_run<S: Checkable>(lab: &Lab<S>, choices: &[u16]) -> Result<World<S>, T
         if steps.iter().any(|step| is_likely(step, *choice)) {
             steps.retain(|step| is_likely(step, *choice));
         }
-        let step = steps.swap_remove(usize::from(*choice / DEATH_RARITY) % steps.len());
+        let step = steps.swap_remove(usize::from(*choice / STEPS_PER_CRASH) % steps.len());
         let after = lab.next_state(&world, step.clone()).expect("the step should be possible");
         for (says, holds) in &lab.invariants {
             prop_assert!(holds(lab, &after), "after {step:?}, this invariant does not hold: {says}");
@@ -110,7 +110,7 @@ fn random_run<S: Checkable>(lab: &Lab<S>, choices: &[u16]) -> Result<World<S>, T
 /// crashes rarely. Without this bias, few runs would get as far as acquiring the lock.
 fn is_likely(step: &Step, choice: u16) -> bool {
     match step {
-        Step::Die(_) => choice.is_multiple_of(DEATH_RARITY),
+        Step::Die(_) => choice.is_multiple_of(STEPS_PER_CRASH),
         Step::Time | Step::TimedOut(_) | Step::EffectTimedOut(_) => choice.is_multiple_of(4),
         _ => true,
     }

@@ -14,7 +14,7 @@ use locks::strategy::zookeeper::ZooKeeper;
 
 use crate::invariants::*;
 use crate::lab::{Bounds, Invariant, Lab};
-use crate::story::{Checkable, check};
+use crate::report::{Checkable, check};
 
 const STEP_MS: u64 = 1000;
 

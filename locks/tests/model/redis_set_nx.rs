@@ -10,8 +10,8 @@ use locks::strategy::Strategy;
 use locks::strategy::redis_set_nx::RedisSetNx;
 
 use crate::invariants::*;
-use crate::lab::{Bounds, Fault, Invariant, Lab};
-use crate::story::check;
+use crate::lab::{Bounds, Invariant, Lab, NodeFault};
+use crate::report::check;
 
 const LEASE: u64 = 3;
 const MARGIN: u64 = 1;
@@ -47,12 +47,12 @@ pub fn paused() -> Lab<RedisSetNx> {
 
 /// A model in which the Redis node loses its data and is back online at once. Replicas never pause.
 pub fn memory_loss() -> Lab<RedisSetNx> {
-    lab(Bounds::faulty(Fault::Forgets { node: 1, away_ms: 0 }), None, vec![only_own_lock_changes()])
+    lab(Bounds::faulty(NodeFault::LosesKeys { node: 1, away_ms: 0 }), None, vec![only_own_lock_changes()])
 }
 
 /// Returns model bounds that let the Redis node fail over to its standby. Replicas never pause.
 fn failover() -> Bounds {
-    Bounds::faulty(Fault::FailsOver { node: 1 })
+    Bounds::faulty(NodeFault::FailsOver { node: 1 })
 }
 
 #[test]
@@ -114,7 +114,7 @@ fn wait_1_covers_a_failover_without_renewals() {
 
 #[test]
 fn clock_jump_is_covered_up_to_the_margin() {
-    let jump = |by_ms| Bounds::faulty(Fault::Jumps { node: 1, by_ms });
+    let jump = |by_ms| Bounds::faulty(NodeFault::Jumps { node: 1, by_ms });
     check("redis-set-nx, a jump within the margin", lab(jump(MARGIN), None, vec![sections_never_overlap()]), &[]);
     check("redis-set-nx, a jump beyond the margin", lab(jump(MARGIN + 1), None, vec![]), &[sections_never_overlap]);
 }

@@ -12,8 +12,8 @@ use locks::strategy::redlock::Redlock;
 use locks::strategy::{Strategy, restart_delay_ms};
 
 use crate::invariants::*;
-use crate::lab::{Bounds, Fault, Invariant, Lab};
-use crate::story::check;
+use crate::lab::{Bounds, Invariant, Lab, NodeFault};
+use crate::report::check;
 
 const LEASE: u64 = 6;
 /// The clock drift that `redlock` tolerates, in milliseconds.
@@ -28,7 +28,7 @@ fn bare_quorum(bounds: Bounds) -> Bounds {
     Bounds { moment_ms: 2, reach: [&[1, 2, 3], &[3, 4, 5]], ..bounds }
 }
 
-fn faulty(fault: Fault) -> Bounds {
+fn faulty(fault: NodeFault) -> Bounds {
     bare_quorum(Bounds::faulty(fault))
 }
 
@@ -49,7 +49,7 @@ fn lab_of(
 /// A model in which the one node that both replicas reach loses its data and is back online at once. Replicas never
 /// pause.
 pub fn memory_loss() -> Lab<Redlock> {
-    lab(faulty(Fault::Forgets { node: 3, away_ms: 0 }), None, vec![only_own_lock_changes()])
+    lab(faulty(NodeFault::LosesKeys { node: 3, away_ms: 0 }), None, vec![only_own_lock_changes()])
 }
 
 #[test]
@@ -89,7 +89,7 @@ fn node_that_loses_its_memory_votes_twice() {
 /// A's key, so B cannot get the lock.
 #[test]
 fn memory_loss_is_harmless_if_four_nodes_granted_the_lock() {
-    let faulty = Bounds::faulty(Fault::Forgets { node: 3, away_ms: 0 });
+    let faulty = Bounds::faulty(NodeFault::LosesKeys { node: 3, away_ms: 0 });
     let bounds = Bounds { moment_ms: 2, last_moment: 1, reach: [&[1, 2, 3, 4], &[3, 4, 5]], ..faulty };
     check(
         "redlock, four nodes of which one loses its memory",
@@ -101,7 +101,7 @@ fn memory_loss_is_harmless_if_four_nodes_granted_the_lock() {
 #[test]
 fn node_that_restarts_after_all_leases_votes_once() {
     let setup = Setup { strategy: "redlock/delayed-restart".into(), ..setup() };
-    let bounds = faulty(Fault::Forgets { node: 3, away_ms: restart_delay_ms(&setup) });
+    let bounds = faulty(NodeFault::LosesKeys { node: 3, away_ms: restart_delay_ms(&setup) });
     let lab = lab_of(
         setup,
         bounds,
@@ -114,7 +114,7 @@ fn node_that_restarts_after_all_leases_votes_once() {
 /// The safety margin covers clock drift, but not large clock jumps.
 #[test]
 fn clock_jump_of_one_node_is_covered_up_to_the_margin() {
-    let jump = |by_ms| faulty(Fault::Jumps { node: 3, by_ms });
+    let jump = |by_ms| faulty(NodeFault::Jumps { node: 3, by_ms });
     check("redlock, a jump within the margin", lab(jump(MARGIN), None, vec![sections_never_overlap()]), &[]);
     check("redlock, a jump beyond the margin", lab(jump(2 * MARGIN), None, vec![]), &[sections_never_overlap]);
     let lab = lab(jump(2 * MARGIN), Some("delayed-restart"), vec![]);

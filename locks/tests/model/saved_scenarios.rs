@@ -13,7 +13,7 @@ use locks::setup::Setup;
 use crate::invariants::{no_stale_effect_during_overlap, sections_never_overlap};
 use crate::lab::{Invariant, Lab};
 use crate::scenario::{ScenarioHeader, scenario_for};
-use crate::story::{Checkable, find_counterexample};
+use crate::report::{Checkable, find_counterexample};
 use crate::{redis_set_nx, redlock};
 
 /// Returns a set-up whose lease and timeouts are long enough for real stores on a busy machine.

@@ -16,8 +16,8 @@ use locks::setup::Setup;
 use locks::strategy::Op;
 use stateright::{Model, Path};
 
-use crate::lab::{Fault, Lab};
-use crate::story::Checkable;
+use crate::lab::{Lab, NodeFault};
+use crate::report::Checkable;
 
 /// The timeout of each scenario step. For a step that waits for a lease to expire, the lease duration is added.
 const LIMIT_MS: u64 = 10_000;
@@ -180,12 +180,12 @@ impl<S: Checkable> Script<'_, S> {
 
     fn fault(&mut self) -> Option<()> {
         match self.lab.bounds.fault? {
-            Fault::Forgets { node, away_ms: 0 } => {
+            NodeFault::LosesKeys { node, away_ms: 0 } => {
                 let node = Endpoint::Redis(node);
                 self.actions.extend([Action::Node(NodeAction::Kill(node)), Action::Node(NodeAction::Start(node))]);
             }
-            Fault::Forgets { .. } | Fault::FailsOver { .. } => return None,
-            Fault::Jumps { node, by_ms } => {
+            NodeFault::LosesKeys { .. } | NodeFault::FailsOver { .. } => return None,
+            NodeFault::Jumps { node, by_ms } => {
                 let ms = by_ms * self.setup.lease_ms / self.lab.setup.lease_ms;
                 let clock_shift = Endpoint::Redis(node);
                 self.actions.push(Action::Node(NodeAction::ClockShift { clock_shift, ms: i64::try_from(ms).ok()? }));

@@ -7,15 +7,15 @@ use locks::setup::Setup;
 use locks::strategy::LockAt;
 use locks::strategy::pg_claim::PgClaim;
 use locks::strategy::pg_lease::PgLease;
-use locks::strategy::pg_row_lock::{BOUND, PgRowLock};
+use locks::strategy::pg_row_lock::{IDLE_LIMIT_LEASES, PgRowLock};
 use locks::strategy::redis_set_nx::RedisSetNx;
 use locks::strategy::redlock::Redlock;
 
 use crate::lab::{Bounds, Invariant, Lab};
-use crate::story::{Checkable, check};
+use crate::report::{Checkable, check};
 
 /// How long a replica waits for a busy lock. This is longer than any model check here, so no replica gives up.
-const PATIENCE_MS: u64 = 1000;
+const ACQUIRE_TIMEOUT_MS: u64 = 1000;
 
 /// Invariant: the waiting replica gets a dead replica's lock within `takeover_ms`. A strategy with one lock per slot
 /// may instead mark the slot as `doubtful`, but the waiting replica must learn this within the same time.
@@ -36,7 +36,7 @@ fn setup(strategy: &str, lease_ms: u64) -> Setup {
         lease_ms,
         margin_ms: 1,
         store_timeout_ms: 1,
-        acquire_timeout_ms: PATIENCE_MS,
+        acquire_timeout_ms: ACQUIRE_TIMEOUT_MS,
         ..Setup::default()
     }
 }
@@ -102,14 +102,14 @@ fn redlock_is_taken_over_after_a_lease() {
 fn pg_row_lock_is_taken_over_at_once_or_after_the_idle_limit() {
     let setup = setup("pg-row-lock", 2);
     takeover_takes::<PgRowLock>(&setup, &Bounds { closes: true, ..Bounds::no_delays(4, 1) });
-    takeover_takes::<PgRowLock>(&setup, &Bounds::no_delays(2 * BOUND + 3, 2 * BOUND));
+    takeover_takes::<PgRowLock>(&setup, &Bounds::no_delays(2 * IDLE_LIMIT_LEASES + 3, 2 * IDLE_LIMIT_LEASES));
 }
 
 #[test]
 fn no_bound_of_pg_row_lock_never_releases_the_lock_of_a_lost_machine() {
     let setup = setup("pg-row-lock/no-bound", 2);
     takeover_takes::<PgRowLock>(&setup, &Bounds { closes: true, ..Bounds::no_delays(4, 1) });
-    takeover_never_happens::<PgRowLock>(&setup, &Bounds::no_delays(2 * BOUND + 3, 0));
+    takeover_never_happens::<PgRowLock>(&setup, &Bounds::no_delays(2 * IDLE_LIMIT_LEASES + 3, 0));
 }
 
 /// A replica that dies between setting the key and setting its expiry leaves a lock that never expires.

@@ -30,12 +30,12 @@ const FEATURES: [&str; 6] = [
 ///
 /// Inlining is limited, because browsers compile a whole function at its first call. Without the limit, every page load
 /// would compile the start-up code of all pages.
-const SHRINK: [&str; 3] = ["-Os", "--low-memory-unused", "--inline-max-combined-binary-size=2048"];
+const WASM_OPT_OPTIONS: [&str; 3] = ["-Os", "--low-memory-unused", "--inline-max-combined-binary-size=2048"];
 
 /// Writes `NAME.js` and `NAME.wasm`, and returns the path of the wasm file.
 pub fn write(wasm: &Path, name: &str, pkg: &Path) -> Result<PathBuf> {
     let mut module = Module::from_file(wasm).with_context(|| format!("read {}", wasm.display()))?;
-    lazy::leave_out(&mut module);
+    lazy::remove(&mut module);
     let mut bindgen = Bindgen::new();
     bindgen
         .input_module(name, module)
@@ -56,7 +56,7 @@ pub fn write(wasm: &Path, name: &str, pkg: &Path) -> Result<PathBuf> {
 pub fn shrink(wasm_opt: &Path, wasm: &Path) -> Result<()> {
     let shrunk = wasm.with_extension("shrunk");
     let status = Command::new(wasm_opt)
-        .args(SHRINK)
+        .args(WASM_OPT_OPTIONS)
         .args(FEATURES)
         .arg(wasm)
         .arg("-o")

@@ -13,7 +13,7 @@ const LAZY: &str = "8into_any13hydrate_async";
 
 /// Replaces the bodies of the functions for lazy hydration with a trap, and returns how many there were. The functions
 /// are found by name, so the module must still contain its name section.
-pub fn leave_out(module: &mut Module) -> usize {
+pub fn remove(module: &mut Module) -> usize {
     let is_lazy = |name: &Option<String>| name.as_deref().is_some_and(|name| name.contains(LAZY));
     let mut left_out = 0;
     for function in module.funcs.iter_mut().filter(|function| is_lazy(&function.name)) {
@@ -42,7 +42,7 @@ mod tests {
             let id = builder.finish(Vec::new(), &mut module.funcs);
             module.exports.add(name, id);
         }
-        assert_eq!(leave_out(&mut module), 1);
+        assert_eq!(remove(&mut module), 1);
         let mut sizes: Vec<_> = module.funcs.iter_local().map(|(_, local)| local.size()).collect();
         sizes.sort_unstable_by(|a, b| b.cmp(a));
         assert_eq!(sizes, [2, 2, 1]);

@@ -11,7 +11,7 @@ use anyhow::{Context, Result};
 use flate2::{Compression, write::GzEncoder};
 
 /// Extensions of files to compress. Others, such as images and fonts, are already compressed.
-const ENDINGS: [&str; 7] = ["css", "html", "js", "json", "svg", "txt", "wasm"];
+const EXTENSIONS: [&str; 7] = ["css", "html", "js", "json", "svg", "txt", "wasm"];
 
 #[derive(Debug)]
 pub struct Compressed {
@@ -32,7 +32,7 @@ pub fn folder(folder: &Path) -> Result<Vec<Compressed>> {
         let ending = path.extension().and_then(|ending| ending.to_str());
         if path.is_dir() {
             done.extend(self::folder(&path)?);
-        } else if ending.is_some_and(|ending| ENDINGS.contains(&ending)) {
+        } else if ending.is_some_and(|ending| EXTENSIONS.contains(&ending)) {
             let compressed = file(&path).with_context(|| format!("compress {}", path.display()))?;
             done.push(compressed);
         }

@@ -4,16 +4,16 @@
 use std::time::Duration;
 
 use crate::Failure;
-use crate::figures::{Many, seconds};
+use crate::figures::{Samples, seconds};
 use crate::table::Figure;
 use crate::visit::Visit;
 
 /// The number of page loads to measure.
-const TIMES: usize = 7;
+const REPEATS: usize = 7;
 const LIMIT: Duration = Duration::from_millis(300);
 
 /// A script that records when the cluster diagram is first rendered. Only the hydrated page draws that diagram.
-const NOTE: &str = "
+const TIMING_SCRIPT: &str = "
     const alive = new MessageChannel();
     alive.port1.onmessage = () => { window.alive = performance.now(); };
     const look = () => {
@@ -25,9 +25,9 @@ const NOTE: &str = "
 /// benchmark.
 pub async fn measure(visit: &Visit) -> Result<Figure, Failure> {
     let (chrome, lab) = (&visit.chrome, format!("{}/lab", visit.serve.url));
-    chrome.before_each_page(NOTE).await;
-    let mut took = Many::default();
-    for time in 0..=TIMES {
+    chrome.before_each_page(TIMING_SCRIPT).await;
+    let mut took = Samples::default();
+    for time in 0..=REPEATS {
         chrome.client.goto("about:blank").await?;
         chrome.forget().await;
         chrome.client.goto(&lab).await?;
@@ -45,7 +45,7 @@ pub async fn measure(visit: &Visit) -> Result<Figure, Failure> {
         over: median >= LIMIT,
         how: format!(
             "`/lab` of a live session, with the browser's cache emptied before: from the beginning of the visit \
-             to the end of the first frame after hydration; median of {TIMES}, longest {}",
+             to the end of the first frame after hydration; median of {REPEATS}, longest {}",
             seconds(took.longest())
         ),
     })

@@ -7,7 +7,7 @@ use server::arena::Arena;
 use server::lab::Lab;
 
 use crate::Failure;
-use crate::figures::{Many, seconds};
+use crate::figures::{Samples, seconds};
 use crate::table::Figure;
 
 const ARENAS: usize = 10;
@@ -15,7 +15,7 @@ const LIMIT: Duration = Duration::from_millis(500);
 
 /// Times the set-up of a run's stores repeatedly. Also returns the last [`Arena`], for other benchmarks to reuse.
 pub async fn measure(lab: &Lab) -> Result<(Figure, Arena), Failure> {
-    let mut made = Many::default();
+    let mut made = Samples::default();
     let arena = loop {
         let began = Instant::now();
         let arena = lab.arena(&BTreeMap::new()).await?;

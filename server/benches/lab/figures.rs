@@ -4,9 +4,9 @@ use std::time::Duration;
 
 /// The samples of one measured duration.
 #[derive(Default)]
-pub struct Many(Vec<Duration>);
+pub struct Samples(Vec<Duration>);
 
-impl Many {
+impl Samples {
     pub fn push(&mut self, one: Duration) {
         self.0.push(one);
     }

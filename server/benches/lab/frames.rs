@@ -8,7 +8,7 @@ use serde_json::Value;
 use server::clock::now_us;
 
 use crate::Failure;
-use crate::figures::{Many, milliseconds};
+use crate::figures::{Samples, milliseconds};
 use crate::table::Figure;
 use crate::visit::Visit;
 
@@ -16,13 +16,13 @@ use crate::visit::Visit;
 /// timestamps use the machine's monotonic clock.
 pub const CATEGORIES: &str = "-*,disabled-by-default-devtools.timeline.frame";
 /// How long the page is measured.
-const WATCHED: Duration = Duration::from_secs(15);
+const MEASURE_TIME: Duration = Duration::from_secs(15);
 const LIMIT: Duration = Duration::from_millis(20);
 
 pub async fn measure(visit: &Visit) -> Result<Figure, Failure> {
     let (from_us, before) = (now_us(), visit.last_seq().await?);
     // Let the page run while Chromium records the trace.
-    tokio::time::sleep(WATCHED).await;
+    tokio::time::sleep(MEASURE_TIME).await;
     let (to_us, after) = (now_us(), visit.last_seq().await?);
     let trace = visit.chrome.trace().await;
     let watched = |event: &&Value| event["ts"].as_f64().is_some_and(|ts| ts >= from_us as f64 && ts <= to_us as f64);
@@ -31,7 +31,7 @@ pub async fn measure(visit: &Visit) -> Result<Figure, Failure> {
     if drawn == 0 {
         return Err("the trace has no frames".into());
     }
-    let (slowest, per_second) = (kept.percentile(95), (after - before) as f64 / WATCHED.as_secs_f64());
+    let (slowest, per_second) = (kept.percentile(95), (after - before) as f64 / MEASURE_TIME.as_secs_f64());
     let own = own(&events);
     Ok(Figure {
         what: "from frame to frame, 95th percentile".to_owned(),
@@ -43,7 +43,7 @@ pub async fn measure(visit: &Visit) -> Result<Figure, Failure> {
              and {per_second:.0} events a second for {} s; a frame is kept if it was drawn, or nothing had changed; {} \
              frames, {drawn} drawn, {missed} missed, longest {}; the page's own part of a frame: median {}, 95th \
              percentile {}",
-            WATCHED.as_secs(),
+            MEASURE_TIME.as_secs(),
             kept.count() + missed,
             milliseconds(kept.longest()),
             milliseconds(own.median()),
@@ -65,7 +65,7 @@ fn of_page(events: Vec<&Value>) -> Vec<&Value> {
 struct Frames {
     /// The intervals between consecutive animation frames that were not missed. A missed frame shows as one longer
     /// interval.
-    kept: Many,
+    kept: Samples,
     drawn: usize,
     missed: usize,
 }
@@ -90,14 +90,14 @@ fn frames(events: &[&Value]) -> Frames {
     }
     let is_kept = |frame: &Option<u64>| drawn.contains(frame) || !wanted.contains(frame);
     let moments: Vec<f64> = begun.iter().filter(|(frame, _)| is_kept(frame)).filter_map(|(_, ts)| *ts).collect();
-    let mut kept = Many::default();
+    let mut kept = Samples::default();
     moments.windows(2).for_each(|two| kept.push(Duration::from_secs_f64((two[1] - two[0]).max(0.0) / 1e6)));
     Frames { kept, drawn: drawn.len(), missed: begun.len() - moments.len() }
 }
 
 /// The main thread's time per animation frame: script, style, layout and paint, up to the commit to the compositor.
-fn own(events: &[&Value]) -> Many {
-    let (mut begun, mut own) = (BTreeMap::new(), Many::default());
+fn own(events: &[&Value]) -> Samples {
+    let (mut begun, mut own) = (BTreeMap::new(), Samples::default());
     for event in events.iter().filter(|event| event["name"] == "SendBeginMainFrameToCommit") {
         let key = (event["pid"].as_u64(), event["id2"]["local"].as_str());
         let Some(ts) = event["ts"].as_f64() else { continue };

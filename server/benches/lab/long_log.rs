@@ -6,22 +6,22 @@ use std::time::Duration;
 use serde_json::Value;
 
 use crate::Failure;
-use crate::figures::{Many, milliseconds, seconds};
+use crate::figures::{Samples, milliseconds, seconds};
 use crate::table::Figure;
 use crate::visit::Visit;
 
 const OPEN_LIMIT: Duration = Duration::from_secs(2);
 const STALL_LIMIT: Duration = Duration::from_millis(100);
 /// How long the live run may take to write and store 50,000 events.
-const WRITTEN: Duration = Duration::from_secs(150);
+const WRITE_LIMIT: Duration = Duration::from_secs(150);
 /// The timeout for scrubbing through the timeline. The script makes 236 key presses and clicks and waits two animation
 /// frames after each, so it takes at least 8 seconds.
-const SCRUBBED: Duration = Duration::from_secs(60);
+const SCRUB_LIMIT: Duration = Duration::from_secs(60);
 /// How many times the log is opened.
-const TIMES: usize = 3;
+const REPEATS: usize = 3;
 
 /// A script that records when the browser has first rendered an event of the opened run.
-const NOTE: &str = "
+const TIMING_SCRIPT: &str = "
     const opened = new MessageChannel();
     opened.port1.onmessage = () => { window.opened = performance.now(); };
     const look = () => {
@@ -58,10 +58,10 @@ const SCRUB: &str = "const done = arguments[0], took = [];
 
 pub async fn measure(visit: &Visit) -> Result<Vec<Figure>, Failure> {
     visit.act(r#"{"set":{"every_s":1}}"#).await?;
-    let events = visit.until_stored(WRITTEN).await?;
-    visit.chrome.before_each_page(NOTE).await;
-    let mut opened = Many::default();
-    for _ in 0..TIMES {
+    let events = visit.until_stored(WRITE_LIMIT).await?;
+    visit.chrome.before_each_page(TIMING_SCRIPT).await;
+    let mut opened = Samples::default();
+    for _ in 0..REPEATS {
         visit.chrome.client.goto("about:blank").await?;
         // Open the run at an early event, because otherwise the page does not load the whole log.
         visit.chrome.client.goto(&format!("{}/runs/{}?at=100", visit.serve.url, visit.run)).await?;
@@ -69,8 +69,8 @@ pub async fn measure(visit: &Visit) -> Result<Vec<Figure>, Failure> {
         let ms = visit.chrome.script("return window.opened").await;
         opened.push(Duration::from_secs_f64(ms.as_f64().ok_or("the page gave no time")? / 1000.0));
     }
-    let took = visit.asynchronous_within(SCRUBBED, SCRUB).await?;
-    let mut scrubbed = Many::default();
+    let took = visit.asynchronous_within(SCRUB_LIMIT, SCRUB).await?;
+    let mut scrubbed = Samples::default();
     for ms in took.as_array().into_iter().flatten().filter_map(Value::as_f64) {
         scrubbed.push(Duration::from_secs_f64(ms / 1000.0));
     }
@@ -86,7 +86,7 @@ pub async fn measure(visit: &Visit) -> Result<Vec<Figure>, Failure> {
             over: open >= OPEN_LIMIT,
             how: format!(
                 "`/runs/ID?at=100` of a session with {events} events, from the beginning of the visit to the end of the frame \
-                 that shows the event at which it opens, the whole log loaded; median of {TIMES}, longest {}",
+                 that shows the event at which it opens, the whole log loaded; median of {REPEATS}, longest {}",
                 seconds(opened.longest())
             ),
         },

@@ -7,14 +7,14 @@ use serde_json::Value;
 use server::clock::now_us;
 
 use crate::Failure;
-use crate::figures::{Many, milliseconds};
+use crate::figures::{Samples, milliseconds};
 use crate::table::Figure;
 use crate::visit::Visit;
 
 /// How long the page is measured.
-const WATCHED: Duration = Duration::from_secs(25);
+const MEASURE_TIME: Duration = Duration::from_secs(25);
 /// The number of round trips used to estimate the offset between the page's clock and the machine's clock.
-const COMPARED: usize = 60;
+const CLOCK_SAMPLES: usize = 60;
 const LIMIT: Duration = Duration::from_millis(100);
 
 /// A script that records when the page has rendered each new event. It posts a message from its animation callback,
@@ -35,10 +35,10 @@ pub async fn measure(visit: &Visit) -> Result<Figure, Failure> {
     let clock = PageClock::compare(visit).await?;
     visit.chrome.script(WATCH).await;
     // Let the page run while the script collects samples.
-    tokio::time::sleep(WATCHED).await;
+    tokio::time::sleep(MEASURE_TIME).await;
     let shown: Vec<(u64, f64)> = serde_json::from_value(visit.chrome.script("return window.shown").await)?;
     let ((first, _), (last, _)) = (shown.first().ok_or("nothing")?, shown.last().ok_or("nothing")?);
-    let mut took = Many::default();
+    let mut took = Samples::default();
     for event in visit.events(*first, "event.source.startsWith('store ')").await? {
         if event.seq > *last {
             break;
@@ -61,7 +61,7 @@ pub async fn measure(visit: &Visit) -> Result<Figure, Failure> {
              included, the compositor not), on `/lab` in headless Chromium; {} events in {} s of three replicas \
              under `pg-lease`, three schedules each second; median {}, longest {}, clocks known to ± {}",
             took.count(),
-            WATCHED.as_secs(),
+            MEASURE_TIME.as_secs(),
             milliseconds(took.median()),
             milliseconds(took.longest()),
             milliseconds(clock.within),
@@ -82,7 +82,7 @@ impl PageClock {
     /// of each round trip, so the shortest round trip gives the smallest error.
     async fn compare(visit: &Visit) -> Result<PageClock, Failure> {
         let mut best: Option<PageClock> = None;
-        for _ in 0..COMPARED {
+        for _ in 0..CLOCK_SAMPLES {
             let asked_us = now_us();
             let page_ms = visit.chrome.script("return performance.now()").await;
             let answered_us = now_us();

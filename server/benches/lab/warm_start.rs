@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use crate::Failure;
-use crate::figures::{Many, seconds};
+use crate::figures::{Samples, seconds};
 use crate::serve::Serve;
 use crate::table::Figure;
 
@@ -14,7 +14,7 @@ const LIMIT: Duration = Duration::from_secs(1);
 pub async fn measure(data: PathBuf) -> Result<Vec<Figure>, Failure> {
     // Start once without measuring, to create the Postgres template cluster and the control plane's database.
     Serve::start(&data).await?.end().await?;
-    let mut starts = Many::default();
+    let mut starts = Samples::default();
     for _ in 0..STARTS {
         let began = Instant::now();
         let serve = Serve::start(&data).await?;

@@ -8,7 +8,7 @@ mod shebang;
 use std::process::Stdio;
 use std::time::Duration;
 
-use locks::strategy::own::protocol::Answer;
+use locks::strategy::own::protocol::AdapterReply;
 use nix::errno::Errno;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
@@ -73,7 +73,7 @@ fn start_remedy(error: &std::io::Error) -> &'static str {
 pub enum Message {
     Answer {
         line: String,
-        answer: Answer,
+        answer: AdapterReply,
     },
     /// The adapter reports that its lock library has lost the lock.
     Lost,
@@ -166,7 +166,7 @@ impl Adapter {
 
     fn answer(&mut self, line: String) -> Result<Message, Failure> {
         let op = self.open_request.take().ok_or_else(|| Failure::OutOfTurn(shortened(&line, 300)))?;
-        match Answer::parse(op, &line) {
+        match AdapterReply::parse(op, &line) {
             _ if line.len() > MAX_ANSWER => Err(Failure::Flood),
             Ok(answer) => Ok(Message::Answer { line, answer }),
             Err(expected) => Err(Failure::WrongAnswer { op, line: shortened(&line, 300), expected }),

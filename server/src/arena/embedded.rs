@@ -23,7 +23,7 @@ use crate::stores::programs::{Postgres, Program};
 use crate::stores::redis_node::{self, Node};
 use crate::stores::sockets::Sockets;
 use crate::stores::template::Template;
-use crate::warden::limits::Limits;
+use crate::warden::limits::ResourceLimits;
 
 /// The folder of the Postgres cluster within an arena's folder.
 pub(crate) const POSTGRES: &str = "postgres";
@@ -113,7 +113,7 @@ impl Embedded {
             warden: config.warden.clone(),
             postgres: stores.postgres.clone(),
             user: config.user.clone(),
-            limits: Limits::default(),
+            limits: ResourceLimits::default(),
         };
         let standby = Standby::new(folder, cluster.clone(), launcher.clone());
         let postgres = Store::postgres(cluster, launcher);

@@ -284,10 +284,10 @@ impl Arena {
     }
 
     /// Why the lab cannot observe locks in Redis. `None` if it can.
-    pub fn blind(&self) -> Option<&str> {
+    pub fn why_unobservable(&self) -> Option<&str> {
         match &self.config.stores {
             StoreConfig::Embedded(_) => None,
-            StoreConfig::Shared(shared) => shared.blind(),
+            StoreConfig::Shared(shared) => shared.why_unobservable(),
         }
     }
 

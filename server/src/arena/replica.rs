@@ -8,7 +8,7 @@ use tokio::net::unix::pipe;
 use super::{ArenaConfig, log_file};
 use crate::error::LabError;
 use crate::stores::environment;
-use crate::warden::limits::Limits;
+use crate::warden::limits::ResourceLimits;
 use crate::warden::{Io, Process, Spawn};
 
 #[derive(Debug)]
@@ -44,7 +44,7 @@ impl Replicas {
                 env,
                 folder: folder.to_owned(),
                 user: None,
-                limits: Limits::default(),
+                limits: ResourceLimits::default(),
                 io: Io::Pipes,
                 errors: log_file(&folder.join(format!("{name}.log")))?,
             })

@@ -38,7 +38,7 @@ const DATABASE_LIMIT: Duration = Duration::from_secs(30);
 const SPARE_CONNECTIONS: usize = 16;
 /// The file that records the name of a run's database and role in the shared Postgres. After a crash, the next lab
 /// reads this file to drop both.
-const NOTE: &str = "shared";
+const DATABASE_NAME_FILE: &str = "shared";
 /// Prefix for names of databases and roles.
 const PREFIX: &str = "aegis_arena_";
 
@@ -50,7 +50,7 @@ pub struct SharedConfig {
     upstreams: BTreeMap<Endpoint, Upstream>,
     advice: Vec<String>,
     /// Why the lab cannot observe locks in Redis. `None` if it can.
-    blind: Option<String>,
+    why_unobservable: Option<String>,
     budget: ConnectionBudget,
 }
 
@@ -88,29 +88,30 @@ impl SharedConfig {
                 let mut node = redis_node::connect(node.clone()).await?;
                 Ok::<_, LabError>((check::redis(&mut node).await?, check::settings(&mut node).await))
             };
-            let (unfit, settings) = answers.await.map_err(|error| address::no_answer(REDIS_URLS, url, error))?;
-            if let Some(why) = unfit {
-                return Err(LabError::Config(address::unfit(REDIS_URLS, &[url], why)));
+            let (unsuitable, settings) = answers.await.map_err(|error| address::no_answer(REDIS_URLS, url, error))?;
+            if let Some(why) = unsuitable {
+                return Err(LabError::Config(address::unsuitable(REDIS_URLS, &[url], why)));
             }
             for what in settings {
                 wrong.entry(what).or_default().push(url);
             }
         }
-        let text = |(what, urls): (&SettingAdvice, &Vec<&str>)| address::unfit(REDIS_URLS, urls, &what.text);
+        let text = |(what, urls): (&SettingAdvice, &Vec<&str>)| address::unsuitable(REDIS_URLS, urls, &what.text);
         let advice = wrong.iter().map(text).collect();
-        let blind = wrong.iter().find(|(what, _)| what.is_needed).map(text);
+        let why_unobservable = wrong.iter().find(|(what, _)| what.is_needed).map(text);
         let answers = async {
             let mut admin = connect(&postgres).await?;
             let found = (check::postgres(&mut admin).await?, check::free_connections(&mut admin).await?);
             admin.close().await?;
             Ok::<_, LabError>(found)
         };
-        let (unfit, free) = answers.await.map_err(|error| address::no_answer(POSTGRES_URL, postgres_url, error))?;
-        if let Some(why) = unfit {
-            return Err(LabError::Config(address::unfit(POSTGRES_URL, &[postgres_url], why)));
+        let (unsuitable, free) =
+            answers.await.map_err(|error| address::no_answer(POSTGRES_URL, postgres_url, error))?;
+        if let Some(why) = unsuitable {
+            return Err(LabError::Config(address::unsuitable(POSTGRES_URL, &[postgres_url], why)));
         }
         let budget = ConnectionBudget::new(free.saturating_sub(SPARE_CONNECTIONS));
-        Ok(SharedConfig { postgres, redis, upstreams, advice, blind, budget })
+        Ok(SharedConfig { postgres, redis, upstreams, advice, why_unobservable, budget })
     }
 
     pub fn budget(&self) -> &ConnectionBudget {
@@ -124,8 +125,8 @@ impl SharedConfig {
     }
 
     /// Why the lab cannot observe locks in Redis. `None` if it can.
-    pub(super) fn blind(&self) -> Option<&str> {
-        self.blind.as_deref()
+    pub(super) fn why_unobservable(&self) -> Option<&str> {
+        self.why_unobservable.as_deref()
     }
 
     /// Drops everything that an arena has created in the stores.
@@ -154,7 +155,7 @@ impl SharedConfig {
     /// that created them. Returns `false` if some remain. The caller must then keep the folder and retry later.
     pub(crate) async fn drop_left_over(&self, lab: &Path) -> bool {
         for arena in fs::read_dir(lab).into_iter().flatten().filter_map(Result::ok) {
-            let Ok(name) = fs::read_to_string(arena.path().join(NOTE)) else { continue };
+            let Ok(name) = fs::read_to_string(arena.path().join(DATABASE_NAME_FILE)) else { continue };
             let ours = name.strip_prefix(PREFIX).is_some_and(|rest| rest.chars().all(|c| c.is_ascii_hexdigit()));
             if !ours {
                 continue;
@@ -169,7 +170,7 @@ impl SharedConfig {
                 return false;
             }
             // Ignore errors. If the file remains, the next lab repeats the clean-up, which is harmless.
-            let _ = fs::remove_file(arena.path().join(NOTE));
+            let _ = fs::remove_file(arena.path().join(DATABASE_NAME_FILE));
         }
         true
     }
@@ -224,7 +225,7 @@ pub(super) struct Shared {
 impl Shared {
     pub(super) async fn open(config: &SharedConfig, folder: &Path) -> Result<Shared, LabError> {
         let name = format!("{PREFIX}{:016x}", rand::random::<u64>());
-        let note: PathBuf = folder.join(NOTE);
+        let note: PathBuf = folder.join(DATABASE_NAME_FILE);
         // Record the database name before creating anything, so that the next lab can clean up after a crash midway.
         crate::stores::at(&note, fs::write(&note, &name))?;
         let key_prefix = format!("{name}:");

@@ -73,7 +73,7 @@ impl Standby {
         let standby = self.standby.get().ok_or(LabError::NotRunning)?;
         for (store, cluster) in [(primary, &self.primary), (&standby.store, &standby.cluster)] {
             store.close().await?;
-            cluster.forget_dead()?;
+            cluster.remove_stale_lock_files()?;
         }
         let data = &self.primary.data;
         let start_bank = || async {

@@ -125,7 +125,7 @@ impl Store {
         self.kill().await?;
         if let Program::Postgres(cluster, _) = &self.program {
             // A killed Postgres leaks its shared memory, so release it here. After a clean shutdown, this is a no-op.
-            memory::give_back(&cluster.data);
+            memory::free(&cluster.data);
         }
         Ok(())
     }

@@ -14,7 +14,7 @@ pub(super) struct Connections {
     idle: Mutex<Vec<PgConnection>>,
 }
 
-/// A connection borrowed from the pool. Dropping it closes the connection. Call `give_back` to allow reuse.
+/// A connection borrowed from the pool. Dropping it closes the connection. Call `return_to_pool` to allow reuse.
 #[derive(Debug)]
 pub(super) struct BorrowedConnection<'a> {
     pool: &'a Connections,
@@ -48,7 +48,7 @@ impl Connections {
 }
 
 impl BorrowedConnection<'_> {
-    pub(super) fn give_back(self) {
+    pub(super) fn return_to_pool(self) {
         self.pool.idle.lock().unwrap_or_else(PoisonError::into_inner).push(self.connection);
     }
 }

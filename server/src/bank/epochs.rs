@@ -40,7 +40,7 @@ impl LockedEpoch<'_> {
     /// Unlocks the row. If the commit fails, the connection is closed, which unlocks it too.
     pub(super) async fn unlock(mut self) {
         match sqlx::query("commit").execute(&mut *self.connection).await {
-            Ok(_) => self.connection.give_back(),
+            Ok(_) => self.connection.return_to_pool(),
             Err(error) => {
                 tracing::debug!(%error, "the bank could not unlock an epoch row; closing the connection")
             }

@@ -4,7 +4,7 @@
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use locks::guard::{self, Guard, Seen};
+use locks::guard::{self, Guard, SinkState};
 use sqlx::postgres::PgConnectOptions;
 use tokio::sync::mpsc;
 use tokio::time::{sleep, timeout};
@@ -55,7 +55,7 @@ impl Settler {
         let read = within(STORE_LIMIT, async {
             let mut connection = self.connections.get().await?;
             sqlx::query("begin").execute(&mut *connection).await?;
-            let seen = tables::read_seen(&mut connection, &settlement.slot, &settlement.lock).await?;
+            let seen = tables::read_sink_state(&mut connection, &settlement.slot, &settlement.lock).await?;
             Ok((connection, seen))
         });
         let guards = self.guards();
@@ -102,7 +102,7 @@ impl Settler {
         &self,
         settlement: &Settlement,
         guards: &[Guard],
-        seen: Seen,
+        seen: SinkState,
     ) -> (BankReply, Option<LockedEpoch<'_>>) {
         let others: Vec<Guard> = guards.iter().copied().filter(|guard| *guard != Guard::CurrentEpoch).collect();
         if let Some(rejected_by) = guard::rejects(&others, settlement.epoch, &seen) {
@@ -119,7 +119,7 @@ impl Settler {
                 return (BankReply::GuardUnreachable { guard_unreachable: Guard::CurrentEpoch }, None);
             }
         };
-        let seen = Seen { current_epoch: locked.epoch, ..seen };
+        let seen = SinkState { current_epoch: locked.epoch, ..seen };
         let reply = match guard::rejects(&[Guard::CurrentEpoch], settlement.epoch, &seen) {
             Some(rejected_by) => BankReply::Rejected { rejected_by },
             None => BankReply::Accepted { accepted: true, nth: 0 },
@@ -133,7 +133,7 @@ impl Settler {
         let committing = sqlx::query("commit").execute(&mut *connection);
         let lost = match timeout(COMMIT_LIMIT, committing).await {
             Ok(Ok(_)) => {
-                connection.give_back();
+                connection.return_to_pool();
                 return Ok(());
             }
             Ok(Err(error)) => BankError::from(error),
@@ -162,7 +162,7 @@ impl Settler {
         within(STORE_LIMIT, async {
             let mut connection = self.connections.get().await?;
             tables::delete_all(&mut connection).await?;
-            connection.give_back();
+            connection.return_to_pool();
             Ok(())
         })
         .await
@@ -173,7 +173,7 @@ impl Settler {
         within(STORE_LIMIT, async {
             let mut connection = self.connections.get().await?;
             let listed = tables::list(&mut connection, limit).await?;
-            connection.give_back();
+            connection.return_to_pool();
             Ok(listed)
         })
         .await

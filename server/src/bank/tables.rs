@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use locks::event::EffectAnswer;
-use locks::guard::{Guard, Seen};
+use locks::guard::{Guard, SinkState};
 use locks::ids::{Slot, Token};
 use sqlx::migrate::Migrator;
 use sqlx::postgres::{PgConnectOptions, PgPoolOptions, PgRow};
@@ -61,7 +61,7 @@ pub(super) async fn delete_all(connection: &mut PgConnection) -> Result<(), Bank
 }
 
 /// Reads the state that the duplicate and fencing checks need, and locks its rows until the transaction ends.
-pub(super) async fn read_seen(connection: &mut PgConnection, slot: &Slot, lock: &str) -> sqlx::Result<Seen> {
+pub(super) async fn read_sink_state(connection: &mut PgConnection, slot: &Slot, lock: &str) -> sqlx::Result<SinkState> {
     let effects: i32 = sqlx::query_scalar(
         "insert into slots (schedule, fire_ms) values ($1, $2)
          on conflict (schedule, fire_ms) do update set accepted = slots.accepted
@@ -79,7 +79,7 @@ pub(super) async fn read_seen(connection: &mut PgConnection, slot: &Slot, lock: 
     .bind(lock)
     .fetch_one(connection)
     .await?;
-    Ok(Seen {
+    Ok(SinkState {
         highest_epoch: highest.and_then(|epoch| u64::try_from(epoch).ok()),
         current_epoch: None,
         effects_of_slot: u32::try_from(effects).unwrap_or_default(),
@@ -157,7 +157,7 @@ pub(super) async fn list(connection: &mut PgConnection, limit: u32) -> sqlx::Res
 }
 
 fn record_from(row: &PgRow) -> sqlx::Result<SettlementRecord> {
-    let bad_name = |error: locks::ids::BadName| sqlx::Error::Decode(Box::new(error));
+    let bad_name = |error: locks::ids::InvalidName| sqlx::Error::Decode(Box::new(error));
     let guard = |column| -> sqlx::Result<Option<Guard>> {
         row.try_get::<Option<String>, _>(column)?.map(|name| name.parse()).transpose().map_err(bad_name)
     };

@@ -17,7 +17,7 @@ use crate::stores::cluster::{Cluster, DATABASE, LAB_LOGINS, PostgresLauncher, sh
 use crate::stores::programs::Postgres;
 use crate::stores::sockets::{self, Sockets};
 use crate::stores::{at, private_folder};
-use crate::warden::limits::Limits;
+use crate::warden::limits::ResourceLimits;
 use crate::warden::{Process, User, Warden};
 
 /// The control plane's Postgres settings. All durability settings keep their defaults.
@@ -82,7 +82,7 @@ impl Supervisor {
                     return;
                 }
                 // Remove the lock files of the dead Postgres, or the new one may refuse to start.
-                let started = match self.cluster.forget_dead() {
+                let started = match self.cluster.remove_stale_lock_files() {
                     Ok(()) => self.cluster.start(&self.launcher).await,
                     Err(error) => Err(error),
                 };
@@ -136,9 +136,9 @@ impl Embedded {
         };
         let log = root.join("log");
         let cluster = Cluster { data, sockets: sockets.folder().to_owned(), log, password };
-        let limits = Limits::default();
+        let limits = ResourceLimits::default();
         let launcher = PostgresLauncher { warden: config.warden.clone(), postgres, user: config.user.cloned(), limits };
-        cluster.forget_dead()?;
+        cluster.remove_stale_lock_files()?;
         if !finished {
             cluster.init(&launcher, SETTINGS, LAB_LOGINS).await?;
         }

@@ -30,7 +30,7 @@ pub struct Submission {
 
 /// A learner's progress with one exercise.
 #[derive(Clone, Debug, PartialEq, Eq, FromRow)]
-pub struct Standing {
+pub struct ExerciseSummary {
     pub exercise: String,
     pub submissions: i64,
     /// The number of submissions, except those that could not be graded because of an internal error.
@@ -47,7 +47,7 @@ pub struct Standing {
 }
 
 #[derive(FromRow)]
-struct Stored {
+struct SubmissionRow {
     id: i64,
     exercise: String,
     text: String,
@@ -56,12 +56,12 @@ struct Stored {
     submitted_at: DateTime<Utc>,
 }
 
-const SEEN: &str = "insert into learners (id) values ($1) on conflict (id) do update set seen_at = now()";
+const TOUCH_LEARNER: &str = "insert into learners (id) values ($1) on conflict (id) do update set seen_at = now()";
 
 impl Control {
     /// Save a draft, replacing the previous one.
     pub async fn save_draft(&self, learner: &str, exercise: &str, text: &str) -> Result<(), LabError> {
-        sqlx::query(SEEN).bind(learner).execute(self.pool()).await?;
+        sqlx::query(TOUCH_LEARNER).bind(learner).execute(self.pool()).await?;
         sqlx::query(
             "insert into homework_drafts (learner, exercise, text) values ($1, $2, $3) \
              on conflict (learner, exercise) do update set text = excluded.text, saved_at = now()",
@@ -81,7 +81,7 @@ impl Control {
 
     /// Store a submission with its result, and return its id. `run` is the id of the run that contains the event log
     /// of a failure. Save that run first.
-    pub async fn keep_submission(
+    pub async fn save_submission(
         &self,
         learner: &str,
         exercise: &str,
@@ -90,7 +90,7 @@ impl Control {
         run: Option<&str>,
     ) -> Result<i64, LabError> {
         let (score, result) = (score(&graded), graded.name());
-        sqlx::query(SEEN).bind(learner).execute(self.pool()).await?;
+        sqlx::query(TOUCH_LEARNER).bind(learner).execute(self.pool()).await?;
         Ok(sqlx::query_scalar(
             "insert into homework_submissions (learner, exercise, text, result, graded, run, score) \
              values ($1, $2, $3, $4, $5::jsonb, $6, $7) returning id",
@@ -108,7 +108,7 @@ impl Control {
 
     /// The submissions of a learner for an exercise, newest first.
     pub async fn submissions(&self, learner: &str, exercise: &str, limit: u32) -> Result<Vec<Submission>, LabError> {
-        let rows = sqlx::query_as::<_, Stored>(
+        let rows = sqlx::query_as::<_, SubmissionRow>(
             "select id, exercise, text, graded, run, submitted_at from homework_submissions \
              where learner = $1 and exercise = $2 order by id desc limit $3",
         );
@@ -117,7 +117,7 @@ impl Control {
     }
 
     pub async fn submission(&self, learner: &str, id: i64) -> Result<Option<Submission>, LabError> {
-        let row = sqlx::query_as::<_, Stored>(
+        let row = sqlx::query_as::<_, SubmissionRow>(
             "select id, exercise, text, graded, run, submitted_at from homework_submissions \
              where learner = $1 and id = $2",
         );
@@ -125,7 +125,7 @@ impl Control {
     }
 
     /// The progress of a learner with each exercise that has submissions.
-    pub async fn homework(&self, learner: &str) -> Result<Vec<Standing>, LabError> {
+    pub async fn homework(&self, learner: &str) -> Result<Vec<ExerciseSummary>, LabError> {
         Ok(sqlx::query_as(
             "with numbered as ( \
                  select *, row_number() over (partition by exercise order by id) as number \
@@ -157,14 +157,14 @@ pub(super) fn score(graded: &Graded) -> Option<i32> {
 
 /// Serializes a result without its event log. Replaces NUL, the only character that `jsonb` cannot store.
 pub(super) fn storable_result(graded: Graded) -> Result<String, LabError> {
-    let json = serde_json::to_string(&graded.kept_as(None)).map_err(|error| LabError::Lab(error.to_string()))?;
+    let json = serde_json::to_string(&graded.stored_as(None)).map_err(|error| LabError::Lab(error.to_string()))?;
     Ok(json.replace("\\u0000", "\\ufffd"))
 }
 
-fn read(stored: Stored) -> Result<Submission, LabError> {
-    let Stored { id, exercise, text, graded, run, submitted_at } = stored;
+fn read(stored: SubmissionRow) -> Result<Submission, LabError> {
+    let SubmissionRow { id, exercise, text, graded, run, submitted_at } = stored;
     let graded: Graded = serde_json::from_value(graded).map_err(|error| LabError::Lab(error.to_string()))?;
-    Ok(Submission { id, exercise, text, graded: graded.kept_as(run), submitted_at })
+    Ok(Submission { id, exercise, text, graded: graded.stored_as(run), submitted_at })
 }
 
 /// Replace NUL, the only character that `text` columns cannot store. Only drafts can contain it: a submission with NUL

@@ -7,7 +7,7 @@ use crate::error::LabError;
 
 impl Control {
     /// Create the learner if needed, and update when they were last seen.
-    pub async fn see_learner(&self, learner: &str) -> Result<(), LabError> {
+    pub async fn touch_learner(&self, learner: &str) -> Result<(), LabError> {
         sqlx::query("insert into learners (id) values ($1) on conflict (id) do update set seen_at = now()")
             .bind(learner)
             .execute(self.pool())

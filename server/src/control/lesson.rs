@@ -38,7 +38,7 @@ pub struct ProofRow {
     pub proved_at: DateTime<Utc>,
 }
 
-const SEEN: &str = "insert into learners (id) values ($1) on conflict (id) do update set seen_at = now()";
+const TOUCH_LEARNER: &str = "insert into learners (id) values ($1) on conflict (id) do update set seen_at = now()";
 
 /// Builds the query that stores a proof. An existing proof of the same goal is kept.
 fn insert_proof<'a>(learner: &'a str, row: &'a ProofRow) -> Query<'a, Postgres, PgArguments> {
@@ -55,8 +55,8 @@ fn insert_proof<'a>(learner: &'a str, row: &'a ProofRow) -> Query<'a, Postgres, 
 
 impl Control {
     /// Store an answer, replacing the previous one.
-    pub async fn keep_answer(&self, learner: &str, row: &AnswerRow) -> Result<(), LabError> {
-        sqlx::query(SEEN).bind(learner).execute(self.pool()).await?;
+    pub async fn save_answer(&self, learner: &str, row: &AnswerRow) -> Result<(), LabError> {
+        sqlx::query(TOUCH_LEARNER).bind(learner).execute(self.pool()).await?;
         sqlx::query(
             "insert into lesson_answers (learner, question, answer, late, said_at) values ($1, $2, $3, $4, $5) \
              on conflict (learner, question) do update \
@@ -73,8 +73,8 @@ impl Control {
     }
 
     /// Stores the proof that a learner reached a goal of a task. Returns `false` if that goal already had a proof.
-    pub async fn keep_proof(&self, learner: &str, row: &ProofRow) -> Result<bool, LabError> {
-        sqlx::query(SEEN).bind(learner).execute(self.pool()).await?;
+    pub async fn save_proof(&self, learner: &str, row: &ProofRow) -> Result<bool, LabError> {
+        sqlx::query(TOUCH_LEARNER).bind(learner).execute(self.pool()).await?;
         Ok(insert_proof(learner, row).execute(self.pool()).await?.rows_affected() > 0)
     }
 
@@ -96,7 +96,7 @@ impl Control {
         homework: &SavedHomework,
     ) -> Result<(), LabError> {
         let mut transaction = self.pool().begin().await?;
-        sqlx::query(SEEN).bind(learner).execute(&mut *transaction).await?;
+        sqlx::query(TOUCH_LEARNER).bind(learner).execute(&mut *transaction).await?;
         for row in answers {
             sqlx::query(
                 "insert into lesson_answers (learner, question, answer, late, said_at) values ($1, $2, $3, $4, $5) \

@@ -77,7 +77,7 @@ impl Control {
     }
 
     /// Store a result, replacing the previous one.
-    pub async fn keep_measured(&self, learner: &str, row: &MeasuredRow) -> Result<(), LabError> {
+    pub async fn save_measured(&self, learner: &str, row: &MeasuredRow) -> Result<(), LabError> {
         sqlx::query(
             "with seen as (insert into learners (id) values ($1) on conflict (id) do update set seen_at = now()) \
              insert into measured (learner, script, strategy, guard, coverage, why, figures, run, script_hash) \

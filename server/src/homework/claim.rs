@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use chrono::DateTime;
 
-use super::play_sql::{Answer, Change, Judge, Observation, RowMap, now_us, plain_text};
+use super::play_sql::{Change, Observation, QueryResult, RowMap, SqlJudge, now_us, plain_text};
 use super::sql::row_in_words;
 use super::stop::Violation;
 use locks::homework::claim::schedules::locked_above;
@@ -15,7 +15,7 @@ use locks::homework::schedule::{Arg, Session, Step, grader, learner};
 use locks::homework::sql::LOOK;
 
 /// The tolerance for a slot's fire time, because the learner's SQL may round times to milliseconds.
-const ROUNDED_US: i64 = 1000;
+const ROUNDING_US: i64 = 1000;
 
 /// The committed state of a slot.
 #[derive(Clone, Debug)]
@@ -51,7 +51,7 @@ pub struct Model {
     changes: Vec<Change>,
 }
 
-impl Judge for Model {
+impl SqlJudge for Model {
     fn check(&mut self, step: &Step, seen: &Observation) -> Result<(), Violation> {
         if let Some(state) = &seen.state {
             self.slots = state.iter().filter_map(slot).collect();
@@ -108,7 +108,7 @@ impl Model {
         let Some(first_us) = free().map(|(_, slot)| slot.fire_us).min() else { return Available::default() };
         Available {
             earliest: free().filter(|(_, slot)| slot.fire_us == first_us).map(|(id, _)| *id).collect(),
-            is_optional: first_us + ROUNDED_US > from_us,
+            is_optional: first_us + ROUNDING_US > from_us,
         }
     }
 
@@ -124,7 +124,7 @@ impl Model {
         by: Session,
         args: &[Arg],
         available: Option<Available>,
-        answer: Option<&Answer>,
+        answer: Option<&QueryResult>,
     ) -> Result<(), Violation> {
         let Some(answer) = answer else { return Ok(()) };
         let [Arg::Text(replica), Arg::Text(token)] = args else { return Ok(()) };

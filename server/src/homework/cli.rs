@@ -11,7 +11,7 @@ use locks::homework::{EXERCISES, Exercise, Failure, Graded, Language, exercise};
 use locks::scenario::Scenario;
 use tokio_util::sync::CancellationToken;
 
-use crate::command::{self, BAD, DIFFERS, GOOD, NO_RESULT};
+use crate::command::{self, EXIT_INCONCLUSIVE, EXIT_MISMATCH, EXIT_OK, EXIT_USAGE};
 use crate::lab::{Lab, LabConfig};
 use crate::matrix::cli::{default_folder, recorded_url};
 use crate::protocol::adapter::Program;
@@ -98,7 +98,7 @@ async fn grade(request: Request, lab: Arc<Lab>, shutdown: CancellationToken) -> 
     };
     let status = match shutdown.run_until_cancelled(grading).await {
         Some(graded) => show(&request, &graded),
-        None => NO_RESULT,
+        None => EXIT_INCONCLUSIVE,
     };
     lab.close().await;
     status
@@ -138,10 +138,10 @@ fn show(request: &Request, graded: &Graded) -> u8 {
         output::line(text(request.exercise, graded).trim_end());
     }
     match graded {
-        Graded::Passed { .. } => GOOD,
-        Graded::Failed(_) => DIFFERS,
-        Graded::YourError(_) => BAD,
-        Graded::LabFailed { .. } => NO_RESULT,
+        Graded::Passed { .. } => EXIT_OK,
+        Graded::Failed(_) => EXIT_MISMATCH,
+        Graded::YourError(_) => EXIT_USAGE,
+        Graded::LabFailed { .. } => EXIT_INCONCLUSIVE,
     }
 }
 

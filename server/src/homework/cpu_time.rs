@@ -7,11 +7,11 @@ use std::time::Duration;
 
 /// A timeout counts as the learner's fault if the code used at least this much CPU time. The reference solution needs a
 /// tenth as much. An endless loop reaches this threshold even on a busy machine.
-const MIN_RAN: Duration = Duration::from_millis(200);
+const MIN_CPU_TIME: Duration = Duration::from_millis(200);
 /// If a process waited longer than this for a processor, the machine is too busy.
-const MAX_WAITED: Duration = Duration::from_millis(500);
+const MAX_CPU_WAIT: Duration = Duration::from_millis(500);
 /// The machine counts as too busy if the grader runs a step more than this much behind schedule.
-const MAX_LATE: Duration = Duration::from_millis(700);
+const MAX_GRADER_DELAY: Duration = Duration::from_millis(700);
 
 /// The processor time of a process since it started.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -38,7 +38,7 @@ impl CpuTime {
     }
 
     fn is_starved(self) -> bool {
-        self.ran < MIN_RAN && self.waited > MAX_WAITED
+        self.ran < MIN_CPU_TIME && self.waited > MAX_CPU_WAIT
     }
 }
 
@@ -56,7 +56,7 @@ pub fn starvation(pid: u32, before: Option<CpuTime>) -> Option<String> {
 /// is the part of that time spent in planned waits.
 pub fn grader_delay(passed: Duration, scheduled: Duration) -> Option<String> {
     let late = passed.saturating_sub(scheduled);
-    (late > MAX_LATE)
+    (late > MAX_GRADER_DELAY)
         .then(|| format!("the machine is too busy: the grader ran a test step {} ms late", late.as_millis()))
 }
 

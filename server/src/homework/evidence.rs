@@ -6,17 +6,17 @@ use std::time::Duration;
 
 use locks::action::Action;
 use locks::event::{
-    EndReason, Event, Kind, Param, Problem, ProcessName, ProcessState, Reply, Schedule as OfCatalog, Source,
-    StoreCommand, Whose,
+    Blame, EndReason, Event, Kind, Param, Problem, ProcessName, ProcessState, Reply, Schedule as OfCatalog, Source,
+    StoreCommand,
 };
 use locks::homework::Exercise;
-use locks::homework::schedule::{Environment, Schedule};
+use locks::homework::schedule::{ExerciseSettings, Schedule};
 use locks::ids::{CommandId, Endpoint};
 use locks::scenario::{Expect, Homework, Scenario, Step as ScenarioStep};
 use locks::setup::{Gated, Setup};
 use serde_json::Value;
 
-use super::graded::Watch;
+use super::graded::Stopwatch;
 use crate::clock;
 use crate::run::log::{RunId, new_run_id};
 use crate::run::runner::script_hash;
@@ -40,7 +40,7 @@ pub struct Evidence {
     started_replicas: BTreeSet<String>,
     sessions: BTreeSet<(String, String)>,
     scenario: Scenario,
-    watch: Watch,
+    watch: Stopwatch,
     /// The duration of the learner's slowest statement, excluding statements that may block on another session.
     pub slowest: Duration,
 }
@@ -49,9 +49,9 @@ impl Evidence {
     pub fn new(
         exercise: &Exercise,
         schedule: &Schedule,
-        environment: &Environment,
+        environment: &ExerciseSettings,
         answer: &str,
-        watch: &Watch,
+        watch: &Stopwatch,
     ) -> Evidence {
         let scenario = Scenario {
             name: format!("{}-{}", exercise.slug, schedule.name),
@@ -219,7 +219,7 @@ impl Evidence {
     /// Appends a rule violation and ends the log. Returns the violation's sequence number and all events.
     pub fn finish_violated(mut self, why: &str) -> (u64, Vec<Event>) {
         let text = why.to_owned();
-        let at = self.runner(Kind::Trouble { problem: Problem { whose: Whose::Answer, text } });
+        let at = self.runner(Kind::Trouble { problem: Problem { whose: Blame::Answer, text } });
         (at, self.finish())
     }
 

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use super::play_sql::{Answer, Change, Judge, Observation, RowMap, column};
+use super::play_sql::{Change, Observation, QueryResult, RowMap, SqlJudge, column};
 use super::sql::row_in_words;
 use super::stop::Violation;
 use locks::homework::schedule::{Arg, Session, Step, learner};
@@ -42,7 +42,7 @@ pub struct Model {
     changes: Vec<Change>,
 }
 
-impl Judge for Model {
+impl SqlJudge for Model {
     fn check(&mut self, step: &Step, seen: &Observation) -> Result<(), Violation> {
         if let Some(state) = &seen.state {
             let newest = |row| Some((column(row, "name"), (row.get("epoch")?.as_i64()?, column(row, "holder"))));
@@ -75,7 +75,7 @@ impl Judge for Model {
 }
 
 impl Model {
-    fn answered(&mut self, by: Session, args: &[Arg], answer: Option<&Answer>) -> Result<(), Violation> {
+    fn answered(&mut self, by: Session, args: &[Arg], answer: Option<&QueryResult>) -> Result<(), Violation> {
         let Some(answer) = answer else { return Ok(()) };
         let [Arg::Text(lock), Arg::Text(slot), Arg::Int(epoch), Arg::Int(cents), Arg::Text(replica)] = args else {
             return Ok(());

@@ -8,20 +8,20 @@ use std::mem::discriminant;
 
 use locks::action::{Action, Wait};
 use locks::homework::schedule::{
-    Arg, Environment, Replica, Schedule, Session, Step, command_line, grader, learner, unescape,
+    Arg, ExerciseSettings, Replica, Schedule, Session, Step, command_line, grader, learner, unescape,
 };
 use locks::scenario::Scenario;
 use serde_json::{Map, Value};
 
 /// The replicas and test schedules that an exercise defines. A scenario file may use only the replicas and steps that
 /// appear here.
-pub struct Known<'a> {
-    pub environment: &'a Environment,
+pub struct ExerciseSteps<'a> {
+    pub environment: &'a ExerciseSettings,
     pub schedules: &'a [Schedule],
 }
 
 /// Converts a scenario's steps to the steps of a test schedule. The error describes the first invalid step.
-pub fn steps(scenario: &Scenario, known: &Known) -> Result<Vec<Step>, String> {
+pub fn steps(scenario: &Scenario, known: &ExerciseSteps) -> Result<Vec<Step>, String> {
     let mut waiting = BTreeSet::new();
     let mut steps = Vec::new();
     for (number, step) in (1..).zip(&scenario.steps) {
@@ -63,7 +63,7 @@ pub(super) fn check_order(step: &Step, waiting: &mut BTreeSet<Session>) -> Resul
     }
 }
 
-impl Known<'_> {
+impl ExerciseSteps<'_> {
     fn all(&self) -> impl Iterator<Item = &Step> {
         self.schedules.iter().flat_map(|schedule| &schedule.steps)
     }

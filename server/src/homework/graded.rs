@@ -20,9 +20,9 @@ const SLOW_PERCENT: u64 = 70;
 
 /// A stopwatch for the total running time of the learner's code across all test schedules, in microseconds.
 #[derive(Clone, Debug, Default)]
-pub struct Watch(Arc<AtomicU64>);
+pub struct Stopwatch(Arc<AtomicU64>);
 
-impl Watch {
+impl Stopwatch {
     pub fn add(&self, us: u64) {
         self.0.fetch_add(us, Ordering::Relaxed);
     }
@@ -70,7 +70,7 @@ fn failed(schedule: Schedule, (reason, why): Reason, violation: Violation, evide
 
 /// Runs `grading` with a timeout of [`TOTAL_LIMIT`]. A timeout caused by a busy machine is reported as an internal
 /// error.
-pub async fn within_limit<E>(watch: &Watch, grading: impl Future<Output = Result<Graded, E>>) -> Result<Graded, E> {
+pub async fn within_limit<E>(watch: &Stopwatch, grading: impl Future<Output = Result<Graded, E>>) -> Result<Graded, E> {
     timeout(TOTAL_LIMIT, grading).await.unwrap_or_else(|_| Ok(timed_out(watch.0.load(Ordering::Relaxed))))
 }
 

@@ -4,10 +4,10 @@
 //! one second in the log.
 
 use locks::event::{
-    EndReason, Event, Kind, Param, Problem, ProcessName, ProcessState, Reply, Schedule, Source, StoreCommand, Whose,
+    Blame, EndReason, Event, Kind, Param, Problem, ProcessName, ProcessState, Reply, Schedule, Source, StoreCommand,
 };
 use locks::homework::keep::search::{self, Trace, search};
-use locks::homework::keep::state::{Answer, Call, LEASE, Move, Phase, Row, State, Timer};
+use locks::homework::keep::state::{Call, LEASE, Move, Phase, Row, State, StoreReply, Timer};
 use locks::homework::keep::table::Table;
 use locks::homework::{Graded, keep};
 use locks::ids::{AttemptId, CommandId, Endpoint, Slot, Token};
@@ -57,7 +57,7 @@ impl Log {
             log.note_move(*by, &before, state);
             before = *state;
         }
-        let problem = Problem { whose: Whose::Answer, text: why.to_owned() };
+        let problem = Problem { whose: Blame::Answer, text: why.to_owned() };
         log.push(Source::Runner, Kind::Trouble { problem });
         log.push(Source::Runner, Kind::Ended { why: EndReason::Done });
         log.events
@@ -114,7 +114,7 @@ impl Log {
                 self.report(LockState::Expired, None, None);
             }
             Move::Tick => {}
-            Move::Reaches(Answer::Ok) => self.grant("A", 1, state),
+            Move::Reaches(StoreReply::Ok) => self.grant("A", 1, state),
             Move::ReachesLate if state.row == Row::HeldByA && state.expires != before.expires => {
                 self.grant("A", 1, state)
             }
@@ -260,11 +260,11 @@ fn granted(epoch: i64) -> Reply {
     Reply::Rows { affected: 1, row: vec![Param::Int(epoch)] }
 }
 
-fn reply(answer: Answer, epoch: Option<i64>) -> Reply {
+fn reply(answer: StoreReply, epoch: Option<i64>) -> Reply {
     match answer {
-        Answer::Ok => Reply::Rows { affected: 1, row: epoch.map(Param::Int).into_iter().collect() },
-        Answer::Zero => Reply::Rows { affected: 0, row: Vec::new() },
-        Answer::Error => Reply::Refused { code: "error".to_owned(), message: "nothing was changed".to_owned() },
+        StoreReply::Ok => Reply::Rows { affected: 1, row: epoch.map(Param::Int).into_iter().collect() },
+        StoreReply::Zero => Reply::Rows { affected: 0, row: Vec::new() },
+        StoreReply::Error => Reply::Refused { code: "error".to_owned(), message: "nothing was changed".to_owned() },
     }
 }
 
@@ -285,7 +285,7 @@ mod tests {
     }
 
     #[test]
-    fn the_judge_finds_the_same_violation_in_the_log() {
+    fn the_judge_confirms_the_violation_in_the_log() {
         let model = keep::EXERCISE.model;
         for (from, to, reason, overlaps) in [
             ("margin = 1", "margin = 0", "both inside", 1),

@@ -7,13 +7,13 @@ use std::collections::BTreeMap;
 
 use chrono::DateTime;
 
-use super::play_sql::{Answer, Change, Judge, Observation, RowMap, plain_text};
+use super::play_sql::{Change, Observation, QueryResult, RowMap, SqlJudge, plain_text};
 use super::sql::row_in_words;
 use super::stop::Violation;
 use locks::homework::schedule::{Arg, Session, Step, learner};
 
 /// The tolerance for timestamps, because the learner's SQL may round times to milliseconds.
-const ROUNDED_US: i64 = 1000;
+const ROUNDING_US: i64 = 1000;
 
 #[derive(Clone, Debug)]
 struct Grant {
@@ -42,7 +42,7 @@ pub struct Model {
     changes: Vec<Change>,
 }
 
-impl Judge for Model {
+impl SqlJudge for Model {
     fn check(&mut self, step: &Step, seen: &Observation) -> Result<(), Violation> {
         if let Some(state) = &seen.state {
             self.rows.clear();
@@ -91,16 +91,16 @@ impl Model {
         by: Session,
         args: &[Arg],
         overlapped: bool,
-        answer: Option<&Answer>,
+        answer: Option<&QueryResult>,
     ) -> Result<(), Violation> {
         let Some(answer) = answer else { return Ok(()) };
         let [Arg::Text(lock), Arg::Text(holder), Arg::Text(token), Arg::Int(lease_ms), _] = args else { return Ok(()) };
         let own = self.open.get(&by).and_then(|grants| grants.iter().rev().find(|grant| grant.lock == *lock));
         let expiry = own.map(|grant| grant.expires_us).or_else(|| self.rows.get(lock).map(|us| (*us, *us)));
         let elsewhere = self.is_granted_elsewhere(by, lock);
-        let is_live = elsewhere || expiry.is_some_and(|(earliest, _)| earliest > answer.answered_us + ROUNDED_US);
+        let is_live = elsewhere || expiry.is_some_and(|(earliest, _)| earliest > answer.answered_us + ROUNDING_US);
         let is_expired =
-            !elsewhere && !overlapped && expiry.is_none_or(|(_, latest)| latest + ROUNDED_US <= answer.sent_us);
+            !elsewhere && !overlapped && expiry.is_none_or(|(_, latest)| latest + ROUNDING_US <= answer.sent_us);
         let state = match expiry {
             _ if elsewhere => format!("another open transaction is acquiring the lease of {lock}"),
             None => format!("no replica has acquired the lease of {lock} yet"),
@@ -141,8 +141,10 @@ impl Model {
                     let expected = format!("an epoch above {newest}");
                     return Err(Violation::new("epoch", expected, format!("epoch {epoch}")));
                 }
-                let expires_us =
-                    (answer.sent_us + lease_ms * 1000 - ROUNDED_US, answer.answered_us + lease_ms * 1000 + ROUNDED_US);
+                let expires_us = (
+                    answer.sent_us + lease_ms * 1000 - ROUNDING_US,
+                    answer.answered_us + lease_ms * 1000 + ROUNDING_US,
+                );
                 let (lock, holder, token) = (lock.clone(), holder.clone(), token.clone());
                 let grant = Grant { lock, holder, token, epoch, expires_us };
                 self.open.get_mut(&by).unwrap_or(&mut self.unconfirmed).push(grant);

@@ -7,9 +7,9 @@ use locks::homework::{Graded, Mistake};
 
 use super::Progress;
 use super::evidence::Evidence;
-use super::graded::{Watch, result_of, within_limit};
-use super::play_lua::{Judge, Scripts, play};
-use super::sandbox::redis::{Sandbox, Workshop};
+use super::graded::{Stopwatch, result_of, within_limit};
+use super::play_lua::{LuaJudge, Scripts, play};
+use super::sandbox::redis::{Sandbox, SandboxFactory};
 use super::series::{Played, Player, play_all};
 use super::stop::Stop;
 use crate::error::LabError;
@@ -19,13 +19,13 @@ use crate::lab::Lab;
 pub struct Task {
     pub lua: &'static LuaExercise,
     /// Creates a fresh reference model for one test schedule.
-    pub model: fn() -> Box<dyn Judge>,
+    pub model: fn() -> Box<dyn LuaJudge>,
 }
 
 /// Runs the learner's scripts through all test schedules.
 pub(super) async fn grade(
     lab: &Lab,
-    workshop: &Workshop,
+    factory: &SandboxFactory,
     task: &Task,
     text: &str,
     progress: &Progress,
@@ -34,34 +34,34 @@ pub(super) async fn grade(
         Ok(scripts) => (task.lua.schedules)(scripts.len()),
         Err(mistake) => return Ok(Graded::YourError(mistake)),
     };
-    let watch = Watch::default();
-    let mut sandbox = Sandbox::open(lab, workshop).await?;
+    let watch = Stopwatch::default();
+    let mut sandbox = Sandbox::open(lab, factory).await?;
     let mut player = LuaPlayer { sandbox: &mut sandbox, task, text, watch: &watch };
     let graded = within_limit(&watch, play_all(&mut player, schedules, task.lua.reason, progress)).await;
     sandbox.close().await;
     match graded {
         Ok(graded) => Ok(graded),
-        Err(schedule) => blame_for_crash(lab, workshop, task, &schedule).await,
+        Err(schedule) => blame_for_crash(lab, factory, task, &schedule).await,
     }
 }
 
 /// Grades the learner's scripts on one test schedule. Also returns the event log if they pass.
 pub(super) async fn grade_schedule(
     lab: &Lab,
-    workshop: &Workshop,
+    factory: &SandboxFactory,
     task: &Task,
     text: &str,
     schedule: Schedule,
 ) -> Result<(Graded, Vec<Event>), LabError> {
-    let mut sandbox = Sandbox::open(lab, workshop).await?;
-    let (played, evidence) = play_once(&mut sandbox, task, text, &schedule, &Watch::default()).await;
+    let mut sandbox = Sandbox::open(lab, factory).await?;
+    let (played, evidence) = play_once(&mut sandbox, task, text, &schedule, &Stopwatch::default()).await;
     sandbox.close().await;
     if played.is_ok() {
         return Ok((Graded::passed(1), evidence.finish()));
     }
     Ok(match result_of(played, schedule, evidence, task.lua.reason) {
         Ok(graded) => (graded.unwrap_or(Graded::passed(1)), Vec::new()),
-        Err(schedule) => (blame_for_crash(lab, workshop, task, &schedule).await?, Vec::new()),
+        Err(schedule) => (blame_for_crash(lab, factory, task, &schedule).await?, Vec::new()),
     })
 }
 
@@ -69,7 +69,7 @@ struct LuaPlayer<'a> {
     sandbox: &'a mut Sandbox,
     task: &'a Task,
     text: &'a str,
-    watch: &'a Watch,
+    watch: &'a Stopwatch,
 }
 
 impl Player for LuaPlayer<'_> {
@@ -78,11 +78,11 @@ impl Player for LuaPlayer<'_> {
     }
 
     async fn play_model_answer(&mut self, schedule: &Schedule) -> Played {
-        play_once(self.sandbox, self.task, self.task.lua.exercise.model, schedule, &Watch::default()).await
+        play_once(self.sandbox, self.task, self.task.lua.exercise.model, schedule, &Stopwatch::default()).await
     }
 }
 
-async fn play_once(sandbox: &mut Sandbox, task: &Task, text: &str, schedule: &Schedule, watch: &Watch) -> Played {
+async fn play_once(sandbox: &mut Sandbox, task: &Task, text: &str, schedule: &Schedule, watch: &Stopwatch) -> Played {
     let mut evidence = Evidence::new(task.lua.exercise, schedule, &task.lua.environment, text, watch);
     let played = match Scripts::of(task.lua, text) {
         Ok(scripts) => play(sandbox, task.lua, &scripts, &schedule.steps, &mut *(task.model)(), &mut evidence).await,
@@ -93,9 +93,14 @@ async fn play_once(sandbox: &mut Sandbox, task: &Task, text: &str, schedule: &Sc
 
 /// Decides whether the learner's script crashed Redis. The script is blamed if the reference solution passes the same
 /// test schedule on a fresh server.
-async fn blame_for_crash(lab: &Lab, workshop: &Workshop, task: &Task, schedule: &Schedule) -> Result<Graded, LabError> {
-    let mut sandbox = Sandbox::open(lab, workshop).await?;
-    let (played, _) = play_once(&mut sandbox, task, task.lua.exercise.model, schedule, &Watch::default()).await;
+async fn blame_for_crash(
+    lab: &Lab,
+    factory: &SandboxFactory,
+    task: &Task,
+    schedule: &Schedule,
+) -> Result<Graded, LabError> {
+    let mut sandbox = Sandbox::open(lab, factory).await?;
+    let (played, _) = play_once(&mut sandbox, task, task.lua.exercise.model, schedule, &Stopwatch::default()).await;
     sandbox.close().await;
     Ok(match played {
         Ok(()) => Graded::YourError(Mistake {

@@ -85,8 +85,8 @@ const LUA_TASKS: [lua::Task; 2] = [
 pub struct Homework {
     grading: Semaphore,
     queue: Semaphore,
-    postgres: OnceCell<postgres::Workshop>,
-    redis: OnceCell<redis::Workshop>,
+    postgres: OnceCell<postgres::SandboxFactory>,
+    redis: OnceCell<redis::SandboxFactory>,
 }
 
 impl Default for Homework {
@@ -167,12 +167,12 @@ async fn grade_in_sandbox(
 }
 
 impl Homework {
-    async fn postgres(&self, lab: &Lab) -> Result<&postgres::Workshop, LabError> {
-        self.postgres.get_or_try_init(|| postgres::Workshop::open(lab)).await
+    async fn postgres(&self, lab: &Lab) -> Result<&postgres::SandboxFactory, LabError> {
+        self.postgres.get_or_try_init(|| postgres::SandboxFactory::open(lab)).await
     }
 
-    async fn redis(&self) -> Result<&redis::Workshop, LabError> {
-        self.redis.get_or_try_init(|| async { redis::Workshop::open() }).await
+    async fn redis(&self) -> Result<&redis::SandboxFactory, LabError> {
+        self.redis.get_or_try_init(|| async { redis::SandboxFactory::open() }).await
     }
 }
 
@@ -203,21 +203,21 @@ fn decode<'a>(exercise: &Exercise, submission: &'a [u8]) -> Result<&'a str, Mist
 mod tests {
     use app::homework::content::Text;
     use locks::homework::release;
-    use locks::homework::schedule::{Environment, Schedule};
+    use locks::homework::schedule::{ExerciseSettings, Schedule};
     use locks::scenario::{Problem, Scenario};
 
     use super::evidence::Evidence;
-    use super::from_file::{self, Known};
-    use super::graded::Watch;
+    use super::from_file::{self, ExerciseSteps};
+    use super::graded::Stopwatch;
     use super::play_lua::Scripts;
 
     #[test]
     fn every_schedule_can_be_written_to_a_file_and_read_back() {
         let mut count = 0;
-        let mut check = |exercise, schedules: Vec<Schedule>, environment: &Environment| {
-            let known = Known { environment, schedules: &schedules };
+        let mut check = |exercise, schedules: Vec<Schedule>, environment: &ExerciseSettings| {
+            let known = ExerciseSteps { environment, schedules: &schedules };
             for schedule in &schedules {
-                let text = Evidence::new(exercise, schedule, environment, "answer", &Watch::default()).steps_as_file();
+                let text = Evidence::new(exercise, schedule, environment, "answer", &Stopwatch::default()).steps_as_file();
                 let scenario = Scenario::parse(&text).unwrap_or_else(|problems| {
                     panic!("{}\n{text}", Problem::render_all(&problems, &schedule.name));
                 });

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use locks::homework::schedule::{Arg, Session, Step, learner};
 
 use super::evidence::truncated;
-use super::play_sql::{Answer, Judge, Observation, RowMap, column};
+use super::play_sql::{Observation, QueryResult, RowMap, SqlJudge, column};
 use super::sql::row_in_words;
 use super::stop::Violation;
 
@@ -17,7 +17,7 @@ pub struct Model {
     unpaid: BTreeMap<String, String>,
     /// The idempotency key with which the bank paid each invoice.
     bank: BTreeMap<String, String>,
-    pending: BTreeMap<Session, Attempt>,
+    pending: BTreeMap<Session, PaymentAttempt>,
     /// The invoices that each open transaction has paid.
     transactions: BTreeMap<Session, BTreeSet<String>>,
     /// Invoices whose payment was committed. `check_changes` has yet to verify that their rows were updated.
@@ -27,14 +27,14 @@ pub struct Model {
 }
 
 #[derive(Default)]
-struct Attempt {
+struct PaymentAttempt {
     invoice: String,
     /// Whether the statement may return no row. That is allowed if another open transaction was already paying the
     /// invoice.
     may_skip: bool,
 }
 
-impl Judge for Model {
+impl SqlJudge for Model {
     fn check(&mut self, step: &Step, seen: &Observation) -> Result<(), Violation> {
         if let Some(rows) = &seen.state {
             let unpaid = rows.iter().filter(|row| column(row, "paid") == "false");
@@ -60,14 +60,14 @@ impl Judge for Model {
 }
 
 impl Model {
-    fn attempt(&self, args: &[Arg]) -> Attempt {
-        let [Arg::Text(customer), Arg::Int(number), _] = args else { return Attempt::default() };
+    fn attempt(&self, args: &[Arg]) -> PaymentAttempt {
+        let [Arg::Text(customer), Arg::Int(number), _] = args else { return PaymentAttempt::default() };
         let invoice = invoice_name(customer, &number.to_string());
-        Attempt { may_skip: self.transactions.values().any(|paid| paid.contains(&invoice)), invoice }
+        PaymentAttempt { may_skip: self.transactions.values().any(|paid| paid.contains(&invoice)), invoice }
     }
 
-    fn check_reply(&mut self, by: Session, attempt: Attempt, answer: &Answer) -> Result<(), Violation> {
-        let Attempt { invoice, may_skip } = attempt;
+    fn check_reply(&mut self, by: Session, attempt: PaymentAttempt, answer: &QueryResult) -> Result<(), Violation> {
+        let PaymentAttempt { invoice, may_skip } = attempt;
         let Some(cents) = self.unpaid.get(&invoice) else {
             let expected = format!("no row: {invoice} is not open");
             return answer

@@ -1,6 +1,6 @@
 //! Runs a test schedule against Redis. Executes the learner's scripts and reads all keys after each step.
 //!
-//! A [`Judge`] checks the keys and replies. This module itself reports only scripts that fail, time out, or crash
+//! A [`LuaJudge`] checks the keys and replies. This module itself reports only scripts that fail, time out, or crash
 //! Redis.
 
 use std::collections::BTreeMap;
@@ -43,7 +43,7 @@ pub struct Observation {
 }
 
 /// Decides whether each step of a test schedule followed the exercise's rules.
-pub trait Judge: Send {
+pub trait LuaJudge: Send {
     /// Checks one step against the exercise's rules. Called after each step, in order.
     fn check(&mut self, step: &Step, seen: &Observation) -> Result<(), Violation>;
 }
@@ -111,7 +111,7 @@ pub async fn play(
     lua: &LuaExercise,
     scripts: &Scripts,
     steps: &[Step],
-    judge: &mut dyn Judge,
+    judge: &mut dyn LuaJudge,
     evidence: &mut Evidence,
 ) -> Result<(), Stop> {
     let (pending, keys) = (BTreeMap::new(), Keys::new());

@@ -1,7 +1,7 @@
 //! Runs a test schedule against Postgres. Executes the learner's statement in each replica's session, and reads the row
 //! changes from an audit log.
 //!
-//! A [`Judge`] checks the replies and changes. This module itself reports only statements that fail, time out, or begin
+//! A [`SqlJudge`] checks the replies and changes. This module itself reports only statements that fail, time out, or begin
 //! or end a transaction.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -19,7 +19,7 @@ use tokio::time::{Instant, timeout};
 use super::cpu_time::{CpuTime, grader_delay, starvation};
 use super::evidence::{Evidence, GRADER, truncated};
 use super::sandbox::postgres::Sandbox;
-use super::sandbox::wire::{BIGINT, Bound, Response, ServerError, TEXT, TIMESTAMPTZ, Wire};
+use super::sandbox::wire::{BIGINT, TypedParam, Response, ServerError, TEXT, TIMESTAMPTZ, PostgresSession};
 use super::stop::{Stop, Violation};
 
 /// The grader's own timeout for a statement. Postgres usually cancels the statement earlier, after
@@ -54,7 +54,7 @@ pub struct Change {
 
 /// The rows that a statement returned, and the time span in which the statement ran.
 #[derive(Clone, Debug)]
-pub struct Answer {
+pub struct QueryResult {
     /// The returned rows, with every value as text.
     pub rows: Vec<Vec<Option<String>>>,
     /// When the statement was sent, in microseconds since the Unix epoch.
@@ -67,7 +67,7 @@ pub struct Answer {
 #[derive(Debug, Default)]
 pub struct Observation {
     /// The statement's reply, if this step read one.
-    pub answer: Option<Answer>,
+    pub answer: Option<QueryResult>,
     /// Changes that were committed during the step.
     pub changes: Vec<Change>,
     /// Whether the pending statement is blocked on a Postgres lock. Only set by [`Step::Settle`].
@@ -78,13 +78,13 @@ pub struct Observation {
 }
 
 /// Decides whether each step of a test schedule followed the exercise's rules.
-pub trait Judge: Send {
+pub trait SqlJudge: Send {
     /// Checks one step against the exercise's rules. Called after each step, in order.
     fn check(&mut self, step: &Step, seen: &Observation) -> Result<(), Violation>;
 }
 
-struct Open {
-    wire: Wire,
+struct OpenSession {
+    wire: PostgresSession,
     /// Whether a `Begin` step has opened a transaction in this session, and no step has ended it yet.
     in_transaction: bool,
     /// When the pending statement was sent, or `None` if the session is idle.
@@ -103,7 +103,7 @@ struct Play<'a> {
     tables: &'a Tables,
     submission: &'a str,
     evidence: &'a mut Evidence,
-    sessions: BTreeMap<Session, Open>,
+    sessions: BTreeMap<Session, OpenSession>,
     /// The last logged version of each row, keyed by table and row key.
     logged: BTreeMap<(String, String), RowMap>,
     /// The total time slept in the test schedule's `Wait` steps.
@@ -116,7 +116,7 @@ pub async fn play(
     tables: &Tables,
     submission: &str,
     steps: &[Step],
-    judge: &mut dyn Judge,
+    judge: &mut dyn SqlJudge,
     evidence: &mut Evidence,
 ) -> Result<(), Stop> {
     let (sessions, logged) = (BTreeMap::new(), BTreeMap::new());
@@ -201,14 +201,14 @@ impl Play<'_> {
     }
 
     /// Returns the Postgres connection for `session`, and opens it on first use.
-    async fn open(&mut self, session: Session) -> Result<&mut Open, Stop> {
+    async fn open(&mut self, session: Session) -> Result<&mut OpenSession, Stop> {
         if !self.sessions.contains_key(&session) {
             let opened = if session.is_grader { self.sandbox.grader().await } else { self.sandbox.learner().await };
             let wire = opened.map_err(|why| self.lost(why))?;
             self.evidence.session_opened(session.replica, name(session), wire.pid());
             self.sessions.insert(
                 session,
-                Open {
+                OpenSession {
                     wire,
                     in_transaction: false,
                     sent_us: None,
@@ -306,7 +306,7 @@ impl Play<'_> {
         }
     }
 
-    async fn answer(&mut self, session: Session) -> Result<Answer, Stop> {
+    async fn answer(&mut self, session: Session) -> Result<QueryResult, Stop> {
         let reading_us = now_us();
         let response = self.response(session).await?;
         let answered_us = now_us();
@@ -314,7 +314,7 @@ impl Play<'_> {
         self.evidence.command_answered(session.replica, name(session), reply(&response));
         let mistake = |message: &str| Mistake { message: message.to_owned(), ..Mistake::default() };
         match response {
-            Response::Rows { rows, .. } => Ok(Answer { rows, sent_us, answered_us }),
+            Response::Rows { rows, .. } => Ok(QueryResult { rows, sent_us, answered_us }),
             Response::Error(error) if session.is_grader => {
                 Err(Stop::Lab(format!("the grader's statement: {}", error.message)))
             }
@@ -473,14 +473,14 @@ pub fn plain_text(value: &Value) -> String {
 }
 
 /// Converts an argument to a typed Postgres parameter. `now_us` is the wall clock in microseconds since the Unix epoch.
-fn bound(arg: &Arg, now_us: i64) -> Bound {
+fn bound(arg: &Arg, now_us: i64) -> TypedParam {
     match arg {
-        Arg::Text(text) => Bound { oid: TEXT, text: text.clone() },
-        Arg::Bytes(bytes) => Bound { oid: TEXT, text: String::from_utf8_lossy(bytes).into_owned() },
-        Arg::Int(number) => Bound { oid: BIGINT, text: number.to_string() },
+        Arg::Text(text) => TypedParam { oid: TEXT, text: text.clone() },
+        Arg::Bytes(bytes) => TypedParam { oid: TEXT, text: String::from_utf8_lossy(bytes).into_owned() },
+        Arg::Int(number) => TypedParam { oid: BIGINT, text: number.to_string() },
         Arg::Clock(ahead_ms) => {
             let at = DateTime::from_timestamp_micros(now_us + ahead_ms * 1000).unwrap_or_default();
-            Bound { oid: TIMESTAMPTZ, text: at.format("%Y-%m-%d %H:%M:%S%.6f+00").to_string() }
+            TypedParam { oid: TIMESTAMPTZ, text: at.format("%Y-%m-%d %H:%M:%S%.6f+00").to_string() }
         }
     }
 }

@@ -7,7 +7,7 @@
 use std::sync::Arc;
 
 use locks::event::{Event, Kind, Param, Reply};
-use locks::homework::redlock::{self, Answer, NODE_DEAD, NODES_SLOW, PAUSED_ASKING};
+use locks::homework::redlock::{self, Formulas, NODE_DEAD, NODES_SLOW, PAUSED_ASKING};
 use locks::homework::{Failure, Graded};
 use locks::judge::Verdict;
 use locks::scenario::{Problem, Scenario};
@@ -27,13 +27,13 @@ const MAX_NODE_TIMEOUT_MS: u64 = 5000;
 
 pub(super) async fn grade(lab: &Lab, text: &str, progress: &Progress) -> Graded {
     let graded = redlock::grade(text);
-    let Ok(answer) = Answer::read(text) else { return graded };
+    let Ok(answer) = Formulas::read(text) else { return graded };
     progress.set_total(1);
     progress.track("real", "a run on five real nodes", Box::pin(confirm(lab, graded, &answer))).await
 }
 
 /// Tests the answer in a run on real Redis nodes, and adds the outcome to the result of the property checks.
-async fn confirm(lab: &Lab, graded: Graded, answer: &Answer) -> Graded {
+async fn confirm(lab: &Lab, graded: Graded, answer: &Formulas) -> Graded {
     match graded {
         Graded::Failed(failure) => Graded::Failed(Box::new(with_run(lab, *failure, answer).await)),
         Graded::Passed { schedules, score, details } => match check_against_pause(lab, answer).await {
@@ -48,7 +48,7 @@ async fn confirm(lab: &Lab, graded: Graded, answer: &Answer) -> Graded {
 }
 
 /// Attaches a real run that demonstrates the failure, if a matching scenario exists.
-async fn with_run(lab: &Lab, failure: Failure, answer: &Answer) -> Failure {
+async fn with_run(lab: &Lab, failure: Failure, answer: &Formulas) -> Failure {
     let is_slot_missed = |verdict: &Verdict| !verdict.missed_slots.is_empty();
     let has_overlap = |verdict: &Verdict| verdict.overlaps.iter().any(|found| found.certain);
     let trusts_expired_keys = || matches!(answer.holds(5, LEASE_MS as i64, LEASE_MS as i64 + 1), Ok(true));
@@ -106,7 +106,7 @@ async fn play(
 
 /// Runs a scenario in which acquiring the lock takes longer than the lease. Then evaluates the submission with that
 /// run's node votes and elapsed time. Returns a summary for the learner.
-async fn check_against_pause(lab: &Lab, answer: &Answer) -> Result<String, Box<Failure>> {
+async fn check_against_pause(lab: &Lab, answer: &Formulas) -> Result<String, Box<Failure>> {
     let not_played = "An extra test on real nodes did not finish. It pauses a replica that is acquiring the lock.";
     let Some((scenario, finished)) = play(lab, PAUSED_ASKING, "redlock", MAX_NODE_TIMEOUT_MS, &|_| true).await else {
         return Ok(not_played.to_owned());

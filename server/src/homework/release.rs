@@ -1,7 +1,7 @@
 //! Judges submissions to exercise `release`. The model knows all keys with their tokens and expiries. A release must
 //! delete its own key and change nothing else.
 
-use super::play_lua::{Judge, Keys, Observation, reply_in_words};
+use super::play_lua::{Keys, LuaJudge, Observation, reply_in_words};
 use super::sandbox::resp::Response;
 use super::stop::Violation;
 use locks::homework::schedule::{Arg, Step, escape};
@@ -13,7 +13,7 @@ pub struct Model {
     pending: Option<(Vec<u8>, Vec<u8>, bool)>,
 }
 
-impl Judge for Model {
+impl LuaJudge for Model {
     fn check(&mut self, step: &Step, seen: &Observation) -> Result<(), Violation> {
         match step {
             Step::Submit(_, args) => {

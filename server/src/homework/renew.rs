@@ -3,7 +3,7 @@
 
 use locks::homework::schedule::{Arg, Step, escape};
 
-use super::play_lua::{Judge, Keys, Observation, reply_in_words};
+use super::play_lua::{Keys, LuaJudge, Observation, reply_in_words};
 use super::sandbox::resp::Response;
 use super::stop::Violation;
 
@@ -17,7 +17,7 @@ pub struct Model {
     began_ms: Option<i64>,
 }
 
-impl Judge for Model {
+impl LuaJudge for Model {
     fn check(&mut self, step: &Step, seen: &Observation) -> Result<(), Violation> {
         let before = std::mem::replace(&mut self.keys, seen.keys.clone());
         // Expiry times drift with the real time that the test takes. Allow for that drift, so that a slow machine gets

@@ -10,7 +10,7 @@ use locks::homework::{Exercise, Graded, exercise};
 use locks::scenario::{self, Checked, Scenario};
 use tokio_util::sync::CancellationToken;
 
-use super::from_file::{self, Known};
+use super::from_file::{self, ExerciseSteps};
 use super::play_lua::Scripts;
 use super::{Homework, decode, lua, lua_task, sql, sql_task};
 use crate::error::LabError;
@@ -56,7 +56,7 @@ fn read_schedule(scenario: &Scenario, homework: &scenario::Homework) -> Result<(
             (&lua.environment, (lua.schedules)(Scripts::MAX))
         }
     };
-    let steps = from_file::steps(scenario, &Known { environment, schedules: &schedules })?;
+    let steps = from_file::steps(scenario, &ExerciseSteps { environment, schedules: &schedules })?;
     Ok((exercise, Schedule { name: homework.schedule.clone(), title: scenario.title.clone(), steps }))
 }
 

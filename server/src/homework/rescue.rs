@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use chrono::DateTime;
 use locks::homework::schedule::{Arg, Session, Step, learner};
 
-use super::play_sql::{Answer, Judge, Observation, RowMap, column};
+use super::play_sql::{Observation, QueryResult, RowMap, SqlJudge, column};
 use super::sql::row_in_words;
 use super::stop::Violation;
 
@@ -24,7 +24,7 @@ pub struct Model {
     changed: BTreeMap<String, RowMap>,
 }
 
-impl Judge for Model {
+impl SqlJudge for Model {
     fn check(&mut self, step: &Step, seen: &Observation) -> Result<(), Violation> {
         let by_id = |row: &RowMap| (column(row, "id"), row.clone());
         if let Some(rows) = &seen.state {
@@ -56,7 +56,7 @@ impl Judge for Model {
 }
 
 impl Model {
-    fn check_reply(&mut self, by: Session, args: &[Arg], answer: &Answer) -> Result<(), Violation> {
+    fn check_reply(&mut self, by: Session, args: &[Arg], answer: &QueryResult) -> Result<(), Violation> {
         let [Arg::Int(limit_ms), _] = args else { return Ok(()) };
         let is_locked = |id: &String| self.locked.values().any(|ids| ids.contains(id));
         let mut returned = BTreeSet::new();

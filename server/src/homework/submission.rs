@@ -28,11 +28,11 @@ pub async fn store_submission(
         Graded::Failed(failure) => failure.run.clone(),
         _ => None,
     };
-    let graded = graded.kept_as(run);
+    let graded = graded.stored_as(run);
     let run = match &graded {
         Graded::Failed(failure) => failure.run.as_deref(),
         _ => None,
     };
-    let id = lab.control().await?.keep_submission(learner, exercise.slug, text, graded.clone(), run).await?;
+    let id = lab.control().await?.save_submission(learner, exercise.slug, text, graded.clone(), run).await?;
     Ok((id, graded))
 }

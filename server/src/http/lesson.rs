@@ -15,9 +15,9 @@ use std::collections::BTreeMap;
 
 use app::Page;
 use app::lesson::LessonPage;
-use app::lesson::certificate::Proved;
+use app::lesson::certificate::CertificateData;
 use app::lesson::step::fragment;
-use app::scenes::data::Learned;
+use app::scenes::data::LearnerState;
 use app::scenes::decision::Decision;
 use axum::body::Bytes;
 use axum::extract::{DefaultBodyLimit, Path, Query, State};
@@ -30,7 +30,7 @@ use tower_governor::GovernorLayer;
 use tower_governor::governor::GovernorConfigBuilder;
 
 use super::App;
-use super::homework::standing;
+use super::homework::homework_progress;
 use super::learner::Learner;
 use super::live::too_many;
 use super::pages::{problem, show};
@@ -88,16 +88,16 @@ impl From<TutorError> for ApiError {
 }
 
 async fn agenda(State(app): State<App>, learner: Learner) -> Response {
-    match app.tutor.known(&learner.0).await {
-        Ok(known) => show(Page::Lesson(LessonPage::Agenda(known.progress()))),
+    match app.tutor.lesson_progress(&learner.0).await {
+        Ok(lesson_progress) => show(Page::Lesson(LessonPage::Agenda(lesson_progress.progress()))),
         Err(error) => problem(ApiError::lab(error)),
     }
 }
 
 async fn certificate(State(app): State<App>, learner: Learner) -> Response {
     let proved = async {
-        let homework = standing(&app, &learner).await?;
-        Ok::<_, TutorError>(Proved { homework, ..app.tutor.proved(&learner.0).await? })
+        let homework = homework_progress(&app, &learner).await?;
+        Ok::<_, TutorError>(CertificateData { homework, ..app.tutor.proved(&learner.0).await? })
     };
     match proved.await {
         Ok(proved) => show(Page::Lesson(LessonPage::Certificate(Box::new(proved)))),
@@ -150,7 +150,7 @@ async fn learned(
     State(app): State<App>,
     Path(step): Path<String>,
     learner: Learner,
-) -> Result<Json<Learned>, ApiError> {
+) -> Result<Json<LearnerState>, ApiError> {
     Ok(Json(app.tutor.learned(&learner.0, find_step(&step)?).await?))
 }
 
@@ -214,8 +214,8 @@ async fn run_form(app: &App, learner: &str, step: &str, fields: &[(String, Strin
             ("open", _) => tutor.open(learner, step, value).await,
             ("step", _) => tutor.step_replica(learner, step, value).await,
             ("back", _) => tutor.step_back(learner, step).await,
-            ("go_on", _) => tutor.go_on(learner, step, value).await,
-            ("seen", _) => tutor.seen(learner, step, value).await,
+            ("go_on", _) => tutor.resume(learner, step, value).await,
+            ("seen", _) => tutor.finish_watching(learner, step, value).await,
             ("watch", _) => tutor.watch_again(learner, step, value).await,
             ("finish", _) => tutor.finish(learner, step, value).await,
             ("run", Some((script, strategy))) => tutor.run_own(learner, step, script, strategy),

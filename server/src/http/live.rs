@@ -10,7 +10,7 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use axum::routing::post;
 use locks::action::{Action, Advance};
-use locks::event::Whose;
+use locks::event::Blame;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use tower_governor::GovernorError;
@@ -148,7 +148,7 @@ impl From<ActError> for ApiError {
             | ActError::NotApplicable(_) => ApiError::Bad(error.to_string()),
             // Pass this error on to the learner, because its message explains how to recover from the crash.
             ActError::StoreCrashed { .. } => ApiError::Conflict(error.to_string()),
-            _ if error.whose() == Whose::Lab => ApiError::lab(error),
+            _ if error.whose() == Blame::Lab => ApiError::lab(error),
             _ => ApiError::Conflict(error.to_string()),
         }
     }

@@ -17,7 +17,7 @@
 
 use app::Page;
 use app::lesson::LessonPage;
-use app::matrix::{CellName, MatrixPage, Place};
+use app::matrix::{CellName, MatrixPage, MatrixQuery};
 use axum::extract::{Path, Query, State};
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Redirect, Response};
@@ -76,12 +76,12 @@ struct Params {
 }
 
 impl Params {
-    fn place(self) -> Result<Place, ApiError> {
+    fn place(self) -> Result<MatrixQuery, ApiError> {
         let cell = self.cell.as_deref().map(cell).transpose()?;
         if let Some(name) = &self.strategy {
             check_strategy(name)?;
         }
-        Ok(Place { guard: guard(self.guard.as_deref())?, cell, race: self.race, strategy: self.strategy })
+        Ok(MatrixQuery { guard: guard(self.guard.as_deref())?, cell, race: self.race, strategy: self.strategy })
     }
 }
 

@@ -43,12 +43,12 @@ pub mod origin;
 mod pages;
 pub mod problem;
 mod regression;
+mod rejections;
 mod runs;
 mod schedules;
 mod search;
 pub mod serve;
 mod sse;
-mod unread;
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -90,7 +90,7 @@ const GRADING_LIMIT: Duration = Duration::from_secs(150);
 #[derive(Clone)]
 pub struct App {
     /// The accepted host names.
-    names: Arc<origin::Names>,
+    names: Arc<origin::AllowedHosts>,
     lab: Arc<Lab>,
     sessions: Arc<Sessions>,
     run_store: RunStore,
@@ -137,13 +137,13 @@ fn router(app: App) -> Router {
         .merge(ordinary)
         .merge(graded)
         .merge(sse::router())
-        .route("/api/{*path}", any(unread::unknown_address))
+        .route("/api/{*path}", any(rejections::unknown_address))
         .route("/healthz", get(health))
         .route("/metrics", get(metrics::show))
         .fallback_service(site)
         .layer(DefaultBodyLimit::max(BODY_LIMIT))
         .layer(map_request(limit_idle_body))
-        .layer(from_fn(unread::explain))
+        .layer(from_fn(rejections::explain))
         .layer(from_fn(learner::identify))
         .layer(from_fn_with_state(app.clone(), origin::check))
         .layer(from_fn(headers::add_defaults))

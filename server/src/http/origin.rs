@@ -15,13 +15,13 @@ use axum::response::{self, IntoResponse, Response};
 
 use super::App;
 use super::problem::ApiError;
-use super::unread::wants_page;
+use super::rejections::wants_page;
 
 /// The accepted host names.
 #[derive(Clone, Debug)]
-pub struct Names(Vec<String>);
+pub struct AllowedHosts(Vec<String>);
 
-impl Names {
+impl AllowedHosts {
     /// Accept the loopback names, the addresses that the lab listens on, and the names in `AEGIS_ALLOWED_HOSTS`.
     pub fn new(listen: IpAddr, further: &[String]) -> Self {
         let mut names = vec!["localhost".to_owned(), "127.0.0.1".to_owned(), "[::1]".to_owned()];
@@ -33,7 +33,7 @@ impl Names {
         }
         // Skip empty names: an empty `AEGIS_ALLOWED_HOSTS` parses as one empty string.
         names.extend(further.iter().filter(|name| !name.is_empty()).cloned());
-        Names(names)
+        AllowedHosts(names)
     }
 
     /// Whether `authority` (`host` or `host:port`) names an accepted host.
@@ -43,7 +43,7 @@ impl Names {
     }
 }
 
-impl std::fmt::Display for Names {
+impl std::fmt::Display for AllowedHosts {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str(&self.0.join(", "))
     }
@@ -106,7 +106,7 @@ pub fn host_name(text: &str) -> Result<String, String> {
 }
 
 /// Why a request is refused, or `None` if it is allowed.
-fn refusal(names: &Names, method: &Method, uri: &Uri, headers: &HeaderMap) -> Option<Cow<'static, str>> {
+fn refusal(names: &AllowedHosts, method: &Method, uri: &Uri, headers: &HeaderMap) -> Option<Cow<'static, str>> {
     // Reject a header that is repeated or not ASCII. Browsers never send the checked headers that way.
     let single = |name: &str| {
         let mut values = headers.get_all(name).iter();
@@ -167,7 +167,7 @@ mod tests {
     use super::*;
 
     fn check_headers(method: Method, headers: &[(&'static str, &str)]) -> Option<Cow<'static, str>> {
-        let names = Names::new(IpAddr::from([127, 0, 0, 1]), &["lab.example".to_owned(), String::new()]);
+        let names = AllowedHosts::new(IpAddr::from([127, 0, 0, 1]), &["lab.example".to_owned(), String::new()]);
         let headers = headers.iter().map(|(name, value)| (name.parse().unwrap(), value.parse().unwrap())).collect();
         refusal(&names, &method, &Uri::from_static("/lab"), &headers)
     }
@@ -198,7 +198,7 @@ mod tests {
     fn lab_that_listens_everywhere_accepts_its_own_addresses() {
         let [everywhere, loopback] = [IpAddr::from([0, 0, 0, 0]), IpAddr::from([127, 0, 0, 1])];
         assert_eq!(listening_on(loopback), [loopback]);
-        let names = Names::new(everywhere, &[]);
+        let names = AllowedHosts::new(everywhere, &[]);
         // On a machine without a network, this list is empty.
         for address in listening_on(everywhere) {
             assert!(address.is_ipv4() && !address.is_loopback(), "{address} is no use to other machines");
@@ -218,7 +218,7 @@ mod tests {
 
     #[test]
     fn repeated_and_unreadable_headers_are_refused() {
-        let names = Names::new(IpAddr::from([127, 0, 0, 1]), &[]);
+        let names = AllowedHosts::new(IpAddr::from([127, 0, 0, 1]), &[]);
         let check_headers = |more: &[(&'static str, &[u8])]| {
             let mut headers = HeaderMap::new();
             headers.insert("host", "localhost".parse().unwrap());

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use app::data::{ComparedRun, Heading, LinePage, MovesPage, PageProblem, RunPage};
+use app::data::{ComparedRun, Heading, MovesPage, PageProblem, QueuePage, RunPage};
 use app::stage::Stage;
 use app::{Page, document};
 use axum::extract::{Path, Query, State};
@@ -11,7 +11,7 @@ use axum::response::{Html, IntoResponse, Redirect, Response};
 use axum::routing::{MethodRouter, get, post};
 use axum::{Form, Json, Router};
 use locks::action::Action;
-use locks::event::{Kind, Whose};
+use locks::event::{Blame, Kind};
 use locks::setup::{Gated, Setup};
 use serde::Deserialize;
 
@@ -44,7 +44,7 @@ pub fn router() -> Router<App> {
         .route("/runs/{id}", get(run))
         .route("/runs/{id}/end", post(end_run))
         .route("/runs/{id}/latest", get(latest))
-        .route("/api/lab/line", post(wait_in_line))
+        .route("/api/lab/line", post(wait_in_queue))
 }
 
 /// Returns the handler that renders the 404 page.
@@ -72,11 +72,11 @@ async fn lab(State(app): State<App>, learner: Learner) -> Response {
 fn not_opened(app: &App, error: OpenError, path: &str, fields: &[(&str, &str)]) -> Response {
     let OpenError::InLine { position } = error else { return problem(error.into()) };
     let fields = fields.iter().map(|&(name, value)| (name.to_owned(), value.to_owned())).collect();
-    show(Page::Line(LinePage { position, labs: app.sessions.labs(), path: path.to_owned(), fields }))
+    show(Page::Queue(QueuePage { position, labs: app.sessions.labs(), path: path.to_owned(), fields }))
 }
 
-async fn wait_in_line(State(app): State<App>, learner: Learner) -> Json<usize> {
-    Json(app.sessions.wait_in_line(&learner.0))
+async fn wait_in_queue(State(app): State<App>, learner: Learner) -> Json<usize> {
+    Json(app.sessions.wait_in_queue(&learner.0))
 }
 
 #[derive(Deserialize)]
@@ -244,6 +244,6 @@ pub(super) fn problem(error: ApiError) -> Response {
     refused(status, title, error.to_string(), whose)
 }
 
-pub(super) fn refused(status: StatusCode, title: &str, detail: String, whose: Whose) -> Response {
+pub(super) fn refused(status: StatusCode, title: &str, detail: String, whose: Blame) -> Response {
     answer(status, Page::Problem(PageProblem { title: title.to_owned(), detail, whose }))
 }

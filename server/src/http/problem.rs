@@ -6,7 +6,7 @@ use std::borrow::Cow;
 use axum::Json;
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use locks::event::Whose;
+use locks::event::Blame;
 use serde::Serialize;
 
 use crate::run::store::RunStoreError;
@@ -50,16 +50,16 @@ impl ApiError {
         }
     }
 
-    pub fn parts(&self) -> (StatusCode, &'static str, Whose) {
+    pub fn parts(&self) -> (StatusCode, &'static str, Blame) {
         match self {
-            ApiError::Forbidden(_) => (StatusCode::FORBIDDEN, "Refused", Whose::Yours),
-            ApiError::NotFound(_) => (StatusCode::NOT_FOUND, "Not found", Whose::Yours),
+            ApiError::Forbidden(_) => (StatusCode::FORBIDDEN, "Refused", Blame::Yours),
+            ApiError::NotFound(_) => (StatusCode::NOT_FOUND, "Not found", Blame::Yours),
 
-            ApiError::Bad(_) => (StatusCode::UNPROCESSABLE_ENTITY, "Invalid request", Whose::Yours),
-            ApiError::Conflict(_) => (StatusCode::CONFLICT, "Not possible now", Whose::Yours),
-            ApiError::TooMany => (StatusCode::TOO_MANY_REQUESTS, "Too fast", Whose::Yours),
-            ApiError::Full(_) => (StatusCode::SERVICE_UNAVAILABLE, "The lab is full", Whose::Lab),
-            ApiError::Lab(_) => (StatusCode::INTERNAL_SERVER_ERROR, "The lab failed", Whose::Lab),
+            ApiError::Bad(_) => (StatusCode::UNPROCESSABLE_ENTITY, "Invalid request", Blame::Yours),
+            ApiError::Conflict(_) => (StatusCode::CONFLICT, "Not possible now", Blame::Yours),
+            ApiError::TooMany => (StatusCode::TOO_MANY_REQUESTS, "Too fast", Blame::Yours),
+            ApiError::Full(_) => (StatusCode::SERVICE_UNAVAILABLE, "The lab is full", Blame::Lab),
+            ApiError::Lab(_) => (StatusCode::INTERNAL_SERVER_ERROR, "The lab failed", Blame::Lab),
         }
     }
 }
@@ -84,7 +84,7 @@ struct Body {
     title: &'static str,
     status: u16,
     detail: String,
-    whose: Whose,
+    whose: Blame,
 }
 
 impl IntoResponse for ApiError {
@@ -103,7 +103,7 @@ fn shortened(detail: String) -> String {
     }
 }
 
-pub(super) fn respond(status: StatusCode, title: &'static str, detail: String, whose: Whose) -> Response {
+pub(super) fn respond(status: StatusCode, title: &'static str, detail: String, whose: Blame) -> Response {
     let body = Body { title, status: status.as_u16(), detail: shortened(detail), whose };
     (status, [(header::CONTENT_TYPE, PROBLEM)], Json(body)).into_response()
 }

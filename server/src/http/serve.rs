@@ -114,7 +114,7 @@ async fn serve(args: Args, shutdown: CancellationToken) -> Result<(), ServeError
     // Bind first, so that a busy port is reported before any store starts.
     let listener = bind(args.host, args.port).await?;
     let address = listener.local_addr()?;
-    let names = origin::Names::new(args.host, &args.allowed_hosts);
+    let names = origin::AllowedHosts::new(args.host, &args.allowed_hosts);
 
     let programs = args.locks.programs().map_err(ServeError::Options)?;
     let catalog = args.catalog.as_deref().map(CatalogFile::open).transpose().map_err(ServeError::Options)?;
@@ -143,7 +143,7 @@ async fn serve_lab(
     address: SocketAddr,
     shutdown: &CancellationToken,
     site: Site,
-    names: origin::Names,
+    names: origin::AllowedHosts,
     sessions: impl FnOnce(RunStore) -> Sessions,
 ) -> Result<(), ServeError> {
     // Start the control plane's database now, so that the first request does not wait for it. This also makes a second

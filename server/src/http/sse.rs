@@ -48,7 +48,7 @@ pub fn router() -> Router<App> {
 }
 
 #[derive(Deserialize)]
-struct Start {
+struct StreamStart {
     #[serde(default)]
     after: u64,
     /// Send events in the binary format of `locks::packed` instead of JSON.
@@ -59,7 +59,7 @@ struct Start {
 async fn events(
     State(app): State<App>,
     Path(id): Path<String>,
-    Query(start): Query<Start>,
+    Query(start): Query<StreamStart>,
     learner: Learner,
     headers: HeaderMap,
 ) -> Result<Response, ApiError> {
@@ -83,7 +83,7 @@ async fn events(
         log,
         after,
         packed: start.packed,
-        place: app.streams.open(&learner.0, last.is_some(), &app.metrics.streams),
+        permit: app.streams.open(&learner.0, last.is_some(), &app.metrics.streams),
         _watching: watching,
         sent: app.metrics.events_sent.clone(),
         shutdown: app.shutdown.clone(),
@@ -115,19 +115,19 @@ async fn lesson(State(app): State<App>, learner: Learner, headers: HeaderMap) ->
 
 fn changes(app: &App, learner: &Learner, headers: &HeaderMap, changes: watch::Receiver<u64>) -> Response {
     let last = last_event(headers);
-    let place = app.streams.open(&learner.0, last.is_some(), &app.metrics.streams);
+    let permit = app.streams.open(&learner.0, last.is_some(), &app.metrics.streams);
     let known = last.unwrap_or_else(|| *changes.borrow());
-    let state = (changes, known, app.shutdown.clone(), place);
-    let stream = futures_util::stream::unfold(state, |(mut changes, known, shutdown, place)| async move {
+    let state = (changes, known, app.shutdown.clone(), permit);
+    let stream = futures_util::stream::unfold(state, |(mut changes, known, shutdown, permit)| async move {
         let changed = changes.wait_for(|count| *count != known);
         let count = tokio::select! {
             biased;
             () = shutdown.cancelled() => return None,
             count = changed => *count.ok()?,
-            () = replaced(place.as_ref()) => return None,
+            () = replaced(permit.as_ref()) => return None,
         };
         let message = Message::default().event("changed").id(count.to_string()).data(count.to_string());
-        Some((Ok::<_, Infallible>(message), (changes, count, shutdown, place)))
+        Some((Ok::<_, Infallible>(message), (changes, count, shutdown, permit)))
     });
     Sse::new(first_message(known).chain(stream)).keep_alive(KeepAlive::new().interval(KEEP_ALIVE)).into_response()
 }
@@ -139,7 +139,7 @@ pub struct Streams(Arc<Mutex<BTreeMap<String, VecDeque<CancellationToken>>>>);
 impl Streams {
     /// Gets a permit for a long-lived stream. At the limit, a newly opened page evicts its browser's oldest stream. A
     /// reconnecting page gets `None`, or else pages would keep evicting each other.
-    fn open(&self, learner: &str, reconnects: bool, gauge: &Gauge) -> Option<Place> {
+    fn open(&self, learner: &str, reconnects: bool, gauge: &Gauge) -> Option<StreamPermit> {
         let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let total: usize = all.values().map(VecDeque::len).sum();
         let own = all.get(learner).map_or(0, VecDeque::len);
@@ -150,12 +150,12 @@ impl Streams {
         let replaced = CancellationToken::new();
         all.entry(learner.to_owned()).or_default().push_back(replaced.clone());
         gauge.inc();
-        Some(Place { streams: self.clone(), learner: learner.to_owned(), replaced, gauge: gauge.clone() })
+        Some(StreamPermit { streams: self.clone(), learner: learner.to_owned(), replaced, gauge: gauge.clone() })
     }
 }
 
 /// A permit to keep one event stream open. Dropping the permit releases it.
-struct Place {
+struct StreamPermit {
     streams: Streams,
     learner: String,
     /// Cancelled when a newer stream evicts this one.
@@ -164,13 +164,13 @@ struct Place {
 }
 
 /// Waits until a newer stream evicts this one. Returns immediately if the stream has no permit.
-async fn replaced(place: Option<&Place>) {
-    if let Some(place) = place {
-        place.replaced.cancelled().await;
+async fn replaced(permit: Option<&StreamPermit>) {
+    if let Some(permit) = permit {
+        permit.replaced.cancelled().await;
     }
 }
 
-impl Drop for Place {
+impl Drop for StreamPermit {
     fn drop(&mut self) {
         self.gauge.dec();
         // Remove this stream from its browser's list, unless it was already evicted.
@@ -191,7 +191,7 @@ struct Reader {
     after: u64,
     packed: bool,
     /// The permit to stay open. Without it, the stream sends the events logged so far and ends.
-    place: Option<Place>,
+    permit: Option<StreamPermit>,
     _watching: Option<WatchGuard>,
     sent: prometheus_client::metrics::counter::Counter,
     shutdown: CancellationToken,
@@ -227,7 +227,7 @@ impl Reader {
             }
             tokio::select! {
                 () = self.shutdown.cancelled() => return None,
-                () = replaced(self.place.as_ref()) => return None,
+                () = replaced(self.permit.as_ref()) => return None,
                 changed = changed.changed() => changed.ok()?,
             }
         }
@@ -242,10 +242,10 @@ mod tests {
     fn one_browser_cannot_keep_all_its_connections_busy_with_streams() {
         let (streams, gauge) = (Streams::default(), Gauge::default());
         let open = |reconnects| streams.open("me", reconnects, &gauge);
-        let mut first: Vec<Place> = (0..MAX_STREAMS_PER_BROWSER).map(|_| open(false).unwrap()).collect();
+        let mut first: Vec<StreamPermit> = (0..MAX_STREAMS_PER_BROWSER).map(|_| open(false).unwrap()).collect();
         // At the stream limit, a reconnecting page is refused.
         assert!(open(true).is_none());
-        assert!(first.iter().all(|place| !place.replaced.is_cancelled()));
+        assert!(first.iter().all(|permit| !permit.replaced.is_cancelled()));
         // A newly opened page evicts the oldest stream.
         let new = open(false).unwrap();
         assert!(first[0].replaced.is_cancelled() && !first[1].replaced.is_cancelled());

@@ -18,7 +18,7 @@ fn statements_in_the_text_match_the_matrix() {
             let cell =
                 cell.unwrap_or_else(|| panic!("step {number}: there is no cell {}/{}", claim.strategy, claim.fault));
             let claimed = if claim.covered { Coverage::Covered } else { Coverage::NotCovered };
-            assert_eq!(cell.behind(guard), claimed, "step {number}: {claim:?}");
+            assert_eq!(cell.with_guard(guard), claimed, "step {number}: {claim:?}");
             // Claims in the lesson are yes or no. A result with a time limit must be explained in prose instead.
             assert_eq!(cell.limit(guard), None, "step {number}: {claim:?} leaves out a limit");
             claims += 1;
@@ -33,7 +33,7 @@ fn statements_about_real_systems_match_the_matrix() {
     assert_eq!((problems, claims.len()), (Vec::new(), 24));
     for claim in claims {
         let cell = expected::of(&claim.fault, &claim.strategy).unwrap_or_else(|| panic!("no cell for {claim:?}"));
-        assert_eq!((cell.behind(None) == Coverage::Covered, cell.limit(None)), (claim.covered, None), "{claim:?}");
+        assert_eq!((cell.with_guard(None) == Coverage::Covered, cell.limit(None)), (claim.covered, None), "{claim:?}");
     }
     assert!(html.contains("/matrix?cell=pg-lease/postgres-restart"));
 }

@@ -28,9 +28,9 @@ pub(super) const MAX_RUNNING: usize = 2;
 /// The time limit of a run. Time spent in the queue does not count.
 const RUN_LIMIT: Duration = Duration::from_secs(180);
 /// The storage key of the scenario that the learner last submitted.
-const OWN: &str = "lesson/own";
+const OWN_SCENARIO_KEY: &str = "lesson/own";
 /// The storage key of the results of the learner's scenarios.
-const FINISHED: &str = "lesson/tried";
+const FINISHED_RUNS_KEY: &str = "lesson/tried";
 /// The maximum number of stored results of a learner. Older results are dropped.
 const MAX_FINISHED: usize = 60;
 /// The file name that parse errors show for a scenario from the editor.
@@ -97,7 +97,7 @@ impl Tutor {
 
     async fn store_own(&self, learner: &str, run: Option<&OwnRun>) -> Result<(), LabError> {
         let kept = run.map_or(Value::Null, |run| json!({ "script": run.script, "strategy": run.strategy }));
-        self.0.lab.control().await?.set_progress(learner, OWN, &kept).await
+        self.0.lab.control().await?.set_progress(learner, OWN_SCENARIO_KEY, &kept).await
     }
 
     async fn run_to_end(&self, learner: &str, run: OwnRun, scenario: Scenario) {
@@ -158,7 +158,7 @@ impl Tutor {
 
     /// The results of the scenarios that the learner ran.
     pub(super) async fn finished_runs(&self, learner: &str) -> Result<Vec<ScenarioRun>, LabError> {
-        self.stored(learner, FINISHED).await
+        self.stored(learner, FINISHED_RUNS_KEY).await
     }
 
     async fn add_finished(&self, learner: &str, run: ScenarioRun) -> Result<(), LabError> {
@@ -166,7 +166,7 @@ impl Tutor {
         let mut runs = self.finished_runs(learner).await?;
         runs.push(run);
         let from = runs.len().saturating_sub(MAX_FINISHED);
-        self.0.lab.control().await?.set_progress(learner, FINISHED, &json!(runs[from..])).await
+        self.0.lab.control().await?.set_progress(learner, FINISHED_RUNS_KEY, &json!(runs[from..])).await
     }
 
     /// The scenario that the learner ran last.
@@ -174,7 +174,7 @@ impl Tutor {
         if let Some(own) = self.0.own().get(learner) {
             return Ok(Some(own.clone()));
         }
-        let kept: Value = self.stored(learner, OWN).await?;
+        let kept: Value = self.stored(learner, OWN_SCENARIO_KEY).await?;
         let text = |key: &str| kept[key].as_str().map(str::to_owned);
         Ok(text("script").zip(text("strategy")).map(|(script, strategy)| OwnRun {
             script,

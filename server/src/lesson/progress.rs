@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use app::lesson::{Known, Lesson, ProofAt};
+use app::lesson::{LessonProgress, Lesson, ProofAt};
 use app::scenes::data::StoredResult;
 use app::scenes::decision::Decision;
 use chrono::{DateTime, Datelike, Utc};
@@ -20,7 +20,7 @@ use crate::error::LabError;
 const VERSION: u32 = 1;
 
 /// The storage key of the "Your decision" form, which the learner fills in on the lesson's last page.
-pub(super) const DECISION: &str = "lesson/decision";
+pub(super) const DECISION_KEY: &str = "lesson/decision";
 /// The maximum length of each text field in an imported result, in bytes.
 const MAX_RESULT_BYTES: usize = 100;
 
@@ -51,14 +51,14 @@ pub struct File {
 /// Why a file cannot be imported.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
-pub struct BadFile(String);
+pub struct InvalidFile(String);
 
 /// Loads the learner's answers, and the references to log events that prove progress on lesson tasks.
-pub async fn known(control: &Control, learner: &str) -> Result<Known, LabError> {
+pub async fn lesson_progress(control: &Control, learner: &str) -> Result<LessonProgress, LabError> {
     let (answers, proofs) = (control.answers(learner).await?, control.proofs(learner).await?);
     let answer = |row: AnswerRow| (row.question, row.answer);
     let proof = |row: ProofRow| (row.mark, ProofAt { run: row.run, event: row.event.unsigned_abs() });
-    Ok(Known { answers: answers.into_iter().map(answer).collect(), proofs: proofs.into_iter().map(proof).collect() })
+    Ok(LessonProgress { answers: answers.into_iter().map(answer).collect(), proofs: proofs.into_iter().map(proof).collect() })
 }
 
 impl File {
@@ -69,13 +69,13 @@ impl File {
             results.insert(step.number, control.lesson_value(learner, &results_key(step.number)).await?);
         }
         results.retain(|_, results| !results.is_empty());
-        let decision = control.lesson_value(learner, DECISION).await?;
+        let decision = control.lesson_value(learner, DECISION_KEY).await?;
         let homework = control.export_homework(learner).await?;
         Ok(File { version: VERSION, answers, proofs, results, decision, homework })
     }
 
     /// Parses and validates a progress file. Rejects questions, tasks and runs that the lesson does not have.
-    pub fn read(bytes: &[u8]) -> Result<File, BadFile> {
+    pub fn read(bytes: &[u8]) -> Result<File, InvalidFile> {
         #[derive(Deserialize)]
         struct Header {
             version: u32,
@@ -83,11 +83,11 @@ impl File {
         // The version is checked first: another version may have other fields.
         let invalid = |error| {
             let why = crate::text::json_problem(&error);
-            BadFile(format!("This is not a progress file, because {why}. Export your progress again."))
+            InvalidFile(format!("This is not a progress file, because {why}. Export your progress again."))
         };
         let Header { version } = serde_json::from_slice(bytes).map_err(invalid)?;
         if version != VERSION {
-            return Err(BadFile(format!(
+            return Err(InvalidFile(format!(
                 "This file has version {version}, and only version {VERSION} can be imported."
             )));
         }
@@ -96,10 +96,10 @@ impl File {
         Ok(file)
     }
 
-    fn check(&self) -> Result<(), BadFile> {
+    fn check(&self) -> Result<(), InvalidFile> {
         self.answers.iter().try_for_each(check_answer)?;
         self.results.iter().try_for_each(|(step, results)| check_results(*step, results))?;
-        self.decision.check().map_err(|error| BadFile(error.to_string()))?;
+        self.decision.check().map_err(|error| InvalidFile(error.to_string()))?;
         self.homework.iter().try_for_each(|(slug, saved)| check_homework(slug, saved))?;
         self.proofs.iter().try_for_each(check_proof)
     }
@@ -107,62 +107,62 @@ impl File {
     /// Merges the file into the learner's progress atomically. Existing entries are never overwritten.
     pub async fn add(&self, control: &Control, learner: &str) -> Result<(), LabError> {
         let results = self.results.iter().map(|(step, results)| (results_key(*step), json!(results)));
-        let values: Vec<_> = results.chain([(DECISION.to_owned(), json!(self.decision))]).collect();
+        let values: Vec<_> = results.chain([(DECISION_KEY.to_owned(), json!(self.decision))]).collect();
         control.import_progress(learner, &self.answers, &self.proofs, &values, &self.homework).await
     }
 }
 
-fn check_answer(row: &AnswerRow) -> Result<(), BadFile> {
+fn check_answer(row: &AnswerRow) -> Result<(), InvalidFile> {
     let AnswerRow { question, answer, said_at, .. } = row;
-    let known =
-        split_step(question).and_then(|(step, id)| Lesson::step(step)?.questions().find(|known| known.id == id));
-    let known = known.ok_or_else(|| BadFile(format!("The lesson has no question {question:?}.")))?;
+    let lesson_progress =
+        split_step(question).and_then(|(step, id)| Lesson::step(step)?.questions().find(|lesson_progress| lesson_progress.id == id));
+    let lesson_progress = lesson_progress.ok_or_else(|| InvalidFile(format!("The lesson has no question {question:?}.")))?;
     let values: Vec<&str> = answer.split(',').collect();
-    if !known.takes(&values) {
-        return Err(BadFile(format!("{answer:?} is not a possible answer to question {question:?}.")));
+    if !lesson_progress.accepts(&values) {
+        return Err(InvalidFile(format!("{answer:?} is not a possible answer to question {question:?}.")));
     }
     match is_plausible(said_at) {
         true => Ok(()),
-        false => Err(BadFile(format!("{question:?} cannot have been answered at {said_at}."))),
+        false => Err(InvalidFile(format!("{question:?} cannot have been answered at {said_at}."))),
     }
 }
 
-fn check_proof(row: &ProofRow) -> Result<(), BadFile> {
+fn check_proof(row: &ProofRow) -> Result<(), InvalidFile> {
     let ProofRow { mark, run, event, proved_at } = row;
-    let check = check_of(mark).ok_or_else(|| BadFile(format!("The lesson has no task goal with the id {mark:?}.")))?;
+    let check = check_of(mark).ok_or_else(|| InvalidFile(format!("The lesson has no task goal with the id {mark:?}.")))?;
     let is_run = run.is_empty() || is_run_id(run);
     if *event < 0 || !is_run {
-        return Err(BadFile(format!(
+        return Err(InvalidFile(format!(
             "The proof of task {mark:?} has an invalid run id ({run:?}) or event number ({event})."
         )));
     }
     if matches!(check, Check::Log(_)) && (run.is_empty() || *event == 0) {
-        return Err(BadFile(format!(
+        return Err(InvalidFile(format!(
             "Task {mark:?} needs a run as proof, but the run id or event number is missing from the file."
         )));
     }
     match is_plausible(proved_at) {
         true => Ok(()),
-        false => Err(BadFile(format!("{mark:?} cannot have been proved at {proved_at}."))),
+        false => Err(InvalidFile(format!("{mark:?} cannot have been proved at {proved_at}."))),
     }
 }
 
-fn check_results(step: u8, results: &Results) -> Result<(), BadFile> {
+fn check_results(step: u8, results: &Results) -> Result<(), InvalidFile> {
     for (stage, StoredResult { run, result }) in results {
         if Lesson::step(step).and_then(|text| text.scene_of(stage)).is_none() {
-            return Err(BadFile(format!("Step {step} of the lesson has no scenario named {stage:?}.")));
+            return Err(InvalidFile(format!("Step {step} of the lesson has no scenario named {stage:?}.")));
         }
         let is_valid = |text: &str| text.len() <= MAX_RESULT_BYTES && !text.contains('\0');
         if !is_run_id(run) || !is_valid(&result.words) || !is_valid(&result.note) {
-            return Err(BadFile(format!("The result of scenario {stage:?} is damaged. Export the progress again.")));
+            return Err(InvalidFile(format!("The result of scenario {stage:?} is damaged. Export the progress again.")));
         }
     }
     Ok(())
 }
 
-fn check_homework(slug: &str, saved: &SavedExercise) -> Result<(), BadFile> {
+fn check_homework(slug: &str, saved: &SavedExercise) -> Result<(), InvalidFile> {
     let exercise =
-        locks::homework::exercise(slug).ok_or_else(|| BadFile(format!("The homework has no exercise {slug:?}.")))?;
+        locks::homework::exercise(slug).ok_or_else(|| InvalidFile(format!("The homework has no exercise {slug:?}.")))?;
     let is_valid_text = |text: &str| text.len() <= exercise.language.max_bytes() && !text.contains('\0');
     let are_submissions_valid = saved.submissions.iter().all(|submission| {
         // The number of passed test cases (`schedules`) must fit in an `i32`, because the database reads it as one.
@@ -176,7 +176,7 @@ fn check_homework(slug: &str, saved: &SavedExercise) -> Result<(), BadFile> {
     {
         return Ok(());
     }
-    Err(BadFile(format!("The homework for exercise {slug:?} is damaged. Export the progress again.")))
+    Err(InvalidFile(format!("The homework for exercise {slug:?} is damaged. Export the progress again.")))
 }
 
 fn is_run_id(text: &str) -> bool {
@@ -217,7 +217,7 @@ mod tests {
         File { version: VERSION, answers: vec![answer], proofs: vec![proof], ..File::default() }
     }
 
-    fn read(file: &File) -> Result<File, BadFile> {
+    fn read(file: &File) -> Result<File, InvalidFile> {
         File::read(&serde_json::to_vec(file).unwrap())
     }
 

@@ -1,7 +1,7 @@
 //! Tracks which scene and run a lesson page shows, and saves the results of runs. A task is completed once the event
 //! log shows that its goal was reached, the learner has answered the scene's main question, and playback has ended.
 
-use app::scenes::data::{Learned, OpenRun, RunStatus, StoredResult};
+use app::scenes::data::{LearnerState, OpenRun, RunStatus, StoredResult};
 use locks::ids::Gate;
 use locks::lesson::Step;
 use serde::{Deserialize, Serialize};
@@ -33,7 +33,7 @@ pub(super) struct SelectedRun {
 
 impl Tutor {
     /// Loads the learner's state in a lesson step: the results, the selected scene, and that scene's run or activity.
-    pub async fn learned(&self, learner: &str, step: &'static Step) -> Result<Learned, TutorError> {
+    pub async fn learned(&self, learner: &str, step: &'static Step) -> Result<LearnerState, TutorError> {
         let (text, mut learned) = (text(step)?, self.table(learner, step).await?);
         let selection = self.selection(learner, step).await?;
         let scenes = &text.page.scenes;
@@ -82,7 +82,7 @@ impl Tutor {
 
     /// Resumes a playback that paused to ask a question. Fails unless the learner has answered correctly. In a manually
     /// stepped run, also lets the next replica take the lock, because the question is about that move.
-    pub async fn go_on(&self, learner: &str, step: &'static Step, run: &str) -> Result<(), TutorError> {
+    pub async fn resume(&self, learner: &str, step: &'static Step, run: &str) -> Result<(), TutorError> {
         let run = self.selected_run(learner, step, run).await?;
         if self.has_open_question(learner, step, &run.stage).await? {
             return Err(TutorError::OpenQuestion);
@@ -107,7 +107,7 @@ impl Tutor {
 
     /// Called when the learner has watched a run to its end. Saves the result and completes the tasks that the run
     /// proves.
-    pub async fn seen(&self, learner: &str, step: &'static Step, run: &str) -> Result<(), TutorError> {
+    pub async fn finish_watching(&self, learner: &str, step: &'static Step, run: &str) -> Result<(), TutorError> {
         let run = self.selected_run(learner, step, run).await?;
         if run.must_stop {
             return Err(TutorError::OpenQuestion);

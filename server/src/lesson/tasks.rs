@@ -3,14 +3,14 @@
 //! the learner saves a result, never in the background.
 
 use app::lesson::Text;
-use app::scenes::data::{Activity, Hints, Learned};
+use app::scenes::data::{Activity, Hints, LearnerState};
 use chrono::Utc;
 use locks::lesson::{Check, Evaluation, NOT_CLOSED, Step, TOO_LATE};
 
 use super::tutor::{Tutor, TutorError, bad, text};
 use crate::control::lesson::ProofRow;
 use crate::error::LabError;
-use crate::matrix::today::is_todays;
+use crate::matrix::outdated::is_current;
 
 impl Tutor {
     /// Adds to `learned` what the page needs for `activity`: hints, and the strategy costs or the learner's scenario.
@@ -19,8 +19,8 @@ impl Tutor {
         learner: &str,
         step: &Step,
         activity: &Activity,
-        mut learned: Learned,
-    ) -> Result<Learned, TutorError> {
+        mut learned: LearnerState,
+    ) -> Result<LearnerState, TutorError> {
         match activity {
             Activity::Matrix => learned.costs = self.costs(learner).await?,
             Activity::Editor { .. } => learned.own = self.own(learner).await?,
@@ -42,7 +42,7 @@ impl Tutor {
 
     async fn evaluate(&self, learner: &str, step: &Step, task: &str) -> Result<Evaluation, TutorError> {
         Ok(match step.task(task).map(|task| task.check) {
-            Some(Check::Matrix(check)) => check(&self.0.lab.control().await?.lesson_cells(learner, is_todays).await?),
+            Some(Check::Matrix(check)) => check(&self.0.lab.control().await?.lesson_cells(learner, is_current).await?),
             Some(Check::OwnRuns(check)) => check(&self.finished_runs(learner).await?),
             Some(Check::Quiz(check)) => {
                 let table = self.table(learner, step).await?;
@@ -69,7 +69,7 @@ impl Tutor {
                 event: i64::try_from(proof.event).unwrap_or(i64::MAX),
                 proved_at: Utc::now(),
             };
-            self.0.lab.control().await?.keep_proof(learner, &row).await?;
+            self.0.lab.control().await?.save_proof(learner, &row).await?;
         }
         Ok(())
     }

@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use app::homework::Standing;
-use app::lesson::certificate::Proved;
+use app::homework::HomeworkProgress;
+use app::lesson::certificate::CertificateData;
 use app::lesson::guide::Guide;
-use app::lesson::{Known, Lesson, Text};
-use app::scenes::data::{Activity, Learned, OwnRun, ScenePage};
+use app::lesson::{Lesson, LessonProgress, Text};
+use app::scenes::data::{Activity, LearnerState, OwnRun, ScenePage};
 use app::scenes::decision::Decision;
 use chrono::Utc;
 use locks::lesson::{Cost, STEPS, Step};
@@ -104,8 +104,8 @@ impl Tutor {
     }
 
     /// Loads the learner's answers, and the references to log events that prove progress on lesson tasks.
-    pub async fn known(&self, learner: &str) -> Result<Known, LabError> {
-        progress::known(self.0.lab.control().await?, learner).await
+    pub async fn lesson_progress(&self, learner: &str) -> Result<LessonProgress, LabError> {
+        progress::lesson_progress(self.0.lab.control().await?, learner).await
     }
 
     pub async fn page(&self, learner: &str, step: &'static Step) -> Result<ScenePage, TutorError> {
@@ -114,19 +114,20 @@ impl Tutor {
     }
 
     /// Loads the learner's answers, results and completed tasks for one lesson step.
-    pub(super) async fn table(&self, learner: &str, step: &Step) -> Result<Learned, LabError> {
-        let known = self.known(learner).await?;
+    pub(super) async fn table(&self, learner: &str, step: &Step) -> Result<LearnerState, LabError> {
+        let lesson_progress = self.lesson_progress(learner).await?;
         let results = self.stored(learner, &progress::results_key(step.number)).await?;
         let prefix = format!("{}/", step.number);
-        let answers = known.answers.iter();
+        let answers = lesson_progress.answers.iter();
         let answers = answers.filter_map(|(id, answer)| Some((id.strip_prefix(&prefix)?.to_owned(), answer.clone())));
-        let done = step.tasks.iter().filter(|task| known.is_done(step.number, task)).map(|task| task.id.to_owned());
-        Ok(Learned {
-            steps: known.progress(),
+        let done =
+            step.tasks.iter().filter(|task| lesson_progress.is_done(step.number, task)).map(|task| task.id.to_owned());
+        Ok(LearnerState {
+            steps: lesson_progress.progress(),
             answers: answers.collect(),
             results,
             done: done.collect(),
-            ..Learned::default()
+            ..LearnerState::default()
         })
     }
 
@@ -135,30 +136,35 @@ impl Tutor {
         for step in STEPS {
             tables.insert(step.number, self.table(learner, step).await?);
         }
-        let decision = self.stored(learner, progress::DECISION).await?;
-        let steps = self.known(learner).await?.progress();
+        let decision = self.stored(learner, progress::DECISION_KEY).await?;
+        let steps = self.lesson_progress(learner).await?.progress();
         Ok(Guide { decision, steps, tables, at_ms: Utc::now().timestamp_millis() })
     }
 
     pub async fn decide(&self, learner: &str, decision: &Decision) -> Result<(), TutorError> {
         decision.check().map_err(|error| TutorError::Bad(error.to_string()))?;
-        Ok(self.store(learner, progress::DECISION, decision).await?)
+        Ok(self.store(learner, progress::DECISION_KEY, decision).await?)
     }
 
     /// Loads the learner's proofs of completed tasks, and checks which of the runs that they cite still exist.
-    pub async fn proved(&self, learner: &str) -> Result<Proved, TutorError> {
-        let known = self.known(learner).await?;
+    pub async fn proved(&self, learner: &str) -> Result<CertificateData, TutorError> {
+        let lesson_progress = self.lesson_progress(learner).await?;
         let control = self.0.lab.control().await?;
         let mut here = BTreeSet::new();
         let runs: BTreeSet<&String> =
-            known.proofs.values().map(|proof| &proof.run).filter(|run| !run.is_empty()).collect();
+            lesson_progress.proofs.values().map(|proof| &proof.run).filter(|run| !run.is_empty()).collect();
         for run in runs {
             let is_live = self.0.sessions.get(run).is_some_and(|live| live.owner() == learner);
             if is_live || control.load_run(run).await?.is_some() {
                 here.insert(run.clone());
             }
         }
-        Ok(Proved { known, here, homework: Standing::default(), at_ms: Utc::now().timestamp_millis() })
+        Ok(CertificateData {
+            progress: lesson_progress,
+            here,
+            homework: HomeworkProgress::default(),
+            at_ms: Utc::now().timestamp_millis(),
+        })
     }
 
     /// Stores the learner's answer to a question.
@@ -167,7 +173,7 @@ impl Tutor {
         let question = text.questions().find(|question| question.id == id);
         let question = question
             .ok_or_else(|| bad("The server does not know this question. The page may be outdated, so reload it."))?;
-        if !question.takes(values) {
+        if !question.accepts(values) {
             return Err(bad("Choose one of the answers first."));
         }
         let table = self.table(learner, step).await?;
@@ -178,7 +184,7 @@ impl Tutor {
         }
         let question = format!("{}/{id}", step.number);
         let row = AnswerRow { question, answer: values.join(","), late, said_at: Utc::now() };
-        Ok(self.0.lab.control().await?.keep_answer(learner, &row).await?)
+        Ok(self.0.lab.control().await?.save_answer(learner, &row).await?)
     }
 
     /// Runs a scenario that the learner wrote. Fails unless the lesson step has a scenario editor.

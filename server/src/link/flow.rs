@@ -33,7 +33,7 @@ pub(super) enum Next<'a> {
 }
 
 #[derive(Debug)]
-struct Queued {
+struct QueuedChunk {
     arrived_us: u64,
     due_us: u64,
     item: Item,
@@ -50,7 +50,7 @@ enum Item {
 #[derive(Debug)]
 pub(super) struct Flow {
     direction: Direction,
-    queue: VecDeque<Queued>,
+    queue: VecDeque<QueuedChunk>,
     bytes_queued: usize,
     /// The earliest time for forwarding the last queued chunk. Later chunks must not overtake it.
     last_due_us: u64,
@@ -106,7 +106,7 @@ impl Flow {
         let arrived_us = self.waiting_since_us.take().unwrap_or(now_us);
         let due_us = now_us.saturating_add(self.jitter.draw_us(&rules.delay)).max(self.last_due_us);
         self.last_due_us = due_us;
-        self.queue.push_back(Queued { arrived_us, due_us, item });
+        self.queue.push_back(QueuedChunk { arrived_us, due_us, item });
     }
 
     pub(super) fn next(&self, now_us: u64, rules: &Rules) -> Next<'_> {
@@ -122,7 +122,7 @@ impl Flow {
 
     /// Dequeues `count` forwarded bytes. Returns how long the proxy delayed them, in microseconds.
     pub(super) fn consume(&mut self, count: usize, now_us: u64) -> u64 {
-        let Some(Queued { arrived_us, item: Item::Bytes { bytes, passed }, .. }) = self.queue.front_mut() else {
+        let Some(QueuedChunk { arrived_us, item: Item::Bytes { bytes, passed }, .. }) = self.queue.front_mut() else {
             return 0;
         };
         let kept_us = now_us.saturating_sub(*arrived_us);
@@ -213,7 +213,7 @@ mod tests {
     }
 
     #[test]
-    fn time_in_the_kernel_counts_as_kept() {
+    fn time_in_the_socket_buffer_counts_as_delay() {
         let mut flow = flow();
         let cut = Rules { cut: true, ..Rules::default() };
         assert!(flow.should_watch(&cut));
@@ -224,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn a_false_alarm_does_not_count_as_kept_time() {
+    fn spurious_readiness_does_not_count_as_delay() {
         let mut flow = flow();
         flow.note_waiting(100);
         flow.note_empty();

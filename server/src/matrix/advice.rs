@@ -5,7 +5,7 @@ use std::sync::Arc;
 use locks::event::{Event, Kind, Reply};
 use locks::matrix::{Advice, Figures};
 use locks::strategy::own::Profile;
-use locks::strategy::own::protocol::Answer;
+use locks::strategy::own::protocol::AdapterReply;
 
 const REPAIR: &str =
     "Repair the adapter first: it failed although no fault was active. The run's log shows its output.";
@@ -58,7 +58,7 @@ pub fn explain(fault: &str, figures: &Figures, profile: &Profile, events: &[Arc<
 
 fn declines_renewal(event: &Kind) -> bool {
     let Kind::Answered { name, reply: Reply::Adapter { line, .. }, .. } = event else { return false };
-    Answer::parse(name, line).is_ok_and(|answer| answer.is_unsupported)
+    AdapterReply::parse(name, line).is_ok_and(|answer| answer.is_unsupported)
 }
 
 fn cost(figures: &Figures) -> String {

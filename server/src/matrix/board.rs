@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use app::matrix::place::guard_name;
 use app::matrix::{
-    Cell, CellName, Expected, MatrixPage, Measured, OpenedCell, Place, Prediction, Race, Row, Score, UnderWay,
+    Cell, CellName, Expected, MatrixPage, MatrixQuery, Measured, OpenedCell, Prediction, Race, Row, RunStatus, Score,
 };
 use app::picture::timeline::FinishedRun;
 use app::stage::view::words;
@@ -20,9 +20,9 @@ use super::cell;
 use super::expected;
 use super::faults::{self, Fault};
 use super::job::{Job, Script, refusal};
+use super::outdated;
 use super::queue::{Key, MatrixQueue, coverage};
 use super::report::Matrix;
-use super::today;
 use crate::control::matrix::MeasuredRow;
 use crate::error::LabError;
 use crate::lab::Lab;
@@ -64,15 +64,15 @@ pub struct Board {
     queue: Arc<MatrixQueue>,
     /// Recently shown runs by id.
     cache: Mutex<VecDeque<(String, Arc<FinishedRun>)>>,
-    /// Snapshots of the scenarios in recent strategy comparisons, keyed by run id. See [`Board::keep_raced`].
-    raced: Mutex<VecDeque<(String, Arc<Scenario>)>>,
+    /// Snapshots of the scenarios in recent strategy comparisons, keyed by run id. See [`Board::pin_race_scenario`].
+    race_scenarios: Mutex<VecDeque<(String, Arc<Scenario>)>>,
 }
 
 /// Everything that the page shows about one learner.
 struct LearnerData {
     predictions: BTreeMap<(String, String, String), Prediction>,
     measured: BTreeMap<(String, String, String), Measured>,
-    under_way: BTreeMap<Key, UnderWay>,
+    run_status: BTreeMap<Key, RunStatus>,
     learner: String,
     columns: Vec<(String, Info)>,
 }
@@ -87,7 +87,7 @@ impl LearnerData {
             applies,
             prediction: self.predictions.get(&key).copied(),
             measured: self.measured.get(&key).cloned(),
-            under_way: self.under_way.get(&job).copied(),
+            run_status: self.run_status.get(&job).copied(),
         }
     }
 
@@ -119,7 +119,7 @@ impl LearnerData {
 
 impl Board {
     pub fn new(lab: Arc<Lab>, run_store: RunStore, sessions: Arc<Sessions>, queue: Arc<MatrixQueue>) -> Board {
-        Board { lab, run_store, sessions, queue, cache: Mutex::default(), raced: Mutex::default() }
+        Board { lab, run_store, sessions, queue, cache: Mutex::default(), race_scenarios: Mutex::default() }
     }
 
     pub fn fault(name: &str) -> Result<&'static Fault, BoardError> {
@@ -183,7 +183,7 @@ impl Board {
             jobs.clone_from(&applicable);
         }
         if let Script::Run { id, scenario } = &mut script {
-            self.keep_raced(id, scenario, jobs.len() == applicable.len());
+            self.pin_race_scenario(id, scenario, jobs.len() == applicable.len());
         }
         let job = |cell: &Cell| Job { script: script.clone(), strategy: cell.strategy.as_str().into(), guard };
         Ok(jobs.into_iter().map(job).collect())
@@ -191,16 +191,16 @@ impl Board {
 
     /// Saves a snapshot of the scenario for a strategy comparison. All strategies then run the same steps, even if the
     /// live session continues. `restart` takes a new snapshot.
-    fn keep_raced(&self, id: &str, scenario: &mut Arc<Scenario>, restart: bool) {
+    fn pin_race_scenario(&self, id: &str, scenario: &mut Arc<Scenario>, restart: bool) {
         // Ignore mutex poisoning: a panic cannot leave an entry half written.
-        let mut raced = self.raced.lock().unwrap_or_else(PoisonError::into_inner);
-        match raced.iter().position(|(run, _)| run == id) {
-            Some(at) if !restart => return scenario.clone_from(&raced[at].1),
-            Some(at) => drop(raced.remove(at)),
-            None if raced.len() >= MAX_CACHED => drop(raced.pop_front()),
+        let mut race_scenarios = self.race_scenarios.lock().unwrap_or_else(PoisonError::into_inner);
+        match race_scenarios.iter().position(|(run, _)| run == id) {
+            Some(at) if !restart => return scenario.clone_from(&race_scenarios[at].1),
+            Some(at) => drop(race_scenarios.remove(at)),
+            None if race_scenarios.len() >= MAX_CACHED => drop(race_scenarios.pop_front()),
             None => {}
         }
-        raced.push_back((id.to_owned(), scenario.clone()));
+        race_scenarios.push_back((id.to_owned(), scenario.clone()));
     }
 
     /// Looks up the script for a strategy comparison. `name` comes from the URL, and is a fault name or a run id.
@@ -234,7 +234,7 @@ impl Board {
     async fn learner_data(&self, learner: &str) -> Result<LearnerData, LabError> {
         let control = self.lab.control().await?;
         // Read the jobs before the results: a job that ends in between is then shown as running, not as missing.
-        let under_way = self.queue.under_way(learner);
+        let run_status = self.queue.run_status(learner);
         let predictions = control.predictions(learner).await?.into_iter().map(|row| {
             let prediction = Prediction { covered: row.covered, at_ms: row.said_at.timestamp_millis() };
             ((row.fault, row.strategy, row.guard), prediction)
@@ -247,14 +247,14 @@ impl Board {
         Ok(LearnerData {
             predictions: predictions.collect(),
             measured,
-            under_way,
+            run_status,
             learner: learner.to_owned(),
             columns: self.columns(),
         })
     }
 
     /// Loads the matrix page for the guard, matrix cell and strategy comparison that `place` selects.
-    pub async fn page(&self, learner: &str, place: Place) -> Result<MatrixPage, BoardError> {
+    pub async fn page(&self, learner: &str, place: MatrixQuery) -> Result<MatrixPage, BoardError> {
         let data = self.learner_data(learner).await?;
         let rows = data.rows(place.guard);
         let opened = match &place.cell {
@@ -274,14 +274,14 @@ impl Board {
             BoardError::NotApplicable { fault, strategy: name.strategy.clone() }
         })?;
         let expected = expected::of(&name.fault, &name.strategy).map(|expected| Expected {
-            coverage: expected.behind(guard),
+            coverage: expected.with_guard(guard),
             limit: expected.limit(guard),
             why: expected.why.clone(),
         });
         Ok(OpenedCell::new(row, cell, expected, self.stored_run(cell).await.as_deref()))
     }
 
-    async fn race(&self, data: &LearnerData, place: &Place) -> Result<Race, BoardError> {
+    async fn race(&self, data: &LearnerData, place: &MatrixQuery) -> Result<Race, BoardError> {
         let name = place.race.as_deref().unwrap_or(DEFAULT_RACE);
         let script = self.script(&data.learner, name).await?;
         let mut lines = Vec::new();
@@ -359,9 +359,9 @@ impl Board {
                 json!({
                     "cell": CellName::new(&cell.strategy, &row.fault).to_string(),
                     "predicted": cell.prediction.map(|prediction| prediction.covered),
-                    "under_way": cell.under_way.map(|each| match each {
-                        UnderWay::Waits => "waits",
-                        UnderWay::Runs => "runs",
+                    "under_way": cell.run_status.map(|each| match each {
+                        RunStatus::Waits => "waits",
+                        RunStatus::Runs => "runs",
                     }),
                     "measured": measured.map(|measured| measured.coverage),
                     "limit": measured.and_then(Measured::limit),
@@ -402,8 +402,8 @@ fn read_row(lab: &Lab, row: MeasuredRow) -> Result<((String, String, String), Me
     let broken = |error: serde_json::Error| LabError::Lab(error.to_string());
     let figures = row.figures.map(serde_json::from_value).transpose().map_err(broken)?;
     let outdated = match own::find(lab, &row.strategy.as_str().into()) {
-        Some(lock) => !today::is_todays_of_own(&row.script, lock, &row.guard, row.script_hash.as_deref()),
-        None => !today::is_todays(&row.script, &row.strategy, &row.guard, row.script_hash.as_deref()),
+        Some(lock) => !outdated::is_current_for_own_lock(&row.script, lock, &row.guard, row.script_hash.as_deref()),
+        None => !outdated::is_current(&row.script, &row.strategy, &row.guard, row.script_hash.as_deref()),
     };
     let measured = Measured { coverage: coverage(&row.coverage)?, why: row.why, figures, run: row.run, outdated };
     Ok(((row.script, row.strategy, row.guard), measured))

@@ -297,7 +297,7 @@ impl Measured {
             return false;
         }
         let Some(expected) = self.cell.expected() else { return false };
-        let wanted = (expected.behind(self.cell.guard), expected.limit(self.cell.guard));
+        let wanted = (expected.with_guard(self.cell.guard), expected.limit(self.cell.guard));
         self.coverage != Coverage::Inconclusive && !self.outdated && wanted != (self.coverage, self.limit())
     }
 }

@@ -24,7 +24,7 @@ use super::cell::{Cell, CellError, Measured};
 use super::faults::{self, Fault};
 use super::report::Matrix;
 use super::timing::Timing;
-use crate::command::{self, DIFFERS, GOOD, NO_RESULT};
+use crate::command::{self, EXIT_INCONCLUSIVE, EXIT_MISMATCH, EXIT_OK};
 use crate::lab::{Lab, LabConfig};
 use crate::own::options::{LockOptions, Programs};
 use crate::run::export::Export;
@@ -132,7 +132,7 @@ impl Selection {
         for name in &args.guards {
             match (name.as_str(), name.parse()) {
                 ("none", _) => guards.push(None),
-                ("all", _) => guards.extend([None].into_iter().chain(Guard::LADDER.map(Some))),
+                ("all", _) => guards.extend([None].into_iter().chain(Guard::ALL.map(Some))),
                 (_, Ok(guard)) => guards.push(Some(guard)),
                 (_, Err(error)) => problems.push(format!("--guards: {error}")),
             }
@@ -190,7 +190,7 @@ async fn measure(args: Args, selection: Selection, lab: Arc<Lab>, cancel: Cancel
     let mut results = Results {
         folder: args.record.clone().unwrap_or_else(|| default_folder(&lab)),
         bar: progress(cells.len()),
-        status: GOOD,
+        status: EXIT_OK,
         measured: Vec::new(),
     };
     let mut running = start(&lab, cells, jobs, &cancel);
@@ -224,13 +224,13 @@ async fn measure(args: Args, selection: Selection, lab: Arc<Lab>, cancel: Cancel
     if matrix.cells.iter().any(|measured| matrix.misses_requirement(measured))
         || matrix.rejected_locks().next().is_some()
     {
-        status = status.max(DIFFERS);
+        status = status.max(EXIT_MISMATCH);
     }
     if let Some(file) = &args.junit
         && let Err(error) = std::fs::write(file, super::junit::report(&matrix))
     {
         output::error(format_args!("{}: {error}", file.display()));
-        status = NO_RESULT;
+        status = EXIT_INCONCLUSIVE;
     }
     if args.json {
         output::line(matrix.json());
@@ -252,7 +252,7 @@ async fn measure(args: Args, selection: Selection, lab: Arc<Lab>, cancel: Cancel
 /// Counts the cells whose result was as expected. Returns `None` if no cell has an expected result.
 fn summary(cells: &[Measured]) -> Option<String> {
     let compared = || cells.iter().filter(|measured| measured.figures.is_some() && measured.cell.expected().is_some());
-    let (total, good) = (compared().count(), compared().filter(|measured| status_of(measured) == GOOD).count());
+    let (total, good) = (compared().count(), compared().filter(|measured| status_of(measured) == EXIT_OK).count());
     (total > 0).then(|| format!("Results as expected: {good} of {total} that have an expectation."))
 }
 
@@ -284,7 +284,7 @@ impl Results {
 
     fn failed(&mut self, why: impl Display) {
         self.bar.suspend(|| output::error(why));
-        self.status = NO_RESULT;
+        self.status = EXIT_INCONCLUSIVE;
     }
 }
 
@@ -319,11 +319,11 @@ fn progress(cells: usize) -> ProgressBar {
 
 fn status_of(measured: &Measured) -> u8 {
     if measured.differs() {
-        DIFFERS
+        EXIT_MISMATCH
     } else if measured.coverage == Coverage::Inconclusive {
-        NO_RESULT
+        EXIT_INCONCLUSIVE
     } else {
-        GOOD
+        EXIT_OK
     }
 }
 

@@ -32,7 +32,7 @@ pub struct Expected {
 
 impl Expected {
     /// The expected result if the receiver checks writes with `guard`. `None` gives the result of the lock alone.
-    pub fn behind(&self, guard: Option<Guard>) -> Coverage {
+    pub fn with_guard(&self, guard: Option<Guard>) -> Coverage {
         let own = match guard {
             None => None,
             Some(Guard::MaxSeen) => self.max_seen,
@@ -46,7 +46,7 @@ impl Expected {
     /// there is no limit, or if the fault is not covered.
     pub fn limit(&self, guard: Option<Guard>) -> Option<Limit> {
         let is_removed = guard.is_some_and(|guard| self.no_limit_behind.contains(&guard));
-        self.limit.filter(|_| !is_removed && self.behind(guard) == Coverage::Covered)
+        self.limit.filter(|_| !is_removed && self.with_guard(guard) == Coverage::Covered)
     }
 }
 
@@ -106,7 +106,8 @@ mod tests {
         for fault in faults::ALL {
             let _ = write!(table, "| {} |", fault.title.replace('’', "'"));
             for name in &names {
-                let cell = match of(fault.name, name).map(|expected| (expected.behind(None), expected.limit(None))) {
+                let cell = match of(fault.name, name).map(|expected| (expected.with_guard(None), expected.limit(None)))
+                {
                     None => "–".to_owned(),
                     Some((Coverage::Covered, None)) => "✓".to_owned(),
                     Some((Coverage::Covered, Some(limit))) => format!("✓ {limit}"),

@@ -39,9 +39,9 @@ impl LockLocation {
             },
             LockAt::SlotRow => LockLocation::Claim,
             LockAt::LocksRow | LockAt::RowLock | LockAt::Advisory | LockAt::JobRow => LockLocation::Postgres,
-            LockAt::EtcdLine => LockLocation::Etcd,
+            LockAt::EtcdQueue => LockLocation::Etcd,
             LockAt::LeaseObject => LockLocation::Leader,
-            LockAt::ZooKeeperLine => LockLocation::ZooKeeper,
+            LockAt::ZooKeeperQueue => LockLocation::ZooKeeper,
         }
     }
 

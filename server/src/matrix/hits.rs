@@ -15,7 +15,7 @@ pub struct Hits {
     /// One text per fault, for example `paused B, the holder`.
     faults: Vec<String>,
     /// Replicas that the script tried to advance into the critical section, but that did not get the lock.
-    kept_out: BTreeSet<String>,
+    locked_out: BTreeSet<String>,
     /// Set to an error message if no replica had the role that a fault targets, such as lock holder.
     pub no_target: Option<String>,
     /// Set to an explanation if the holder released the lock just before the fault took effect.
@@ -34,8 +34,8 @@ impl Hits {
     /// Describes in one line which replicas were hit by faults or failed to get the lock. Returns `None` if there were
     /// none.
     pub fn summary(&self) -> Option<String> {
-        let kept_out = self.kept_out.iter().map(|name| format!("{name} was kept out"));
-        let all: Vec<String> = self.faults.iter().cloned().chain(kept_out).collect();
+        let locked_out = self.locked_out.iter().map(|name| format!("{name} was kept out"));
+        let all: Vec<String> = self.faults.iter().cloned().chain(locked_out).collect();
         (!all.is_empty()).then(|| all.join("; "))
     }
 }
@@ -102,7 +102,7 @@ impl Reader {
     }
 
     fn record_fault(&mut self, action: &Action) {
-        let Some((verb, names)) = action.describe().strikes else { return };
+        let Some((verb, names)) = action.describe().victims else { return };
         for name in names {
             let role = match self.roles.role(name, None) {
                 Role::Holder if self.has_lock => "the holder",
@@ -121,7 +121,7 @@ impl Reader {
         }
     }
 
-    /// Records in `kept_out` the replicas that the scenario tried to advance into the critical section, but that did
+    /// Records in `locked_out` the replicas that the scenario tried to advance into the critical section, but that did
     /// not get the lock.
     fn advanced(&mut self, names: &[String], until: &Gate) {
         if !matches!(until, Gate::Enter | Gate::Effect | Gate::Leave) {
@@ -130,7 +130,7 @@ impl Reader {
         for name in names {
             let newest = self.attempts.iter().rfind(|attempt| attempt.replica == *name);
             if newest.is_some_and(|attempt| !self.holders.contains(attempt)) {
-                self.hits.kept_out.insert(name.clone());
+                self.hits.locked_out.insert(name.clone());
             }
         }
     }
@@ -138,7 +138,7 @@ impl Reader {
 
 #[cfg(test)]
 mod tests {
-    use locks::event::{Problem, Source, Whose};
+    use locks::event::{Blame, Problem, Source};
     use locks::ids::{Slot, Token};
     use locks::machine::Outcome;
     use locks::setup::Setup;
@@ -226,7 +226,7 @@ mod tests {
         let text = "nobody waited".to_owned();
         let log = [
             event(1, None, Kind::StepBegan { step: 1, action: Action::Role(casting) }),
-            event(2, None, Kind::StepEnded { step: 1, problem: Some(Problem { whose: Whose::Fault, text }) }),
+            event(2, None, Kind::StepEnded { step: 1, problem: Some(Problem { whose: Blame::Fault, text }) }),
         ];
         assert_eq!(Hits::of(&log).no_target.unwrap(), "nobody waited");
     }

@@ -151,12 +151,12 @@ mod tests {
         let change = SetupChange { strategy: Some("redlock".into()), ..SetupChange::default() };
         own.steps.push(step(Action::Set(change.clone())));
         own.steps.push(step(Action::Set(SetupChange { lease_ms: Some(900), ..change })));
-        let raced = with_strategy(&own, &"pg-lease".into(), Some(Guard::MaxSeen));
+        let replayed = with_strategy(&own, &"pg-lease".into(), Some(Guard::MaxSeen));
         assert_eq!(
-            (raced.setup.strategy.to_string().as_str(), &raced.setup.guard[..]),
+            (replayed.setup.strategy.to_string().as_str(), &replayed.setup.guard[..]),
             ("pg-lease", &[Guard::MaxSeen][..])
         );
-        let kept: Vec<&Action> = raced.steps.iter().map(|step| &step.action).collect();
+        let kept: Vec<&Action> = replayed.steps.iter().map(|step| &step.action).collect();
         let lease = SetupChange { lease_ms: Some(900), ..SetupChange::default() };
         assert_eq!(kept[1..], [&Action::Set(lease)], "a step that changes nothing else is removed");
     }

@@ -62,7 +62,7 @@ mod tests {
     }
 
     #[test]
-    fn takeover_within_one_lease_is_no_limit() {
+    fn takeover_within_one_lease_reports_no_limit() {
         let figures = |takeover_ms| Figures { takeover_ms, ..Figures::default() };
         assert_eq!(taken_over_after(&figures(Some(8_940)), 3000), Some(Limit::AfterLeases(3)));
         assert_eq!(taken_over_after(&figures(Some(12)), 3000), None);

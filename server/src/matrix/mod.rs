@@ -12,7 +12,7 @@
 //! | [`own`], [`advice`] | adapts the scripts to own locks, and explains their results |
 //! | [`limit`] | measures the timeout of locks that have no lease |
 //! | [`machine`] | detects runs that prove nothing because the machine was too busy |
-//! | [`today`] | detects results that were measured with an older script |
+//! | [`outdated`] | detects results that were measured with an older script |
 //! | [`job`], [`queue`], [`board`] | the matrix page: what to run, the queue of runs, and the data of the page |
 //! | [`hits`] | finds which replicas the faults hit in a strategy comparison |
 //! | [`cli`], [`report`], `junit` | `aegis matrix` |
@@ -28,8 +28,8 @@ pub mod job;
 mod junit;
 pub mod limit;
 pub mod machine;
+pub mod outdated;
 pub mod own;
 pub mod queue;
 pub mod report;
 pub mod timing;
-pub mod today;

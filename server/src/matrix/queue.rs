@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::num::NonZeroUsize;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use app::matrix::UnderWay;
+use app::matrix::RunStatus;
 use app::matrix::place::guard_name;
 use locks::guard::Guard;
 use locks::matrix::Coverage;
@@ -58,7 +58,7 @@ pub enum StartError {
 }
 
 struct Pending {
-    under_way: UnderWay,
+    run_status: RunStatus,
     cancel: CancellationToken,
 }
 
@@ -112,7 +112,7 @@ impl MatrixQueue {
         let count = new_jobs.len();
         for (key, job) in new_jobs {
             let cancel = shared.closing.child_token();
-            pending.insert(key.clone(), Pending { under_way: UnderWay::Waits, cancel: cancel.clone() });
+            pending.insert(key.clone(), Pending { run_status: RunStatus::Waits, cancel: cancel.clone() });
             shared.tasks.spawn(shared.clone().run_job(key, job, cancel));
         }
         drop(pending);
@@ -128,10 +128,10 @@ impl MatrixQueue {
     }
 
     /// The waiting and running jobs of a learner.
-    pub fn under_way(&self, learner: &str) -> BTreeMap<Key, UnderWay> {
+    pub fn run_status(&self, learner: &str) -> BTreeMap<Key, RunStatus> {
         let pending = self.0.pending();
         let own = pending.iter().filter(|(key, _)| key.learner == learner);
-        own.map(|(key, pending)| (key.clone(), pending.under_way)).collect()
+        own.map(|(key, pending)| (key.clone(), pending.run_status)).collect()
     }
 
     /// Notifies whenever a job is added, starts or ends.
@@ -163,7 +163,7 @@ impl Shared {
         let permits = cancel.run_until_cancelled(self.permits.clone().acquire_many_owned(needed)).await;
         if permits.is_some() {
             if let Some(pending) = self.pending().get_mut(&key) {
-                pending.under_way = UnderWay::Runs;
+                pending.run_status = RunStatus::Runs;
             }
             self.changed();
             if let Err(error) = self.measure(&key, &job, &cancel).await {
@@ -210,7 +210,7 @@ impl Shared {
             Err(CellError::Interrupted) => return Ok(()),
             Err(error) => MeasuredRow { why: Some(error.to_string()), ..row },
         };
-        Ok(self.lab.control().await?.keep_measured(&key.learner, &row).await?)
+        Ok(self.lab.control().await?.save_measured(&key.learner, &row).await?)
     }
 
     /// Saves the event logs from `result`, and returns `row` with the measurements filled in.

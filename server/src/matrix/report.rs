@@ -135,7 +135,7 @@ impl Matrix {
             if self.misses_requirement(measured) {
                 writeln!(out, "- **{at}**: required, but {}", describe(measured))?;
             } else if let (true, Some(expected)) = (measured.differs(), cell.expected()) {
-                let wanted = word(expected.behind(cell.guard), expected.limit(cell.guard));
+                let wanted = word(expected.with_guard(cell.guard), expected.limit(cell.guard));
                 writeln!(out, "- **{at}**: {}, expected {wanted} ({})", describe(measured), expected.why)?;
             } else if measured.outdated {
                 writeln!(out, "- {at}: this result is outdated, because the fault script has changed. Run it again")?;
@@ -189,7 +189,7 @@ fn cell_json(measured: &Measured) -> Value {
         "outdated": measured.outdated,
         "figures": measured.figures,
         "inconclusive_because": measured.why,
-        "expected": expected.map(|expected| expected.behind(cell.guard)),
+        "expected": expected.map(|expected| expected.with_guard(cell.guard)),
         "expected_limit": expected.and_then(|expected| expected.limit(cell.guard)),
         "because": expected.map(|expected| &expected.why),
         "differs": measured.differs(),

@@ -9,7 +9,7 @@ use tokio_util::sync::CancellationToken;
 use super::options::{self, Programs};
 use super::{OwnError, gallery, probe};
 use crate::adapter::check::Report;
-use crate::command::{self, BAD, DIFFERS, GOOD, NO_RESULT};
+use crate::command::{self, EXIT_INCONCLUSIVE, EXIT_MISMATCH, EXIT_OK, EXIT_USAGE};
 use crate::lab::{Lab, LabConfig};
 use crate::output;
 use crate::protocol::adapter::Program;
@@ -49,7 +49,9 @@ pub fn main(command: Command) -> ExitCode {
         Command::List => Ok(list()),
         Command::Install { names } => install(&names).map(|()| list()),
     };
-    ExitCode::from(printed.map(|text| output::line(text.trim_end())).map_err(output::error).map_or(BAD, |()| GOOD))
+    ExitCode::from(
+        printed.map(|text| output::line(text.trim_end())).map_err(output::error).map_or(EXIT_USAGE, |()| EXIT_OK),
+    )
 }
 
 fn list() -> String {
@@ -76,12 +78,12 @@ async fn check(program: Program, lab: Arc<Lab>, cancel: CancellationToken) -> u8
     let Report { passed, problems, failure, .. } = match report {
         Some(Ok(report)) => report,
         Some(Err(error)) => return print_error(&error),
-        None => return NO_RESULT,
+        None => return EXIT_INCONCLUSIVE,
     };
     passed.iter().for_each(|text| output::line(format_args!("ok     {text}")));
     problems.iter().chain(&failure).for_each(|text| output::line(format_args!("WRONG  {text}")));
     if failure.is_some() || !problems.is_empty() {
-        return DIFFERS;
+        return EXIT_MISMATCH;
     }
     let words = [&program.command].into_iter().chain(&program.args).map(String::as_str);
     let command = shlex::try_join(words).unwrap_or_default();
@@ -89,7 +91,7 @@ async fn check(program: Program, lab: Arc<Lab>, cancel: CancellationToken) -> u8
         "\nThe adapter follows the protocol. Now measure the lock under faults:\n    aegis matrix --lock mine={} --strategies own/mine",
         shlex::try_quote(&command).unwrap_or_default()
     ));
-    GOOD
+    EXIT_OK
 }
 
 /// Loads the user-supplied locks given on the command line. On failure, prints the error, closes the lab and returns
@@ -99,7 +101,7 @@ pub async fn load_or_close(lab: &Lab, programs: &Programs, cancel: &Cancellation
         _ if programs.is_empty() => return Ok(()),
         Some(Ok(())) => return Ok(()),
         Some(Err(error)) => print_error(&error),
-        None => NO_RESULT,
+        None => EXIT_INCONCLUSIVE,
     };
     lab.close().await;
     Err(status)
@@ -107,5 +109,5 @@ pub async fn load_or_close(lab: &Lab, programs: &Programs, cancel: &Cancellation
 
 fn print_error(error: &OwnError) -> u8 {
     output::error(error);
-    if matches!(error, OwnError::Lab(_)) { NO_RESULT } else { BAD }
+    if matches!(error, OwnError::Lab(_)) { EXIT_INCONCLUSIVE } else { EXIT_USAGE }
 }

@@ -99,7 +99,7 @@ mod tests {
     }
 
     #[test]
-    fn unexpected_responses_are_no_reply() {
+    fn unexpected_responses_do_not_parse() {
         assert_eq!(BankReply::parse(409, br#"{"accepted":true,"nth":1}"#), None, "status and body disagree");
         assert_eq!(BankReply::parse(500, b""), None);
     }

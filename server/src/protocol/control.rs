@@ -68,7 +68,7 @@ pub enum Control {
 }
 
 /// The exit status of a replica that cannot work safely. The replica logs the reason as an event before it exits.
-pub const REFUSED: u8 = 3;
+pub const EXIT_REFUSED: u8 = 3;
 
 /// How a replica logs in to Postgres through its proxy.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -4,7 +4,7 @@
 use std::fmt;
 use std::str::FromStr;
 
-use locks::ids::BadName;
+use locks::ids::InvalidName;
 
 /// Request header that carries a [`SessionName`] to the bank.
 pub const SESSION_HEADER: &str = "x-aegis-session";
@@ -33,9 +33,9 @@ impl fmt::Display for SessionName {
 }
 
 impl FromStr for SessionName {
-    type Err = BadName;
-    fn from_str(text: &str) -> Result<Self, BadName> {
-        let bad = || BadName { text: text.to_owned(), wanted: "a session, as `replica.incarnation/name`" };
+    type Err = InvalidName;
+    fn from_str(text: &str) -> Result<Self, InvalidName> {
+        let bad = || InvalidName { text: text.to_owned(), wanted: "a session, as `replica.incarnation/name`" };
         let (process, session) = text.split_once('/').ok_or_else(bad)?;
         let (replica, incarnation) = process.rsplit_once('.').ok_or_else(bad)?;
         let incarnation = incarnation.parse().map_err(|_| bad())?;

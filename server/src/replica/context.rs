@@ -7,7 +7,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use locks::event::{Kind, Param, Problem, Whose};
+use locks::event::{Blame, Kind, Param, Problem};
 use locks::ids::{At, AttemptId, Endpoint, Token};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
@@ -16,7 +16,7 @@ use tokio::time::Instant;
 
 use super::event_writer::EventWriter;
 use crate::clock::now_us;
-use crate::protocol::control::{PostgresLogin, REFUSED, RedisLogin, RedisUser};
+use crate::protocol::control::{EXIT_REFUSED, PostgresLogin, RedisLogin, RedisUser};
 use crate::protocol::session::SessionName;
 
 pub(super) struct Context {
@@ -89,8 +89,8 @@ impl Context {
 
     /// Reports why the replica cannot work safely, and ends the process.
     pub(super) fn refuse(&self, text: String) -> ! {
-        self.emit(Kind::Trouble { problem: Problem { whose: Whose::Yours, text } });
-        std::process::exit(i32::from(REFUSED))
+        self.emit(Kind::Trouble { problem: Problem { whose: Blame::Yours, text } });
+        std::process::exit(i32::from(EXIT_REFUSED))
     }
 
     /// The local port of the proxy for `endpoint`.

@@ -20,7 +20,7 @@ enum Signal {
 }
 
 /// The stack size in bytes. It is small because the thread only waits.
-const STACK: usize = 64 * 1024;
+const STACK_BYTES: usize = 64 * 1024;
 
 /// Starts a handler on a new thread. That thread calls `done` when the work ends.
 pub(super) fn start(
@@ -31,7 +31,7 @@ pub(super) fn start(
     let (signals, receiver) = channel();
     let deadline = Instant::now() + work;
     let left = move || deadline.saturating_duration_since(Instant::now());
-    std::thread::Builder::new().name("handler".to_owned()).stack_size(STACK).spawn(move || {
+    std::thread::Builder::new().name("handler".to_owned()).stack_size(STACK_BYTES).spawn(move || {
         let how = loop {
             match receiver.recv_timeout(left()) {
                 Err(RecvTimeoutError::Timeout) | Ok(Signal::End) => break WorkEnd::Done,

@@ -38,9 +38,9 @@ use crate::output;
 use crate::protocol::control::Control;
 
 /// Exit status after a control line that the replica cannot parse or execute.
-const USAGE: u8 = 2;
+const EXIT_USAGE: u8 = 2;
 /// Exit status after a panic, the same as Rust's own.
-const PANICKED: u8 = 101;
+const EXIT_PANIC: u8 = 101;
 
 /// `aegis replica`: executes control lines until it is told to shut down.
 pub fn main() -> ExitCode {
@@ -62,7 +62,7 @@ pub fn main() -> ExitCode {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
             output::error(format_args!("replica: {error}"));
-            ExitCode::from(USAGE)
+            ExitCode::from(EXIT_USAGE)
         }
     }
 }
@@ -72,7 +72,7 @@ fn end_on_panic() {
     let hook = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {
         hook(panic);
-        std::process::exit(i32::from(PANICKED));
+        std::process::exit(i32::from(EXIT_PANIC));
     }));
 }
 
@@ -88,7 +88,7 @@ fn read(lines: &mpsc::UnboundedSender<Control>) {
             Ok(control) => drop(lines.send(control)),
             Err(error) => {
                 output::error(format_args!("replica: invalid control message on standard input: {error}"));
-                std::process::exit(i32::from(USAGE));
+                std::process::exit(i32::from(EXIT_USAGE));
             }
         }
     }

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use chrono::DateTime;
 use locks::catalog::timetable::parse_time;
-use locks::event::{Kind, Problem, Schedule, Whose};
+use locks::event::{Blame, Kind, Problem, Schedule};
 use locks::ids::{Endpoint, Slot};
 use locks::setup::Setup;
 use locks::strategy::{Unknown, dispatch};
@@ -219,7 +219,7 @@ impl Process {
     }
 
     fn report_problem(&self, text: String) {
-        self.context.emit(Kind::Trouble { problem: Problem { whose: Whose::Yours, text } });
+        self.context.emit(Kind::Trouble { problem: Problem { whose: Blame::Yours, text } });
     }
 
     fn send_to_all(&self, message: impl Fn() -> Message) {

@@ -20,7 +20,7 @@ const MAX_REMEMBERED: usize = 10_000;
 
 #[derive(Default)]
 pub(super) struct Timers {
-    bound: Vec<Bound>,
+    bound: Vec<BoundSchedule>,
     /// The times of the slots that have already fired, keyed by schedule.
     fired: BTreeMap<String, BTreeSet<i64>>,
     /// The wall clock at the last check.
@@ -35,7 +35,7 @@ pub(super) struct Timers {
     zone_rules: BTreeMap<String, String>,
 }
 
-struct Bound {
+struct BoundSchedule {
     schedule: String,
     timetable: Timetable,
     misfire: Misfire,
@@ -59,8 +59,8 @@ pub(super) struct Due {
     pub(super) unlisted: Vec<Slot>,
 }
 
-impl Bound {
-    fn new(schedule: &Schedule, timers: &Timers) -> Result<Bound, String> {
+impl BoundSchedule {
+    fn new(schedule: &Schedule, timers: &Timers) -> Result<BoundSchedule, String> {
         let zone = timers.zone_rules.get(&schedule.time_zone).unwrap_or(&schedule.time_zone);
         let mut timetable =
             Timetable::new(&schedule.cron, zone).map_err(|error| format!("schedule {}: {error}", schedule.name))?;
@@ -70,7 +70,7 @@ impl Bound {
         let misfire = schedule.misfire;
         let before = timers.counts_from_ms.and_then(|from_ms| Some(from_ms - timetable.at_or_before(from_ms)?));
         let (schedule, shift_ms) = (schedule.name.clone(), before.unwrap_or_default());
-        Ok(Bound { schedule, timetable, misfire, shift_ms, next_ms: None })
+        Ok(BoundSchedule { schedule, timetable, misfire, shift_ms, next_ms: None })
     }
 
     fn after(&self, ms: i64) -> Option<i64> {
@@ -111,7 +111,7 @@ impl Timers {
     pub(super) fn bind(&mut self, catalog: &[Schedule], now_ms: i64) -> Vec<String> {
         let (mut bound, mut problems) = (Vec::new(), Vec::new());
         for schedule in catalog.iter().filter(|schedule| !schedule.paused) {
-            match Bound::new(schedule, self) {
+            match BoundSchedule::new(schedule, self) {
                 Ok(one) => bound.push(one),
                 Err(problem) => problems.push(problem),
             }

@@ -14,24 +14,24 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Terminates the backends of replica `$1`. They are identified by application names such as
 /// `A.1/settle-invoices/lock`.
-const OF_REPLICA: &str = "\
+const TERMINATE_REPLICA: &str = "\
 select count(pg_terminate_backend(pid, 4000)) from pg_stat_activity
  where regexp_replace(split_part(application_name, '/', 1), '\\.[0-9]+$', '') = $1
    and application_name like '%/%' and datname = current_database()";
 /// Terminates all backends of the run's database and of the bank's database, except the caller's own. `$1` is the name
 /// suffix of the bank's database.
-const OF_ARENA: &str = "\
+const TERMINATE_ALL: &str = "\
 select count(pg_terminate_backend(pid, 4000)) from pg_stat_activity
  where datname in (current_database(), current_database() || $1) and pid <> pg_backend_pid()";
 
 /// Terminates a replica's Postgres backends, waits for them to exit, and returns how many there were.
-pub async fn terminate_of(env: &Environment, name: &str) -> Result<i64, ActError> {
-    terminate(env, OF_REPLICA, name).await
+pub async fn terminate_replica(env: &Environment, name: &str) -> Result<i64, ActError> {
+    terminate(env, TERMINATE_REPLICA, name).await
 }
 
 /// Terminates all Postgres backends of the run and its bank, waits for them to exit, and returns how many there were.
 pub async fn terminate_all(env: &Environment) -> Result<i64, ActError> {
-    terminate(env, OF_ARENA, "_bank").await
+    terminate(env, TERMINATE_ALL, "_bank").await
 }
 
 async fn terminate(env: &Environment, statement: &'static str, owner: &str) -> Result<i64, ActError> {

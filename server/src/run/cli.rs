@@ -21,7 +21,7 @@ use tokio_util::sync::CancellationToken;
 use super::export::Export;
 use super::report;
 use super::runner::{Finished, Outcome, RunScenario};
-use crate::command::{self, BAD, DIFFERS, GOOD, NO_RESULT};
+use crate::command::{self, EXIT_INCONCLUSIVE, EXIT_MISMATCH, EXIT_OK, EXIT_USAGE};
 use crate::lab::{Lab, LabConfig};
 use crate::{output, own, text};
 
@@ -158,7 +158,7 @@ async fn run_all(
     let jobs = args.jobs.or_else(|| std::thread::available_parallelism().ok()).map_or(1, NonZeroUsize::get);
     let planned = runs.len();
     let mut results =
-        Results { args: &args, status: GOOD, next: 0, early: BTreeMap::new(), shown: 0, others: Vec::new() };
+        Results { args: &args, status: EXIT_OK, next: 0, early: BTreeMap::new(), shown: 0, others: Vec::new() };
     let (mut waiting, mut running) = (runs.into_iter().enumerate(), JoinSet::new());
     let run_in_order = async {
         loop {
@@ -184,7 +184,7 @@ async fn run_all(
         output::error(format_args!(
             "interrupted after {shown} of {planned} runs had finished; the others have no result"
         ));
-        status = NO_RESULT;
+        status = EXIT_INCONCLUSIVE;
     }
     lab.close().await;
     status
@@ -209,7 +209,7 @@ impl Results<'_> {
             Ok((nth, file, finished)) => drop(self.early.insert(nth, (file, finished))),
             Err(error) => {
                 output::error(format_args!("a run ended with an internal error: {error}"));
-                self.status = NO_RESULT;
+                self.status = EXIT_INCONCLUSIVE;
             }
         }
         while let Some((file, finished)) = self.early.remove(&self.next) {
@@ -249,12 +249,12 @@ impl Results<'_> {
 fn show(args: &Args, file: &str, finished: Finished) -> u8 {
     let status = match finished.outcome {
         // Without expectations nothing was proved, so the exit status must not look like success.
-        Outcome::Held if !finished.scenario.expects_something() => NO_RESULT,
-        Outcome::Held => GOOD,
-        Outcome::Failed => DIFFERS,
-        Outcome::BadScenario(_) => BAD,
+        Outcome::Held if !finished.scenario.expects_something() => EXIT_INCONCLUSIVE,
+        Outcome::Held => EXIT_OK,
+        Outcome::Failed => EXIT_MISMATCH,
+        Outcome::BadScenario(_) => EXIT_USAGE,
         Outcome::Inconclusive(_) | Outcome::NotApplicable(_) | Outcome::LabFailed(_) | Outcome::Interrupted => {
-            NO_RESULT
+            EXIT_INCONCLUSIVE
         }
     };
     if args.json {
@@ -267,7 +267,7 @@ fn show(args: &Args, file: &str, finished: Finished) -> u8 {
             Ok(()) => status,
             Err(error) => {
                 output::error(format_args!("{}: {error}", folder.display()));
-                NO_RESULT
+                EXIT_INCONCLUSIVE
             }
         },
         None => status,

@@ -60,7 +60,7 @@ pub async fn carry_epochs_over(env: &Environment, setup: &Setup) -> Result<(), A
     for store in used_by(setup).into_iter().filter(|store| env.stores.check_runs(*store).is_ok()) {
         let counted = async {
             let mut admin = env.arena.connect_coordinator(store).await?;
-            while admin.count_up().await? < highest {}
+            while admin.bump_revision().await? < highest {}
             Ok(())
         };
         perform(env, store, &format!("count up to {highest}"), counted).await?;
@@ -76,7 +76,7 @@ pub async fn elapse(env: &Environment, ms: u64) -> Result<(), ActError> {
         return Ok(());
     }
     for store in used_by(&setup) {
-        let emptied = async { env.arena.connect_coordinator(store).await?.empty_lines().await };
+        let emptied = async { env.arena.connect_coordinator(store).await?.clear_queues().await };
         perform(env, store, "end all leases", emptied).await?;
     }
     Ok(())

@@ -14,7 +14,7 @@ use locks::ids::{AttemptId, CommandId, Endpoint, SinkName};
 
 /// How long to buffer a network message while waiting for the report of its command. Replicas report events in order,
 /// so any later event from the same replica ends the wait.
-pub const PATIENCE_US: u64 = 2_000_000;
+pub const MATCH_TIMEOUT_US: u64 = 2_000_000;
 
 /// Identifies a named connection from one replica process to a store or to the bank service.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -60,7 +60,7 @@ pub struct Label {
 /// A network message and the command that it carries, or `None` if no reported command matched.
 pub type LabelledMessage = (LinkMessage, Option<Label>);
 
-struct Announced {
+struct ReportedCommand {
     at_us: u64,
     label: Label,
 }
@@ -80,9 +80,9 @@ struct Connection {
 #[derive(Default)]
 pub struct Correlator {
     /// Commands that replicas have reported, but that are not yet matched to a network message.
-    announced: HashMap<SessionKey, Vec<Announced>>,
+    announced: HashMap<SessionKey, Vec<ReportedCommand>>,
     /// The time of the latest event of each process.
-    heard_us: HashMap<(String, u32), u64>,
+    last_event_us: HashMap<(String, u32), u64>,
     connections: HashMap<ConnectionKey, Connection>,
     /// The pending messages of each connection, with their arrival times. Empty queues are removed, because this map is
     /// scanned for every event and a run has hundreds of connections.
@@ -93,8 +93,8 @@ impl Correlator {
     /// Records a replica's event. Call [`Correlator::take_ready`] afterwards, because the event may identify the
     /// command in a buffered message.
     pub fn add_event(&mut self, replica: &str, incarnation: u32, at_us: u64, kind: &Kind) {
-        let heard_us = self.heard_us.entry((replica.to_owned(), incarnation)).or_default();
-        *heard_us = at_us.max(*heard_us);
+        let last_event_us = self.last_event_us.entry((replica.to_owned(), incarnation)).or_default();
+        *last_event_us = at_us.max(*last_event_us);
         let key = |endpoint, session: &str| SessionKey {
             replica: replica.to_owned(),
             incarnation,
@@ -136,14 +136,14 @@ impl Correlator {
     /// Forgets a replica process. Call this when the process is gone and all its messages have arrived.
     pub fn remove_process(&mut self, replica: &str, incarnation: u32) {
         self.announced.retain(|key, _| key.replica != replica || key.incarnation != incarnation);
-        self.heard_us.insert((replica.to_owned(), incarnation), u64::MAX);
+        self.last_event_us.insert((replica.to_owned(), incarnation), u64::MAX);
         self.connections.retain(|key, _| key.0 != replica || self.waiting.contains_key(key));
     }
 
     /// Removes and returns the messages that are matched to a command or can no longer be matched. Each connection's
     /// messages stay in order.
     pub fn take_ready(&mut self, now_us: u64) -> Vec<LabelledMessage> {
-        let Correlator { announced, heard_us, connections, waiting } = self;
+        let Correlator { announced, last_event_us, connections, waiting } = self;
         let mut ready = Vec::new();
         waiting.retain(|key, messages| {
             let connection = connections.entry(key.clone()).or_default();
@@ -158,10 +158,11 @@ impl Correlator {
                         let more = connection.latest.clone().filter(|_| !connection.answered);
                         let label = more.or_else(|| take_announced(announced, message));
                         let may_come = message.session.as_ref().is_none_or(|key| {
-                            let heard_us = heard_us.get(&(key.replica.clone(), key.incarnation));
-                            is_announced(&key.session) && heard_us.is_none_or(|heard_us| *heard_us <= message.read_us())
+                            let last_event_us = last_event_us.get(&(key.replica.clone(), key.incarnation));
+                            is_announced(&key.session)
+                                && last_event_us.is_none_or(|last_event_us| *last_event_us <= message.read_us())
                         });
-                        if label.is_none() && may_come && now_us < came_us.saturating_add(PATIENCE_US) {
+                        if label.is_none() && may_come && now_us < came_us.saturating_add(MATCH_TIMEOUT_US) {
                             return true;
                         }
                         connection.answered = false;
@@ -184,7 +185,7 @@ impl Correlator {
 
     fn announce(&mut self, key: SessionKey, at_us: u64, label: Label) {
         let announced = self.announced.entry(key).or_default();
-        announced.push(Announced { at_us, label });
+        announced.push(ReportedCommand { at_us, label });
     }
 }
 
@@ -196,7 +197,7 @@ fn is_announced(session: &str) -> bool {
 
 /// Removes and returns the last command that was reported before the proxy received `message`. Older reports are
 /// dropped: a connection carries one command at a time, so those commands never reached the proxy.
-fn take_announced(announced: &mut HashMap<SessionKey, Vec<Announced>>, message: &LinkMessage) -> Option<Label> {
+fn take_announced(announced: &mut HashMap<SessionKey, Vec<ReportedCommand>>, message: &LinkMessage) -> Option<Label> {
     let read_us = message.read_us();
     let of_session = announced.get_mut(message.session.as_ref()?)?;
     let place = of_session.iter().rposition(|announced| announced.at_us <= read_us)?;
@@ -278,8 +279,8 @@ mod tests {
         let mut correlator = Correlator::default();
         correlator.add_message(110, message(110, Direction::Request));
         correlator.add_message(120, message(120, Direction::Reply));
-        assert!(correlator.take_ready(110 + PATIENCE_US - 1).is_empty());
-        assert_eq!(commands(&correlator.take_ready(110 + PATIENCE_US)), [None, None]);
+        assert!(correlator.take_ready(110 + MATCH_TIMEOUT_US - 1).is_empty());
+        assert_eq!(commands(&correlator.take_ready(110 + MATCH_TIMEOUT_US)), [None, None]);
     }
 
     #[test]

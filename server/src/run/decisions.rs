@@ -30,7 +30,7 @@ pub struct Decision {
     /// The state of the run just before the action.
     pub before: Position,
     /// The learner's thinking time: from the end of the previous action to the start of this one.
-    pub thought: Duration,
+    pub thinking_time: Duration,
     /// How long the action took.
     pub took: Duration,
 }
@@ -39,16 +39,16 @@ pub struct Decision {
 /// and whether the lock of the latest slot has expired.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Position {
-    replicas: BTreeMap<String, Vec<Waits>>,
+    replicas: BTreeMap<String, Vec<AttemptPosition>>,
     expired: bool,
 }
 
 /// The breakpoints at which a lock attempt is stopped, and the attempt's outcome if it has finished.
-type Waits = (Vec<Gate>, Option<Outcome>);
+type AttemptPosition = (Vec<Gate>, Option<Outcome>);
 
 impl Position {
     pub fn of(run: &RunState) -> Position {
-        let at_rest = run.replicas.iter().filter(|(_, replica)| replica.is_ready() && replica.is_at_rest());
+        let at_rest = run.replicas.iter().filter(|(_, replica)| replica.is_ready() && replica.is_idle());
         let replicas = at_rest.map(|(name, replica)| {
             let waits = replica.attempts.values().map(|one| {
                 let gates = one.at.iter().map(|(gate, _)| gate.clone()).collect();
@@ -150,13 +150,13 @@ mod tests {
     }
 
     fn made(actions: &[Action]) -> Vec<Decision> {
-        let (before, thought, took) = (Position::default(), Duration::ZERO, Duration::ZERO);
-        let of = |action: &Action| Decision { action: action.clone(), before: before.clone(), thought, took };
+        let (before, thinking_time, took) = (Position::default(), Duration::ZERO, Duration::ZERO);
+        let of = |action: &Action| Decision { action: action.clone(), before: before.clone(), thinking_time, took };
         actions.iter().map(of).collect()
     }
 
     #[test]
-    fn a_link_reads_back_as_the_same_moves() {
+    fn a_url_parses_back_to_the_same_moves() {
         let mut from = Setup { strategy: "redis-set-nx/look-then-take".into(), ..Setup::default() };
         from.gated = Gated::Yes(vec!["look".parse().unwrap()]);
         from.replicas = vec!["A".to_owned(), "B".to_owned()];
@@ -189,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn an_invalid_link_is_refused_with_a_reason() {
+    fn an_invalid_url_is_refused_with_a_reason() {
         for (setup, moves, expected) in [
             ("", "", "1 to"),
             ("replicas = [\"A\"]", "fire = { schedule = \"settle-invoices\" }; Z", "Z"),

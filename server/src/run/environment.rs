@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use locks::action;
 use locks::catalog::timetable::parse_time;
-use locks::event::{EndReason, Fault, Kind, Problem, ProcessName, ProcessState, Schedule, Source, Whose};
+use locks::event::{EndReason, Fault, Kind, Problem, ProcessName, ProcessState, Schedule, Source, Blame};
 use locks::ids::{AttemptId, Endpoint, LockName, SinkName, Slot};
 use locks::setup::{Setup, StrategyName};
 use locks::strategy;
@@ -24,7 +24,7 @@ use tokio_util::task::TaskTracker;
 
 use super::aliases::Aliases;
 use super::error::ActError;
-use super::faults::Faults;
+use super::faults::ActiveFaults;
 use super::log::{Log, Recorder, RunId, new_run_id};
 use super::observer::Observer;
 use super::redis_pair;
@@ -119,7 +119,7 @@ pub struct MutableState {
     pub aliases: Aliases,
     /// Which of etcd and ZooKeeper the run has needed so far.
     pub coordinators: BTreeSet<Endpoint>,
-    faults: Faults,
+    faults: ActiveFaults,
 }
 
 impl MutableState {
@@ -136,7 +136,7 @@ impl MutableState {
             elapsed_ms: 0,
             aliases: Aliases::default(),
             coordinators: BTreeSet::new(),
-            faults: Faults::default(),
+            faults: ActiveFaults::default(),
         }
     }
 }
@@ -192,7 +192,7 @@ impl Environment {
             recorder.note(Kind::TimeSet { time_ms: parse_time(time).map_err(ActError::lab)? });
         }
         for text in arena.advice().iter().cloned() {
-            recorder.note(Kind::Trouble { problem: Problem { whose: Whose::Yours, text } });
+            recorder.note(Kind::Trouble { problem: Problem { whose: Blame::Yours, text } });
         }
         observer.write_catalog(&catalog).await?;
 
@@ -369,11 +369,11 @@ impl EnvironmentParts {
 
     /// Fails if there is no such replica. The replica need not be running.
     pub fn check_known(&self, name: &str) -> Result<(), ActError> {
-        let there = self.replicas.names();
-        if there.iter().any(|known| known == name) {
+        let known_names = self.replicas.names();
+        if known_names.iter().any(|known| known == name) {
             return Ok(());
         }
-        Err(ActError::NoReplica { name: name.to_owned(), there })
+        Err(ActError::NoReplica { name: name.to_owned(), known_names })
     }
 
     /// Fails if the replica is unknown or its process has exited. A paused replica passes the check.
@@ -420,10 +420,10 @@ impl EnvironmentParts {
             (state.clocks.get(name).copied(), state.elapsed_ms)
         };
         if let Some(shift_ms) = shift {
-            self.replicas.tell(name, Control::Clock { shift_ms })?;
+            self.replicas.send_control(name, Control::Clock { shift_ms })?;
         }
         if elapsed_ms > 0 {
-            self.replicas.tell(name, Control::Elapsed { elapsed_ms })?;
+            self.replicas.send_control(name, Control::Elapsed { elapsed_ms })?;
         }
         let applied = self.state_watch.until(CLOCK_LIMIT, |run| {
             let Some(replica) = run.replicas.get(name).filter(|replica| replica.runs() && replica.is_ready()) else {
@@ -523,7 +523,7 @@ pub(super) fn check_observable(arena: &Arena, setup: &Setup) -> Result<(), ActEr
     let own = setup.replica.values().filter_map(|replica| replica.strategy.as_ref());
     let mut infos = own.chain([&setup.strategy]).filter_map(|name| strategy::info(&name.strategy));
     let uses_redis = infos.any(|info| info.uses.iter().any(|endpoint| matches!(endpoint, Endpoint::Redis(_))));
-    match arena.blind() {
+    match arena.why_unobservable() {
         Some(why) if uses_redis => Err(ActError::BadValue(why.to_owned())),
         _ => Ok(()),
     }

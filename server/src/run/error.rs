@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use locks::event::{Problem, Whose};
+use locks::event::{Blame, Problem};
 use locks::ids::Endpoint;
 
 use crate::error::LabError;
@@ -11,11 +11,11 @@ use crate::error::LabError;
 pub enum ActError {
     #[error("{action} is not supported yet")]
     NotSupported { action: &'static str },
-    #[error("there is no replica {name}; choose from {}", there.join(", "))]
+    #[error("there is no replica {name}; choose from {}", known_names.join(", "))]
     NoReplica {
         name: String,
         /// The names of all existing replicas.
-        there: Vec<String>,
+        known_names: Vec<String>,
     },
     #[error("there is already a replica {name}; choose another name")]
     ReplicaExists { name: String },
@@ -58,11 +58,11 @@ pub enum ActError {
     /// The process of a store ended although no fault was injected.
     #[error("{text}; start it again first")]
     StoreCrashed { store: Endpoint, text: String },
-    #[error("there is no schedule {name}; choose from {}", there.join(", "))]
+    #[error("there is no schedule {name}; choose from {}", known_names.join(", "))]
     NoSchedule {
         name: String,
         /// The names of all existing schedules.
-        there: Vec<String>,
+        known_names: Vec<String>,
     },
     #[error("no program is configured for the lock own/{0}; provide one with --lock {0}='COMMAND'")]
     NoOwnLock(String),
@@ -83,7 +83,7 @@ pub enum ActError {
     /// The replica cannot reach the requested breakpoint, because it did not get the lock or its attempt has ended.
     /// This makes a run inconclusive, unless the run is a replay of a live session.
     #[error("{0}")]
-    NoFurther(String),
+    GateUnreachable(String),
     /// An `assert` step found an unexpected value.
     #[error("{0}")]
     Differs(String),
@@ -95,11 +95,11 @@ pub enum ActError {
 
 impl ActError {
     /// Who caused the error: the user, an injected fault, or the lab itself.
-    pub fn whose(&self) -> Whose {
+    pub fn whose(&self) -> Blame {
         match self {
-            ActError::Lab(_) | ActError::StoreCrashed { .. } => Whose::Lab,
-            ActError::Inconclusive(_) | ActError::NoFurther(_) => Whose::Fault,
-            _ => Whose::Yours,
+            ActError::Lab(_) | ActError::StoreCrashed { .. } => Blame::Lab,
+            ActError::Inconclusive(_) | ActError::GateUnreachable(_) => Blame::Fault,
+            _ => Blame::Yours,
         }
     }
 

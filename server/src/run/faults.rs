@@ -4,12 +4,12 @@ use locks::event::Fault;
 
 /// The active faults, in the order in which they began.
 #[derive(Debug, Default)]
-pub struct Faults {
+pub struct ActiveFaults {
     count: u32,
     open: Vec<(u32, Fault)>,
 }
 
-impl Faults {
+impl ActiveFaults {
     /// Adds an active fault and returns its number. Returns `None` if the same fault is already active.
     pub fn begin(&mut self, what: &Fault) -> Option<u32> {
         if self.open.iter().any(|(_, open)| open == what) {
@@ -41,8 +41,8 @@ mod tests {
     }
 
     #[test]
-    fn a_fault_in_force_does_not_begin_again() {
-        let mut faults = Faults::default();
+    fn an_active_fault_does_not_begin_again() {
+        let mut faults = ActiveFaults::default();
         assert_eq!(faults.begin(&clock(1)), Some(1));
         assert_eq!(faults.begin(&clock(1)), None);
         assert_eq!(faults.begin(&clock(2)), Some(2));

@@ -17,7 +17,7 @@ use tokio::time::sleep;
 use super::log::{Log, RunId, end_copy};
 
 /// How often new events are written to the file.
-const EVERY: Duration = Duration::from_millis(100);
+const FLUSH_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The first line of the file. All other lines are events.
 #[derive(Debug, Serialize, Deserialize)]
@@ -75,7 +75,7 @@ async fn append(mut file: fs::File, log: Arc<Log>) {
         if ended {
             return;
         }
-        sleep(EVERY).await;
+        sleep(FLUSH_INTERVAL).await;
     }
 }
 

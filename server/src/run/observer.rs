@@ -7,9 +7,9 @@
 
 mod keys;
 mod keys_read;
-mod lines;
 mod locks_read;
 mod owner;
+mod queues;
 mod row_locks;
 mod rows;
 mod statements;
@@ -18,7 +18,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use locks::event::{Kind, Problem, Whose};
+use locks::event::{Blame, Kind, Problem};
 use locks::ids::{Endpoint, LockName};
 use locks::strategy::LockAt;
 use sqlx::postgres::{PgConnectOptions, PgListener, PgPool, PgPoolOptions};
@@ -90,8 +90,8 @@ impl Observer {
         let mut tasks = vec![tokio::spawn(listen(listener, recorder.clone(), requests.clone(), mark_sender))];
         let expired = Arc::new(Expired::default());
         let nodes = Reader::new(arena.clone(), watching.clone(), expired.clone());
-        let lines = lines::Reader::new(arena.clone(), watching.clone(), recorder.clone());
-        tasks.push(tokio::spawn(read_locks(watching.clone(), nodes, lines, received, recorder.clone(), state_watch)));
+        let queues = queues::Reader::new(arena.clone(), watching.clone(), recorder.clone());
+        tasks.push(tokio::spawn(read_locks(watching.clone(), nodes, queues, received, recorder.clone(), state_watch)));
         let observer = Observer {
             watching,
             pool,
@@ -232,7 +232,7 @@ async fn listen(
 async fn read_locks(
     pool: PgPool,
     mut nodes: Reader,
-    mut lines: lines::Reader,
+    mut queues: queues::Reader,
     mut requests: mpsc::UnboundedReceiver<ReadRequest>,
     recorder: Recorder,
     state_watch: Arc<StateWatch>,
@@ -263,10 +263,10 @@ async fn read_locks(
         // The new strategy stores its locks elsewhere, so discard the previous readings.
         if std::mem::replace(&mut last_at, lock_at) != lock_at {
             last.clear();
-            lines.forget();
+            queues.forget();
         }
         nodes.own_lock = state_watch.look(|run| run.adapters.profile.clone());
-        let read = read_from(lock_at, &pool, &mut nodes, &mut lines, &known, &stopped, &state_watch);
+        let read = read_from(lock_at, &pool, &mut nodes, &mut queues, &known, &stopped, &state_watch);
         match timeout(READ_LIMIT, read).await {
             Ok(Ok(ReadResult { readings, again, whole })) => {
                 expiry = readings.iter().filter_map(|reading| reading.expires()).chain(again).min();
@@ -297,7 +297,7 @@ async fn read_locks(
             }
             Ok(Err(sqlx::Error::Database(error))) if !is_shutdown(error.code().as_deref()) => {
                 let text = format!("the locks could not be read from Postgres: {error}");
-                recorder.note(Kind::Trouble { problem: Problem { whose: Whose::Lab, text } });
+                recorder.note(Kind::Trouble { problem: Problem { whose: Blame::Lab, text } });
             }
             // The store is down or paused. Retry soon, so that no change is missed once the store is back.
             _ => {
@@ -313,7 +313,7 @@ async fn read_from(
     lock_at: LockAt,
     pool: &PgPool,
     nodes: &mut Reader,
-    lines: &mut lines::Reader,
+    queues: &mut queues::Reader,
     known: &[LockName],
     stopped: &BTreeSet<Endpoint>,
     state_watch: &StateWatch,
@@ -326,8 +326,8 @@ async fn read_from(
         LockAt::RowLock => row_locks::read(pool, row_locks::ROWS, known, state_watch).await?,
         LockAt::JobRow => row_locks::read(pool, row_locks::JOBS, known, state_watch).await?,
         LockAt::Advisory => row_locks::read(pool, row_locks::ADVISORY, known, state_watch).await?,
-        LockAt::Queue | LockAt::LeaseObject | LockAt::EtcdLine | LockAt::ZooKeeperLine => {
-            lines.read(lock_at, known, state_watch).await?
+        LockAt::Queue | LockAt::LeaseObject | LockAt::EtcdQueue | LockAt::ZooKeeperQueue => {
+            queues.read(lock_at, known, state_watch).await?
         }
     };
     Ok(ReadResult { readings, again, whole: true })

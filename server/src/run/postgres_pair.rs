@@ -22,7 +22,7 @@ const STANDBY: Endpoint = Endpoint::PostgresReplica;
 const LIMIT: Duration = Duration::from_secs(30);
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
-const FOLLOWS: &str = "select from pg_stat_replication where state = 'streaming' and sync_state = 'sync'";
+const IS_REPLICATING: &str = "select from pg_stat_replication where state = 'streaming' and sync_state = 'sync'";
 const PROMOTE: &str = "select pg_promote()";
 
 /// Starts the standby if a strategy in the set-up uses synchronous replication.
@@ -46,7 +46,7 @@ pub async fn ready(env: &Environment) -> Result<(), ActError> {
     standby.start(port).await.map_err(ActError::arena)?;
     env.stores.record_start(STANDBY).await;
     let follows = async {
-        while env.observer.execute(FOLLOWS).await? == 0 {
+        while env.observer.execute(IS_REPLICATING).await? == 0 {
             sleep(POLL_INTERVAL).await;
         }
         Ok(())

@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use locks::event::{Kind, Line, Problem, ProcessName, ProcessState, Source, Whose};
+use locks::event::{Blame, Kind, Line, Problem, ProcessName, ProcessState, Source};
 use locks::setup::Setup;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::unix::pipe;
@@ -25,7 +25,7 @@ use crate::arena::Arena;
 use crate::clock;
 use crate::link::Links;
 use crate::protocol::adapter::{Adapters, Addresses, Program};
-use crate::protocol::control::{Control, REFUSED};
+use crate::protocol::control::{Control, EXIT_REFUSED};
 use crate::warden::{Exit, Process};
 
 /// How long a replica may take to report that it is ready.
@@ -171,16 +171,16 @@ impl Replicas {
     /// Whether the replica exited because it rejected its set-up. If so, the replica has already logged the reason.
     fn has_refused(&self, name: &str) -> bool {
         let exit = self.lock().get(name).and_then(|handle| handle.process.exit());
-        exit == Some(Exit::Status(i32::from(REFUSED)))
+        exit == Some(Exit::Status(i32::from(EXIT_REFUSED)))
     }
 
     /// Sends a control message. Messages are handled in order. A paused replica handles them when it continues.
-    pub fn tell(&self, name: &str, control: Control) -> Result<(), ActError> {
+    pub fn send_control(&self, name: &str, control: Control) -> Result<(), ActError> {
         self.handle(name)?.control.send(control).map_err(|_| ActError::NotRunning { name: name.to_owned() })
     }
 
     /// Sends a control message to all running replicas.
-    pub fn tell_all(&self, control: &Control) {
+    pub fn send_to_all(&self, control: &Control) {
         for handle in self.lock().values() {
             // Ignore a failure: the replica is gone, and its next process starts with the current set-up.
             let _ = handle.control.send(control.clone());
@@ -304,8 +304,8 @@ impl Replicas {
 
     fn handle(&self, name: &str) -> Result<Handle, ActError> {
         let all = self.lock();
-        let there = || all.keys().cloned().collect();
-        all.get(name).cloned().ok_or_else(|| ActError::NoReplica { name: name.to_owned(), there: there() })
+        let known_names = || all.keys().cloned().collect();
+        all.get(name).cloned().ok_or_else(|| ActError::NoReplica { name: name.to_owned(), known_names: known_names() })
     }
 
     /// A poisoned mutex is safe to use here, because a panic cannot leave an entry half written.
@@ -349,8 +349,8 @@ impl Listener {
             (exit, clock::now_us())
         };
         let ((exit, gone_us), ()) = tokio::join!(gone, self.read(output));
-        // Exit status `REFUSED` is not a crash: the replica rejected its set-up and has already logged why.
-        if !self.ending.load(Ordering::Acquire) && exit != Exit::Status(i32::from(REFUSED)) {
+        // Exit status `EXIT_REFUSED` is not a crash: the replica rejected its set-up and has already logged why.
+        if !self.ending.load(Ordering::Acquire) && exit != Exit::Status(i32::from(EXIT_REFUSED)) {
             self.record_problem(format!("replica {} crashed ({exit}); see the end of its log", self.name));
         }
         self.traffic.remove_process(&self.name, self.incarnation);
@@ -388,6 +388,6 @@ impl Listener {
     }
 
     fn record_problem(&self, text: String) {
-        self.recorder.note(Kind::Trouble { problem: Problem { whose: Whose::Lab, text } });
+        self.recorder.note(Kind::Trouble { problem: Problem { whose: Blame::Lab, text } });
     }
 }

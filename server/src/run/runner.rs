@@ -11,7 +11,7 @@ use std::time::Duration;
 use chrono_tz::Tz;
 use futures_util::future::BoxFuture;
 use locks::action::Action;
-use locks::event::{EndReason, Event, Kind, Whose};
+use locks::event::{Blame, EndReason, Event, Kind};
 use locks::ids::Endpoint;
 use locks::judge::Verdict;
 use locks::scenario::{Checked, Scenario};
@@ -160,7 +160,7 @@ async fn play(env: &Environment, scenario: &Scenario) -> (Option<ActError>, Vec<
             Ok(()) => {}
             // Under another strategy, a replica may not get the lock that it got in the original run. That is a valid
             // result, so continue the replay.
-            Err(ActError::NoFurther(_)) if scenario.timed => {}
+            Err(ActError::GateUnreachable(_)) if scenario.timed => {}
             Err(ActError::Differs(observed)) => failed_asserts.push(Checked {
                 what: format!("step {number}, assert"),
                 expected: "no difference".to_owned(),
@@ -173,7 +173,7 @@ async fn play(env: &Environment, scenario: &Scenario) -> (Option<ActError>, Vec<
             // A hang or crash of a user-supplied lock is a test result, not an error of the run. Continue with the next
             // step.
             Err(
-                ActError::NoFurther(_)
+                ActError::GateUnreachable(_)
                 | ActError::NotRunning { .. }
                 | ActError::NotPaused { .. }
                 | ActError::Inconclusive(_),
@@ -184,7 +184,7 @@ async fn play(env: &Environment, scenario: &Scenario) -> (Option<ActError>, Vec<
     let limit = Duration::from_millis(scenario.setup.end_limit_ms);
     // A timeout here is not an error. Attempts that have not finished by then get the outcome `open`.
     tokio::select! {
-        _ = env.state_watch.until(limit, |run| run.is_at_rest().then_some(())) => (None, failed_asserts),
+        _ = env.state_watch.until(limit, |run| run.is_idle().then_some(())) => (None, failed_asserts),
         why = env.stores.wait_for_crash() => (Some(ActError::Lab(why)), failed_asserts),
     }
 }
@@ -201,13 +201,13 @@ fn outcome(stopped: Option<ActError>, events: &[Arc<Event>], checks: &[Checked])
     let failed = checks.iter().any(|check| !check.holds && !check.undecided);
     let undecided = checks.iter().find(|check| check.undecided);
     let lab = events.iter().find_map(|event| match &event.kind {
-        Kind::Trouble { problem } if problem.whose == Whose::Lab => Some(problem.text.clone()),
+        Kind::Trouble { problem } if problem.whose == Blame::Lab => Some(problem.text.clone()),
         _ => None,
     });
     match (lab, stopped) {
         (Some(text), _) => Outcome::LabFailed(text),
         (None, Some(ActError::Lab(text))) => Outcome::LabFailed(text),
-        (None, Some(ActError::Inconclusive(text) | ActError::NoFurther(text))) => Outcome::Inconclusive(text),
+        (None, Some(ActError::Inconclusive(text) | ActError::GateUnreachable(text))) => Outcome::Inconclusive(text),
         (None, Some(error @ ActError::NotApplicable(_))) => Outcome::NotApplicable(error.to_string()),
         (None, Some(error)) => Outcome::BadScenario(error.to_string()),
         (None, None) if failed => Outcome::Failed,

@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use locks::action::Action;
-use locks::event::{Event, Kind, Whose};
+use locks::event::{Blame, Event, Kind};
 use locks::homework::exercise;
 use locks::scenario::{Expect, Homework, Scenario, Step};
 use locks::setup::Setup;
@@ -84,7 +84,7 @@ fn steps_without_effect(events: &[Arc<Event>]) -> BTreeSet<u32> {
                 waiting.insert(*step);
             }
             Kind::StepEnded { step, problem: Some(problem) }
-                if problem.whose == Whose::Yours || waiting.contains(step) =>
+                if problem.whose == Blame::Yours || waiting.contains(step) =>
             {
                 skipped.insert(*step);
             }
@@ -109,7 +109,7 @@ fn homework_steps(events: &[Arc<Event>]) -> Vec<Action> {
 fn homework(events: &[Arc<Event>]) -> Option<Homework> {
     let Kind::Began { tag: Some(tag), .. } = &events.first()?.kind else { return None };
     let (name, schedule) = tag.strip_prefix("homework/")?.split_once('/')?;
-    if !exercise(name)?.language.is_run_by_a_store() {
+    if !exercise(name)?.language.needs_sandbox() {
         return None;
     }
     let mut runs_the_answer = false;

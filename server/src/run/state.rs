@@ -128,7 +128,7 @@ impl ReplicaState {
     }
 
     /// Whether the replica has nothing to do: each of its attempts has finished or is stopped at a breakpoint.
-    pub fn is_at_rest(&self) -> bool {
+    pub fn is_idle(&self) -> bool {
         self.fired.is_empty()
             && self.attempts.values().all(|attempt| attempt.outcome.is_some() || !attempt.at.is_empty())
     }
@@ -323,8 +323,8 @@ impl RunState {
 
     /// Whether every running replica has finished its attempts, is stopped at a breakpoint, or is stuck in a
     /// user-supplied lock.
-    pub fn is_at_rest(&self) -> bool {
-        self.replicas.iter().all(|(name, replica)| !replica.runs() || replica.is_at_rest() || self.adapters.hangs(name))
+    pub fn is_idle(&self) -> bool {
+        self.replicas.iter().all(|(name, replica)| !replica.runs() || replica.is_idle() || self.adapters.hangs(name))
     }
 }
 

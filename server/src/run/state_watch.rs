@@ -13,19 +13,19 @@ use super::state::RunState;
 #[derive(Debug)]
 pub struct StateWatch {
     recorder: Recorder,
-    current: Mutex<Current>,
+    current: Mutex<CachedState>,
 }
 
 /// A cached run state and its position in the event log.
 #[derive(Debug)]
-struct Current {
+struct CachedState {
     log: Arc<Log>,
     /// The sequence number of the last applied event.
     seq: u64,
     state: RunState,
 }
 
-impl Current {
+impl CachedState {
     /// Applies all new events. If the run has rolled over to a new log, drains the old log first.
     fn catch_up(&mut self, log: &Arc<Log>) {
         self.apply_new();
@@ -46,7 +46,7 @@ impl Current {
 
 impl StateWatch {
     pub fn new(recorder: Recorder) -> StateWatch {
-        let current = Current { log: recorder.log(), seq: 0, state: RunState::default() };
+        let current = CachedState { log: recorder.log(), seq: 0, state: RunState::default() };
         StateWatch { recorder, current: Mutex::new(current) }
     }
 

@@ -8,8 +8,8 @@ use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration as Time;
 
-use app::data::{Counted, RunLine};
-use app::stage::era;
+use app::data::{RunLine, RunMetrics};
+use app::stage::setup_period;
 use chrono::{DateTime, Duration, Utc};
 use locks::event::{EndReason, Event, Kind};
 use locks::judge::{self, Judge, Verdict};
@@ -104,7 +104,7 @@ impl RunStore {
         let log = String::from_utf8(log).map_err(|error| unstorable(&error.to_string()))?;
         let control = self.lab.control().await?;
         if let Some(owner) = owner {
-            control.see_learner(owner).await?;
+            control.touch_learner(owner).await?;
         }
         control.save_run(&run, &log).await?;
         Ok(run.id)
@@ -238,7 +238,7 @@ fn to_row(owner: Option<&str>, events: &[Arc<Event>]) -> Option<StoredRun> {
         title: title.clone(),
         tag: tag.clone(),
         script: script.clone(),
-        strategy: era::listed(&era::eras(events.iter().map(|event| &**event))),
+        strategy: setup_period::listed(&setup_period::setup_periods(events.iter().map(|event| &**event))),
         started_at,
         ended_at: started_at + Duration::microseconds(took_us),
         reason: reason(*why)?,
@@ -257,7 +257,7 @@ fn to_run_line(run: StoredRun) -> Result<RunLine, RunStoreError> {
     let verdict: Verdict = serde_json::from_value(run.verdict).map_err(broken)?;
     let of_homework = run.tag.as_ref().is_some_and(|tag| tag.starts_with("homework/"));
     // A homework run without outcomes has no critical sections, so counts would be meaningless.
-    let counted = (judged && (!of_homework || !verdict.outcomes.is_empty())).then(|| Counted {
+    let counted = (judged && (!of_homework || !verdict.outcomes.is_empty())).then(|| RunMetrics {
         overlaps: verdict.overlaps.iter().filter(|finding| finding.certain).count() as u32,
         effects_per_slot: verdict.most_effects(),
     });

@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use locks::event::{Kind, Problem, ProcessName, ProcessState, Source, Whose};
+use locks::event::{Blame, Kind, Problem, ProcessName, ProcessState, Source};
 use locks::ids::Endpoint;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
@@ -81,7 +81,7 @@ impl Stores {
                 return;
             }
             let text = format!("{endpoint} crashed ({exit}), although no fault was injected");
-            let kind = Kind::Trouble { problem: Problem { whose: Whose::Lab, text: text.clone() } };
+            let kind = Kind::Trouble { problem: Problem { whose: Blame::Lab, text: text.clone() } };
             recorder.note(kind);
             let process_name = ProcessName::Store(endpoint);
             let (pid, state) = (process.pid(), ProcessState::Gone);

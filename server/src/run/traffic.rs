@@ -8,7 +8,7 @@ use locks::event::{Kind, Line, Source};
 use tokio::sync::Notify;
 use tokio::time::sleep;
 
-use super::correlate::{Correlator, LabelledMessage, LinkMessage, PATIENCE_US, SessionKey};
+use super::correlate::{Correlator, LabelledMessage, LinkMessage, MATCH_TIMEOUT_US, SessionKey};
 use super::log::Recorder;
 use crate::clock;
 use crate::link::Passed;
@@ -48,7 +48,7 @@ impl Traffic {
         }
         let mut correlator = self.lock();
         let now_us = clock::now_us();
-        correlator.add_message(now_us, passage(passed));
+        correlator.add_message(now_us, to_link_message(passed));
         self.record(correlator.take_ready(now_us));
         if correlator.is_waiting() {
             self.waiting.notify_one();
@@ -65,7 +65,7 @@ impl Traffic {
         loop {
             self.waiting.notified().await;
             while self.lock().is_waiting() {
-                sleep(Duration::from_micros(PATIENCE_US / 2)).await;
+                sleep(Duration::from_micros(MATCH_TIMEOUT_US / 2)).await;
                 let mut correlator = self.lock();
                 self.record(correlator.take_ready(clock::now_us()));
             }
@@ -79,21 +79,21 @@ impl Traffic {
     }
 
     fn record(&self, due: Vec<LabelledMessage>) {
-        for (passage, label) in due {
+        for (to_link_message, label) in due {
             let (command, name, attempt) = match label {
                 Some(label) => (label.command, Some(label.name), label.attempt),
                 None => (None, None, None),
             };
             let kind = Kind::LinkPassed {
-                session: passage.session.map(|key| key.session),
+                session: to_link_message.session.map(|key| key.session),
                 command,
                 name,
                 attempt,
-                direction: passage.direction,
-                kept_us: passage.kept_us,
+                direction: to_link_message.direction,
+                kept_us: to_link_message.kept_us,
             };
-            let source = Source::Link { replica: passage.replica, endpoint: passage.endpoint };
-            self.recorder.record(passage.at_us, None, source, kind);
+            let source = Source::Link { replica: to_link_message.replica, endpoint: to_link_message.endpoint };
+            self.recorder.record(to_link_message.at_us, None, source, kind);
         }
     }
 
@@ -103,7 +103,7 @@ impl Traffic {
     }
 }
 
-fn passage(passed: Passed) -> LinkMessage {
+fn to_link_message(passed: Passed) -> LinkMessage {
     let session = passed.session.as_deref().and_then(|name| name.parse::<SessionName>().ok());
     let session = session.map(|name| SessionKey {
         replica: name.replica,

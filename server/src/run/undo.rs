@@ -22,7 +22,7 @@ use super::error::ActError;
 use crate::protocol::control::Control;
 
 /// How long an undo waits for the replicas to reach a recorded state before it fast-forwards the clocks.
-const PATIENCE: Duration = Duration::from_millis(60);
+const FAST_FORWARD_AFTER: Duration = Duration::from_millis(60);
 /// How often an undo polls the replicas' state. Polling is needed because some changes emit no event.
 const POLL_INTERVAL: Duration = Duration::from_millis(5);
 /// An undo fails if the replicas do not reach a recorded state within this time.
@@ -48,11 +48,11 @@ impl StepRunner<'_> {
         let earlier = std::mem::take(&mut decisions.made);
         self.restore_start(decisions).await?;
         for decision in earlier {
-            self.reach(&decision.before, decision.thought).await?;
+            self.reach(&decision.before, decision.thinking_time).await?;
             self.repeat(&decision).await?;
             decisions.made.push(decision);
         }
-        self.reach(&last.before, last.thought).await?;
+        self.reach(&last.before, last.thinking_time).await?;
         Ok(last)
     }
 
@@ -95,9 +95,9 @@ impl StepRunner<'_> {
             }
             for name in position.lagging(&at) {
                 // In the original run, the handler had finished by now, so end it early.
-                self.env.replicas.tell(name, Control::EndWork)?;
+                self.env.replicas.send_control(name, Control::EndWork)?;
             }
-            if !waited && began.elapsed() >= PATIENCE {
+            if !waited && began.elapsed() >= FAST_FORWARD_AFTER {
                 waited = true;
                 self.skip_time(after).await?;
             }
@@ -151,9 +151,9 @@ impl StepRunner<'_> {
                         () = sleep(POLL_INTERVAL) => {}
                     }
                     for name in advance.replica.iter().filter(|_| is_after_work) {
-                        env.replicas.tell(name, Control::EndWork)?;
+                        env.replicas.send_control(name, Control::EndWork)?;
                     }
-                    if !waited && began.elapsed() >= PATIENCE && decision.took > PATIENCE {
+                    if !waited && began.elapsed() >= FAST_FORWARD_AFTER && decision.took > FAST_FORWARD_AFTER {
                         waited = true;
                         self.skip_time(decision.took).await?;
                     }

@@ -12,7 +12,7 @@ use locks::catalog::{Change, crontab};
 use serde_json::{Value, json};
 
 use self::file::CatalogFile;
-use crate::command::{BAD, DIFFERS, GOOD, read_text};
+use crate::command::{EXIT_MISMATCH, EXIT_OK, EXIT_USAGE, read_text};
 use crate::output;
 
 #[derive(Debug, Subcommand)]
@@ -95,7 +95,7 @@ pub fn main(command: Command) -> ExitCode {
         Command::Delete(target) => change("delete", &target, json!({})),
         Command::Import { file, crontab, time_zone } => import(&file, &crontab, &time_zone),
     };
-    ExitCode::from(status.inspect_err(|error| output::error(error)).unwrap_or(BAD))
+    ExitCode::from(status.inspect_err(|error| output::error(error)).unwrap_or(EXIT_USAGE))
 }
 
 impl Settings {
@@ -116,7 +116,7 @@ fn next(cron: &str, time_zone: &str, from_ms: Option<i64>, count: u16) -> Result
     let timetable = Timetable::new(cron, time_zone).map_err(|error| error.to_string())?;
     let from_ms = from_ms.unwrap_or_else(|| chrono::Utc::now().timestamp_millis());
     timetable.preview(from_ms, count.into()).iter().for_each(output::line);
-    Ok(GOOD)
+    Ok(EXIT_OK)
 }
 
 fn list(file: &CatalogFile) -> u8 {
@@ -132,7 +132,7 @@ fn list(file: &CatalogFile) -> u8 {
         rows.push(vec![schedule.name.clone(), schedule.cron.clone(), schedule.time_zone.clone(), work, misfire, next]);
     }
     output::line(output::table(&rows).trim_end());
-    GOOD
+    EXIT_OK
 }
 
 /// Parses the change as a `schedule` action, so that the command line accepts the same values as files and pages.
@@ -162,5 +162,5 @@ fn import(path: &Path, source: &Path, time_zone: &str) -> Result<u8, String> {
     }
     file.save(&imported.schedules.iter().map(Change::adding).collect::<Vec<_>>())?;
     list(&file);
-    Ok(if imported.skipped.is_empty() { GOOD } else { DIFFERS })
+    Ok(if imported.skipped.is_empty() { EXIT_OK } else { EXIT_MISMATCH })
 }

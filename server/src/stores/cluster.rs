@@ -10,8 +10,8 @@ use nix::sys::signal::Signal;
 use sqlx::postgres::{PgConnectOptions, PgSslMode};
 
 use super::programs::Postgres;
-use super::{START_LIMIT, StoreError, at, environment, last_words, log_file, private_folder};
-use crate::warden::limits::Limits;
+use super::{START_LIMIT, StoreError, at, environment, log_file, log_tail, private_folder};
+use crate::warden::limits::ResourceLimits;
 use crate::warden::{Io, Process, Spawn, User, Warden};
 
 /// The superuser of every cluster of the lab.
@@ -44,7 +44,7 @@ pub struct PostgresLauncher {
     pub postgres: Postgres,
     /// The user that Postgres runs as. `None` keeps the server's user.
     pub user: Option<User>,
-    pub limits: Limits,
+    pub limits: ResourceLimits,
 }
 
 /// The paths and the password of a cluster.
@@ -99,7 +99,7 @@ impl Cluster {
                 env: environment(),
                 folder: folder.to_owned(),
                 user: launcher.user.clone(),
-                limits: Limits::default(),
+                limits: ResourceLimits::default(),
                 io: Io::Nothing,
                 errors: log_file(&self.log)?,
             })
@@ -142,7 +142,7 @@ impl Cluster {
             env,
             folder: self.sockets.clone(),
             user: launcher.user.clone(),
-            limits: Limits::default(),
+            limits: ResourceLimits::default(),
             io: Io::Nothing,
             errors: log_file(&self.log)?,
         };
@@ -159,7 +159,7 @@ impl Cluster {
 
     /// Removes the lock files that a killed Postgres leaves behind. Call this only if no process of the cluster is
     /// running. Stale lock files can block a restart, because Postgres mistakes a zombie process for a live server.
-    pub fn forget_dead(&self) -> Result<(), StoreError> {
+    pub fn remove_stale_lock_files(&self) -> Result<(), StoreError> {
         for file in [self.data.join("postmaster.pid"), self.sockets.join(format!(".s.PGSQL.{PORT}.lock"))] {
             if file.exists() {
                 at(&file, fs::remove_file(&file))?;
@@ -210,11 +210,11 @@ impl Cluster {
     }
 
     fn died(&self, what: &str, exit: String) -> StoreError {
-        StoreError::Died { what: what.to_owned(), exit, log: last_words(&self.log) }
+        StoreError::Died { what: what.to_owned(), exit, log: log_tail(&self.log) }
     }
 
     fn silent(&self, what: &str, limit: Duration) -> StoreError {
-        StoreError::Silent { what: what.to_owned(), limit, log: last_words(&self.log) }
+        StoreError::Silent { what: what.to_owned(), limit, log: log_tail(&self.log) }
     }
 }
 

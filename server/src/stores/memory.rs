@@ -9,7 +9,7 @@ use std::process::{Command, Stdio};
 use crate::warden::processes;
 
 /// Frees the shared memory segment of the Postgres cluster in `data`. All processes of the cluster must have exited.
-pub(crate) fn give_back(data: &Path) {
+pub(crate) fn free(data: &Path) {
     let Ok(text) = fs::read_to_string(data.join("postmaster.pid")) else { return };
     let Some((id, started)) = parse(&text) else { return };
     // Skip a segment id from before the last boot, because it may belong to another program by now.

@@ -37,7 +37,7 @@ use crate::warden::{User, WardenError};
 pub const START_LIMIT: Duration = Duration::from_secs(20);
 
 /// Maximum length of a Unix socket's path, in bytes, that works on all supported systems.
-pub const LONGEST_SOCKET: usize = 103;
+pub const MAX_SOCKET_PATH: usize = 103;
 
 #[derive(Debug, thiserror::Error)]
 pub enum StoreError {
@@ -72,7 +72,7 @@ pub enum StoreError {
         barrier: PathBuf,
     },
     #[error(
-        "the socket path {path} has {length} bytes, but the maximum is {LONGEST_SOCKET}. \
+        "the socket path {path} has {length} bytes, but the maximum is {MAX_SOCKET_PATH}. \
          Choose a shorter --data-dir, or a shorter TMPDIR"
     )]
     SocketPath { path: PathBuf, length: usize },
@@ -130,7 +130,7 @@ pub(crate) fn log_file(path: &Path) -> Result<fs::File, StoreError> {
 }
 
 /// The last lines of a log, for error messages.
-pub(crate) fn last_words(log: &Path) -> String {
+pub(crate) fn log_tail(log: &Path) -> String {
     let text = fs::read(log).unwrap_or_default();
     let text = String::from_utf8_lossy(&text);
     let lines: Vec<&str> = text.lines().collect();

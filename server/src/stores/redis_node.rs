@@ -9,8 +9,8 @@ use redis::aio::MultiplexedConnection;
 use redis::{AsyncConnectionConfig, Client, ConnectionAddr, IntoConnectionInfo};
 
 use super::programs::Program;
-use super::{START_LIMIT, StoreError, environment, last_words, log_file};
-use crate::warden::limits::Limits;
+use super::{START_LIMIT, StoreError, environment, log_file, log_tail};
+use crate::warden::limits::ResourceLimits;
 use crate::warden::{Io, Process, Spawn, User, Warden};
 
 /// How often to poll Redis for readiness during start-up.
@@ -60,7 +60,7 @@ impl Node {
                 env: environment(),
                 folder: self.folder.clone(),
                 user: launcher.user.clone(),
-                limits: Limits::default(),
+                limits: ResourceLimits::default(),
                 io: Io::Nothing,
                 errors: log_file(&self.log)?,
             })
@@ -80,12 +80,12 @@ impl Node {
                 }
             }
             if let Some(exit) = process.exit() {
-                let log = last_words(&self.log);
+                let log = log_tail(&self.log);
                 return Err(StoreError::Died { what: self.name.clone(), exit: exit.to_string(), log });
             }
             if Instant::now() > until {
                 process.kill().await?;
-                let log = last_words(&self.log);
+                let log = log_tail(&self.log);
                 return Err(StoreError::Silent { what: self.name.clone(), limit: START_LIMIT, log });
             }
             tokio::time::sleep(CHECK_INTERVAL).await;

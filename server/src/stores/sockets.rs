@@ -4,11 +4,11 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use super::{LONGEST_SOCKET, StoreError, at, private_folder};
+use super::{MAX_SOCKET_PATH, StoreError, at, private_folder};
 use crate::warden::User;
 
 /// The length of the longest socket file name. Postgres's `.lock` file does not count, because it is not a socket.
-const LONGEST_NAME: usize = ".s.PGSQL.5432".len();
+const MAX_SOCKET_NAME: usize = ".s.PGSQL.5432".len();
 
 /// A private folder for Unix sockets. Dropping this value removes the folder only if it is a temporary one.
 #[derive(Debug)]
@@ -35,7 +35,7 @@ impl Sockets {
         private_folder(&folder, user)?;
         let sockets = Sockets { folder, is_separate: true };
         // Record the temporary folder's path, so that the next start can remove the folder after a crash.
-        let note = beside.join(NOTE);
+        let note = beside.join(PATH_FILE);
         at(&note, fs::write(&note, sockets.folder.as_os_str().as_encoded_bytes()))?;
         Ok(sockets)
     }
@@ -55,11 +55,11 @@ impl Drop for Sockets {
 }
 
 /// The name of the file that records the path of a temporary socket folder.
-const NOTE: &str = "sockets";
+const PATH_FILE: &str = "sockets";
 
 /// Removes the temporary socket folder that a crashed lab left behind. Its path is read from a file in `beside`.
 pub(crate) fn remove_left_over(beside: &Path) {
-    let Ok(text) = fs::read_to_string(beside.join(NOTE)) else { return };
+    let Ok(text) = fs::read_to_string(beside.join(PATH_FILE)) else { return };
     let folder = PathBuf::from(text);
     let ours = folder.file_name().and_then(|name| name.to_str()).is_some_and(|name| name.starts_with("aegis-"));
     if ours && folder.is_absolute() {
@@ -68,7 +68,7 @@ pub(crate) fn remove_left_over(beside: &Path) {
 }
 
 fn fits(folder: &Path) -> bool {
-    folder.as_os_str().len() + 1 + LONGEST_NAME <= LONGEST_SOCKET
+    folder.as_os_str().len() + 1 + MAX_SOCKET_NAME <= MAX_SOCKET_PATH
 }
 
 #[cfg(test)]

@@ -62,11 +62,11 @@ datestyle = 'iso, mdy'
 /// Bump this version when the code that builds the template cluster changes, to force a rebuild.
 const FORMAT: &str = "4";
 
-const SHUT_LIMIT: Duration = Duration::from_secs(20);
+const SHUTDOWN_LIMIT: Duration = Duration::from_secs(20);
 
 const CONNECT_LIMIT: Duration = Duration::from_secs(10);
 
-pub struct Recipe {
+pub struct TemplateRecipe {
     /// Prefix of the template's folder name.
     pub kind: &'static str,
     /// Content of `postgresql.conf`.
@@ -82,8 +82,8 @@ pub struct Recipe {
 }
 
 /// Returns the recipe for the template cluster that each run's Postgres is copied from.
-pub fn arena() -> Recipe {
-    Recipe {
+pub fn arena() -> TemplateRecipe {
+    TemplateRecipe {
         kind: "arena",
         settings: SETTINGS.to_owned(),
         logins: LAB_LOGINS,
@@ -105,7 +105,7 @@ impl Template {
     /// Returns the template cluster for `recipe`, and creates it if it is missing. The caller must hold the file lock
     /// on `folder`.
     pub async fn ready(
-        recipe: &Recipe,
+        recipe: &TemplateRecipe,
         folder: &Path,
         sockets: &Path,
         launcher: &PostgresLauncher,
@@ -124,7 +124,7 @@ impl Template {
 
     /// Creates the template and returns its password.
     async fn create(
-        recipe: &Recipe,
+        recipe: &TemplateRecipe,
         folder: &Path,
         key: &str,
         sockets: &Path,
@@ -146,7 +146,7 @@ impl Template {
         cluster.init(launcher, &recipe.settings, recipe.logins).await?;
         let process = cluster.start(launcher).await?;
         let filled = (recipe.fill)(&cluster).await;
-        shut_down(&process, SHUT_LIMIT).await?;
+        shut_down(&process, SHUTDOWN_LIMIT).await?;
         filled?;
         let file = unfinished.join("password");
         at(&file, write_secret(&file, &password))?;
@@ -226,7 +226,7 @@ async fn fill(cluster: &Cluster) -> Result<(), StoreError> {
 }
 
 /// The name of the template: a hash of everything that it is made from.
-fn key(recipe: &Recipe, version: &str) -> String {
+fn key(recipe: &TemplateRecipe, version: &str) -> String {
     let mut hash = Sha256::new();
     hash.update(version);
     hash.update(&recipe.settings);

@@ -17,7 +17,7 @@ use tokio::sync::{oneshot, watch};
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
-use super::limits::Limits;
+use super::limits::ResourceLimits;
 use super::processes;
 use super::protocol::{self, Exit, Id, Operation, Receiver, Request, Sender, User, WardenMessage};
 
@@ -56,7 +56,7 @@ pub struct Spawn {
     pub folder: PathBuf,
     /// The user to run as. `None` keeps the server's user.
     pub user: Option<User>,
-    pub limits: Limits,
+    pub limits: ResourceLimits,
     pub io: Io,
     /// The file that receives the process's standard error.
     pub errors: File,

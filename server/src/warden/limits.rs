@@ -5,14 +5,14 @@ use std::path::{Path, PathBuf};
 
 /// Resource limits for a process. Each descendant inherits its own copy of the limits. The default is unlimited.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Limits {
+pub struct ResourceLimits {
     /// The maximum address space, in kilobytes.
     pub memory_kb: Option<u64>,
     /// The maximum file size, in blocks of 512 bytes. A process that writes past this limit is killed.
     pub file_blocks: Option<u64>,
 }
 
-impl Limits {
+impl ResourceLimits {
     /// Returns the program and arguments that start `program` under these limits. The process keeps its pid.
     pub(super) fn wrap(self, program: &Path, args: Vec<String>) -> (PathBuf, Vec<String>) {
         let limits = [("-v", self.memory_kb), ("-f", self.file_blocks)];
@@ -39,11 +39,11 @@ mod tests {
 
     #[test]
     fn the_program_runs_with_its_limits() {
-        let limits = Limits { memory_kb: Some(300_000), file_blocks: Some(1000) };
+        let limits = ResourceLimits { memory_kb: Some(300_000), file_blocks: Some(1000) };
         let (program, args) = limits.wrap(Path::new("/bin/cat"), vec!["/proc/self/limits".to_owned()]);
         let output = String::from_utf8(Command::new(program).args(args).output().unwrap().stdout).unwrap();
         assert!(output.contains("307200000") && output.contains("512000"), "{output}");
-        let (program, args) = Limits::default().wrap(Path::new("/bin/cat"), vec!["x".to_owned()]);
+        let (program, args) = ResourceLimits::default().wrap(Path::new("/bin/cat"), vec!["x".to_owned()]);
         assert_eq!((program, args), ("/bin/cat".into(), vec!["x".to_owned()]));
     }
 }

@@ -93,7 +93,7 @@ pub(crate) fn started(pid: u32) -> Option<u64> {
 }
 
 /// Kills a process that is not the caller's child. Returns whether the process exited before the deadline `until`.
-pub(crate) fn kill_stranger(pid: u32, started_at: u64, until: Instant) -> bool {
+pub(crate) fn kill_unrelated(pid: u32, started_at: u64, until: Instant) -> bool {
     while started(pid) == Some(started_at) && stat(pid).is_some_and(|stat| stat.state != 'Z') {
         match kill(Pid::from_raw(pid as i32), Signal::SIGKILL) {
             Ok(()) => {}

@@ -15,7 +15,7 @@ use nix::unistd::Pid;
 use serde_json::{Value, json};
 
 /// Default time limit for a condition on a page.
-pub const PATIENCE: Duration = Duration::from_secs(60);
+pub const DEFAULT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// JavaScript helpers that are prepended to the scripts that tests run in a page.
 const HELPERS: &str = "
@@ -64,7 +64,7 @@ impl Chrome {
     }
 
     /// Like [`Chrome::open`], with the preference for reduced motion.
-    pub async fn calm(width: u32, height: u32) -> Chrome {
+    pub async fn open_with_reduced_motion(width: u32, height: u32) -> Chrome {
         Chrome::start(width, height, &["--force-prefers-reduced-motion"], "").await
     }
 
@@ -138,8 +138,11 @@ impl Chrome {
 
     /// The trace events since the last call.
     pub async fn trace(&self) -> Vec<Value> {
-        let log =
-            self.client.issue_cmd(Vendor { path: "se/log", body: json!({ "type": "performance" }) }).await.unwrap();
+        let log = self
+            .client
+            .issue_cmd(VendorCommand { path: "se/log", body: json!({ "type": "performance" }) })
+            .await
+            .unwrap();
         let lines = log.as_array().into_iter().flatten();
         let messages = lines.filter_map(|line| serde_json::from_str::<Value>(line["message"].as_str()?).ok());
         let of_trace = messages.filter(|message| message["message"]["method"] == "Tracing.dataCollected");
@@ -148,7 +151,7 @@ impl Chrome {
 
     async fn devtools(&self, command: &str, params: Value) {
         let body = json!({ "cmd": command, "params": params });
-        self.client.issue_cmd(Vendor { path: "goog/cdp/execute", body }).await.expect(command);
+        self.client.issue_cmd(VendorCommand { path: "goog/cdp/execute", body }).await.expect(command);
     }
 
     /// Runs a script in the page. `body` is the body of a JavaScript function, so it needs `return` to yield a value.
@@ -168,7 +171,7 @@ impl Chrome {
 
     /// Wait until a script returns true.
     pub async fn until(&self, what: &str, condition: &str) {
-        self.until_within(PATIENCE, what, condition).await;
+        self.until_within(DEFAULT_TIMEOUT, what, condition).await;
     }
 
     /// Like [`Chrome::until`], with another time limit.
@@ -178,7 +181,7 @@ impl Chrome {
 
     /// Wait until a script returns something that is not `false`, `null` or `undefined`, and return it.
     pub async fn value(&self, what: &str, script: &str) -> Value {
-        self.value_within(PATIENCE, what, script).await
+        self.value_within(DEFAULT_TIMEOUT, what, script).await
     }
 
     /// Like [`Chrome::value`], with another time limit.
@@ -197,7 +200,7 @@ impl Chrome {
         self.client.update_timeouts(timeouts).await.expect("chromedriver should accept the timeouts");
         let value = self.client.execute_async(&script, Vec::new()).await.expect(what);
         if value.is_null() {
-            self.keep("failed").await;
+            self.save_screenshot("failed").await;
             panic!("timed out after {limit:?}, waiting for: {what}\n{}", self.console().await.join("\n"));
         }
         value
@@ -217,7 +220,7 @@ impl Chrome {
     }
 
     /// Save a screenshot, if the environment variable `AEGIS_SHOTS` names a folder.
-    pub async fn keep(&self, name: &str) {
+    pub async fn save_screenshot(&self, name: &str) {
         let Some(folder) = std::env::var_os("AEGIS_SHOTS").map(PathBuf::from) else { return };
         let picture = self.client.screenshot().await.expect("chromedriver should take a screenshot");
         std::fs::create_dir_all(&folder).unwrap();
@@ -227,7 +230,8 @@ impl Chrome {
     /// Everything that pages wrote to the console since the last call, without the messages of the browser's own start
     /// page.
     pub async fn console(&self) -> Vec<String> {
-        let log = self.client.issue_cmd(Vendor { path: "se/log", body: json!({ "type": "browser" }) }).await.unwrap();
+        let log =
+            self.client.issue_cmd(VendorCommand { path: "se/log", body: json!({ "type": "browser" }) }).await.unwrap();
         let lines = log.as_array().into_iter().flatten();
         let ours = lines.filter(|line| !line["message"].as_str().is_some_and(|text| text.starts_with("chrome://")));
         ours.map(|line| format!("{} {}", line["level"], line["message"])).collect()
@@ -303,19 +307,19 @@ fn port_of(driver: &mut Child) -> Option<u16> {
         {
             return Some(port);
         }
-        assert!(began.elapsed() < PATIENCE, "chromedriver reports no port");
+        assert!(began.elapsed() < DEFAULT_TIMEOUT, "chromedriver reports no port");
     }
     None
 }
 
 /// A command of chromedriver that is not part of the WebDriver standard.
 #[derive(Debug)]
-struct Vendor {
+struct VendorCommand {
     path: &'static str,
     body: Value,
 }
 
-impl WebDriverCompatibleCommand for Vendor {
+impl WebDriverCompatibleCommand for VendorCommand {
     fn endpoint(&self, base: &url::Url, session: Option<&str>) -> Result<url::Url, url::ParseError> {
         base.join(&format!("session/{}/{}", session.unwrap_or_default(), self.path))
     }

@@ -113,7 +113,11 @@ async fn every_fault_can_be_set_by_menu_and_is_shown() {
         chrome.until(&format!("{} of {} is shown", case.path.join(" "), case.target), case.shown).await;
         chrome.until("no refusal", "return document.querySelector('.notice') === null").await;
         chrome
-            .keep(&format!("fault-{}-{}", case.target.replace([' ', '/'], "-"), case.path[0].replace(' ', "-")))
+            .save_screenshot(&format!(
+                "fault-{}-{}",
+                case.target.replace([' ', '/'], "-"),
+                case.path[0].replace(' ', "-")
+            ))
             .await;
         if !case.logged_as.is_empty() {
             chrome.until_logged(case.logged_as).await;

@@ -11,7 +11,7 @@ use crate::chrome::Chrome;
 use crate::common::served::Served;
 
 /// Time limit for grading on real stores.
-const GRADED: Duration = Duration::from_secs(150);
+const GRADING_LIMIT: Duration = Duration::from_secs(150);
 const ESCAPE: &str = "\u{e00c}";
 const TAB: &str = "\u{e004}";
 const CONTROL_ENTER: &str = "\u{e009}\u{e007}";
@@ -25,7 +25,7 @@ async fn table_exercise_fails_then_passes() {
     let listed =
         format!("return document.querySelectorAll('.agenda-l li').length === {}", locks::homework::EXERCISES.len());
     chrome.until("the list", &listed).await;
-    chrome.keep("homework-list").await;
+    chrome.save_screenshot("homework-list").await;
     chrome.press("Keep it, or let go").await;
     chrome.until("the editor", LIVE).await;
 
@@ -37,14 +37,14 @@ async fn table_exercise_fails_then_passes() {
         .await;
     chrome.until("the picture", "return document.querySelector('#h-result svg text') !== null").await;
     chrome.until("the focus on the result", "return document.activeElement.id === 'h-result'").await;
-    chrome.keep("homework-keep-failed").await;
+    chrome.save_screenshot("homework-keep-failed").await;
     for (name, width, height) in [("phone", 390, 844), ("desk", 1440, 900)] {
         chrome.resize(width, height).await;
         for scheme in ["light", "dark"] {
             chrome.refresh().await;
             chrome.until("the page", LIVE).await;
             chrome.theme(scheme).await;
-            chrome.keep(&format!("homework-{name}-{scheme}")).await;
+            chrome.save_screenshot(&format!("homework-{name}-{scheme}")).await;
             assert_eq!(chrome.overflow(width).await, 0, "the exercise at {width} is wider than the screen");
         }
     }
@@ -60,7 +60,7 @@ async fn table_exercise_fails_then_passes() {
     let both = "return document.querySelector('.caption.harm') !== null
         && document.querySelector('.run-h h2').textContent.includes('from the model checker')";
     chrome.until("both inside", both).await;
-    chrome.keep("homework-keep-run").await;
+    chrome.save_screenshot("homework-keep-run").await;
     chrome.client.back().await.unwrap();
     chrome.until("the editor again", LIVE).await;
 
@@ -74,7 +74,7 @@ async fn table_exercise_fails_then_passes() {
         )
         .await;
     chrome.until("the marked line", "return document.querySelector('.lns .mark')?.textContent === '12'").await;
-    chrome.keep("homework-keep-error").await;
+    chrome.save_screenshot("homework-keep-error").await;
 
     chrome.write(keep::EXERCISE.model).await;
     chrome.press("Grade").await;
@@ -86,7 +86,7 @@ async fn table_exercise_fails_then_passes() {
         .until("the tick in the bar", "return document.querySelector('#h-bar [aria-current] .sn.done') !== null")
         .await;
     chrome.until("four attempts", "return document.querySelectorAll('#h-attempts li').length === 4").await;
-    chrome.keep("homework-keep-passed").await;
+    chrome.save_screenshot("homework-keep-passed").await;
     chrome.close().await;
 }
 
@@ -140,7 +140,7 @@ async fn exercise_can_be_done_by_keyboard_only() {
     chrome
         .until("the answer passed", "return document.querySelector('#h-result .chip-solid')?.textContent === 'Passed'")
         .await;
-    chrome.keep("homework-redlock-passed").await;
+    chrome.save_screenshot("homework-redlock-passed").await;
     chrome.close().await;
 }
 
@@ -154,13 +154,17 @@ async fn exercise_on_a_real_store_fails_then_passes() {
     chrome.until("the editor", LIVE).await;
     chrome.press("Grade").await;
     chrome
-        .until_within(GRADED, "the answer failed", "return document.querySelector('#h-result .viol-chip') !== null")
+        .until_within(
+            GRADING_LIMIT,
+            "the answer failed",
+            "return document.querySelector('#h-result .viol-chip') !== null",
+        )
         .await;
     chrome
         .until("the third schedule failed", "return document.querySelector('.sched .fail .n')?.textContent === '3'")
         .await;
     chrome.until("the failing step", "return document.querySelector('#h-result #sessions .fail') !== null").await;
-    chrome.keep("homework-release-failed").await;
+    chrome.save_screenshot("homework-release-failed").await;
 
     // The failure links to a run, which opens at the event that broke the rule.
     chrome.press("Open at event #").await;
@@ -170,7 +174,7 @@ async fn exercise_on_a_real_store_fails_then_passes() {
     chrome.until("the run's sessions", SESSIONS).await;
     let in_full = "return document.querySelector('td.cmd')?.textContent.includes(`KEYS[1] = 'lock:settle'`)";
     chrome.until("the parameters as the exercise names them", in_full).await;
-    chrome.keep("homework-release-run").await;
+    chrome.save_screenshot("homework-release-run").await;
     chrome.client.back().await.unwrap();
     chrome.until("the editor again", LIVE).await;
 
@@ -180,14 +184,14 @@ async fn exercise_on_a_real_store_fails_then_passes() {
     chrome.fetched("/api/homework/release/grading", "POST", release::EXERCISE.model).await;
     chrome.refresh().await;
     let passed = "return document.querySelector('#h-result .chip-solid')?.textContent === 'Passed'";
-    chrome.until_within(GRADED, "the answer passed", passed).await;
+    chrome.until_within(GRADING_LIMIT, "the answer passed", passed).await;
     let listed = release::EXERCISE.text.split(":::").find_map(|part| {
         let rows = part.strip_prefix("schedules\n")?;
         Some(rows.lines().count())
     });
     let all = format!("return document.querySelectorAll('.sched .r').length === {}", listed.unwrap());
     chrome.until("all schedules are listed", &all).await;
-    chrome.keep("homework-release-passed").await;
+    chrome.save_screenshot("homework-release-passed").await;
     chrome.press("Next exercise").await;
     chrome.until("the next exercise", "return location.pathname === '/homework/lease'").await;
     chrome.close().await;
@@ -206,18 +210,18 @@ async fn all_other_exercises_fail_then_pass() {
         chrome.until("the editor", LIVE).await;
         chrome.press("Grade").await;
         let failed = "return document.querySelector('#h-result .viol-chip') !== null";
-        chrome.until_within(GRADED, &format!("{slug} failed"), failed).await;
+        chrome.until_within(GRADING_LIMIT, &format!("{slug} failed"), failed).await;
         let there = format!("return document.querySelector('.sched .fail .n')?.textContent === '{fails_in}'");
         chrome.until(&format!("{slug} failed in {fails_in}"), &there).await;
-        chrome.keep(&format!("homework-{slug}-failed")).await;
+        chrome.save_screenshot(&format!("homework-{slug}-failed")).await;
         if slug == "lease" {
             check_run_of_sessions(&chrome).await;
         }
         chrome.write(locks::homework::exercise(slug).unwrap().model).await;
         chrome.press("Grade").await;
         let passed = "return document.querySelector('#h-result .chip-solid')?.textContent === 'Passed'";
-        chrome.until_within(GRADED, &format!("{slug} passed"), passed).await;
-        chrome.keep(&format!("homework-{slug}-passed")).await;
+        chrome.until_within(GRADING_LIMIT, &format!("{slug} passed"), passed).await;
+        chrome.save_screenshot(&format!("homework-{slug}-passed")).await;
         let done = format!("return document.querySelectorAll('#h-bar .sn.done').length === {number}");
         chrome.until(&format!("{number} are done"), &done).await;
     }
@@ -240,7 +244,7 @@ async fn check_run_of_sessions(chrome: &Chrome) {
     let sent = "return document.querySelectorAll('#stage td.cmd').length === 2";
     chrome.until("the commands of A and B", sent).await;
     assert_eq!(chrome.overflow(1440).await, 0, "wider than the screen");
-    chrome.keep("homework-run-of-sessions").await;
+    chrome.save_screenshot("homework-run-of-sessions").await;
     // Clicking a row's number in the table moves the timeline to that row's event.
     let before = "document.querySelector('#sessions [data-seq]').click();
         return document.querySelectorAll('#stage td.cmd').length === 1";

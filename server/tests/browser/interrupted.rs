@@ -2,14 +2,15 @@
 //! server are isolated.
 
 use crate::common::served::Served;
-use crate::hand::Hand;
+use crate::device::InputDevice;
 use crate::learner::Learner;
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the page and a browser: scripts/test runs it"]
 async fn learner_continues_after_interruptions_and_is_isolated() {
     let mut lab = Served::start();
-    let (one, other) = tokio::join!(Learner::open(Hand::Mouse, 1440, 900), Learner::open(Hand::Mouse, 390, 844));
+    let (one, other) =
+        tokio::join!(Learner::open(InputDevice::Mouse, 1440, 900), Learner::open(InputDevice::Mouse, 390, 844));
     for chrome in [&one, &other] {
         chrome.to_step(&lab, 3).await;
     }

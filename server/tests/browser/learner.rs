@@ -1,4 +1,4 @@
-//! Helpers that drive the lesson pages as a learner would. Each works by mouse and by keyboard, see [`Hand`].
+//! Helpers that drive the lesson pages as a learner would. Each works by mouse and by keyboard, see [`InputDevice`].
 
 use std::ops::Deref;
 use std::time::Duration;
@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use crate::chrome::Chrome;
 use crate::common::served::Served;
-use crate::hand::{Hand, by, saying};
+use crate::device::{InputDevice, by, saying};
 
 /// The timeout for the scripted run of a lesson scene.
 const SCRIPT: Duration = Duration::from_secs(120);
@@ -16,7 +16,7 @@ const SCRIPT: Duration = Duration::from_secs(120);
 /// A learner with their own browser.
 pub struct Learner {
     chrome: Chrome,
-    hand: Hand,
+    device: InputDevice,
     size: (u32, u32),
 }
 
@@ -30,13 +30,13 @@ impl Deref for Learner {
 
 impl Learner {
     /// Opens a browser window of this size. In keyboard mode, also turns on `prefers-reduced-motion`.
-    pub async fn open(hand: Hand, width: u32, height: u32) -> Learner {
-        let chrome = match hand {
-            Hand::Mouse => Chrome::open(width, height).await,
-            Hand::Keyboard => Chrome::calm(width, height).await,
+    pub async fn open(device: InputDevice, width: u32, height: u32) -> Learner {
+        let chrome = match device {
+            InputDevice::Mouse => Chrome::open(width, height).await,
+            InputDevice::Keyboard => Chrome::open_with_reduced_motion(width, height).await,
         };
         chrome.resize(width, height).await;
-        Learner { chrome, hand, size: (width, height) }
+        Learner { chrome, device, size: (width, height) }
     }
 
     /// Close the browser. Fails if its console has an error.
@@ -69,12 +69,12 @@ impl Learner {
 
     /// Press the element with this selector.
     pub async fn press_by(&self, css: &str) {
-        self.hand.press(self, &by(css)).await;
+        self.device.press(self, &by(css)).await;
     }
 
     /// Press the element with this text.
     pub async fn press(&self, text: &str) {
-        self.hand.press(self, &saying(text)).await;
+        self.device.press(self, &saying(text)).await;
     }
 
     /// Press the button that sends `name=value`, and wait for the server's answer. The page must not reload.
@@ -98,9 +98,11 @@ impl Learner {
     /// Press an element that loads a page, and wait for that page. Also works if scripts are disabled.
     pub async fn navigate_by(&self, css: &str) {
         self.script("document.body.id = 'old'").await;
-        match self.hand {
-            Hand::Mouse => self.client.find(fantoccini::Locator::Css(css)).await.expect(css).click().await.expect(css),
-            Hand::Keyboard => self.press_by(css).await,
+        match self.device {
+            InputDevice::Mouse => {
+                self.client.find(fantoccini::Locator::Css(css)).await.expect(css).click().await.expect(css)
+            }
+            InputDevice::Keyboard => self.press_by(css).await,
         }
         self.client.wait().for_element(fantoccini::Locator::Css("body:not(#old) #help")).await.expect(css);
     }
@@ -132,15 +134,15 @@ impl Learner {
 
     /// Selects an answer to the scene's prediction question.
     pub async fn predict(&self, value: &str) {
-        self.hand.tick(self, "#prediction", value).await;
+        self.device.tick(self, "#prediction", value).await;
     }
 
     /// Answers a multiple-choice question, correctly if `right` is set. In keyboard mode, presses the choice's number.
     pub async fn answer(&self, question: &Question, right: bool) {
         let (number, choice) = ('1'..).zip(&question.choices).find(|(_, choice)| choice.right == right).unwrap();
-        match self.hand {
-            Hand::Mouse => self.submit("choice", &choice.value).await,
-            Hand::Keyboard => self.key(number).await,
+        match self.device {
+            InputDevice::Mouse => self.submit("choice", &choice.value).await,
+            InputDevice::Keyboard => self.key(number).await,
         }
         self.reads(".dock .reply", if right { "Right." } else { "Try again." }).await;
     }
@@ -154,25 +156,25 @@ impl Learner {
 
     /// Chooses an option of a `<select>` element.
     pub async fn choose(&self, css: &str, value: &str) {
-        self.hand.choose(self, &by(css), value).await;
+        self.device.choose(self, &by(css), value).await;
     }
 
     /// Replace the content of a text field.
     pub async fn write(&self, css: &str, text: &str) {
-        self.hand.write(self, &by(css), text).await;
+        self.device.write(self, &by(css), text).await;
     }
 
     pub async fn give_file(&self, css: &str, path: &str) {
-        self.hand.give_file(self, &by(css), path).await;
+        self.device.give_file(self, &by(css), path).await;
     }
 
     /// Checks that the page fits the window, and optionally runs axe-core. Keyboard tests use the dark theme and mouse
     /// tests the light one, so both themes are covered.
     pub async fn inspect(&self, name: &str, with_axe: bool) {
         let (width, height) = self.size;
-        let theme = if self.hand == Hand::Keyboard { "dark" } else { "light" };
+        let theme = if self.device == InputDevice::Keyboard { "dark" } else { "light" };
         self.theme(theme).await;
-        self.keep(&format!("lesson-{name}-{theme}")).await;
+        self.save_screenshot(&format!("lesson-{name}-{theme}")).await;
         assert_eq!(self.overflow(width).await, 0, "{name} is wider than the window");
         let page_height = self.script("return document.documentElement.scrollHeight").await;
         assert!(width < height || page_height == height, "{name} is {page_height} px high, and needs scrolling");

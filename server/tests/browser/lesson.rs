@@ -6,7 +6,7 @@ use app::scenes::decision::MAX_CHARS;
 use serde_json::{Map, Value, json};
 
 use crate::common::served::Served;
-use crate::hand::Hand;
+use crate::device::InputDevice;
 use crate::learner::Learner;
 
 /// Total size of everything that the page has loaded, in compressed bytes.
@@ -20,7 +20,7 @@ const MAX_BYTES: u64 = 1_000_000;
 async fn terms_and_explanation_open_in_place() {
     const ESCAPE: char = '\u{e00c}';
     let lab = Served::start();
-    let one = Learner::open(Hand::Keyboard, 1440, 900).await;
+    let one = Learner::open(InputDevice::Keyboard, 1440, 900).await;
     one.to_step(&lab, 1).await;
     let bytes = one.script(TRANSFERRED).await.as_u64().unwrap();
 
@@ -45,7 +45,7 @@ async fn terms_and_explanation_open_in_place() {
 #[ignore = "needs the page and a browser: scripts/test runs it"]
 async fn click_while_a_result_is_saved_is_not_lost() {
     let lab = Served::start();
-    let one = Learner::open(Hand::Keyboard, 1440, 900).await;
+    let one = Learner::open(InputDevice::Keyboard, 1440, 900).await;
     one.to_step(&lab, 1).await;
     let hold_saving = "const send = window.fetch;
         window.fetch = async request => {
@@ -68,7 +68,7 @@ async fn click_while_a_result_is_saved_is_not_lost() {
 #[ignore = "needs the page and a browser: scripts/test runs it"]
 async fn scene_with_moves_and_a_question_works_without_scripts() {
     let lab = Served::start();
-    let one = Learner::open(Hand::Mouse, 1440, 900).await;
+    let one = Learner::open(InputDevice::Mouse, 1440, 900).await;
     one.forbid_scripts().await;
     one.client.goto(&format!("{}/lesson/3", lab.url)).await.unwrap();
     let (a, b) = (".turns [value=A]", ".turns [value=B]");
@@ -85,7 +85,7 @@ async fn scene_with_moves_and_a_question_works_without_scripts() {
 #[ignore = "needs the page and a browser: scripts/test runs it"]
 async fn decision_is_saved_and_the_fullest_guide_prints_on_one_page() {
     let lab = Served::start();
-    let one = Learner::open(Hand::Mouse, 1440, 900).await;
+    let one = Learner::open(InputDevice::Mouse, 1440, 900).await;
     one.to_step(&lab, 8).await;
     assert_eq!(one.fetched("/api/lesson/progress", "POST", &full_progress().to_string()).await, Value::Null);
     one.reload().await;
@@ -106,7 +106,7 @@ async fn decision_is_saved_and_the_fullest_guide_prints_on_one_page() {
 #[ignore = "needs the page and a browser: scripts/test runs it"]
 async fn unsaved_decision_is_not_called_saved_and_survives_leaving_the_page() {
     let lab = Served::start();
-    let one = Learner::open(Hand::Mouse, 1440, 900).await;
+    let one = Learner::open(InputDevice::Mouse, 1440, 900).await;
     one.to_step(&lab, 8).await;
     one.follow("#l-steps a[href='/lesson/guide']").await;
     one.write("[name=job]", "mail").await;

@@ -27,7 +27,7 @@ async fn machine_shows_the_state_at_an_event_and_can_be_stepped() {
         .until("the command's state is marked", &format!("{LIT} return lit().length === 1 && lit()[0] === window.sent"))
         .await;
     chrome.until("the path to this state", "return document.querySelectorAll('.mach-a .sm-e.took').length > 0").await;
-    chrome.keep("machine").await;
+    chrome.save_screenshot("machine").await;
 
     // Switching the strategy changes the diagram.
     chrome
@@ -48,7 +48,7 @@ async fn machine_shows_the_state_at_an_event_and_can_be_stepped() {
         for scheme in ["light", "dark"] {
             chrome.script(&format!("document.documentElement.dataset.theme = '{scheme}'")).await;
             chrome.script("document.querySelector('.mach').scrollIntoView()").await;
-            chrome.keep(&format!("machine-{name}-{scheme}")).await;
+            chrome.save_screenshot(&format!("machine-{name}-{scheme}")).await;
         }
     }
 
@@ -69,7 +69,7 @@ async fn machine_shows_the_state_at_an_event_and_can_be_stepped() {
     chrome.until("B is about to ask", &at("B", "send:acquire")).await;
     let next = "return document.querySelector('[data-m=\"n:A\"]').textContent.includes('for update')";
     chrome.until("the next command as it will be sent", next).await;
-    chrome.keep("steps").await;
+    chrome.save_screenshot("steps").await;
     chrome.keys("1").await;
     chrome.until("A is about to enter", &at("A", "enter")).await;
     chrome.until("B has not moved", &at("B", "send:acquire")).await;
@@ -78,7 +78,7 @@ async fn machine_shows_the_state_at_an_event_and_can_be_stepped() {
     let next = "return document.querySelector('[data-m=\"n:A\"]').textContent.startsWith('POST /settlements')";
     chrome.until("the effect as it will be sent", next).await;
     chrome.resize(390, 844).await;
-    chrome.keep("steps-phone").await;
+    chrome.save_screenshot("steps-phone").await;
     chrome.press("Step").await;
     chrome.until("A is about to leave", &at("A", "leave")).await;
     let is_focused = "return document.activeElement.closest('.steps') !== null";

@@ -8,9 +8,9 @@ mod axe;
 // The benchmark shares this module, so some of its functions are unused here.
 #[allow(dead_code)]
 mod chrome;
+mod device;
 mod every_page;
 mod faults;
-mod hand;
 mod homework;
 mod interrupted;
 mod learner;
@@ -44,7 +44,7 @@ async fn visitor_sees_a_collision_then_a_lease_then_a_paused_holder() {
     let chrome = Chrome::open(1440, 900).await;
     chrome.client.goto(&lab.url).await.unwrap();
     chrome.until("the start page", "return document.querySelector('main h1') !== null").await;
-    chrome.keep("start").await;
+    chrome.save_screenshot("start").await;
     chrome.press("Open the lab").await;
 
     // Without a lock, several replicas run the same job firing within ten seconds. The timeline, the caption, the
@@ -67,7 +67,7 @@ async fn visitor_sees_a_collision_then_a_lease_then_a_paused_holder() {
     chrome.until("the page is hydrated", "return hydrated()").await;
     chrome.tab("Rows").await;
     chrome.until("the audit has one slot several times", "return new Set(executed()).size < executed().length").await;
-    chrome.keep("collision").await;
+    chrome.save_screenshot("collision").await;
 
     // With a lease in Postgres, each of ten consecutive firings of the job takes effect exactly once.
     chrome.choose("Strategy", "pg-lease").await;
@@ -91,7 +91,7 @@ async fn visitor_sees_a_collision_then_a_lease_then_a_paused_holder() {
             "return document.querySelector('.wire').textContent.includes('insert into locks')",
         )
         .await;
-    chrome.keep("pg-lease").await;
+    chrome.save_screenshot("pg-lease").await;
 
     // Pause the holder past its lease. The replica still believes that it holds the lock, but the store disagrees.
     chrome.choose("Handler", "stubborn").await;
@@ -115,7 +115,7 @@ async fn visitor_sees_a_collision_then_a_lease_then_a_paused_holder() {
     chrome
         .until("the holder's bar on the timeline is hollow", "return document.querySelector('.tl .hollow') !== null")
         .await;
-    chrome.keep("paused").await;
+    chrome.save_screenshot("paused").await;
     chrome.to_replica(&holder, "Continue").await;
     chrome.until("the holder runs again", &format!("return !card('{holder}').classList.contains('stopped')")).await;
     chrome.close().await;

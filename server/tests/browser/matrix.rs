@@ -11,7 +11,7 @@ use crate::common::served::Served;
 use crate::places::measure;
 
 /// The timeout for measuring a matrix cell or running a strategy comparison.
-const RUNS: Duration = Duration::from_secs(90);
+const RUN_LIMIT: Duration = Duration::from_secs(90);
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the page and a browser: scripts/test runs it"]
@@ -31,8 +31,8 @@ async fn predict_reveal_and_race() {
     chrome.until("the key's cell has the focus", "return document.activeElement.id === 'c-pg-lease-two-at-once'").await;
     chrome.keys("\u{e007}").await;
     chrome.button("run", "none/two-at-once").await;
-    chrome.until_within(RUNS, "the result of the cell", &shows("none", "two-at-once", "not covered")).await;
-    chrome.until_within(RUNS, "the cell is measured", &shows("pg-lease", "two-at-once", "covered")).await;
+    chrome.until_within(RUN_LIMIT, "the result of the cell", &shows("none", "two-at-once", "not covered")).await;
+    chrome.until_within(RUN_LIMIT, "the cell is measured", &shows("pg-lease", "two-at-once", "covered")).await;
     let signs = "const sign = id => document.querySelector(`#c-${id} .joint`).ariaLabel;
         return sign('none-two-at-once') === 'disagrees with' && sign('pg-lease-two-at-once') === 'agrees with'";
     chrome.until("the prediction is compared with the result", signs).await;
@@ -52,7 +52,7 @@ async fn predict_reveal_and_race() {
         "const run = document.querySelector('#cell footer a')?.getAttribute('href');
          return run && run !== {run} && document.querySelector('#cell svg .viol-solid') !== null"
     );
-    chrome.until_within(RUNS, "the cell is measured again", &another).await;
+    chrome.until_within(RUN_LIMIT, "the cell is measured again", &another).await;
     chrome.until("the cell's address", "return location.search.includes('cell=none/two-at-once')").await;
     chrome.until("the page was not loaded again", "return window.same === true").await;
     chrome.client.back().await.unwrap();
@@ -75,14 +75,14 @@ async fn predict_reveal_and_race() {
     chrome.button("race", "two-at-once").await;
     let all = "const verdicts = [...document.querySelectorAll('.race-v b')].map(b => b.textContent);
         return verdicts.length >= 6 && ['Overlap', 'No overlap'].every(word => verdicts.some(text => text.includes(word)))";
-    chrome.until_within(RUNS, "all verdicts", all).await;
+    chrome.until_within(RUN_LIMIT, "all verdicts", all).await;
     let is_over = "return document.getElementById('main').dataset.busy === 'false'";
-    chrome.until_within(RUNS, "the race ends", is_over).await;
+    chrome.until_within(RUN_LIMIT, "the race ends", is_over).await;
     until_focused(&chrome, "button[name=race]").await;
     for width in [390, 768, 1024, 1440] {
         chrome.resize(width, 844).await;
         assert_eq!(chrome.overflow(width).await, 0, "at {width} the page is wider than the screen");
-        chrome.keep(&format!("matrix-{width}")).await;
+        chrome.save_screenshot(&format!("matrix-{width}")).await;
     }
     chrome.press("Open run at #").await;
     chrome
@@ -173,7 +173,7 @@ async fn matrix_works_without_scripts() {
     chrome.script("document.body.id = 'old'").await;
     chrome.button("run", "none/two-at-once").await;
     chrome.client.wait().for_element(Locator::Css("body:not(#old) #main")).await.unwrap();
-    let end = Instant::now() + RUNS;
+    let end = Instant::now() + RUN_LIMIT;
     let cell = Locator::Css("#c-none-two-at-once[href]");
     while chrome.client.find(cell).await.is_err() {
         assert!(Instant::now() < end, "the cell is not measured");
@@ -204,7 +204,7 @@ async fn open(chrome: &Chrome, lab: &Served, query: &str) {
 
 async fn until_focused(chrome: &Chrome, selector: &str) {
     let condition = format!("return document.activeElement.matches({selector:?})");
-    chrome.until_within(RUNS, &format!("the focus on {selector}"), &condition).await;
+    chrome.until_within(RUN_LIMIT, &format!("the focus on {selector}"), &condition).await;
 }
 
 fn shows(strategy: &str, fault: &str, text: &str) -> String {

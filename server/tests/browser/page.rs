@@ -5,7 +5,7 @@ use std::time::Instant;
 use fantoccini::Locator;
 use serde_json::{Value, json};
 
-use crate::chrome::{Chrome, PATIENCE};
+use crate::chrome::{Chrome, DEFAULT_TIMEOUT};
 
 impl Chrome {
     /// Press the link or button that contains this text.
@@ -63,12 +63,12 @@ impl Chrome {
 
     /// Reads the log until `find` returns something.
     pub async fn find_in_log<T>(&self, what: &str, find: impl Fn(&[Value]) -> Option<T>) -> T {
-        let end = Instant::now() + PATIENCE;
+        let end = Instant::now() + DEFAULT_TIMEOUT;
         loop {
             if let Some(found) = find(&self.log().await) {
                 return found;
             }
-            assert!(Instant::now() < end, "timed out after {PATIENCE:?}, waiting for the log to show: {what}");
+            assert!(Instant::now() < end, "timed out after {DEFAULT_TIMEOUT:?}, waiting for the log to show: {what}");
         }
     }
 

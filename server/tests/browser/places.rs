@@ -10,12 +10,12 @@ use crate::common::served::Served;
 /// A recorded run, imported so that the list of runs is not empty.
 const RECORDED: &str = include_str!("../../../app/src/page/start/collision.json");
 /// Time limit for measuring a cell of the matrix.
-const MEASURED: Duration = Duration::from_secs(90);
+const MEASURE_LIMIT: Duration = Duration::from_secs(90);
 
 /// The URL-encoded actions that the page `/lab/moves` replays: fire a job, then advance replica A by one step.
 const MOVES: &str = "fire+%3D+%7B+schedule+%3D+%22settle-invoices%22+%7D%3B+A";
 
-pub struct Place {
+pub struct TestPage {
     pub name: &'static str,
     pub path: String,
     /// A script that returns true once the page is fully rendered.
@@ -31,22 +31,22 @@ const EDITOR: &str = "return document.querySelector('.editor.live .paint .ln') !
 const STAGE: &str = "return document.querySelector('.tl svg') !== null && hydrated()";
 
 /// Creates sample data (stored runs, a measured matrix cell and submissions), and returns the list of all pages.
-pub async fn places(chrome: &Chrome, lab: &Served) -> Vec<Place> {
+pub async fn places(chrome: &Chrome, lab: &Served) -> Vec<TestPage> {
     chrome.client.goto(&format!("{}/runs", lab.url)).await.unwrap();
     let (a, b) = (import(chrome).await, import(chrome).await);
     measure(chrome, "none/two-at-once").await;
     submit(chrome, "keep", locks::homework::keep::EXERCISE.starter).await;
     submit(chrome, "redlock", locks::homework::redlock::EXERCISE.model).await;
-    let place = |name, path: String, whole| Place { name, path, whole, first: "", refused: false };
-    let refused = |name, path: &str| Place { refused: true, ..place(name, path.to_owned(), HEADING) };
+    let place = |name, path: String, whole| TestPage { name, path, whole, first: "", refused: false };
+    let refused = |name, path: &str| TestPage { refused: true, ..place(name, path.to_owned(), HEADING) };
     vec![
         place("start", "/".to_owned(), HEADING),
-        Place {
+        TestPage {
             first: "document.getElementById('help-b').click()",
             ..place("help", "/".to_owned(), "return document.getElementById('help') !== null")
         },
         place("lab", "/lab".to_owned(), STAGE),
-        Place { first: "document.querySelector('[id^=menu-]').click()", ..place("menu", "/lab".to_owned(), STAGE) },
+        TestPage { first: "document.querySelector('[id^=menu-]').click()", ..place("menu", "/lab".to_owned(), STAGE) },
         place("moves", format!("/lab/moves?do={MOVES}"), HEADING),
         place("matrix", "/matrix".to_owned(), HEADING),
         place("cell", "/matrix?cell=none/two-at-once&race=two-at-once".to_owned(), HEADING),
@@ -60,7 +60,7 @@ pub async fn places(chrome: &Chrome, lab: &Served) -> Vec<Place> {
         place("quiz", "/lesson/8?scene=d".to_owned(), HEADING),
         place("costs", "/lesson/8?scene=a".to_owned(), HEADING),
         place("guide", "/lesson/guide".to_owned(), HEADING),
-        Place {
+        TestPage {
             first: "document.getElementById('explanation').showPopover(); document.querySelector('#explanation summary').click()",
             ..place("explanation", "/lesson/2".to_owned(), HEADING)
         },
@@ -97,7 +97,7 @@ pub async fn measure(chrome: &Chrome, cell: &str) {
          }}
          return window.measured"
     );
-    chrome.until_within(MEASURED, "the result of the cell", &measured).await;
+    chrome.until_within(MEASURE_LIMIT, "the result of the cell", &measured).await;
 }
 
 async fn submit(chrome: &Chrome, exercise: &str, text: &str) {
@@ -119,12 +119,12 @@ impl Chrome {
     }
 
     /// Opens a page, waits until it has loaded, and runs its preparation script.
-    pub async fn visit(&self, lab: &Served, place: &Place) {
+    pub async fn visit(&self, lab: &Served, place: &TestPage) {
         self.client.goto(&format!("{}{}", lab.url, place.path)).await.unwrap();
         self.until(place.name, place.whole).await;
         if place.refused {
-            let said = self.console().await;
-            assert!(said.iter().all(|line| line.contains("Failed to load resource")), "{}: {said:?}", place.name);
+            let output = self.console().await;
+            assert!(output.iter().all(|line| line.contains("Failed to load resource")), "{}: {output:?}", place.name);
         }
         self.script(place.first).await;
     }

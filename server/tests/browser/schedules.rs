@@ -1,14 +1,14 @@
 //! Browser tests of the lab's schedule editor.
 
 use crate::common::served::Served;
-use crate::hand::Hand;
+use crate::device::InputDevice;
 use crate::learner::Learner;
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the page and a browser: scripts/test runs it"]
 async fn learner_edits_the_catalog_and_sees_an_outdated_replica() {
     let lab = Served::start();
-    let one = Learner::open(Hand::Mouse, 1440, 1500).await;
+    let one = Learner::open(InputDevice::Mouse, 1440, 1500).await;
     one.client.goto(&format!("{}/lab", lab.url)).await.unwrap();
     one.until(
         "the tab opens",

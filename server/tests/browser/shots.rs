@@ -12,7 +12,7 @@ use crate::places::{measure, places};
 /// A desktop screen and a phone.
 const SIZES: [(&str, u32, u32); 2] = [("d", 1440, 900), ("m", 390, 844)];
 /// How long to wait for the live lab page to show an expected state.
-const SOON: Duration = Duration::from_secs(40);
+const EVENT_LIMIT: Duration = Duration::from_secs(40);
 /// The timeout for slow operations: starting nine replicas, or running a strategy comparison.
 const LONG: Duration = Duration::from_secs(120);
 
@@ -46,23 +46,25 @@ async fn every_page_in_both_themes_and_sizes() {
 /// Takes screenshots of the live lab with a collision, a lease, a paused holder, and nine replicas.
 async fn shoot_lab(chrome: &Chrome, lab: &Served) {
     chrome.client.goto(&format!("{}/lab", lab.url)).await.unwrap();
-    chrome.until_within(SOON, "an overlap", "return hydrated() && tally('overlap') > 0").await;
+    chrome.until_within(EVENT_LIMIT, "an overlap", "return hydrated() && tally('overlap') > 0").await;
     chrome.shoot("lab-collision").await;
 
     chrome.choose("Strategy", "pg-lease").await;
-    chrome.until_within(SOON, "a replica is inside", "return holder() !== undefined && tally('overlap') === 0").await;
+    chrome
+        .until_within(EVENT_LIMIT, "a replica is inside", "return holder() !== undefined && tally('overlap') === 0")
+        .await;
     chrome.shoot("lab-lease").await;
 
     chrome.choose("Handler", "stubborn").await;
     chrome.enter("Work", 4000).await;
     let works = "const name = holder(); return name && belief(name).includes('holds') && name";
-    let holder = chrome.value_within(SOON, "a replica that works", works).await;
+    let holder = chrome.value_within(EVENT_LIMIT, "a replica that works", works).await;
     let holder = holder.as_str().expect("a replica should hold the lock").to_owned();
     chrome.to_replica(&holder, "Pause").await;
     let denied = format!("return card('{holder}').querySelector('.tr.cut.harm, .tr.cut') !== null");
-    chrome.until_within(SOON, "the store denies that the holder has the lock", &denied).await;
+    chrome.until_within(EVENT_LIMIT, "the store denies that the holder has the lock", &denied).await;
     let both = "return names().filter(name => state(name) === 'Running').length > 1 && tally('overlap') > 0";
-    chrome.until_within(SOON, "another replica is inside", both).await;
+    chrome.until_within(EVENT_LIMIT, "another replica is inside", both).await;
     chrome.shoot("lab-paused").await;
     chrome.to_replica(&holder, "Continue").await;
 
@@ -102,7 +104,7 @@ impl Chrome {
                 let drawn =
                     "const done = arguments[0]; requestAnimationFrame(() => requestAnimationFrame(() => done(true)))";
                 self.client.execute_async(drawn, Vec::new()).await.expect("the browser should draw two frames");
-                self.keep(&format!("{name}-{size}-{theme}")).await;
+                self.save_screenshot(&format!("{name}-{size}-{theme}")).await;
             }
         }
         self.resize(1440, 900).await;

@@ -41,7 +41,7 @@ async fn replay_starts_when_it_is_visible_and_can_be_repeated() {
 #[ignore = "needs the page and a browser: scripts/test runs it"]
 async fn reduced_motion_shows_the_whole_run_at_once() {
     let lab = Served::start();
-    let chrome = Chrome::calm(1440, 900).await;
+    let chrome = Chrome::open_with_reduced_motion(1440, 900).await;
     chrome.before_each_page(WATCH_LAST_CAPTION).await;
     chrome.client.goto(&lab.url).await.unwrap();
     chrome.until("the replay is hydrated", &format!("{HYDRATED} && seen.length > 0")).await;

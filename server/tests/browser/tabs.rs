@@ -9,7 +9,7 @@ const TABS: usize = 7;
 #[ignore = "needs the page and a browser: scripts/test runs it"]
 async fn seven_tabs_of_the_lab_all_work() {
     let lab = Served::start();
-    let chrome = Chrome::calm(1440, 900).await;
+    let chrome = Chrome::open_with_reduced_motion(1440, 900).await;
     // A hidden tab closes its event stream, so give each tab its own window to keep it visible.
     chrome.before_each_page("addEventListener('visibilitychange', () => { window.wasHidden = true; });").await;
     let address = format!("{}/lab", lab.url);

@@ -15,7 +15,7 @@ use crate::common::served::{Served, serve};
 async fn visitor_waits_for_a_lab_and_keeps_a_named_run() {
     let data = data_dir();
     let lab = Served::spawn(serve(data.path(), 0).args(["--labs", "1"]), data);
-    let chrome = Chrome::calm(1440, 900).await;
+    let chrome = Chrome::open_with_reduced_motion(1440, 900).await;
     let first = Learner::new(&lab);
     let first_run = first.live_run();
     chrome.client.goto(&format!("{}/lab", lab.url)).await.unwrap();
@@ -68,7 +68,7 @@ async fn visitor_waits_for_a_lab_and_keeps_a_named_run() {
 #[ignore = "needs the page and a browser: scripts/test runs it"]
 async fn search_follows_the_setup_and_links_to_the_real_run() {
     let lab = Served::start();
-    let chrome = Chrome::calm(1440, 900).await;
+    let chrome = Chrome::open_with_reduced_motion(1440, 900).await;
     chrome.client.goto(&format!("{}/lab", lab.url)).await.unwrap();
     chrome.client.wait().for_element(Locator::Css(".map .sto")).await.expect("the lab should open");
     let says = async |harm: &str, text: &str| {

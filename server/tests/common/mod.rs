@@ -46,11 +46,11 @@ pub async fn lab(data_dir: &Path) -> Arc<Lab> {
 
 /// Wait until a condition holds. Panics after the time limit.
 pub async fn until(what: &str, limit: Duration, mut holds: impl FnMut() -> bool) {
-    until_asked(what, limit, async || holds()).await;
+    until_async(what, limit, async || holds()).await;
 }
 
 /// Like [`until`], for an asynchronous condition.
-pub async fn until_asked(what: &str, limit: Duration, mut holds: impl AsyncFnMut() -> bool) {
+pub async fn until_async(what: &str, limit: Duration, mut holds: impl AsyncFnMut() -> bool) {
     let end = Instant::now() + limit;
     while !holds().await {
         assert!(Instant::now() < end, "timed out after {limit:?}, waiting for: {what}");

@@ -9,7 +9,7 @@ use crate::common::served::Served;
 use crate::common::until;
 
 /// The timeout for the page to show that a replica has reached a breakpoint.
-const SOON: Duration = Duration::from_secs(10);
+const EVENT_LIMIT: Duration = Duration::from_secs(10);
 /// The time limit for an undo that replays thirty steps. Such an undo usually takes a third of this time.
 const UNDO_LIMIT: Duration = Duration::from_secs(2);
 
@@ -44,7 +44,7 @@ impl<'a> Stepped<'a> {
 
     async fn is_at(&self, name: &str, gate: &str) {
         let said = format!("data-m=\"g:{name}\">at gate {gate}<");
-        until(&format!("{name} is at gate {gate}"), SOON, || self.panel().contains(&said)).await;
+        until(&format!("{name} is at gate {gate}"), EVENT_LIMIT, || self.panel().contains(&said)).await;
     }
 
     /// Undoes the learner's last action. Returns the response and the request's duration.
@@ -148,7 +148,7 @@ async fn moves_can_be_played_by_another_learner_from_their_address() {
     assert_eq!((played.status, played.header("location")), (303, Some("/lab")), "{}", played.body);
     let theirs = Stepped { run: live_run(&other), learner: other };
     theirs.is_at("A", "enter").await;
-    until("all moves are played", SOON, || theirs.panel().contains("4 moves.")).await;
+    until("all moves are played", EVENT_LIMIT, || theirs.panel().contains("4 moves.")).await;
     // A request to replay invalid actions must leave the learner's current run open.
     let wrong = theirs.learner.press("/lab/moves", "setup=&do=Z");
     assert_eq!(wrong.status, 422, "{}", wrong.body);

@@ -10,7 +10,7 @@ use crate::common::served::Served;
 use crate::common::{processes_of, until};
 
 /// How long to wait until a run completes a lesson task. Long enough for a busy machine.
-const PROVED: Duration = Duration::from_secs(60);
+const TASK_LIMIT: Duration = Duration::from_secs(60);
 
 #[test]
 fn every_page_exists() {
@@ -41,8 +41,8 @@ fn learned(learner: &Learner, step: u8) -> Value {
 fn prediction_is_stored_for_its_learner_only() {
     let lab = Served::start();
     let (learner, other) = (Learner::new(&lab), Learner::new(&lab));
-    let said = learner.press("/lesson/3", "choice=1&predict=p1");
-    assert_eq!((said.status, said.header("location")), (303, Some("/lesson/3")), "{}", said.body);
+    let response = learner.press("/lesson/3", "choice=1&predict=p1");
+    assert_eq!((response.status, response.header("location")), (303, Some("/lesson/3")), "{}", response.body);
     assert!(learner.page("/lesson/3").contains("Guess: One"));
     assert!(!other.page("/lesson/3").contains("Guess: "));
     for (step, body, says) in [
@@ -79,17 +79,17 @@ async fn result_counts_when_it_was_explained_and_seen() {
         assert_eq!(learner.press("/lesson/2", "open=m2@pg-lease&predict=p1&choice=tick").status, 303);
         let run = learned()["run"]["id"].as_str().unwrap().to_owned();
         let see = || learner.press("/lesson/2", &format!("seen={run}"));
-        let go_on = || learner.press("/lesson/2", &format!("go_on={run}")).status;
-        until("the run is stored", PROVED, || lab.get("/metrics").body.contains("aegis_live_sessions 0\n")).await;
+        let resume = || learner.press("/lesson/2", &format!("go_on={run}")).status;
+        until("the run is stored", TASK_LIMIT, || lab.get("/metrics").body.contains("aegis_live_sessions 0\n")).await;
         let stopped = learned()["run"].take();
         assert_eq!(stopped["status"], "Stopped");
         assert!(!stopped.to_string().contains("two payments"), "the consequence is not sent before the answer");
         assert!(see().body.contains("Answer the question first"));
         assert_eq!(learner.press("/lesson/2", "predict=k1&choice=lock").status, 303);
-        assert_eq!(go_on(), 409, "a wrong answer does not count");
+        assert_eq!(resume(), 409, "a wrong answer does not count");
         assert_eq!(learner.press("/lesson/2", "predict=k1&choice=nothing").status, 303);
         assert_eq!(see().status, 409, "the picture is still stopped");
-        assert_eq!(go_on(), 303);
+        assert_eq!(resume(), 303);
         assert!(learner.page("/lesson").contains("0 of 3 tasks"), "nobody has seen the result");
         assert_eq!(see().status, 303);
         assert!(learner.press("/lesson/2", "predict=p1&choice=effect").body.contains("cannot be changed"));
@@ -195,10 +195,10 @@ async fn session_is_opened_even_if_the_client_disconnects() {
     // processes. Store processes would not show it, because they are started in advance.
     let replicas = || processes_of(lab.data.path()).iter().any(|(_, command)| command.contains("aegis replica"));
     // On a busy machine, the replicas can start and exit between two polls. So also ask the API whether a run exists.
-    until("the session starts", PROVED, || replicas() || !learned(&learner, 2)["run"].is_null()).await;
+    until("the session starts", TASK_LIMIT, || replicas() || !learned(&learner, 2)["run"].is_null()).await;
     drop(connection);
-    until("the run reaches its question", PROVED, || learned(&learner, 2)["run"]["status"] == "Stopped").await;
-    until("the session is closed", PROVED, || lab.get("/metrics").body.contains("aegis_live_sessions 0\n")).await;
+    until("the run reaches its question", TASK_LIMIT, || learned(&learner, 2)["run"]["status"] == "Stopped").await;
+    until("the session is closed", TASK_LIMIT, || lab.get("/metrics").body.contains("aegis_live_sessions 0\n")).await;
 }
 
 #[test]
@@ -228,7 +228,7 @@ async fn only_one_own_scenario_runs_at_a_time() {
     });
     taken.sort_unstable();
     assert_eq!(taken, [303, 422, 422, 422, 422, 422]);
-    until("the run is over", PROVED, || {
+    until("the run is over", TASK_LIMIT, || {
         learner.page("/lesson/7?scene=a").contains("Under pg-lease: all expectations held")
     })
     .await;
@@ -252,10 +252,12 @@ async fn own_scenario_can_be_stopped() {
     assert_eq!(run("{ lock = \"expired\", limit_ms = 86400000 }"), 303);
     assert!(learner.page("/lesson/7?scene=a").contains("Your scenario runs under pg-lease"));
     assert_eq!(learner.press("/lesson/7", "run=own&strategy=pg-lease&script=").status, 303);
-    until("the run is over", PROVED, || learner.page("/lesson/7?scene=a").contains("Under pg-lease: stopped by you"))
-        .await;
+    until("the run is over", TASK_LIMIT, || {
+        learner.page("/lesson/7?scene=a").contains("Under pg-lease: stopped by you")
+    })
+    .await;
     assert_eq!(run("{ ms = 10 }"), 303);
-    until("the next run is over", PROVED, || {
+    until("the next run is over", TASK_LIMIT, || {
         learner.page("/lesson/7?scene=a").contains("Under pg-lease: all expectations held")
     })
     .await;

@@ -13,7 +13,7 @@ fn position(learner: &Learner) -> usize {
 }
 
 #[test]
-fn sixteen_visitors_get_a_lab_or_a_place_in_the_line() {
+fn sixteen_visitors_get_a_lab_or_a_place_in_the_queue() {
     let data = data_dir();
     let lab = Served::spawn(serve(data.path(), 0).args(["--labs", "2"]), data);
     let learners: Vec<Learner> = (0..16).map(|_| Learner::new(&lab)).collect();

@@ -10,14 +10,14 @@ use crate::common::served::Served;
 use crate::common::until;
 
 /// How long to wait for an event on a busy machine.
-const SOON: Duration = Duration::from_secs(20);
+const EVENT_LIMIT: Duration = Duration::from_secs(20);
 /// The timeout for replaying a session under all strategies.
-const RACE: Duration = Duration::from_secs(150);
+const RACE_LIMIT: Duration = Duration::from_secs(150);
 /// The test gives up if replica B has not been the first to get the lock after this many tries.
-const MOST_ROUNDS: usize = 60;
+const MAX_ROUNDS: usize = 60;
 
 /// The maximum number of tries for a strategy comparison. It is retried if any of its runs is inconclusive.
-const MOST_RACES: usize = 4;
+const MAX_RACES: usize = 4;
 
 struct Session<'a> {
     learner: Learner<'a>,
@@ -52,7 +52,7 @@ impl<'a> Session<'a> {
     async fn is_at(&self, name: &str, gate: &str) {
         let path = format!("/api/runs/{}/steps?at=1000000&schedule=settle-invoices", self.run);
         let said = format!("data-m=\"g:{name}\">at gate {gate}<");
-        until(&format!("{name} is at gate {gate}"), SOON, || self.learner.page(&path).contains(&said)).await;
+        until(&format!("{name} is at gate {gate}"), EVENT_LIMIT, || self.learner.page(&path).contains(&said)).await;
     }
 
     fn script(&self) -> String {
@@ -64,10 +64,10 @@ impl<'a> Session<'a> {
     async fn race(&self) -> (String, BTreeMap<String, String>) {
         let address = format!("/matrix?race={}", self.run);
         let mut race = String::new();
-        for _ in 0..MOST_RACES {
+        for _ in 0..MAX_RACES {
             let begun = self.learner.post("/api/matrix/runs", &json!({ "race": self.run }));
             assert_eq!(begun.status, 202, "{}", begun.body);
-            until("the race ends", RACE, || !self.learner.page(&address).contains("data-busy=\"true\"")).await;
+            until("the race ends", RACE_LIMIT, || !self.learner.page(&address).contains("data-busy=\"true\"")).await;
             // Remove the markers that Leptos adds for hydration.
             let page = self.learner.page(&address).replace("<!>", "");
             race = page.split("id=\"race\"").nth(1).unwrap().split("</section>").next().unwrap().to_owned();
@@ -101,11 +101,11 @@ async fn fault_on_the_holder_hits_the_holder_with_every_strategy() {
     // Let all replicas compete for the lock until B gets it. Wait for `entered`, because a pause right after
     // `granted` could stop B outside its critical section.
     for round in 0.. {
-        assert!(round < MOST_ROUNDS, "B never was the first of three");
+        assert!(round < MAX_ROUNDS, "B never was the first of three");
         session.act(json!({ "reset": true }));
         let before = session.count(|event| event["kind"] == "entered");
         session.act(fire.clone());
-        until("somebody is inside", SOON, || session.count(|event| event["kind"] == "entered") > before).await;
+        until("somebody is inside", EVENT_LIMIT, || session.count(|event| event["kind"] == "entered") > before).await;
         let log = session.log(&session.run);
         if log.iter().rfind(|event| event["kind"] == "entered").is_some_and(|event| is(event, "entered", "B")) {
             break;
@@ -114,9 +114,9 @@ async fn fault_on_the_holder_hits_the_holder_with_every_strategy() {
     let expired = || session.count(|event| event["kind"] == "store_says" && event["state"] == "expired");
     let before = expired();
     session.act(json!({ "pause": "B" }));
-    until("the lease of B is over", SOON, || expired() > before).await;
+    until("the lease of B is over", EVENT_LIMIT, || expired() > before).await;
     session.act(fire);
-    until("another replica is inside", SOON, || {
+    until("another replica is inside", EVENT_LIMIT, || {
         let log = session.log(&session.run);
         log.iter().rfind(|event| event["kind"] == "entered").is_some_and(|event| !is(event, "entered", "B"))
     })

@@ -28,7 +28,7 @@ fn search(learner: &Learner, harm: &str, settings: &Value) -> SearchReport {
 }
 
 #[test]
-fn real_runs_confirm_the_ways_of_the_model_and_are_stored() {
+fn real_runs_confirm_the_counterexamples_and_are_stored() {
     let served = Served::start();
     let learner = Learner::new(&served);
     for (harm, mut settings, payments) in [
@@ -51,7 +51,7 @@ fn real_runs_confirm_the_ways_of_the_model_and_are_stored() {
 }
 
 #[test]
-fn a_search_without_a_way_names_its_bound_and_bad_requests_name_their_fault() {
+fn search_reports_its_bound_and_refuses_bad_requests() {
     let served = Served::start();
     let learner = Learner::new(&served);
     let report = search(&learner, "double", &json!({ "guard": ["unique-slot"] }));

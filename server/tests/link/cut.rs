@@ -7,7 +7,7 @@ use tokio::io::AsyncWriteExt;
 use crate::link::harness::{A, Harness, Received, STORE, expect_no_reply, expect_reply, send, wait_for_end};
 
 #[tokio::test]
-async fn bytes_and_fin_wait_behind_a_cut_and_arrive_after_it() {
+async fn bytes_and_fin_wait_during_a_cut_and_arrive_after_it() {
     let mut harness = Harness::open().await;
     let (mut client, mut peer) = harness.pair().await;
     send(&mut client, b"before").await;
@@ -27,7 +27,7 @@ async fn bytes_and_fin_wait_behind_a_cut_and_arrive_after_it() {
 }
 
 #[tokio::test]
-async fn time_behind_a_cut_counts_as_kept() {
+async fn time_during_a_cut_counts_as_delay() {
     let mut harness = Harness::open().await;
     let (mut client, mut peer) = harness.pair().await;
     harness.links.cut(A, STORE).unwrap();
@@ -64,7 +64,7 @@ async fn healing_an_intact_link_changes_nothing() {
 }
 
 #[tokio::test]
-async fn a_connection_made_behind_a_cut_works_after_it() {
+async fn a_connection_made_during_a_cut_works_after_it() {
     let mut harness = Harness::open().await;
     harness.links.cut(A, STORE).unwrap();
     let mut client = harness.connect().await;
@@ -79,7 +79,7 @@ async fn a_connection_made_behind_a_cut_works_after_it() {
 }
 
 #[tokio::test]
-async fn a_connection_made_and_closed_behind_a_cut_still_delivers() {
+async fn a_connection_made_and_closed_during_a_cut_still_delivers() {
     let mut harness = Harness::open().await;
     harness.links.cut(A, STORE).unwrap();
     let mut client = harness.connect().await;

@@ -120,7 +120,7 @@ fn adapter_that_ignores_signals_and_leaves_children_is_named_and_killed() {
 }
 
 #[test]
-fn held_links_find_races_behind_a_handshake() {
+fn held_links_find_races_after_a_handshake() {
     let folder = Folder::new();
     let options = "--require two-at-once,pause-while-acquiring,lost-reply-to-acquire --junit report.xml";
     assert_eq!(results(&folder.cells(0, "", options)), ["covered"; 3]);
@@ -143,7 +143,7 @@ fn epoch_guard_works_only_with_a_fence() {
 }
 
 #[test]
-fn lengths_of_the_users_job_decide_the_result() {
+fn durations_of_the_users_job_decide_the_result() {
     let folder = Folder::new();
     let faults = "--faults pause-past-lease,work-longer-than-lease";
     assert_eq!(

@@ -7,7 +7,7 @@ use locks::machine::Outcome;
 use locks::setup::Setup;
 use sqlx::{Connection, PgConnection, Row};
 
-use crate::common::{until, until_asked};
+use crate::common::{until, until_async};
 use crate::replica::harness::{Harness, LIMIT};
 
 async fn settle(on: &mut PgConnection, slot_s: f64, epoch: Option<i64>, guards: &[Guard]) -> Option<String> {
@@ -57,7 +57,7 @@ async fn wait_until_blocked(harness: &Harness, how: &'static str) {
     let mut on = harness.arena.connect_postgres().await.unwrap();
     let sql = "select exists (select from pg_stat_activity where wait_event_type = 'Lock' and query like $1)";
     let waits = async || sqlx::query_scalar(sql).bind(how).fetch_one(&mut on).await.unwrap();
-    until_asked(&format!("a statement like {how} waits for a lock"), LIMIT, waits).await;
+    until_async(&format!("a statement like {how} waits for a lock"), LIMIT, waits).await;
 }
 
 #[tokio::test]

@@ -30,23 +30,23 @@ advance = { replica = "A", until = "done" }
 overlaps = 0
 "#;
 
-struct Ran {
+struct CommandOutput {
     status: Option<i32>,
     out: String,
     errors: String,
 }
 
-fn run(data: &Path, arguments: &[&str], scenario: &str) -> Ran {
+fn run(data: &Path, arguments: &[&str], scenario: &str) -> CommandOutput {
     run_bytes(data, arguments, scenario.as_bytes())
 }
 
-fn run_bytes(data: &Path, arguments: &[&str], scenario: &[u8]) -> Ran {
+fn run_bytes(data: &Path, arguments: &[&str], scenario: &[u8]) -> CommandOutput {
     let file = data.join("scenario.toml");
     std::fs::write(&file, scenario).unwrap();
     let output =
         Command::new(aegis()).args(["run", "--data-dir"]).arg(data).args(arguments).arg(&file).output().unwrap();
     let text = |bytes: Vec<u8>| String::from_utf8(bytes).unwrap();
-    Ran { status: output.status.code(), out: text(output.stdout), errors: text(output.stderr) }
+    CommandOutput { status: output.status.code(), out: text(output.stdout), errors: text(output.stderr) }
 }
 
 #[test]

@@ -135,7 +135,7 @@ async fn a_session_without_an_open_page_is_closed_and_another_can_be_opened() {
     tokio::time::sleep(limits.unwatched * 2).await;
     assert!(!live.is_over(), "the session is open while a page shows it");
     drop(watching);
-    until("the lab is free", LIMIT, || sessions.wait_in_line("learner-2") == 0).await;
+    until("the lab is free", LIMIT, || sessions.wait_in_queue("learner-2") == 0).await;
     let log = live.log();
     wait_for_event(&log, "end", |kind| matches!(kind, Kind::Ended { why: EndReason::Closed })).await;
     until("the session is stored and removed", LIMIT, || sessions.count() == 0).await;

@@ -6,7 +6,7 @@ use crate::components::badge::Badge;
 use crate::components::icons::Icon;
 use crate::components::view_state::{Part, view_state_of};
 use crate::homework::replay;
-use crate::stage::view::rows::{self, Cell, Sheet};
+use crate::stage::view::rows::{self, Sheet, SheetCellData};
 
 #[component]
 pub(super) fn Sheets(is_sandbox: bool) -> impl IntoView {
@@ -49,7 +49,7 @@ fn SheetTable(sheet: Sheet) -> impl IntoView {
 }
 
 #[component]
-fn SheetCell(cell: Cell) -> impl IntoView {
+fn SheetCell(cell: SheetCellData) -> impl IntoView {
     match cell.replica {
         Some(name) => view! { <td><Badge name /></td> }.into_any(),
         None if cell.harm => view! { <td class="bad b"><Icon name="oct" small=true />{cell.text}</td> }.into_any(),

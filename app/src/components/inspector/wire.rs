@@ -8,7 +8,7 @@ use crate::components::event_link::EventLink;
 use crate::components::view_state::{Part, view_state, view_state_of};
 use crate::homework::{highlight, replay};
 use crate::stage::view::rows::{self, WireLine};
-use crate::stage::view::sql::{self, Piece};
+use crate::stage::view::sql::{self, TokenKind};
 
 /// Maximum number of commands shown.
 const MAX_LINES: usize = 40;
@@ -107,7 +107,7 @@ fn StateLink(seq: u64, replica: String, name: String, tab: RwSignal<Tab>) -> imp
 #[component]
 fn CommandCell(text: String, params: String) -> impl IntoView {
     let pieces = sql::pieces(&text).into_iter().map(|(piece, text)| match piece {
-        Piece::Plain => text.into_any(),
+        TokenKind::Plain => text.into_any(),
         marked => view! { <span class=marked.class()>{text}</span> }.into_any(),
     });
     let params = (!params.is_empty()).then(|| view! { <span class="p">{format!(" -- {params}")}</span> });

@@ -19,9 +19,9 @@ mod table;
 /// Width of the picture in pixels until it is measured.
 const WIDTH: f64 = 1314.0;
 /// Space right of the playhead, in pixels.
-const AHEAD: f64 = 134.0;
-/// Like [`AHEAD`], on narrow screens.
-const AHEAD_NARROW: f64 = 56.0;
+const RIGHT_MARGIN: f64 = 134.0;
+/// Like [`RIGHT_MARGIN`], on narrow screens.
+const RIGHT_MARGIN_NARROW: f64 = 56.0;
 
 /// State shared by the parts of the timeline.
 #[derive(Clone, Copy)]
@@ -35,7 +35,7 @@ impl View {
     /// Horizontal position of the playhead in the picture.
     fn head(self) -> f64 {
         let width = self.width.get();
-        let ahead = if width < 600.0 { AHEAD_NARROW } else { AHEAD };
+        let ahead = if width < 600.0 { RIGHT_MARGIN_NARROW } else { RIGHT_MARGIN };
         width - ahead + self.pan.get()
     }
 }

@@ -6,7 +6,7 @@ use wasm_bindgen::JsCast;
 
 use super::View;
 use crate::client;
-use crate::components::view_state::{Head, Part, view_state_of};
+use crate::components::view_state::{Part, Playhead, view_state_of};
 use crate::stage::view::timeline::{self, Lanes, Mark};
 use crate::stage::view::{hue, words};
 use crate::stage::wire::Wire;
@@ -32,8 +32,8 @@ pub(super) fn Picture(view: View) -> impl IntoView {
         let left = (left / step).floor() * step - step;
         (left, left + width + 3.0 * step)
     });
-    let ground =
-        Memo::new(move |_| state.with(|stage| timeline::ground(stage, &scale.read(), &lanes.read(), window.get())));
+    let background =
+        Memo::new(move |_| state.with(|stage| timeline::background(stage, &scale.read(), &lanes.read(), window.get())));
     let marks = Memo::new(move |_| {
         let (shown, now) = (state.shown_schedules(), state.now.get());
         state.with(|stage| timeline::marks(stage, &shown, &scale.read(), &lanes.read(), window.get(), now))
@@ -41,8 +41,8 @@ pub(super) fn Picture(view: View) -> impl IntoView {
     let scheduled = Memo::new(move |_| {
         let (shown, now) = (state.shown_schedules(), state.now.get());
         let picked = match state.head.get() {
-            Head::At(seq) => state.with_log(|events| Wire::message(events.get(seq.saturating_sub(1) as usize..)?)),
-            Head::End => None,
+            Playhead::At(seq) => state.with_log(|events| Wire::message(events.get(seq.saturating_sub(1) as usize..)?)),
+            Playhead::End => None,
         };
         state.with(|stage| timeline::scheduled(stage, &shown, &scale.read(), &lanes.read(), now, picked.as_ref()))
     });
@@ -55,8 +55,8 @@ pub(super) fn Picture(view: View) -> impl IntoView {
         let seq = state.with(|stage| stage.seq);
         let at = state.now.get().saturating_sub(state.with(|stage| stage.origin_us));
         match state.head.get() {
-            Head::At(_) => format!("#{seq} · {} s", words::seconds(at)),
-            Head::End => format!("{} s", words::seconds(at / 100_000 * 100_000).trim_end_matches("00")),
+            Playhead::At(_) => format!("#{seq} · {} s", words::seconds(at)),
+            Playhead::End => format!("{} s", words::seconds(at / 100_000 * 100_000).trim_end_matches("00")),
         }
     };
     let scroll = NodeRef::<html::Div>::new();
@@ -129,7 +129,7 @@ pub(super) fn Picture(view: View) -> impl IntoView {
                     <NoStoreNote lanes />
                     <g clip-path="url(#past)">
                         <g transform=shift>
-                            <g inner_html=move || ground.get()></g>
+                            <g inner_html=move || background.get()></g>
                             <For
                                 each=move || marks.get()
                                 key=Mark::clone
@@ -161,8 +161,7 @@ pub(super) fn Picture(view: View) -> impl IntoView {
 fn NoStoreNote(lanes: Memo<Lanes>) -> impl IntoView {
     let state = view_state_of(Part::Timeline);
     let note = move || {
-        state
-            .with(|stage| (!stage.asks_a_store()).then(|| format!("not asked: {} asks no store", stage.setup.strategy)))
+        state.with(|stage| (!stage.uses_store()).then(|| format!("not asked: {} asks no store", stage.setup.strategy)))
     };
     let y = move || lanes.with(|lanes| lanes.store + lanes.store_height / 2.0 + 4.0);
     view! { <text x="8" y=y class="t t-s">{note}</text> }.into_any()

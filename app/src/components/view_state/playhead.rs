@@ -2,7 +2,7 @@
 
 use leptos::prelude::*;
 
-use super::{Head, Stream, ViewState};
+use super::{Playhead, Stream, ViewState};
 
 impl ViewState {
     /// Move the playhead to the end of the run, and keep it there.
@@ -11,7 +11,7 @@ impl ViewState {
         self.playing.set(false);
         self.pan.set(0.0);
         self.scrubbed.set_value(None);
-        self.head.set(Head::End);
+        self.head.set(Playhead::End);
         let now = self.last_us();
         self.frame_now.set(now);
         self.draws.draw_all(now);
@@ -29,7 +29,7 @@ impl ViewState {
         // the playhead would jump back.
         let at_us = stage.at_us;
         self.scrubbed.set_value(Some(stage));
-        self.head.set(Head::At(seq));
+        self.head.set(Playhead::At(seq));
         self.frame_now.set(at_us);
         self.draws.draw_all(at_us);
     }
@@ -62,11 +62,11 @@ impl ViewState {
     pub(crate) fn step(self, by: i64) {
         self.playing.set(false);
         let at = match self.head.get_untracked() {
-            Head::End => self.last_seq(),
-            Head::At(seq) => seq,
+            Playhead::End => self.last_seq(),
+            Playhead::At(seq) => seq,
         };
         let to = at.saturating_add_signed(by).max(1);
-        if to >= self.last_seq() && self.head.get_untracked() != Head::End {
+        if to >= self.last_seq() && self.head.get_untracked() != Playhead::End {
             self.follow();
         } else if to < self.last_seq() {
             self.seek(to);
@@ -90,7 +90,7 @@ impl ViewState {
 
     /// Advance the playhead to `to_us`, applying the events up to that time. Returns false at the end of the run.
     pub(crate) fn advance(self, to_us: u64) -> bool {
-        let Head::At(seq) = self.head.get_untracked() else { return false };
+        let Playhead::At(seq) = self.head.get_untracked() else { return false };
         let mut at = seq;
         self.history.with_value(|history| {
             self.scrubbed.update_value(|scrubbed| {
@@ -112,7 +112,7 @@ impl ViewState {
             return false;
         }
         if at != seq {
-            self.head.set(Head::At(at));
+            self.head.set(Playhead::At(at));
             self.draws.mark_stale();
         }
         self.frame_now.set(to_us);
@@ -121,7 +121,7 @@ impl ViewState {
 
     /// The time of the next event after the playhead.
     pub(crate) fn next_us(self) -> Option<u64> {
-        let Head::At(seq) = self.head.get_untracked() else { return None };
+        let Playhead::At(seq) = self.head.get_untracked() else { return None };
         self.history.with_value(|history| history.events().get(seq as usize).map(|event| event.at_us))
     }
 }

@@ -8,7 +8,7 @@ use super::choice_link;
 use super::menu::LinkMenu;
 use crate::matrix::place::guard_name;
 use crate::matrix::state::MatrixState;
-use crate::matrix::{Score, UnderWay};
+use crate::matrix::{RunStatus, Score};
 
 pub(super) const MAIN_BUTTON_ID: &str = "main-button";
 
@@ -42,7 +42,7 @@ fn score_text(Score { predicted, revealed, right }: Score) -> AnyView {
 
 #[component]
 fn GuardLinks(state: MatrixState) -> impl IntoView {
-    let links = [None].into_iter().chain(Guard::LADDER.map(Some)).map(|guard| {
+    let links = [None].into_iter().chain(Guard::ALL.map(Some)).map(|guard| {
         choice_link(state, guard_name(guard), move |place| (place.with_guard(guard).href(), place.guard == guard))
     });
     view! {
@@ -73,7 +73,7 @@ fn ExportMenu(state: MatrixState) -> impl IntoView {
 #[component]
 fn MainButton(state: MatrixState) -> impl IntoView {
     let count = |kind| state.select(move |page| page.unfinished_runs().filter(|run| *run == kind).count());
-    let (running, waiting) = (count(UnderWay::Runs), count(UnderWay::Waits));
+    let (running, waiting) = (count(RunStatus::Runs), count(RunStatus::Waits));
     let remaining = state.select(|page| page.cells().filter(|cell| cell.needs_run()).count());
     let is_busy = Memo::new(move |_| running.get() + waiting.get() > 0);
     let progress = move || format!("{} running, {} waiting", running.get(), waiting.get());

@@ -4,7 +4,7 @@ use leptos::ev::{self, MouseEvent, SubmitEvent};
 use leptos::prelude::*;
 
 use super::state::MatrixState;
-use super::{MatrixPage, Place};
+use super::{MatrixPage, MatrixQuery};
 use crate::client::{self, http};
 
 mod cell;
@@ -95,7 +95,7 @@ fn follow_link(state: MatrixState, event: &MouseEvent) {
 fn choice_link(
     state: MatrixState,
     text: String,
-    target: impl Fn(&Place) -> (String, bool) + Send + Sync + 'static,
+    target: impl Fn(&MatrixQuery) -> (String, bool) + Send + Sync + 'static,
 ) -> AnyView {
     let target = Memo::new(move |_| target(&state.place.read()));
     view! { <a href=move || target.get().0 aria-current=move || target.read().1.then_some("true")>{text}</a> }

@@ -5,7 +5,7 @@ use leptos::prelude::*;
 use super::{compare_href, run_link};
 use crate::data::{ComparedRun, RunLine};
 use crate::page::short_id;
-use crate::stage::era;
+use crate::stage::setup_period;
 use crate::stage::view::words;
 
 /// Renders `/runs/compare?run=ID`, which lists the stored runs that `first` can be compared with.
@@ -25,7 +25,7 @@ pub(crate) fn page(first: &ComparedRun, stored: &[RunLine]) -> AnyView {
     view! {
         <main id="main" class="plain">
             <h1>"Compare with which run?"</h1>
-            <p>"The first run is " {run_link(first)} ", " <code>{era::listed(&first.stage.history)}</code> "."</p>
+            <p>"The first run is " {run_link(first)} ", " <code>{setup_period::listed(&first.stage.history)}</code> "."</p>
             {list}
         </main>
     }

@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::short_id;
 use crate::data::ComparedRun;
-use crate::stage::era;
+use crate::stage::setup_period;
 use crate::stage::view::figures::{Figure, whole_figures};
 
 pub(crate) mod choose;
@@ -56,7 +56,7 @@ fn summary(runs: &[ComparedRun; 2]) -> String {
         1 => format!("one {one}"),
         n => format!("{n} {one}s"),
     };
-    let strategies = era::listed(&runs[0].stage.history) != era::listed(&runs[1].stage.history);
+    let strategies = setup_period::listed(&runs[0].stage.history) != setup_period::listed(&runs[1].stage.history);
     let strategy_or_guard = if strategies { "strategy or guard, in " } else { "" };
     let (settings, metrics) = (count(setups, "setting"), count(figures, "metric"));
     format!("The runs differ in {strategy_or_guard}{settings} and in {metrics}.")
@@ -133,7 +133,7 @@ mod tests {
 
     /// An imported log can contain arbitrary timestamps, and a huge time span must not inflate the page.
     #[test]
-    fn run_of_a_century_gives_a_page_of_ordinary_size() {
+    fn huge_time_span_does_not_inflate_the_page() {
         let mut recorded: Recorded = serde_json::from_str(include_str!("../start/collision.json")).unwrap();
         let century_us = 1 << 52;
         let apart = century_us / recorded.events.len() as u64;

@@ -8,12 +8,14 @@ use crate::data::ComparedRun;
 use crate::page::agreement::{Agreement, AgreementSign};
 use crate::stage::view::figures::Figure;
 use crate::stage::view::words;
-use crate::stage::{Stage, era};
+use crate::stage::{Stage, setup_period};
 
 pub(super) fn table(runs: &[ComparedRun; 2]) -> AnyView {
     let of_both = |value: fn(&Stage) -> String| runs.each_ref().map(|run| value(&run.stage));
-    let mut rows =
-        vec![group_heading("Set-up"), setup_row("strategies and guards", of_both(|stage| era::listed(&stage.history)))];
+    let mut rows = vec![
+        group_heading("Set-up"),
+        setup_row("strategies and guards", of_both(|stage| setup_period::listed(&stage.history))),
+    ];
     let differences = setup_differences(&runs[0].stage.setup, &runs[1].stage.setup);
     rows.extend(differences.into_iter().map(|(name, values)| setup_row(&name, values)));
     rows.extend([

@@ -8,7 +8,7 @@ use crate::picture::Timeline;
 use crate::picture::timeline::{active_period, shown_schedules, timeline_on_scale, without_shutdown};
 use crate::picture::view::{LaneNames, SvgPicture};
 use crate::stage::view::timeline::{Scale, busy};
-use crate::stage::{Stage, era};
+use crate::stage::{Stage, setup_period};
 
 /// The intended width of the longer timeline, in pixels.
 const TARGET_WIDTH: f64 = 1314.0;
@@ -47,7 +47,7 @@ fn TimelinePanel(run: ComparedRun, end_us: u64, px_per_s: f64) -> impl IntoView 
     let stage = &run.stage;
     let scale = scale(stage, end_us, px_per_s);
     let width = (scale.x(end_us) + SPACE_AFTER).round();
-    let label = format!("{}, under {}", stage.title, era::listed(&stage.history));
+    let label = format!("{}, under {}", stage.title, setup_period::listed(&stage.history));
     let Timeline { replicas, has_nodes, sink, picture } = timeline_on_scale(stage, &scale, end_us, width, label);
     view! {
         <section class="panel cmp-l" aria-label=format!("Timeline of {}", stage.title)>
@@ -67,7 +67,7 @@ fn heading(run: &ComparedRun) -> AnyView {
     view! {
         <header class="tl-h">
             <h2>{run.stage.title.clone()}</h2>
-            <code>{era::listed(&run.stage.history)}</code>
+            <code>{setup_period::listed(&run.stage.history)}</code>
             <span class="grow"></span>
             <a class="btn btn-s" href=format!("/runs/{}", run.id)>"Open the run"</a>
         </header>

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use wasm_bindgen::prelude::*;
 use web_sys::{HtmlElement, IntersectionObserver, IntersectionObserverEntry, IntersectionObserverInit};
 
-use crate::client::{less_motion, performance_ms};
+use crate::client::{performance_ms, prefers_reduced_motion};
 use crate::components::icons::Icon;
 use crate::picture::Timeline;
 use crate::picture::view::{LaneNames, SvgPicture};
@@ -77,7 +77,7 @@ fn replay(Replay { title, date, duration_ms, wide, narrow, captions }: Replay) -
     let player = Player { duration_ms, position_ms: RwSignal::new(duration_ms), started_ms: StoredValue::new(None) };
     let figure = NodeRef::<html::Figure>::new();
     Effect::new(move |_| {
-        if let Some(figure) = figure.get().filter(|_| !less_motion()) {
+        if let Some(figure) = figure.get().filter(|_| !prefers_reduced_motion()) {
             player.position_ms.set(0.0);
             once_visible(&figure, move || player.play_from_start());
         }

@@ -7,7 +7,7 @@ use wasm_bindgen::JsCast;
 use super::controls::{MAIN, QUIET, actions, button, rebuilt, reveal, submit};
 use super::{activity, questions, result, scene_state, stepping};
 use crate::scenes::data::RunStatus;
-use crate::scenes::state::{Moment, SceneState};
+use crate::scenes::state::{Phase, SceneState};
 
 const OFFLINE: &str = "The lab does not answer. Is it still running? This page continues when the lab is back.";
 
@@ -25,7 +25,7 @@ pub(super) fn Dock() -> impl IntoView {
             options.set_prevent_scroll(true);
             _ = dock.focus_with_options(&options);
             // Scroll the question or result into view, because it may be partly off screen on a phone.
-            if matches!(shown.read().0, Moment::Stop | Moment::Keep | Moment::Retry) {
+            if matches!(shown.read().0, Phase::Stop | Phase::Keep | Phase::Retry) {
                 reveal(dock.into());
             }
         }
@@ -47,13 +47,13 @@ pub(super) fn Dock() -> impl IntoView {
 
 fn content(state: SceneState) -> AnyView {
     match state.moment() {
-        Moment::Predict => questions::predict(state),
-        Moment::Watch => (watch(state), manual_progress(state)).into_any(),
-        Moment::Step => (stepping::step(state), manual_progress(state)).into_any(),
-        Moment::Stop => questions::stop(state),
-        Moment::Keep => result::keep(state),
-        Moment::Retry => result::retry(state),
-        Moment::Activity => activity::activity(state),
+        Phase::Predict => questions::predict(state),
+        Phase::Watch => (watch(state), manual_progress(state)).into_any(),
+        Phase::Step => (stepping::step(state), manual_progress(state)).into_any(),
+        Phase::Stop => questions::stop(state),
+        Phase::Keep => result::keep(state),
+        Phase::Retry => result::retry(state),
+        Phase::Activity => activity::activity(state),
     }
 }
 
@@ -67,9 +67,9 @@ fn on_key(state: SceneState, event: &web_sys::KeyboardEvent) {
         return;
     }
     match (state.moment(), event.key().as_str()) {
-        (Moment::Watch, " ") => state.is_paused.update(|paused| *paused = !*paused),
-        (Moment::Watch, "ArrowLeft") => move_by(state, -1),
-        (Moment::Watch, "ArrowRight") => move_by(state, 1),
+        (Phase::Watch, " ") => state.is_paused.update(|paused| *paused = !*paused),
+        (Phase::Watch, "ArrowLeft") => move_by(state, -1),
+        (Phase::Watch, "ArrowRight") => move_by(state, 1),
         (_, key) => {
             let Ok(number) = key.parse::<u8>() else { return };
             let Ok(Some(option)) = document().query_selector(&format!(".dock .opt:nth-child({number})")) else {

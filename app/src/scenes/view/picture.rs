@@ -4,8 +4,8 @@ use leptos::prelude::*;
 use locks::lesson::film::Node;
 
 use crate::components::icons::Icon;
-use crate::scenes::lanes::{self, Lane, Mark, NumberedHighlight};
-use crate::scenes::state::{Moment, SceneState};
+use crate::scenes::lanes::{self, Lane, LaneSymbol, NumberedHighlight};
+use crate::scenes::state::{Phase, SceneState};
 use crate::stage::view::{hue, words};
 
 /// The legend's entries, as (first lesson step that uses the symbol, swimlane, CSS classes, meaning).
@@ -63,14 +63,14 @@ pub(super) fn picture(state: SceneState) -> AnyView {
 fn chip(state: SceneState) -> AnyView {
     let (class, text) = match (state.moment(), state.frame(|frame| words::short(frame.at_us))) {
         (_, None) => ("chip", "Nothing runs yet".to_owned()),
-        (Moment::Step, _) if state.is_busy.get() => ("chip chip-solid", "Running your step …".to_owned()),
-        (Moment::Step, _) => ("chip", "Waits for you".to_owned()),
-        (Moment::Stop, Some(time)) => ("chip chip-solid", format!("Stopped at {time}")),
-        (Moment::Keep | Moment::Retry, Some(time)) => ("chip", format!("Over after {time}")),
+        (Phase::Step, _) if state.is_busy.get() => ("chip chip-solid", "Running your step …".to_owned()),
+        (Phase::Step, _) => ("chip", "Waits for you".to_owned()),
+        (Phase::Stop, Some(time)) => ("chip chip-solid", format!("Stopped at {time}")),
+        (Phase::Keep | Phase::Retry, Some(time)) => ("chip", format!("Over after {time}")),
         (_, Some(time)) => ("chip", time),
     };
     let pace =
-        (state.moment() == Moment::Watch).then(|| view! { <span class="hide-s">" · shown event by event"</span> });
+        (state.moment() == Phase::Watch).then(|| view! { <span class="hide-s">" · shown event by event"</span> });
     view! { <span class=class><span>{text} {pace}</span></span> }.into_any()
 }
 
@@ -83,12 +83,12 @@ fn lanes_view(state: SceneState) -> AnyView {
     let shown = &if is_by_hand { shown.to_vec() } else { lanes::stretched(shown) };
     let columns = lanes::columns(shown.len());
     let pauses = if is_by_hand { Vec::new() } else { lanes::pauses(shown) };
-    let pauses = pauses.into_iter().map(|label| Mark { label, ..Mark::default() }).collect();
+    let pauses = pauses.into_iter().map(|label| LaneSymbol { label, ..LaneSymbol::default() }).collect();
     let moment = state.moment();
     let lines = lanes::lanes(shown, detail).into_iter().map(|lane| {
         let class = match moment {
-            Moment::Stop if lane.id == look => "lane look",
-            Moment::Watch if lane.has_changed => "lane changed",
+            Phase::Stop if lane.id == look => "lane look",
+            Phase::Watch if lane.has_changed => "lane changed",
             _ => "lane",
         };
         lane_view(lane, columns, class)
@@ -112,7 +112,7 @@ fn lane_view(lane: Lane, columns: usize, class: &'static str) -> AnyView {
         <div class=class>
             {lane_name(&lane.id)} {track}
             <p class=if lane.is_harm { "now bad" } else { "now" }>
-                {lane.is_harm.then(|| view! { <Icon name="oct" small=true /> " " })} {lane.says}
+                {lane.is_harm.then(|| view! { <Icon name="oct" small=true /> " " })} {lane.status_text}
                 <small>{lane.note} {nodes}</small>
                 {highlights.collect_view()}
             </p>
@@ -123,9 +123,9 @@ fn lane_view(lane: Lane, columns: usize, class: &'static str) -> AnyView {
 }
 
 /// Renders one row of the diagram: its symbols and highlight numbers, padded with empty cells up to `columns`.
-fn track(mut marks: Vec<Mark>, highlights: &[NumberedHighlight], columns: usize) -> AnyView {
-    marks.resize(columns, Mark::default());
-    let marks = marks.into_iter().enumerate().map(|(column, Mark { class, label })| {
+fn track(mut marks: Vec<LaneSymbol>, highlights: &[NumberedHighlight], columns: usize) -> AnyView {
+    marks.resize(columns, LaneSymbol::default());
+    let marks = marks.into_iter().enumerate().map(|(column, LaneSymbol { class, label })| {
         let highlight = highlights.iter().find(|highlight| highlight.column == column);
         let pin = highlight.map(|highlight| view! { <span class="pin">{highlight.number}</span> });
         view! { <i class=class><b data-label=label></b> {pin}</i> }
@@ -160,7 +160,7 @@ fn lane_name(id: &str) -> AnyView {
 
 fn legend(step: u8) -> AnyView {
     let lines = LEGEND.into_iter().filter(|(since, ..)| *since <= step).map(|(_, lane, class, text)| {
-        let mark = track(vec![Mark { class: class.to_owned(), label: String::new() }], &[], 1);
+        let mark = track(vec![LaneSymbol { class: class.to_owned(), label: String::new() }], &[], 1);
         view! { <li class="lane reading">{lane_name(lane)} <p>{mark} {text}</p></li> }
     });
     view! { <ul class="lanes">{lines.collect_view()}</ul> }.into_any()

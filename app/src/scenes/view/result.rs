@@ -6,7 +6,7 @@ use locks::lesson::RunResult;
 use super::controls::{MAIN, QUIET, actions, button, heading, prose, submit};
 use super::{explanation, stepping};
 use crate::components::icons::Icon;
-use crate::scenes::data::{Learned, RunData, RunStatus, SceneData};
+use crate::scenes::data::{LearnerState, RunData, RunStatus, SceneData};
 use crate::scenes::state::SceneState;
 
 pub(super) fn keep(state: SceneState) -> AnyView {
@@ -51,7 +51,7 @@ fn headline(label: Option<String>, result: RunResult) -> AnyView {
 }
 
 /// Tells the learner whether their prediction was right.
-fn verdict(scene: &SceneData, learned: &Learned) -> AnyView {
+fn verdict(scene: &SceneData, learned: &LearnerState) -> AnyView {
     let predicted = scene.prediction.as_ref().filter(|question| learned.answers.contains_key(&question.id));
     let comparison = predicted.map(|question| {
         let verdict = if learned.is_right(question) {
@@ -68,7 +68,7 @@ fn verdict(scene: &SceneData, learned: &Learned) -> AnyView {
 }
 
 /// Renders the button to continue. It leads to the next run, scene or step, or to the lesson's final page.
-fn next(state: SceneState, scene: &SceneData, learned: &Learned) -> Vec<AnyView> {
+fn next(state: SceneState, scene: &SceneData, learned: &LearnerState) -> Vec<AnyView> {
     if let Some(run) = learned.next_run(scene) {
         return vec![submit(MAIN, "open", &run.stage, &format!("Run: {}", run.label))];
     }

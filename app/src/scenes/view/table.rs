@@ -6,8 +6,8 @@ use locks::lesson::RunResult;
 
 use super::{explanation, scene_state};
 use crate::components::icons::Icon;
-use crate::scenes::data::{Learned, Question, RunData, SceneData};
-use crate::scenes::state::{Moment, SceneState};
+use crate::scenes::data::{LearnerState, Question, RunData, SceneData};
+use crate::scenes::state::{Phase, SceneState};
 
 #[component]
 pub(super) fn Table() -> impl IntoView {
@@ -51,7 +51,7 @@ fn row(state: SceneState, scene: SceneData) -> AnyView {
 
 /// Returns a row's summary as HTML. For a scene, it lists the learner's prediction and answer. For an activity, it says
 /// "done" or "not done".
-fn answers(scene: &SceneData, learned: &Learned) -> String {
+fn answers(scene: &SceneData, learned: &LearnerState) -> String {
     if scene.activity.is_some() {
         return if learned.is_complete(scene) { "<b>✓ done</b>" } else { "not done" }.to_owned();
     }
@@ -78,9 +78,9 @@ fn cell(state: SceneState, scene: &str, run: RunData) -> AnyView {
         Memo::new(move |_| state.cell().filter(|cell| cell.stage == stage.get_value()).map(|_| state.moment()));
     let content = move || match (result.get(), moment.get()) {
         (Some(result), _) => result_view(result),
-        (None, Some(Moment::Stop)) => view! { <b>"stopped"</b> }.into_any(),
-        (None, Some(Moment::Watch | Moment::Step)) => view! { <b>"runs"</b> }.into_any(),
-        (None, Some(Moment::Retry)) => view! { <b>"does not count"</b> }.into_any(),
+        (None, Some(Phase::Stop)) => view! { <b>"stopped"</b> }.into_any(),
+        (None, Some(Phase::Watch | Phase::Step)) => view! { <b>"runs"</b> }.into_any(),
+        (None, Some(Phase::Retry)) => view! { <b>"does not count"</b> }.into_any(),
         (None, _) => view! { <b class="muted">"not run"</b> }.into_any(),
     };
     view! {

@@ -11,7 +11,7 @@ use crate::stage::replica::{AttemptView, Process};
 use crate::stage::track::Effect;
 
 /// How long the caption keeps reporting a stale or duplicate effect on an earlier slot, in microseconds.
-const LATE_HARM_US: u64 = 8_000_000;
+const VIOLATION_CAPTION_US: u64 = 8_000_000;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Caption {
@@ -54,7 +54,7 @@ pub fn caption(stage: &Stage, schedule: &str, now_us: u64) -> Caption {
         let why = denied(stage, &together, now_us)
             .or_else(|| begun_under(stage, &together))
             .or_else(|| two_locks(stage, &names))
-            .unwrap_or_else(|| match stage.asks_a_store() {
+            .unwrap_or_else(|| match stage.uses_store() {
                 true => format!("Slot {slot_words}: {} let them in together.", stage.setup.strategy),
                 false => format!("Slot {slot_words}: no lock keeps them apart."),
             });
@@ -63,7 +63,7 @@ pub fn caption(stage: &Stage, schedule: &str, now_us: u64) -> Caption {
     // Check recent effects of older slots too: after a long pause, a replica may send its effect when the others are
     // already on a newer slot.
     let recent = |effect: &&Effect| {
-        let is_new = now_us.saturating_sub(effect.at_us) < LATE_HARM_US && effect.at_us >= stage.guard_us;
+        let is_new = now_us.saturating_sub(effect.at_us) < VIOLATION_CAPTION_US && effect.at_us >= stage.guard_us;
         is_new && effect.slot.schedule == schedule
     };
     let harmful = |effect: &&Effect| effect.nth > 1 || stage.is_stale(effect.seq);
@@ -109,7 +109,7 @@ pub fn caption(stage: &Stage, schedule: &str, now_us: u64) -> Caption {
         if let Some(why) = begun_under(stage, &inside) {
             return plain(what, why);
         }
-        if !stage.asks_a_store() {
+        if !stage.uses_store() {
             return plain(what, "The strategy uses no lock, but no other replica is running the job right now.");
         }
         if !holds && let Some(why) = denied(stage, &inside, now_us) {

@@ -1,8 +1,8 @@
 //! The content of a replica's status card: its process state, its task state and three rows ([`Witness`]). The rows
 //! show what the replica believes, what the lock store reports, and which effects the receiver accepted.
 //!
-//! A symbol between two rows ([`Joint`]) shows whether they agree. Only lock ownership is compared, not the displayed
-//! texts. The symbol is red only if two critical sections overlap, or if an effect is stale or a duplicate.
+//! A symbol between two rows ([`RowAgreement`]) shows whether they agree. Only lock ownership is compared, not the
+//! displayed texts. The symbol is red only if two critical sections overlap, or if an effect is stale or a duplicate.
 
 use locks::event::EffectAnswer;
 use locks::machine::{LockState, Outcome, TaskState};
@@ -21,7 +21,7 @@ const IN_TRANSIT_US: u64 = 100_000;
 /// Whether two adjacent rows of a replica's status card agree. The rows show the replica's belief, the lock store's
 /// state and the accepted effects.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Joint {
+pub enum RowAgreement {
     Equal,
     /// Agreement is unknown, because no read of the store applies to this attempt.
     Open,
@@ -31,19 +31,19 @@ pub enum Joint {
     Harm,
 }
 
-impl Joint {
+impl RowAgreement {
     /// The label for screen readers.
     pub fn words(self) -> &'static str {
         match self {
-            Joint::Equal => "agrees with",
-            Joint::Open => "was not asked",
-            Joint::Differs => "disagrees with",
-            Joint::Harm => "disagrees harmfully with",
+            RowAgreement::Equal => "agrees with",
+            RowAgreement::Open => "was not asked",
+            RowAgreement::Differs => "disagrees with",
+            RowAgreement::Harm => "disagrees harmfully with",
         }
     }
 
     pub fn is_disagreement(self) -> bool {
-        matches!(self, Joint::Differs | Joint::Harm)
+        matches!(self, RowAgreement::Differs | RowAgreement::Harm)
     }
 }
 
@@ -77,9 +77,9 @@ pub struct Card {
     /// The effects that the receiver accepted for the slot.
     pub sink: Witness,
     /// Whether the replica and the store agree.
-    pub first: Joint,
+    pub first: RowAgreement,
     /// Whether the accepted effects are consistent with the lock, that is, none is stale or a duplicate.
-    pub second: Joint,
+    pub second: RowAgreement,
     pub sink_name: String,
 }
 
@@ -121,7 +121,7 @@ pub fn card(stage: &Stage, name: &str, schedule: &str, now_us: u64) -> Card {
         state: attempt.map_or(TaskState::Scheduled, |attempt| attempt.state).name(),
         believes: belief(stage, replica, attempt, name, now_us),
         store: store_says(stage, lock, attempt, name, now_us),
-        first: first_joint(stage, replica, attempt, lock, name, inside, now_us),
+        first: store_agreement(stage, replica, attempt, lock, name, inside, now_us),
         sink,
         second,
         sink_name: stage.setup.sink.to_string(),
@@ -194,7 +194,7 @@ fn belief(stage: &Stage, replica: &Replica, attempt: Option<&AttemptView>, name:
 fn idle_bound_ms(stage: &Stage) -> Option<u64> {
     let bounded = stage.setup.strategy.mutant.as_deref() != Some("no-bound");
     let is_in_session = matches!(stage.strategy()?.lock_at, LockAt::RowLock | LockAt::Advisory | LockAt::JobRow);
-    (bounded && is_in_session).then(|| stage.setup.lease_ms * pg_row_lock::BOUND)
+    (bounded && is_in_session).then(|| stage.setup.lease_ms * pg_row_lock::IDLE_LIMIT_LEASES)
 }
 
 fn store_says(stage: &Stage, lock: Option<&Lock>, attempt: Option<&AttemptView>, name: &str, now_us: u64) -> Witness {
@@ -235,7 +235,7 @@ fn store_says(stage: &Stage, lock: Option<&Lock>, attempt: Option<&AttemptView>,
     }
 }
 
-fn first_joint(
+fn store_agreement(
     stage: &Stage,
     replica: &Replica,
     attempt: Option<&AttemptView>,
@@ -243,32 +243,32 @@ fn first_joint(
     name: &str,
     inside: usize,
     now_us: u64,
-) -> Joint {
+) -> RowAgreement {
     let believes = attempt.is_some_and(|attempt| believes_to_hold(replica, attempt));
     let is_inside = attempt.is_some_and(AttemptView::is_inside);
-    let denied = if is_inside && inside > 1 { Joint::Harm } else { Joint::Differs };
+    let denied = if is_inside && inside > 1 { RowAgreement::Harm } else { RowAgreement::Differs };
     // The replica's belief cannot be checked against the store if the lab cannot read the lock, or if a strategy change
     // has moved the locks since the attempt began.
     if !stage.shows_the_lock() || attempt.is_some_and(|attempt| believes && !stage.concerns(attempt)) {
         return match (is_inside, inside) {
-            (true, 2..) if !stage.hides_the_lock() => Joint::Harm,
-            (true, _) => Joint::Open,
-            _ => Joint::Equal,
+            (true, 2..) if !stage.hides_the_lock() => RowAgreement::Harm,
+            (true, _) => RowAgreement::Open,
+            _ => RowAgreement::Equal,
         };
     }
-    let Some(lock) = lock else { return if believes { Joint::Open } else { Joint::Equal } };
+    let Some(lock) = lock else { return if believes { RowAgreement::Open } else { RowAgreement::Equal } };
     let held_here = lock.owner.as_ref().is_some_and(|owner| owner.replica == name) && lock.state == LockState::Held;
     if believes {
         let attempt_holds = attempt.is_some_and(|attempt| lock.is_held_by(&attempt.id));
         let heard = attempt.is_some_and(|attempt| attempt.had_grant_at(lock.read_us));
         match (attempt_holds, heard) {
-            (true, _) => Joint::Equal,
+            (true, _) => RowAgreement::Equal,
             (false, true) => denied,
             // The latest read of the store predates the grant, so it can neither confirm nor contradict the replica.
-            (false, false) => Joint::Open,
+            (false, false) => RowAgreement::Open,
         }
     } else if replica.process != Process::Dead && attempt.is_some_and(|attempt| has_led(stage, attempt)) {
-        Joint::Equal
+        RowAgreement::Equal
     } else if held_here {
         // The store lists this replica as the holder, but the replica does not know it. Either the replica died, or a
         // message is in flight.
@@ -277,9 +277,13 @@ fn first_joint(
             attempt.state == TaskState::Releasing
                 || attempt.left_us.is_some_and(|left| now_us.saturating_sub(left) < IN_TRANSIT_US)
         });
-        if replica.process != Process::Dead && (young || giving_back) { Joint::Equal } else { Joint::Differs }
+        if replica.process != Process::Dead && (young || giving_back) {
+            RowAgreement::Equal
+        } else {
+            RowAgreement::Differs
+        }
     } else {
-        Joint::Equal
+        RowAgreement::Equal
     }
 }
 
@@ -290,9 +294,9 @@ fn sink_accepted(
     schedule: &str,
     attempt: Option<&AttemptView>,
     now_us: u64,
-) -> (Witness, Joint) {
+) -> (Witness, RowAgreement) {
     let Some(slot) = attempt.map(|attempt| &attempt.slot).or_else(|| stage.slots.get(schedule)) else {
-        return (witness(None, "nothing yet", ""), Joint::Equal);
+        return (witness(None, "nothing yet", ""), RowAgreement::Equal);
     };
     let effects: Vec<&Effect> = stage.track.effects.iter().filter(|effect| effect.slot == *slot).collect();
     let accepted: Vec<&&Effect> = effects.iter().filter(|effect| effect.answer == EffectAnswer::Accepted).collect();
@@ -314,7 +318,7 @@ fn sink_accepted(
         _ => None,
     };
     let Some(last) = accepted.last() else {
-        return (witness(None, "nothing yet", own_note.unwrap_or_default()), Joint::Equal);
+        return (witness(None, "nothing yet", own_note.unwrap_or_default()), RowAgreement::Equal);
     };
     let stale = accepted.iter().any(|effect| stage.is_stale(effect.seq));
     let value = match (accepted.len(), last.epoch) {
@@ -330,6 +334,6 @@ fn sink_accepted(
             _ => "settled more than once".to_owned(),
         }
     });
-    let joint = if accepted.len() > 1 || stale { Joint::Harm } else { Joint::Equal };
-    (witness(Some(&last.attempt.replica), value, note), joint)
+    let agreement = if accepted.len() > 1 || stale { RowAgreement::Harm } else { RowAgreement::Equal };
+    (witness(Some(&last.attempt.replica), value, note), agreement)
 }

@@ -17,7 +17,7 @@ pub const TAKEOVER: &str = "Time from the latest fault that hit a lock holder un
 pub const MISSED: &str = "Slots that were due, but whose job never took effect and no longer can";
 
 /// Tooltip of the "missed" counter while a slot is pending.
-const NOT_YET: &str = "A slot is due but has no accepted effect yet, so it may still be missed";
+const PENDING_TOOLTIP: &str = "A slot is due but has no accepted effect yet, so it may still be missed";
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Figure {
@@ -81,7 +81,7 @@ fn figures_of(stage: &Stage, verdict: &Verdict, first_seq: u64) -> Vec<Figure> {
 fn missed(verdict: &Verdict) -> Figure {
     let count = verdict.missed_slots.len() as u64;
     let (value, title) = match count {
-        0 if !verdict.open_slots.is_empty() => ("\u{2013}".to_owned(), NOT_YET),
+        0 if !verdict.open_slots.is_empty() => ("\u{2013}".to_owned(), PENDING_TOOLTIP),
         _ => (words::grouped(count), MISSED),
     };
     Figure { value, name: "missed", title, harm: count > 0, event: None }

@@ -111,8 +111,8 @@ pub fn lock_card(stage: &Stage, schedule: &str, now_us: u64) -> LockCard {
 }
 
 fn waiting(stage: &Stage, schedule: &str) -> Option<String> {
-    const MOST_SHOWN: usize = 3;
-    if !matches!(stage.strategy()?.lock_at, LockAt::Queue | LockAt::EtcdLine | LockAt::ZooKeeperLine) {
+    const MAX_SHOWN: usize = 3;
+    if !matches!(stage.strategy()?.lock_at, LockAt::Queue | LockAt::EtcdQueue | LockAt::ZooKeeperQueue) {
         return None;
     }
     let row = stage.tables.rows.get(WAITING).into_iter().flatten().find(|row| row.key == schedule);
@@ -121,8 +121,8 @@ fn waiting(stage: &Stage, schedule: &str) -> Option<String> {
     let all: Vec<String> = entries.filter_map(|entry| entry.as_str().map(shown)).collect();
     Some(match all.len() {
         0 => "–".to_owned(),
-        1..=MOST_SHOWN => all.join(", "),
-        count => format!("{} and {} more", all[..MOST_SHOWN].join(", "), count - MOST_SHOWN),
+        1..=MAX_SHOWN => all.join(", "),
+        count => format!("{} and {} more", all[..MAX_SHOWN].join(", "), count - MAX_SHOWN),
     })
 }
 

@@ -5,9 +5,9 @@
 //! |---|---|
 //! | [`caption`] | the current situation in one sentence |
 //! | [`card`] | a replica: its process, its task's state, and whether store and sink agree with it |
-//! | [`deed`] | confirms an action whose effect is not visible at the playhead |
+//! | [`confirmation`] | confirms an action whose effect is not visible at the playhead |
 //! | [`figures`] | the counters that summarise the verdict |
-//! | [`ladder`] | what each guard would do with a stale or duplicate effect |
+//! | [`guard_panel`] | what each guard would do with a stale or duplicate effect |
 //! | [`lock_card`] | the lock: holder, epoch, time to live, state |
 //! | [`ring`] | the remaining time to live |
 //! | [`timeline`] | lanes and marks, as a picture and as a table |
@@ -20,9 +20,9 @@
 pub mod caption;
 pub mod card;
 pub mod catalog;
-pub mod deed;
+pub mod confirmation;
 pub mod figures;
-pub mod ladder;
+pub mod guard_panel;
 pub mod lock_card;
 pub mod ring;
 pub mod rows;

@@ -2,7 +2,7 @@
 
 /// The kind of a token.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Piece {
+pub enum TokenKind {
     /// A keyword of SQL, or a Redis or HTTP verb.
     Keyword,
     /// Quoted text.
@@ -12,14 +12,14 @@ pub enum Piece {
     Plain,
 }
 
-impl Piece {
+impl TokenKind {
     /// The CSS class for this kind of token.
     pub fn class(self) -> &'static str {
         match self {
-            Piece::Keyword => "kw",
-            Piece::Text => "str",
-            Piece::Number => "nu",
-            Piece::Plain => "",
+            TokenKind::Keyword => "kw",
+            TokenKind::Text => "str",
+            TokenKind::Number => "nu",
+            TokenKind::Plain => "",
         }
     }
 }
@@ -34,9 +34,9 @@ fn is_keyword(word: &str) -> bool {
 }
 
 /// Split a command into tokens. White space is collapsed, so that the command fits on one line.
-pub fn pieces(text: &str) -> Vec<(Piece, String)> {
-    let mut out: Vec<(Piece, String)> = Vec::new();
-    let mut push = |piece: Piece, text: String| match out.last_mut() {
+pub fn pieces(text: &str) -> Vec<(TokenKind, String)> {
+    let mut out: Vec<(TokenKind, String)> = Vec::new();
+    let mut push = |piece: TokenKind, text: String| match out.last_mut() {
         Some((last, so_far)) if *last == piece => so_far.push_str(&text),
         _ => out.push((piece, text)),
     };
@@ -52,10 +52,10 @@ pub fn pieces(text: &str) -> Vec<(Piece, String)> {
         };
         let (word, after) = rest.split_at(taken);
         let piece = match c {
-            '\'' | '"' => Piece::Text,
-            c if c.is_ascii_digit() || c == '$' => Piece::Number,
-            _ if is_keyword(word) => Piece::Keyword,
-            _ => Piece::Plain,
+            '\'' | '"' => TokenKind::Text,
+            c if c.is_ascii_digit() || c == '$' => TokenKind::Number,
+            _ if is_keyword(word) => TokenKind::Keyword,
+            _ => TokenKind::Plain,
         };
         push(piece, if c.is_whitespace() { " ".to_owned() } else { word.to_owned() });
         rest = after;
@@ -71,15 +71,15 @@ mod tests {
     fn tokens_have_their_kind_and_keep_the_whole_text() {
         let text = "update locks\n   set epoch = epoch + 1 where name = $1 and token = 'it''s'";
         let pieces = pieces(text);
-        assert_eq!(pieces[0], (Piece::Keyword, "update".to_owned()));
-        assert!(pieces.contains(&(Piece::Number, "$1".to_owned())));
-        assert!(pieces.iter().any(|(piece, text)| *piece == Piece::Text && text.contains("it")));
+        assert_eq!(pieces[0], (TokenKind::Keyword, "update".to_owned()));
+        assert!(pieces.contains(&(TokenKind::Number, "$1".to_owned())));
+        assert!(pieces.iter().any(|(piece, text)| *piece == TokenKind::Text && text.contains("it")));
         let whole: String = pieces.into_iter().map(|(_, text)| text).collect();
         assert_eq!(whole, "update locks set epoch = epoch + 1 where name = $1 and token = 'it''s'");
     }
 
     #[test]
     fn unclosed_quote_ends_at_the_end_of_the_text() {
-        assert_eq!(pieces("a 'b").last(), Some(&(Piece::Text, "'b".to_owned())));
+        assert_eq!(pieces("a 'b").last(), Some(&(TokenKind::Text, "'b".to_owned())));
     }
 }

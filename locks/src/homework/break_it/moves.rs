@@ -65,7 +65,7 @@ pub struct Reason {
 }
 
 #[derive(Clone, Debug)]
-pub struct Answer {
+pub struct Submission {
     /// For each entry of [`PARTS`], the scenario built from the learner's moves, and the number of those moves.
     pub parts: Vec<(Scenario, usize)>,
     /// The multiple-choice answer that the learner picked in part 3 of the exercise.
@@ -73,14 +73,14 @@ pub struct Answer {
 }
 
 /// The text of one submitted move, such as `pause A`, and its position in the file.
-struct Move {
+struct SubmittedMove {
     text: String,
     span: std::ops::Range<usize>,
 }
 
-impl Answer {
+impl Submission {
     /// Parses the learner's submission. Returns the first error if it is invalid.
-    pub fn read(text: &str) -> Result<Answer, Mistake> {
+    pub fn read(text: &str) -> Result<Submission, Mistake> {
         let mut problems = Problems::default();
         let root = Node::of_toml(text, &mut problems);
         let read = if problems.is_empty() { answer(&root, &mut problems) } else { None };
@@ -93,7 +93,7 @@ impl Answer {
     }
 }
 
-fn answer(root: &Node, problems: &mut Problems) -> Option<Answer> {
+fn answer(root: &Node, problems: &mut Problems) -> Option<Submission> {
     let mut top = Table::of(root, "the file", problems)?;
     let mut parts = Vec::new();
     for part in &PARTS {
@@ -111,7 +111,7 @@ fn answer(root: &Node, problems: &mut Problems) -> Option<Answer> {
         because
     });
     top.done(problems);
-    (parts.len() == PARTS.len()).then_some(Answer { parts, because: because? })
+    (parts.len() == PARTS.len()).then_some(Submission { parts, because: because? })
 }
 
 fn reason(node: &Node, problems: &mut Problems) -> Option<Reason> {
@@ -126,7 +126,7 @@ fn reason(node: &Node, problems: &mut Problems) -> Option<Reason> {
     found
 }
 
-fn read_moves(node: &Node, problems: &mut Problems) -> Vec<Move> {
+fn read_moves(node: &Node, problems: &mut Problems) -> Vec<SubmittedMove> {
     let Value::List(items) = &node.value else {
         problems.add(&node.span, "`moves` must be a list of strings", "`[\"A until effect\", \"elapse\"]`");
         return Vec::new();
@@ -141,7 +141,7 @@ fn read_moves(node: &Node, problems: &mut Problems) -> Vec<Move> {
     let mut moves = Vec::new();
     for item in items.iter().take(MAX_MOVES) {
         match &item.value {
-            Value::Text(text) => moves.push(Move { text: text.clone(), span: item.span.clone() }),
+            Value::Text(text) => moves.push(SubmittedMove { text: text.clone(), span: item.span.clone() }),
             _ => problems.add(&item.span, "a move must be a string", "`\"A done\"`"),
         }
     }
@@ -150,7 +150,7 @@ fn read_moves(node: &Node, problems: &mut Problems) -> Vec<Move> {
 
 /// Builds a scenario from the moves. A move that is impossible after the earlier ones is reported with its position in
 /// the file.
-fn scenario(part: &Part, moves: &[Move], problems: &mut Problems) -> Option<Scenario> {
+fn scenario(part: &Part, moves: &[SubmittedMove], problems: &mut Problems) -> Option<Scenario> {
     let mut text = format!(
         "name = \"homework-break-{}\"\ntitle = \"Break it: {}\"\n[setup]\nstrategy = \"{}\"\nreplicas = [\"A\", \"B\"]\n\
          lease_ms = {LEASE_MS}\nstore_timeout_ms = 2000\nnode_timeout_ms = 500\n\

@@ -1,7 +1,7 @@
 //! Formats the model checker's counterexample for the page and the command line.
 
-use super::search::{MAX_CALM_TICK, MAX_TICK, Trace, Violation};
-use super::state::{Answer, Call, Move, Phase, Row, State, Timer};
+use super::search::{MAX_FAULT_FREE_TICK, MAX_TICK, Trace, Violation};
+use super::state::{Call, Move, Phase, Row, State, StoreReply, Timer};
 use super::table::{Base, Table};
 use crate::homework::Failure;
 
@@ -38,21 +38,23 @@ fn what_happens(by: Move, before: &State, state: &State) -> String {
     let is_asking = before.a == Phase::Asking;
     match by {
         Move::Tick => format!("time passes to tick {}", state.now),
-        Move::Reaches(Answer::Ok) if is_asking => {
+        Move::Reaches(StoreReply::Ok) if is_asking => {
             format!("A's request reaches the store: the lock is granted until tick {}", state.expires)
         }
-        Move::Reaches(Answer::Ok) => {
+        Move::Reaches(StoreReply::Ok) => {
             format!("A's renewal reaches the store: the lease is extended until tick {}", state.expires)
         }
-        Move::Reaches(Answer::Zero) => {
+        Move::Reaches(StoreReply::Zero) => {
             "A's renewal reaches the store, which answers that A no longer holds the lock".to_owned()
         }
-        Move::Reaches(Answer::Error) => "A's renewal fails with an error, so the lease is not extended".to_owned(),
+        Move::Reaches(StoreReply::Error) => "A's renewal fails with an error, so the lease is not extended".to_owned(),
         Move::ReachesLate => "a renewal reaches the store after A has stopped waiting for the answer".to_owned(),
-        Move::Reads(Answer::Ok) if is_asking => format!("A reads its grant and enters{}", a_continues(before, state)),
-        Move::Reads(Answer::Ok) => format!("A reads `ok`{}", a_continues(before, state)),
-        Move::Reads(Answer::Zero) => format!("A reads `zero`{}", a_continues(before, state)),
-        Move::Reads(Answer::Error) => format!("A reads `error`{}", a_continues(before, state)),
+        Move::Reads(StoreReply::Ok) if is_asking => {
+            format!("A reads its grant and enters{}", a_continues(before, state))
+        }
+        Move::Reads(StoreReply::Ok) => format!("A reads `ok`{}", a_continues(before, state)),
+        Move::Reads(StoreReply::Zero) => format!("A reads `zero`{}", a_continues(before, state)),
+        Move::Reads(StoreReply::Error) => format!("A reads `error`{}", a_continues(before, state)),
         Move::ReadsTooLate => {
             "A's deadline has passed when the grant arrives, so A does not enter the critical section".to_owned()
         }
@@ -140,7 +142,7 @@ pub(super) fn failure(violation: Violation, trace: &Trace, table: &Table) -> Fai
         Violation::NeedlessRelease => (
             "let go without trouble",
             "A gave up the lock needlessly: the store answered every call within one tick.",
-            format!("If nothing fails, A must still be in the critical section at tick {MAX_CALM_TICK}."),
+            format!("If nothing fails, A must still be in the critical section at tick {MAX_FAULT_FREE_TICK}."),
             match trace.iter().any(|(_, state)| state.is_a_inside()) {
                 true => format!("A stopped at tick {}.", last.now),
                 false => format!("A never entered the critical section: its deadline had passed at tick {}.", last.now),
@@ -173,6 +175,6 @@ impl TraceLine {
 pub(super) fn explored(states: u32) -> String {
     format!(
         "All {states} states were explored: every order of events up to tick {MAX_TICK}, and every run without \
-         failures up to tick {MAX_CALM_TICK}, with a lease of 6 ticks and at most two calls in flight."
+         failures up to tick {MAX_FAULT_FREE_TICK}, with a lease of 6 ticks and at most two calls in flight."
     )
 }

@@ -5,14 +5,14 @@
 
 use std::collections::{HashMap, VecDeque};
 
-use super::state::{Answer, Call, Move, Phase, Row, State, Timer};
+use super::state::{Call, Move, Phase, Row, State, StoreReply, Timer};
 use super::table::Table;
 
 /// All interleavings are explored up to this tick.
 pub const MAX_TICK: u8 = 14;
 
 /// Fault-free runs are explored up to this tick.
-pub const MAX_CALM_TICK: u8 = 40;
+pub const MAX_FAULT_FREE_TICK: u8 = 40;
 
 /// The rule that the learner's transition table breaks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -36,7 +36,7 @@ pub enum Outcome {
     Violation(Violation, Trace),
 }
 
-/// Explores all interleavings up to [`MAX_TICK`], then all fault-free runs up to [`MAX_CALM_TICK`].
+/// Explores all interleavings up to [`MAX_TICK`], then all fault-free runs up to [`MAX_FAULT_FREE_TICK`].
 pub fn search(table: &Table) -> Outcome {
     let violation = |state: &State| match state.row {
         _ if !state.is_a_inside() => None,
@@ -52,9 +52,9 @@ pub fn search(table: &Table) -> Outcome {
         Outcome::Passed(states) => states,
         violated => return violated,
     };
-    let violation = |calm: &Calm| (calm.state.a == Phase::Stopped).then_some(Violation::NeedlessRelease);
-    let start = Calm { state: State::start(), is_answered: false };
-    let next = |calm: &Calm| match calm.state.now < MAX_CALM_TICK {
+    let violation = |calm: &FaultFree| (calm.state.a == Phase::Stopped).then_some(Violation::NeedlessRelease);
+    let start = FaultFree { state: State::start(), is_answered: false };
+    let next = |calm: &FaultFree| match calm.state.now < MAX_FAULT_FREE_TICK {
         true => calm.moves(table),
         false => Vec::new(),
     };
@@ -75,7 +75,7 @@ impl Node for State {
     }
 }
 
-impl Node for Calm {
+impl Node for FaultFree {
     fn state(&self) -> State {
         self.state
     }
@@ -117,16 +117,16 @@ fn trace_to<S: Node>(from: &HashMap<S, Option<(S, Move)>>, to: S) -> Trace {
 /// A state of a fault-free run: the store replies within a tick, nobody deletes the row, and B does not interfere.
 /// Within a tick, A handles its deadline first. If both a reply and a timeout are due, A handles the reply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-struct Calm {
+struct FaultFree {
     state: State,
     /// Whether the store's reply to A's pending call has already been in flight for one tick.
     is_answered: bool,
 }
 
-impl Calm {
-    fn moves(&self, table: &Table) -> Vec<(Move, Calm)> {
+impl FaultFree {
+    fn moves(&self, table: &Table) -> Vec<(Move, FaultFree)> {
         let state = self.state;
-        let calm = |state| Calm { state, is_answered: false };
+        let calm = |state| FaultFree { state, is_answered: false };
         let due = state.due(table);
         if due.contains(&Timer::Deadline) {
             return vec![(Move::Due(Timer::Deadline), calm(state.after_timer(Timer::Deadline, table)))];
@@ -136,12 +136,12 @@ impl Calm {
             return state.read(table).into_iter().map(|(by, state)| (by, calm(state))).collect();
         }
         match state.call {
-            Call::Asked => vec![(Move::Reaches(Answer::Ok), calm(state.reached(Answer::Ok)))],
+            Call::Asked => vec![(Move::Reaches(StoreReply::Ok), calm(state.reached(StoreReply::Ok)))],
             Call::Answered(_) => {
                 let tick = State { now: state.now + 1, ..state };
-                let mut moves: Vec<(Move, Calm)> =
+                let mut moves: Vec<(Move, FaultFree)> =
                     state.read(table).into_iter().map(|(by, state)| (by, calm(state))).collect();
-                moves.push((Move::Tick, Calm { state: tick, is_answered: true }));
+                moves.push((Move::Tick, FaultFree { state: tick, is_answered: true }));
                 moves
             }
             Call::None => match due.first() {

@@ -38,12 +38,12 @@ pub enum Call {
     /// The call is on its way to the store, or was lost.
     Asked,
     /// The reply is on its way to A, or was lost.
-    Answered(Answer),
+    Answered(StoreReply),
 }
 
 /// The store's reply to a request to acquire or renew the lease.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Answer {
+pub enum StoreReply {
     /// The lease was granted or extended.
     Ok,
     /// The store updated zero rows, because A no longer holds the lock.
@@ -67,11 +67,11 @@ pub enum Move {
     /// One tick passes.
     Tick,
     /// A's call reaches the store, which answers.
-    Reaches(Answer),
+    Reaches(StoreReply),
     /// A renewal reaches the store after A has stopped waiting for the reply.
     ReachesLate,
     /// Replica A receives the store's reply.
-    Reads(Answer),
+    Reads(StoreReply),
     /// A's deadline has passed when the grant arrives, so A does not enter the critical section.
     ReadsTooLate,
     /// One of A's timers expires.
@@ -135,7 +135,7 @@ impl State {
             let answer = self.answer();
             moves.push((Move::Reaches(answer), self.reached(answer)));
             if self.a == Phase::Renewing {
-                moves.push((Move::Reaches(Answer::Error), self.reached(Answer::Error)));
+                moves.push((Move::Reaches(StoreReply::Error), self.reached(StoreReply::Error)));
             }
         }
         if self.has_late_call {
@@ -195,19 +195,19 @@ impl State {
     }
 
     /// The store's reply if A's call arrives now. The store grants a free lock, and extends only A's unexpired lease.
-    fn answer(&self) -> Answer {
+    fn answer(&self) -> StoreReply {
         match self.row {
-            Row::Empty => Answer::Ok,
-            Row::HeldByA if self.now < self.expires => Answer::Ok,
-            _ => Answer::Zero,
+            Row::Empty => StoreReply::Ok,
+            Row::HeldByA if self.now < self.expires => StoreReply::Ok,
+            _ => StoreReply::Zero,
         }
     }
 
-    pub(super) fn reached(&self, answer: Answer) -> State {
+    pub(super) fn reached(&self, answer: StoreReply) -> State {
         let state = State { call: Call::Answered(answer), ..*self };
         match answer {
-            Answer::Ok => State { row: Row::HeldByA, expires: self.now + LEASE, ..state },
-            Answer::Zero | Answer::Error => state,
+            StoreReply::Ok => State { row: Row::HeldByA, expires: self.now + LEASE, ..state },
+            StoreReply::Zero | StoreReply::Error => state,
         }
     }
 
@@ -216,7 +216,7 @@ impl State {
         let Call::Answered(answer) = self.call else { return None };
         let read = State { call: Call::None, ..*self };
         match (self.a, answer) {
-            (Phase::Asking, Answer::Ok) => {
+            (Phase::Asking, StoreReply::Ok) => {
                 let deadline = self.new_deadline(table);
                 Some(match self.now >= deadline {
                     true => (Move::ReadsTooLate, State { a: Phase::Stopped, ..read }),
@@ -225,11 +225,11 @@ impl State {
             }
             (Phase::Renewing, answer) => {
                 let target = match answer {
-                    Answer::Ok => table.ok,
-                    Answer::Zero => table.zero,
-                    Answer::Error => table.error,
+                    StoreReply::Ok => table.ok,
+                    StoreReply::Zero => table.zero,
+                    StoreReply::Error => table.error,
                 };
-                let has_read_zero = self.has_read_zero || answer == Answer::Zero;
+                let has_read_zero = self.has_read_zero || answer == StoreReply::Zero;
                 Some((Move::Reads(answer), State { has_read_zero, ..read }.go(target, table)))
             }
             _ => None,
@@ -255,7 +255,7 @@ impl State {
                 has_late_call: self.has_late_call || is_unanswered,
                 ..*self
             },
-            Target::HoldingAnew => {
+            Target::HoldingWithNewDeadline => {
                 let deadline = self.new_deadline(table);
                 // The deadline timer fires again only if the deadline has changed.
                 let is_deadline_over = self.is_deadline_over && deadline == self.deadline;

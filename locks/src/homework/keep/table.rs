@@ -13,7 +13,7 @@ pub enum Target {
     /// The replica stays in the critical section, and waits until the next renewal is due.
     Holding,
     /// Like [`Target::Holding`], but also recomputes the deadline. [`Base`] selects when the new lease starts.
-    HoldingAnew,
+    HoldingWithNewDeadline,
     /// The replica stays in the critical section, and sends a renewal.
     Renewing,
     /// The replica leaves the critical section.
@@ -23,7 +23,7 @@ pub enum Target {
 impl Target {
     const ALL: [(&'static str, Target); 5] = [
         ("Holding", Target::Holding),
-        ("Holding+", Target::HoldingAnew),
+        ("Holding+", Target::HoldingWithNewDeadline),
         ("Renewing", Target::Renewing),
         ("Stopped", Target::Stopped),
         ("-", Target::Ignore),

@@ -4,7 +4,7 @@
 mod reasons;
 pub mod schedules;
 
-use super::schedule::Environment;
+use super::schedule::ExerciseSettings;
 use super::sql::{SqlExercise, Tables};
 use super::{Exercise, Language};
 use crate::ids::Endpoint;
@@ -28,7 +28,7 @@ pub const EXERCISE: Exercise = Exercise {
 /// The tables, test cases and error explanations that the server uses to grade a submission.
 pub const SQL: SqlExercise = SqlExercise {
     exercise: &EXERCISE,
-    environment: Environment {
+    environment: ExerciseSettings {
         strategy: "pg-lease",
         replicas: &["A", "B", "C"],
         endpoint: Endpoint::Postgres,

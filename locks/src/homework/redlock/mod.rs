@@ -8,7 +8,7 @@ mod properties;
 #[cfg(test)]
 mod tests;
 
-pub use properties::{Answer, grade};
+pub use properties::{Formulas, grade};
 
 use super::{Exercise, Language};
 

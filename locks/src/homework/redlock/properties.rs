@@ -1,6 +1,6 @@
 //! Checks the learner's Redlock formulas against a fixed list of properties, and reports the first counterexample.
 
-use super::expression::{self, Expression, Type, Value, Wanted};
+use super::expression::{self, Expression, RequiredFormula, Type, Value};
 use crate::homework::{Failure, Graded, Mistake};
 
 /// The variables that the `validity` formula may use.
@@ -15,12 +15,12 @@ const ALL: &[(&str, Type)] = &[
     ("quorum", Type::Number),
     ("validity", Type::Number),
 ];
-const WANTED: &[Wanted] = &[
-    Wanted { name: "quorum", value_type: Type::Number, variables: &[("n", Type::Number)] },
-    Wanted { name: "validity", value_type: Type::Number, variables: NUMBERS },
-    Wanted { name: "acquired", value_type: Type::Bool, variables: ALL },
-    Wanted { name: "node_timeout_ms", value_type: Type::Number, variables: &[] },
-    Wanted { name: "retry_jitter_ms", value_type: Type::Number, variables: &[] },
+const REQUIRED_FORMULAS: &[RequiredFormula] = &[
+    RequiredFormula { name: "quorum", value_type: Type::Number, variables: &[("n", Type::Number)] },
+    RequiredFormula { name: "validity", value_type: Type::Number, variables: NUMBERS },
+    RequiredFormula { name: "acquired", value_type: Type::Bool, variables: ALL },
+    RequiredFormula { name: "node_timeout_ms", value_type: Type::Number, variables: &[] },
+    RequiredFormula { name: "retry_jitter_ms", value_type: Type::Number, variables: &[] },
 ];
 
 const NODES: std::ops::RangeInclusive<i64> = 3..=9;
@@ -39,7 +39,7 @@ const MAX_DELAY_MS: u64 = 120;
 
 /// The learner's parsed formulas and timeouts.
 #[derive(Clone, Debug)]
-pub struct Answer {
+pub struct Formulas {
     quorum: Expression,
     validity: Expression,
     acquired: Expression,
@@ -51,16 +51,16 @@ pub struct Answer {
 
 /// The inputs of one attempt to acquire the lock: node count, granting nodes, lease and elapsed time in milliseconds.
 #[derive(Clone, Copy)]
-struct Try {
+struct Acquisition {
     n: i64,
     granted: i64,
     lease: i64,
     elapsed: i64,
 }
 
-impl Answer {
-    pub fn read(text: &str) -> Result<Answer, Mistake> {
-        let read: [Expression; 5] = match expression::read(text, WANTED)?.try_into() {
+impl Formulas {
+    pub fn read(text: &str) -> Result<Formulas, Mistake> {
+        let read: [Expression; 5] = match expression::read(text, REQUIRED_FORMULAS)?.try_into() {
             Ok(read) => read,
             // Should never happen: `expression::read` returns one expression for each of the five names.
             Err(_) => return Err(Mistake { message: "the answer could not be read".to_owned(), ..Mistake::default() }),
@@ -68,13 +68,13 @@ impl Answer {
         let [quorum, validity, acquired, timeout, jitter] = read;
         let (node_timeout_ms, retry_jitter_ms) =
             (timeout.value(&|_| None)?.number(), jitter.value(&|_| None)?.number());
-        Ok(Answer { quorum, validity, acquired, node_timeout_ms, retry_jitter_ms })
+        Ok(Formulas { quorum, validity, acquired, node_timeout_ms, retry_jitter_ms })
     }
 
     /// Evaluates the learner's `acquired` formula for `granted` out of five nodes. `lease` and `elapsed` are in
     /// milliseconds.
     pub fn holds(&self, granted: i64, lease: i64, elapsed: i64) -> Result<bool, Mistake> {
-        self.acquired(&Try { n: 5, granted, lease, elapsed })
+        self.acquired(&Acquisition { n: 5, granted, lease, elapsed })
     }
 
     fn quorum(&self, n: i64) -> Result<i64, Mistake> {
@@ -82,11 +82,11 @@ impl Answer {
         Ok(value.map_err(|mistake| with_numbers(mistake, &format!("n = {n}")))?.number())
     }
 
-    fn validity(&self, of: &Try) -> Result<i64, Mistake> {
+    fn validity(&self, of: &Acquisition) -> Result<i64, Mistake> {
         Ok(self.validity.value(&|name| of.number(name)).map_err(|mistake| with_numbers(mistake, &of.words()))?.number())
     }
 
-    fn acquired(&self, of: &Try) -> Result<bool, Mistake> {
+    fn acquired(&self, of: &Acquisition) -> Result<bool, Mistake> {
         let (quorum, validity) = (self.quorum(of.n)?, self.validity(of)?);
         let known = |name: &str| match name {
             "quorum" => Some(Value::Number(quorum)),
@@ -102,7 +102,7 @@ fn with_numbers(mistake: Mistake, numbers: &str) -> Mistake {
     Mistake { message: format!("{}, with {numbers}", mistake.message), ..mistake }
 }
 
-impl Try {
+impl Acquisition {
     fn number(&self, name: &str) -> Option<Value> {
         Some(Value::Number(match name {
             "n" => self.n,
@@ -114,14 +114,14 @@ impl Try {
     }
 
     fn words(&self) -> String {
-        let Try { n, granted, lease, elapsed } = self;
+        let Acquisition { n, granted, lease, elapsed } = self;
         format!("n = {n}, granted = {granted}, lease = {lease}, elapsed = {elapsed}")
     }
 }
 
 /// Parses a submission and checks it against every property.
 pub fn grade(text: &str) -> Graded {
-    let answer = match Answer::read(text) {
+    let answer = match Formulas::read(text) {
         Ok(answer) => answer,
         Err(mistake) => return Graded::YourError(mistake),
     };
@@ -166,11 +166,11 @@ fn failure(name: &str, reason: &str, why: &str, steps: String, expected: String,
 }
 
 /// Checks that two replicas cannot both acquire the lock from disjoint sets of nodes.
-fn quorums_overlap(answer: &Answer, checked: &mut u32) -> Checked {
+fn quorums_overlap(answer: &Formulas, checked: &mut u32) -> Checked {
     for n in NODES {
         let quorum = answer.quorum(n)?;
         for granted in 1..=n / 2 {
-            let of = Try { n, granted, lease: 3000, elapsed: 5 };
+            let of = Acquisition { n, granted, lease: 3000, elapsed: 5 };
             let both = answer.acquired(&of)?;
             *checked += 1;
             if both || quorum <= granted {
@@ -196,11 +196,11 @@ fn quorums_overlap(answer: &Answer, checked: &mut u32) -> Checked {
 }
 
 /// Checks that a majority of the nodes is enough to acquire the lock while the lease is valid.
-fn majority_suffices(answer: &Answer, checked: &mut u32) -> Checked {
+fn majority_suffices(answer: &Formulas, checked: &mut u32) -> Checked {
     for n in NODES {
         let quorum = answer.quorum(n)?;
         for granted in n / 2 + 1..=n {
-            let of = Try { n, granted, lease: 3000, elapsed: 5 };
+            let of = Acquisition { n, granted, lease: 3000, elapsed: 5 };
             *checked += 1;
             if quorum > granted || !answer.acquired(&of)? {
                 return Ok(Some(failure(
@@ -224,7 +224,7 @@ fn majority_suffices(answer: &Answer, checked: &mut u32) -> Checked {
 
 /// The longest validity that is still safe. If a node's clock runs 1 % fast, the lease expires after `lease / 1.01`.
 /// One more millisecond is subtracted for rounding.
-fn max_validity(of: &Try) -> i64 {
+fn max_validity(of: &Acquisition) -> i64 {
     (100 * of.lease).div_euclid(101) - 1 - of.elapsed
 }
 
@@ -234,9 +234,9 @@ fn leases() -> impl Iterator<Item = i64> {
 }
 
 /// Checks that the validity is safe if a node's clock runs fast, and is not much shorter than necessary.
-fn validity_is_exact(answer: &Answer, checked: &mut u32) -> Checked {
+fn validity_is_exact(answer: &Formulas, checked: &mut u32) -> Checked {
     for of in tries() {
-        let Try { lease, elapsed, .. } = of;
+        let Acquisition { lease, elapsed, .. } = of;
         let validity = answer.validity(&of)?;
         *checked += 1;
         if validity <= 0 {
@@ -282,19 +282,21 @@ fn validity_is_exact(answer: &Answer, checked: &mut u32) -> Checked {
 
 /// Generates test inputs that combine each lease length with many elapsed times. The node and grant counts vary too, to
 /// catch a `validity` formula that wrongly depends on them.
-fn tries() -> impl Iterator<Item = Try> {
+fn tries() -> impl Iterator<Item = Acquisition> {
     leases().flat_map(|lease| {
         let elapsed = [0, 1, 2, lease / 100, lease / 10, lease / 3, lease / 2, lease - 3, lease - 1, lease, 2 * lease];
         let nodes = [(5, 5), (5, 3), (3, 2), (9, 7)];
-        elapsed.into_iter().flat_map(move |elapsed| nodes.map(|(n, granted)| Try { n, granted, lease, elapsed }))
+        elapsed
+            .into_iter()
+            .flat_map(move |elapsed| nodes.map(|(n, granted)| Acquisition { n, granted, lease, elapsed }))
     })
 }
 
 /// Checks that `acquired` is false whenever `validity <= 0`, even if all nodes granted the lock.
-fn validity_is_checked(answer: &Answer, checked: &mut u32) -> Checked {
+fn validity_is_checked(answer: &Formulas, checked: &mut u32) -> Checked {
     for lease in [10, 99, 100, 101, 1500, 3000] {
         for elapsed in 0..=lease + 5 {
-            let of = Try { n: 5, granted: 5, lease, elapsed };
+            let of = Acquisition { n: 5, granted: 5, lease, elapsed };
             let validity = answer.validity(&of)?;
             *checked += 1;
             if validity <= 0 && answer.acquired(&of)? {
@@ -315,7 +317,7 @@ fn validity_is_checked(answer: &Answer, checked: &mut u32) -> Checked {
 }
 
 /// Checks that the node timeout is long enough for slow nodes, but does not let a dead node use up the lease.
-fn node_timeout(answer: &Answer, checked: &mut u32) -> Checked {
+fn node_timeout(answer: &Formulas, checked: &mut u32) -> Checked {
     let timeout = answer.node_timeout_ms;
     *checked += 2;
     if timeout <= SLOW_REPLY_MS {
@@ -328,7 +330,7 @@ fn node_timeout(answer: &Answer, checked: &mut u32) -> Checked {
             format!("No node answers within the timeout of {timeout} ms, so the replica can never acquire the lock."),
         )));
     }
-    let of = Try { n: 5, granted: 4, lease: LEASE_MS, elapsed: timeout };
+    let of = Acquisition { n: 5, granted: 4, lease: LEASE_MS, elapsed: timeout };
     let left = answer.validity(&of)?;
     if left < WORK_MS {
         return Ok(Some(failure(
@@ -345,7 +347,7 @@ fn node_timeout(answer: &Answer, checked: &mut u32) -> Checked {
 
 /// Checks that retries have jitter. Three simultaneous replicas can split the nodes 2:2:1, so that none has a quorum.
 /// Without jitter, every retry repeats the split.
-fn retry_jitter(answer: &Answer, checked: &mut u32) -> Checked {
+fn retry_jitter(answer: &Formulas, checked: &mut u32) -> Checked {
     *checked += 1;
     if answer.retry_jitter_ms > 0 && answer.retry_jitter_ms <= LEASE_MS {
         return Ok(None);
@@ -375,7 +377,7 @@ fn retry_jitter(answer: &Answer, checked: &mut u32) -> Checked {
 
 /// Checks the formulas with one dead node and four nodes with random latency. The lock must count as acquired if and
 /// only if a majority replied in time.
-fn random_delays(answer: &Answer, checked: &mut u32) -> Checked {
+fn random_delays(answer: &Formulas, checked: &mut u32) -> Checked {
     for seed in 1..=SEEDS {
         let mut state = seed.wrapping_mul(0x9e37_79b9_7f4a_7c15);
         let mut below = |limit: u64| {
@@ -387,7 +389,7 @@ fn random_delays(answer: &Answer, checked: &mut u32) -> Checked {
         let timeout = answer.node_timeout_ms;
         let answered = delays_ms.iter().enumerate().filter(|(node, ms)| *node != dead && **ms <= timeout);
         // The dead node never replies, so acquiring takes the full node timeout.
-        let of = Try { n: 5, granted: answered.count() as i64, lease, elapsed: timeout };
+        let of = Acquisition { n: 5, granted: answered.count() as i64, lease, elapsed: timeout };
         let (acquired, validity) = (answer.acquired(&of)?, answer.validity(&of)?);
         *checked += 1;
         // If the lease has almost expired, the check accepts both `true` and `false` from the `acquired` formula.

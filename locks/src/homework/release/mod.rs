@@ -5,7 +5,7 @@ mod reasons;
 mod schedules;
 
 use super::lua::LuaExercise;
-use super::schedule::Environment;
+use super::schedule::ExerciseSettings;
 use super::{Exercise, Language};
 use crate::ids::Endpoint;
 
@@ -27,7 +27,7 @@ pub const EXERCISE: Exercise = Exercise {
 
 pub const LUA: LuaExercise = LuaExercise {
     exercise: &EXERCISE,
-    environment: Environment {
+    environment: ExerciseSettings {
         strategy: "redis-set-nx",
         replicas: &["A", "B", "C"],
         endpoint: Endpoint::Redis(1),

@@ -4,7 +4,7 @@ mod schedules;
 
 use super::lua::LuaExercise;
 use super::reason::{BrokenRule, Reason};
-use super::schedule::Environment;
+use super::schedule::ExerciseSettings;
 use super::{Exercise, Language};
 use crate::ids::Endpoint;
 
@@ -28,7 +28,7 @@ pub const EXERCISE: Exercise = Exercise {
 
 pub const LUA: LuaExercise = LuaExercise {
     exercise: &EXERCISE,
-    environment: Environment {
+    environment: ExerciseSettings {
         strategy: "redis-set-nx",
         replicas: &["A", "B"],
         endpoint: Endpoint::Redis(1),

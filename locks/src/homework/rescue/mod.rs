@@ -3,7 +3,7 @@
 mod schedules;
 
 use super::reason::{BrokenRule, Reason};
-use super::schedule::Environment;
+use super::schedule::ExerciseSettings;
 use super::sql::{SqlExercise, Tables};
 use super::{Exercise, Language};
 use crate::ids::Endpoint;
@@ -27,7 +27,7 @@ pub const EXERCISE: Exercise = Exercise {
 
 pub const SQL: SqlExercise = SqlExercise {
     exercise: &EXERCISE,
-    environment: Environment {
+    environment: ExerciseSettings {
         strategy: "pg-claim",
         replicas: &["A", "B", "C"],
         endpoint: Endpoint::Postgres,

@@ -145,7 +145,7 @@ fn command_after_the_end_of_a_grant_is_not_foreign() {
 }
 
 #[test]
-fn extended_grant_can_be_hit_until_its_new_end() {
+fn release_of_a_renewed_grant_is_foreign_until_its_new_end() {
     let mut log = Log::default();
     log.granted(10, "A.1.1", Some(1), Some(100)).granted(200, "B.1.1", Some(2), Some(300));
     log.add(290, by("B.1.1"), Kind::Extended { attempt: id("B.1.1"), trusted_until_us: 600_000 });

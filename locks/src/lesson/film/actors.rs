@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::links::LinkState;
 use super::store::StoreState;
-use super::{Bank, Frame, Highlight, NO_ANSWER, NO_ANSWER_FROM_BANK, Payment, Replica};
+use super::{BankLane, Frame, Highlight, NO_ANSWER, NO_ANSWER_FROM_BANK, Payment, ReplicaLane};
 use crate::event::{EffectAnswer, Event, Fault, Kind, Param, ProcessName, ProcessState, Reply, Source};
 use crate::ids::Slot;
 use crate::machine::Outcome;
@@ -18,11 +18,11 @@ const WORKS: &str = "works, and believes that it has the lock";
 const PAYS: &str = "sends its payment";
 const STOPS_WAITING: &str = "stops, because its lease is ending; the bank has not answered";
 const RELEASES_IN_CASE: &str = "releases the lock as a precaution";
-const NOT_ITS_OWN: &str = "finds out that it had already lost the lock";
+const FINDS_LOCK_LOST: &str = "finds out that it had already lost the lock";
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Actors {
-    replicas: BTreeMap<String, Replica>,
+    replicas: BTreeMap<String, ReplicaLane>,
     store: StoreState,
     links: LinkState,
     /// The replicas that were granted the lock and have not finished, with the epoch of their grant.
@@ -55,7 +55,7 @@ impl Actors {
             Kind::Process { process: ProcessName::Replica(name), state, .. } => self.change_process(name, *state),
             Kind::FaultBegan { what: Fault::Kill { process: ProcessName::Replica(name) }, .. } => {
                 self.granted.remove(name);
-                *self.replica(name) = Replica { is_dead: true, says: "is dead".to_owned(), ..idle(name) };
+                *self.replica(name) = ReplicaLane { is_dead: true, status_text: "is dead".to_owned(), ..idle(name) };
             }
             Kind::SlotFired { to, .. } => to.iter().for_each(|name| self.change_replica(name, &event.kind)),
             Kind::EffectSettled { attempt, slot, answer, .. } => self.payments.push(Payment {
@@ -71,7 +71,7 @@ impl Actors {
         }
     }
 
-    fn replica(&mut self, name: &str) -> &mut Replica {
+    fn replica(&mut self, name: &str) -> &mut ReplicaLane {
         self.replicas.entry(name.to_owned()).or_insert_with(|| idle(name))
     }
 
@@ -90,7 +90,7 @@ impl Actors {
         match state {
             ProcessState::Stopped => {
                 replica.is_stopped = true;
-                replica.says = if replica.is_about_to_pay {
+                replica.status_text = if replica.is_about_to_pay {
                     "is paused after its last check"
                 } else if is_granted && !replica.is_inside {
                     replica.is_asking = false;
@@ -104,10 +104,10 @@ impl Actors {
             }
             ProcessState::Continued => {
                 replica.is_stopped = false;
-                replica.says = "wakes up".to_owned();
+                replica.status_text = "wakes up".to_owned();
             }
             ProcessState::Started if replica.is_dead => {
-                *replica = Replica { says: "is started again".to_owned(), ..idle(name) }
+                *replica = ReplicaLane { status_text: "is started again".to_owned(), ..idle(name) }
             }
             ProcessState::Started | ProcessState::Gone => {}
         }
@@ -123,7 +123,7 @@ impl Actors {
             Kind::Answered { name: command, reply, .. } if command == "release" => {
                 let has_freed = matches!(reply, Reply::Redis(Param::Int(1..)) | Reply::Rows { affected: 1.., .. });
                 if let Some(holder) = self.late_releases.remove(name).filter(|_| has_freed) {
-                    self.replica(name).says = format!("has freed {holder}'s lock");
+                    self.replica(name).status_text = format!("has freed {holder}'s lock");
                     return self.highlight(name, format!("freed {holder}'s lock"));
                 }
             }
@@ -135,7 +135,7 @@ impl Actors {
         let has_single_lease = self.store.has_lease && !is_quorum;
         let (is_granted, has_link_fault) = (self.granted.contains_key(name), self.links.has_fault());
         let replica = self.replica(name);
-        let says = match kind {
+        let status_text = match kind {
             Kind::SlotFired { slot, .. } | Kind::SlotDue { slot, .. } => {
                 replica.slot = Some(slot.clone());
                 replica.has_finished = false;
@@ -151,11 +151,11 @@ impl Actors {
                     "takes the lock"
                 }
                 // A replica that was told that the lock is taken keeps that status text while it retries.
-                "acquire" if !replica.is_inside && replica.says != TAKEN => {
+                "acquire" if !replica.is_inside && replica.status_text != TAKEN => {
                     replica.is_asking = true;
                     ASKS
                 }
-                "release" if replica.says == NO_ANSWER && !is_granted => RELEASES_IN_CASE,
+                "release" if replica.status_text == NO_ANSWER && !is_granted => RELEASES_IN_CASE,
                 "release" if !replica.is_asking => "gives the lock back",
                 _ => return,
             },
@@ -173,7 +173,7 @@ impl Actors {
                 ("release", Reply::Redis(Param::Int(0)) | Reply::Rows { affected: 0, .. })
                     if has_single_lease && is_granted =>
                 {
-                    NOT_ITS_OWN
+                    FINDS_LOCK_LOST
                 }
                 _ => return,
             },
@@ -193,7 +193,7 @@ impl Actors {
             Kind::EffectAnswered { answer: EffectAnswer::Unknown, .. } => NO_ANSWER_FROM_BANK,
             Kind::Left { why, .. } => {
                 (replica.is_inside, replica.is_about_to_pay) = (false, false);
-                if has_link_fault && replica.says == PAYS && why == "grant expired" {
+                if has_link_fault && replica.status_text == PAYS && why == "grant expired" {
                     STOPS_WAITING
                 } else {
                     "stops working"
@@ -202,18 +202,18 @@ impl Actors {
             Kind::Finished { outcome, why, .. } => {
                 (replica.is_inside, replica.is_asking) = (false, false);
                 replica.has_finished = true;
-                replica.says = end(*outcome, why);
+                replica.status_text = end(*outcome, why);
                 return;
             }
             _ => return,
         };
-        replica.says = says.to_owned();
-        let highlight = match says {
+        replica.status_text = status_text.to_owned();
+        let highlight = match status_text {
             NO_ANSWER => "timed out",
             NO_ANSWER_FROM_BANK => "its payment timed out",
             STOPS_WAITING => "its lease ended while it waited",
             RELEASES_IN_CASE => "sent a release, just in case",
-            NOT_ITS_OWN => "its release answered 0: no change",
+            FINDS_LOCK_LOST => "its release answered 0: no change",
             _ => return,
         };
         self.highlight(name, highlight.to_owned());
@@ -221,7 +221,7 @@ impl Actors {
 
     /// Builds the frame that shows the state after `event`. `at_us` is the time since the run's first slot was fired.
     pub(super) fn frame(&self, event: &Event, at_us: u64) -> Frame {
-        let in_words = |replica| if self.store.is_claim() { in_words_of_claims(replica) } else { replica };
+        let in_words = |replica| if self.store.is_claim() { with_claim_wording(replica) } else { replica };
         Frame {
             seq: event.seq,
             at_us,
@@ -237,15 +237,15 @@ impl Actors {
         }
     }
 
-    fn bank(&self) -> Bank {
-        let mut bank = Bank { payments: self.payments.clone(), ..Bank::default() };
+    fn bank(&self) -> BankLane {
+        let mut bank = BankLane { payments: self.payments.clone(), ..BankLane::default() };
         let most = bank.most_per_slot();
         bank.is_double = most > 1;
         let slots: BTreeSet<&Slot> =
             self.payments.iter().filter(|payment| payment.is_accepted).map(|payment| &payment.slot).collect();
         let accepted: Vec<&str> =
             self.payments.iter().filter(|payment| payment.is_accepted).map(|payment| &*payment.from).collect();
-        let mut says = match (most, accepted.as_slice(), slots.len()) {
+        let mut status_text = match (most, accepted.as_slice(), slots.len()) {
             (0, ..) => "no payment".to_owned(),
             (1, [one], _) => format!("one payment, from {one}"),
             (1, _, slots) => format!("{slots} slots paid, once each"),
@@ -255,27 +255,27 @@ impl Actors {
         let refused: Vec<&str> =
             self.payments.iter().filter(|payment| !payment.is_accepted).map(|payment| &*payment.from).collect();
         if !refused.is_empty() {
-            says.push_str(&format!("; refused: {}", refused.join(", ")));
+            status_text.push_str(&format!("; refused: {}", refused.join(", ")));
         }
-        bank.says = says;
+        bank.status_text = status_text;
         bank
     }
 }
 
-fn idle(name: &str) -> Replica {
-    Replica { name: name.to_owned(), says: "has nothing to do".to_owned(), ..Replica::default() }
+fn idle(name: &str) -> ReplicaLane {
+    ReplicaLane { name: name.to_owned(), status_text: "has nothing to do".to_owned(), ..ReplicaLane::default() }
 }
 
 /// Replaces "lock" with "claim" in a text. The lesson uses "claim" for a lock on a single slot.
-fn in_words_of_claims(replica: Replica) -> Replica {
-    let says = match replica.says.as_str() {
+fn with_claim_wording(replica: ReplicaLane) -> ReplicaLane {
+    let status_text = match replica.status_text.as_str() {
         LOOKS => "checks whether the slot is claimed",
         ASKS => "tries to claim the slot",
         TAKEN => "was told that the slot is claimed",
         WORKS => "works on the slot that it claimed",
         _ => return replica,
     };
-    Replica { says: says.to_owned(), ..replica }
+    ReplicaLane { status_text: status_text.to_owned(), ..replica }
 }
 
 fn is_busy(reply: &Reply) -> bool {

@@ -7,7 +7,7 @@ use crate::event::{Fault, Kind};
 use crate::ids::Endpoint;
 
 /// The network's status text after all network faults have ended.
-pub const LINKS_WORK: &str = "all links work";
+pub const NO_FAULTS_TEXT: &str = "all links work";
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct LinkState {
@@ -41,7 +41,7 @@ impl LinkState {
             grouped.entry(what).or_default().insert(*endpoint);
         }
         let facts: Vec<String> = grouped.iter().map(|(what, to)| format!("{what} {}", names(to, has_nodes))).collect();
-        self.was_disturbed.then(|| if facts.is_empty() { LINKS_WORK.to_owned() } else { facts.join(", ") })
+        self.was_disturbed.then(|| if facts.is_empty() { NO_FAULTS_TEXT.to_owned() } else { facts.join(", ") })
     }
 }
 

@@ -13,9 +13,9 @@ mod tests;
 
 use std::collections::BTreeMap;
 
-pub use links::LINKS_WORK;
+pub use links::NO_FAULTS_TEXT;
 use serde::{Deserialize, Serialize};
-pub use store::{Node, Store};
+pub use store::{Node, StoreLane};
 
 use crate::event::{Event, Kind};
 use crate::ids::Slot;
@@ -35,12 +35,12 @@ pub struct Frame {
     pub seq: u64,
     /// Time since the first slot was fired, in microseconds.
     pub at_us: u64,
-    pub replicas: Vec<Replica>,
+    pub replicas: Vec<ReplicaLane>,
     /// The state of the lock's store, or `None` if the strategy has no lock.
-    pub store: Option<Store>,
+    pub store: Option<StoreLane>,
     /// A description of the active network faults, or `None` if the run has had none so far.
     pub links: Option<String>,
-    pub bank: Bank,
+    pub bank: BankLane,
     /// The epoch of each replica's grant, by the replica's name.
     pub epochs: BTreeMap<String, u64>,
     /// The time until the store ends the holder's lease, in microseconds.
@@ -63,7 +63,7 @@ pub struct Highlight {
 
 /// What an animation frame shows about one replica.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Replica {
+pub struct ReplicaLane {
     pub name: String,
     /// The slot that most recently became due on this replica.
     pub slot: Option<Slot>,
@@ -80,15 +80,15 @@ pub struct Replica {
     pub is_stopped: bool,
     pub is_dead: bool,
     /// The status text that follows the replica's name, such as "asks for the lock".
-    pub says: String,
+    pub status_text: String,
 }
 
 /// What an animation frame shows about the bank.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Bank {
+pub struct BankLane {
     /// Accepted and refused payments, in order of arrival.
     pub payments: Vec<Payment>,
-    pub says: String,
+    pub status_text: String,
     /// A slot was paid more than once.
     pub is_double: bool,
 }
@@ -101,7 +101,7 @@ pub struct Payment {
     pub is_accepted: bool,
 }
 
-impl Bank {
+impl BankLane {
     /// The accepted payments of a replica.
     pub fn paid_by<'a>(&'a self, replica: &'a str) -> impl Iterator<Item = &'a Payment> {
         self.payments.iter().filter(move |payment| payment.is_accepted && payment.from == replica)
@@ -119,7 +119,7 @@ impl Bank {
 }
 
 impl Frame {
-    pub fn replica(&self, name: &str) -> Option<&Replica> {
+    pub fn replica(&self, name: &str) -> Option<&ReplicaLane> {
         self.replicas.iter().find(|replica| replica.name == name)
     }
 
@@ -209,18 +209,18 @@ fn is_part_of_action(before: &Frame, after: &Frame) -> bool {
 /// Describes the change between two frames in a sentence. Returns `None` if nothing visible changed.
 fn change(before: &Frame, after: &Frame) -> Option<String> {
     if after.bank != before.bank {
-        return Some(format!("The bank: {}.", after.bank.says));
+        return Some(format!("The bank: {}.", after.bank.status_text));
     }
     for replica in &after.replicas {
         if before.replica(&replica.name) != Some(replica) {
-            return Some(format!("{} {}.", replica.name, replica.says));
+            return Some(format!("{} {}.", replica.name, replica.status_text));
         }
     }
     if after.links != before.links {
-        return after.links.as_ref().map(|says| format!("The network: {says}."));
+        return after.links.as_ref().map(|status_text| format!("The network: {status_text}."));
     }
     if after.store != before.store {
-        return after.store.as_ref().map(|store| format!("The store: {}.", store.says));
+        return after.store.as_ref().map(|store| format!("The store: {}.", store.status_text));
     }
     None
 }

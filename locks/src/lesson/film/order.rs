@@ -24,7 +24,7 @@ pub(super) fn in_order<'a>(events: impl IntoIterator<Item = &'a Event>) -> Vec<(
         let (at_us, event) = timed[index];
         if let (true, Source::Store(store)) = (is_reading(event), &event.source) {
             let recent = timed[..index].iter().rev().take_while(|(before_us, _)| at_us - before_us <= MAX_LAG_US);
-            let answer = answer_behind(event, recent.map(|(_, event)| *event));
+            let answer = reply_for_reading(event, recent.map(|(_, event)| *event));
             let shown_us = next_reading_us.entry((*store, matches!(event.kind, Kind::Key { .. }))).or_insert(at_us);
             *shown_us = answer.map_or(at_us, |answer| answer.at_us.saturating_sub(1)).min(*shown_us);
             timed[index].0 = *shown_us;
@@ -68,7 +68,7 @@ fn is_reading(event: &Event) -> bool {
 
 /// Finds the reply that told a replica about the grant or release that the observer reports in `reading`. `recent`
 /// yields the events before `reading`, newest first.
-fn answer_behind<'a>(reading: &Event, mut recent: impl Iterator<Item = &'a Event>) -> Option<&'a Event> {
+fn reply_for_reading<'a>(reading: &Event, mut recent: impl Iterator<Item = &'a Event>) -> Option<&'a Event> {
     match (&reading.kind, &reading.source) {
         (Kind::StoreSays { state: LockState::Held, owner: Some(owner), .. }, _) => {
             recent.find(|event| matches!(&event.kind, Kind::Granted { attempt, .. } if attempt == owner))

@@ -12,7 +12,7 @@ use crate::machine::LockState;
 use crate::strategy::{self, LockAt};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Store {
+pub struct StoreLane {
     /// The replicas that hold a lock. More than one only if each slot has a lock of its own.
     pub holders: Vec<String>,
     /// The Redis nodes of a lock that needs a majority. Empty for other locks.
@@ -21,7 +21,7 @@ pub struct Store {
     pub is_expired: bool,
     /// Whether the store keeps the claim of a finished slot, marked as done.
     pub has_done_claim: bool,
-    pub says: String,
+    pub status_text: String,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -112,7 +112,7 @@ impl StoreState {
         }
     }
 
-    pub(super) fn lane(&self) -> Option<Store> {
+    pub(super) fn lane(&self) -> Option<StoreLane> {
         Some(match self.lock_at? {
             LockAt::Keys { nodes: 2.., quorum } => self.quorum_lane(usize::from(quorum)),
             _ => self.single_lane(),
@@ -148,11 +148,11 @@ impl StoreState {
     }
 
     /// Describes a lock that a single store keeps.
-    fn single_lane(&self) -> Store {
+    fn single_lane(&self) -> StoreLane {
         let is_claim = self.is_claim();
         let owners = |state| self.readings(state).filter_map(|reading| Some(reading.owner.as_ref()?.replica.clone()));
         let holders: Vec<String> = owners(LockState::Held).collect();
-        let says = match (holders.as_slice(), owners(LockState::Expired).next()) {
+        let status_text = match (holders.as_slice(), owners(LockState::Expired).next()) {
             ([one], _) if is_claim => format!("{one} has claimed the slot"),
             ([one], _) => format!("{one} holds the lock"),
             ([], Some(owner)) if is_claim => format!("{owner}'s claim has run out"),
@@ -167,10 +167,16 @@ impl StoreState {
             (several, _) => format!("{} have claimed one slot each", several.join(" and ")),
         };
         let is_expired = self.readings(LockState::Expired).next().is_some();
-        Store { holders, nodes: Vec::new(), is_expired, has_done_claim: is_claim && !self.released.is_empty(), says }
+        StoreLane {
+            holders,
+            nodes: Vec::new(),
+            is_expired,
+            has_done_claim: is_claim && !self.released.is_empty(),
+            status_text,
+        }
     }
 
-    fn quorum_lane(&self, quorum: usize) -> Store {
+    fn quorum_lane(&self, quorum: usize) -> StoreLane {
         let mut counts: BTreeMap<&String, usize> = BTreeMap::new();
         let mut facts = Vec::new();
         for (number, node) in &self.nodes {
@@ -183,12 +189,12 @@ impl StoreState {
         }
         facts
             .extend(counts.iter().map(|(holder, count)| format!("{holder} has {count} of {} nodes", self.nodes.len())));
-        Store {
+        StoreLane {
             holders: counts.iter().filter(|(_, count)| **count >= quorum).map(|(name, _)| (*name).clone()).collect(),
             nodes: self.nodes.values().cloned().collect(),
             is_expired: false,
             has_done_claim: false,
-            says: if facts.is_empty() { "all nodes are free".to_owned() } else { facts.join(", ") },
+            status_text: if facts.is_empty() { "all nodes are free".to_owned() } else { facts.join(", ") },
         }
     }
 }

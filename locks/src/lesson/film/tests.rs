@@ -66,7 +66,7 @@ fn retries_of_a_waiting_replica_are_not_shown() {
 fn a_claim_remembers_that_its_slot_is_done() {
     let setup = Setup { strategy: "pg-claim".into(), ..Setup::default() };
     let mut log = Log::new("lesson/2/m2", setup);
-    log.due(10, "A.1.1", 1).says(20, LockState::Held, Some("A.1.1")).says(30, LockState::Free, None);
+    log.due(10, "A.1.1", 1).store_reports(20, LockState::Held, Some("A.1.1")).store_reports(30, LockState::Free, None);
     let film = Film::of(&log.events);
     let captions: Vec<&str> = film.frames.iter().skip(1).map(|frame| frame.caption.as_str()).collect();
     assert_eq!(captions, ["The store: A has claimed the slot.", "The store: the slot is marked as done."]);
@@ -112,10 +112,10 @@ fn captions(log: &Log) -> Vec<String> {
 fn a_late_reading_is_shown_before_the_answer_that_it_confirms() {
     let mut log = Log::new("lesson/5/x", Setup { strategy: "pg-lease".into(), ..Setup::default() });
     log.due(10, "A.1.1", 1).granted(20, "A.1.1", &[Endpoint::Postgres]).entered(21, "A.1.1");
-    log.says(25, LockState::Held, Some("A.1.1"));
+    log.store_reports(25, LockState::Held, Some("A.1.1"));
     assert_eq!(captions(&log), ["The store: A holds the lock.", "A works, and believes that it has the lock."]);
     log.command(30, "A.1.1", "release", Reply::Rows { affected: 1, row: Vec::new() });
-    log.finished(35, "A.1.1", 1, Outcome::Executed).says(40, LockState::Free, None);
+    log.finished(35, "A.1.1", 1, Outcome::Executed).store_reports(40, LockState::Free, None);
     assert_eq!(captions(&log).last().unwrap(), "A is done.");
 }
 
@@ -137,7 +137,11 @@ fn highlights(log: &Log) -> Vec<String> {
 #[test]
 fn timeout_and_precautionary_release_stay_visible() {
     let mut log = Log::new("lesson/4/x", Setup { strategy: "redis-set-nx".into(), ..Setup::default() });
-    log.due(10, "A.1.1", 1).command(20, "A.1.1", "acquire", Reply::Unknown).says(25, LockState::Held, Some("A.1.1"));
+    log.due(10, "A.1.1", 1).command(20, "A.1.1", "acquire", Reply::Unknown).store_reports(
+        25,
+        LockState::Held,
+        Some("A.1.1"),
+    );
     log.command(30, "A.1.1", "release", Reply::Redis(Param::Int(1))).finished(40, "A.1.1", 1, Outcome::Skipped);
     assert_eq!(highlights(&log), ["A: timed out", "A: sent a release, just in case"]);
 }
@@ -147,8 +151,8 @@ fn late_release_names_the_holder_whose_lock_it_freed() {
     for (affected, expected) in [(1, "A: freed B's lock"), (0, "A: its release answered 0: no change")] {
         let mut log = Log::new("lesson/5/x", Setup { strategy: "pg-lease".into(), ..Setup::default() });
         log.due(10, "A.1.1", 1).granted(20, "A.1.1", &[Endpoint::Postgres]);
-        log.says(20, LockState::Held, Some("A.1.1")).says(30, LockState::Expired, Some("A.1.1"));
-        log.says(40, LockState::Held, Some("B.1.1"));
+        log.store_reports(20, LockState::Held, Some("A.1.1")).store_reports(30, LockState::Expired, Some("A.1.1"));
+        log.store_reports(40, LockState::Held, Some("B.1.1"));
         log.command(50, "A.1.1", "release", Reply::Rows { affected, row: Vec::new() });
         assert_eq!(highlights(&log), ["store: A's lease ran out", expected]);
     }

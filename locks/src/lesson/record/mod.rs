@@ -144,12 +144,12 @@ impl Record {
             Kind::EffectSettled { .. } => self.settled.extend(SettledEffect::of(event)),
             kind => self.push_of_attempt(kind, at),
         }
-        self.look_for_overlap(&event.kind, at);
+        self.track_overlaps(&event.kind, at);
     }
 
     /// For each overlap of critical sections, records which event confirmed it. Finding overlaps needs a verdict, which
     /// is expensive to compute. So the search runs only while an overlap is suspected.
-    fn look_for_overlap(&mut self, kind: &Kind, at: Moment) {
+    fn track_overlaps(&mut self, kind: &Kind, at: Moment) {
         if let Kind::Entered { attempt, .. } = kind {
             let is_inside = |one: &AttemptRecord| one.entered.is_some() && one.left.is_none();
             let another_is_inside = self.attempts.iter().any(|(id, one)| id != attempt && is_inside(one));

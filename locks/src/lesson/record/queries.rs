@@ -130,7 +130,7 @@ impl Record {
     }
 
     /// Finds the first time at or after `since_us` at which the store reported a lock in `state`.
-    pub fn said(&self, state: LockState, since_us: u64) -> Option<Moment> {
+    pub fn first_reported(&self, state: LockState, since_us: u64) -> Option<Moment> {
         let readings = self.lock_readings.iter().filter(|reading| reading.state == state);
         readings.map(|reading| reading.at).filter(|at| at.at_us >= since_us).min_by_key(|at| at.at_us)
     }

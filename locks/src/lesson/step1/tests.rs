@@ -22,7 +22,7 @@ fn one_replica_settles_two_slots_once_each() {
     run_attempt(&mut log, 5000, "A.1.1", 1, EffectAnswer::Accepted);
     run_attempt(&mut log, 10_000, "A.1.2", 2, EffectAnswer::Accepted);
     assert_eq!(log.hint("1a"), "waiting", "a late effect may still arrive");
-    log.says(10_600, LockState::Free, None);
+    log.store_reports(10_600, LockState::Free, None);
     assert_eq!(log.proved("1a"), ["done"]);
 }
 
@@ -32,7 +32,7 @@ fn a_second_replica_fails_the_first_task() {
     run_attempt(&mut log, 5000, "A.1.1", 1, EffectAnswer::Accepted);
     log.ready(6000, "B.1.0");
     run_attempt(&mut log, 10_000, "A.1.2", 2, EffectAnswer::Accepted);
-    log.says(10_700, LockState::Free, None);
+    log.store_reports(10_700, LockState::Free, None);
     assert_eq!(log.hint("1a"), "not-alone");
 }
 

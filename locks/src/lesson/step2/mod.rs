@@ -53,7 +53,7 @@ const TASKS: &[Task] = &[
         id: "c",
         marks: &["m1", "m2", "m3"],
         hints: &["not-fired", "under-way", "mixed", "together", "twice", "next"],
-        check: Check::Log(nothing_together_or_twice),
+        check: Check::Log(no_overlap_or_duplicate),
     },
 ];
 
@@ -152,7 +152,7 @@ fn settled_twice_under_lock(record: &Record) -> Evaluation {
 }
 
 /// Checks that the learner's set-up prevented both concurrent attempts and duplicate payments.
-fn nothing_together_or_twice(record: &Record) -> Evaluation {
+fn no_overlap_or_duplicate(record: &Record) -> Evaluation {
     let (moves, setup) = match finished_moves(record) {
         Ok(finished) => finished,
         Err(hint) => return Evaluation::hint(hint),

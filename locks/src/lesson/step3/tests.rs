@@ -70,7 +70,7 @@ fn both_enter_when_both_checked_before_acquiring() {
             params: Vec::new(),
         },
     );
-    log.says(50, LockState::Held, Some("B.1.1"));
+    log.store_reports(50, LockState::Held, Some("B.1.1"));
     assert_eq!(log.proved("3b"), ["done"]);
     let shown_at = log.check("3b").proved[0].event;
     let overlaps = |events: u64| Record::of(&log.events[..events as usize]).overlaps().len();
@@ -109,7 +109,7 @@ fn the_atomic_command_admits_one_replica() {
     assert_eq!(log.hint("3c"), "not-closed");
     log.left(30, "A.1.1").finished(31, "A.1.1", 1, Outcome::Executed);
     assert_eq!(log.hint("3c"), "not-closed", "a late event may still arrive");
-    log.says(600, LockState::Free, None);
+    log.store_reports(600, LockState::Free, None);
     assert_eq!(log.proved("3c"), ["done"]);
 }
 

@@ -23,25 +23,23 @@ pub(super) const STEP: Step = Step {
 
 const SCENES: &[Scene] = &[
     Scene { result: answers, detail: Detail::Epochs, ..Scene::new("clean", &["a"]) },
-    Scene {
-        stop: Some(Stop { at: heard_nothing_and_holds, look: "A" }),
-        result: answers,
-        ..Scene::new("reply", &["b"])
-    },
+    Scene { stop: Some(Stop { at: timed_out_but_granted, look: "A" }), result: answers, ..Scene::new("reply", &["b"]) },
     Scene { result: answers, ..Scene::new("request", &["c"]) },
     Scene { result: answers, ..Scene::new("payment", &["d"]) },
 ];
 
 /// Whether A's request has timed out although the store granted A the lock.
-fn heard_nothing_and_holds(frame: &Frame) -> bool {
-    frame.is_holder("A") && frame.replica("A").is_some_and(|a| a.says == film::NO_ANSWER)
+fn timed_out_but_granted(frame: &Frame) -> bool {
+    frame.is_holder("A") && frame.replica("A").is_some_and(|a| a.status_text == film::NO_ANSWER)
 }
 
 /// Summarizes whether one of A's requests timed out, and whether that request succeeded anyway.
 fn answers(film: &Film, record: &Record) -> RunResult {
-    let said = |says: &str| film.frames.iter().find(|frame| frame.replica("A").is_some_and(|a| a.says == says));
+    let first_reported = |status_text: &str| {
+        film.frames.iter().find(|frame| frame.replica("A").is_some_and(|a| a.status_text == status_text))
+    };
     let held = |frame: &Frame| frame.store.as_ref().is_some_and(|store| !store.holders.is_empty());
-    let note = match (said(film::NO_ANSWER), said(film::NO_ANSWER_FROM_BANK)) {
+    let note = match (first_reported(film::NO_ANSWER), first_reported(film::NO_ANSWER_FROM_BANK)) {
         (Some(frame), _) if held(frame) => "A got no reply, but had the lock",
         (Some(_), _) if film.frames.iter().any(held) => "A got no reply, and got the lock later",
         (None, Some(frame)) if frame.bank.paid_by("A").next().is_some() => "A got no reply, but had paid",
@@ -122,8 +120,9 @@ fn lost_reply(record: &Record) -> Evaluation {
     let timed_out_us = command.answered.as_ref().map_or(0, |(_, at)| at.at_us);
     let passed = command.passed.filter(|at| at.at_us < timed_out_us);
     let held = passed.and_then(|passed| {
-        let said = record.lock_readings.iter().filter(|reading| reading.at.at_us >= passed.at_us);
-        said.filter(|reading| reading.owner.as_ref().is_some_and(|owner| owner.replica == "A"))
+        let first_reported = record.lock_readings.iter().filter(|reading| reading.at.at_us >= passed.at_us);
+        first_reported
+            .filter(|reading| reading.owner.as_ref().is_some_and(|owner| owner.replica == "A"))
             .map(|reading| reading.at)
             .next()
     });

@@ -48,7 +48,7 @@ const TASKS: &[Task] = &[
 fn every_state(record: &Record) -> Evaluation {
     let mut proved = Vec::new();
     for (mark, state) in [("free", LockState::Free), ("held", LockState::Held), ("expired", LockState::Expired)] {
-        if let Some(at) = record.said(state, 0) {
+        if let Some(at) = record.first_reported(state, 0) {
             proved.push(Proof::new(mark, at.seq));
         }
     }
@@ -83,7 +83,7 @@ fn pause_past_lease(record: &Record) -> Evaluation {
 fn proof_of_pause(record: &Record, pause: &Span) -> Result<Proof, &'static str> {
     let until = pause.ended.map_or(u64::MAX, |ended| ended.at_us);
     let within = |at_us: u64| at_us > pause.began.at_us && at_us < until;
-    let expired = record.said(LockState::Expired, pause.began.at_us).filter(|at| within(at.at_us));
+    let expired = record.first_reported(LockState::Expired, pause.began.at_us).filter(|at| within(at.at_us));
     let newer = |attempt: &&AttemptRecord| {
         attempt.replica != "A" && attempt.granted.as_ref().is_some_and(|grant| within(grant.at.at_us))
     };

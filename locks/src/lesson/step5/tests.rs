@@ -12,13 +12,17 @@ fn pause_a() -> Fault {
 /// A is paused past its lease. Meanwhile B gets the lock and finishes. Then A is resumed.
 fn paused_past_lease(a_has_entered: bool) -> Log {
     let mut log = stage("pg-lease", &["A", "B"]);
-    log.due(10, "A.1.1", 1).granted(20, "A.1.1", &[Endpoint::Postgres]).says(21, LockState::Held, Some("A.1.1"));
+    log.due(10, "A.1.1", 1).granted(20, "A.1.1", &[Endpoint::Postgres]).store_reports(
+        21,
+        LockState::Held,
+        Some("A.1.1"),
+    );
     if a_has_entered {
         log.entered(22, "A.1.1");
     }
     log.process(30, "A.1.0", ProcessState::Stopped).fault(31, 1, pause_a(), true);
-    log.due(40, "B.1.1", 1).says(3020, LockState::Expired, None);
-    log.granted(3030, "B.1.1", &[Endpoint::Postgres]).says(3031, LockState::Held, Some("B.1.1"));
+    log.due(40, "B.1.1", 1).store_reports(3020, LockState::Expired, None);
+    log.granted(3030, "B.1.1", &[Endpoint::Postgres]).store_reports(3031, LockState::Held, Some("B.1.1"));
     log.entered(3040, "B.1.1").settled(3050, "B.1.1", 1, EffectAnswer::Accepted).left(3060, "B.1.1");
     log.finished(3070, "B.1.1", 1, Outcome::Executed);
     log.process(3100, "A.1.0", ProcessState::Continued).fault(3101, 1, pause_a(), false);
@@ -55,7 +59,10 @@ fn a_pause_must_hit_the_holder_and_outlast_its_lease() {
     assert_eq!(log.hint("5b"), "not-paused");
     log.fault(10, 1, pause_a(), true);
     assert_eq!(log.hint("5b"), "not-hit");
-    log.due(20, "A.1.1", 1).granted(30, "A.1.1", &[]).says(31, LockState::Held, Some("A.1.1")).entered(32, "A.1.1");
+    log.due(20, "A.1.1", 1)
+        .granted(30, "A.1.1", &[])
+        .store_reports(31, LockState::Held, Some("A.1.1"))
+        .entered(32, "A.1.1");
     log.fault(40, 2, pause_a(), true).fault(90, 2, pause_a(), false);
     assert_eq!(log.hint("5b"), "not-expired");
 }
@@ -64,10 +71,10 @@ fn a_pause_must_hit_the_holder_and_outlast_its_lease() {
 fn observed_lock_states_are_collected() {
     let mut log = stage("pg-lease", &["A", "B"]);
     assert_eq!(log.check("5a").hint, Some("free"));
-    log.says(10, LockState::Held, Some("A.1.1")).finished(20, "A.1.1", 1, Outcome::Lost);
+    log.store_reports(10, LockState::Held, Some("A.1.1")).finished(20, "A.1.1", 1, Outcome::Lost);
     assert_eq!(log.proved("5a"), ["held", "lost"]);
     assert_eq!(log.check("5a").hint, Some("free"));
-    log.says(30, LockState::Free, None);
+    log.store_reports(30, LockState::Free, None);
     assert_eq!(log.check("5a").hint, Some("expired"));
 }
 

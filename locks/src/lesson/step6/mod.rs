@@ -35,7 +35,7 @@ const TASKS: &[Task] = &[
         id: "b",
         marks: &["three", "four"],
         hints: &["not-fired", "no-loss", "paused", "other-nodes", "under-way", "next"],
-        check: Check::Log(forgetful_node),
+        check: Check::Log(node_loses_key),
     },
     Task {
         id: "c",
@@ -86,7 +86,7 @@ fn attempt_of<'a>(record: &'a Record, replica: &str) -> Option<&'a AttemptRecord
 
 /// Checks a run in which a Redis node loses A's key. If A had locked only three nodes, B must get the lock. If A had
 /// locked four, B must not get it.
-fn forgetful_node(record: &Record) -> Evaluation {
+fn node_loses_key(record: &Record) -> Evaluation {
     let (Some(a), Some(b)) = (attempt_of(record, "A"), attempt_of(record, "B")) else {
         return Evaluation::hint("not-fired");
     };

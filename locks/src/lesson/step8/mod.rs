@@ -10,7 +10,7 @@ use crate::guard::Guard;
 /// The number of matrix cells that must be predicted before they are measured.
 const MIN_PREDICTED: usize = 12;
 /// The number of correct answers needed to pass the quiz.
-const MIN_RIGHT: usize = 8;
+const MIN_CORRECT: usize = 8;
 /// The faults that the learner's production set-up must withstand.
 const REQUIRED_FAULTS: [&str; 4] = ["crash-while-holding", "pause-past-lease", "work-longer-than-lease", "cut-off"];
 
@@ -107,7 +107,7 @@ fn covers_required_faults(cells: &[Cell]) -> Evaluation {
 
 fn quiz(right_answers: usize) -> Evaluation {
     match right_answers {
-        MIN_RIGHT.. => Evaluation::proves(super::DONE, 0),
+        MIN_CORRECT.. => Evaluation::proves(super::DONE, 0),
         0 => Evaluation::hint("unanswered"),
         _ => Evaluation::hint("too-few"),
     }

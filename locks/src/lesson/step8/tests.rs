@@ -42,7 +42,7 @@ fn eight_right_answers_pass_the_quiz() {
 #[test]
 fn a_guard_set_after_the_last_attempt_is_ignored() {
     let mut log = Log::new("lesson/8/ladder", Setup::default());
-    log.due(10, "A.1.1", 1).due(11, "B.1.1", 1).says(20, LockState::Held, Some("A.1.1"));
+    log.due(10, "A.1.1", 1).due(11, "B.1.1", 1).store_reports(20, LockState::Held, Some("A.1.1"));
     let pause = Fault::Pause { process: ProcessName::Replica("A".to_owned()) };
     log.fault(30, 1, pause.clone(), true).granted(40, "B.1.1", &[]).fault(50, 1, pause, false);
     log.settled(60, "A.1.1", 1, EffectAnswer::Accepted).settled(70, "B.1.1", 1, EffectAnswer::Accepted);

@@ -1,7 +1,7 @@
 //! Parses a scenario step, which is a table with one action. Each action has its own parser in `locks/src/action`.
 
 use super::node::{Node, Value};
-use super::places::place_of;
+use super::places::table_of;
 use super::problems::Problems;
 use crate::action::{Action, READERS};
 use crate::scenario::read::hints::{hint, list};
@@ -22,7 +22,7 @@ pub(super) fn action(node: &Node, problems: &mut Problems) -> Option<Action> {
         return None;
     };
     for extra in further {
-        match place_of(&extra.key).filter(|_| !is_action(&extra.key)) {
+        match table_of(&extra.key).filter(|_| !is_action(&extra.key)) {
             Some(place) => {
                 let what = format!("`{}` is not an action, so it is not allowed in a step", extra.key);
                 problems.add(&extra.span, what, format!("`{}` {place}", extra.key));

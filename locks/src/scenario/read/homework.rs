@@ -13,8 +13,8 @@ pub(super) fn homework(node: &Node, problems: &mut Problems) -> Option<Homework>
     let mut table = Table::of(node, "[homework]", problems)?;
     let name = table.need("exercise", problems).and_then(|node| {
         let name = text(node, "exercise", problems)?;
-        if !exercise(&name).is_some_and(|exercise| exercise.language.is_run_by_a_store()) {
-            let names = EXERCISES.iter().filter(|one| one.language.is_run_by_a_store()).map(|one| one.slug);
+        if !exercise(&name).is_some_and(|exercise| exercise.language.needs_sandbox()) {
+            let names = EXERCISES.iter().filter(|one| one.language.needs_sandbox()).map(|one| one.slug);
             problems.add(&node.span, format!("`exercise` is {name:?}"), list(names));
             return None;
         }
@@ -41,7 +41,7 @@ pub(super) fn check_step(action: &Action, is_homework: bool, node: &Node, proble
         let allowed = "the actions `session`, `elapse`, `sql`, `redis`, and `wait` with `ms` or `blocked`";
         problems.add(&key(), format!("`{}` is not allowed in a homework scenario", action.name()), allowed);
     }
-    if !is_homework && !action.is_for_a_lab() {
+    if !is_homework && !action.is_allowed_in_lab() {
         let what =
             format!("`{}` is only allowed in a homework scenario, and this file has no `[homework]`", action.name());
         problems.add(&key(), what, "a `[homework]` table with the keys `exercise`, `schedule` and `answer`");

@@ -68,7 +68,7 @@ impl Action {
     pub fn read_json(json: &serde_json::Value) -> Result<Action, Problem> {
         let mut problems = Problems::default();
         let action = action::action(&Node::of_json(json), &mut problems);
-        if let Some(action) = action.as_ref().filter(|action| !action.is_for_a_lab()) {
+        if let Some(action) = action.as_ref().filter(|action| !action.is_allowed_in_lab()) {
             problems.add(
                 &(0..0),
                 format!("`{}` is only allowed in homework scenarios, not in a live lab", action.name()),
@@ -94,7 +94,7 @@ fn scenario(root: &Node, problems: &mut Problems) -> Option<Scenario> {
     let setup_node = table.get("setup");
     let mut setup = setup_node.map_or_else(Setup::default, |node| setup::setup(node, problems));
     if let Some(node) = setup_node {
-        setup::check_together(&setup, node, problems);
+        setup::check_conflicts(&setup, node, problems);
     }
     if let Some(node) = table.get("schedule") {
         setup.schedules = schedule::schedules(node, problems);

@@ -41,7 +41,7 @@ pub(crate) struct Entry {
 impl Node {
     /// Parses a TOML document. Syntax errors are added to the problems.
     pub(crate) fn of_toml(text: &str, problems: &mut Problems) -> Node {
-        let text = typed::tidy(text);
+        let text = typed::normalize(text);
         let (table, errors) = DeTable::parse_recoverable(&text);
         let mut errors: Vec<_> = errors.into_iter().map(|error| (error.span().unwrap_or(0..0), error)).collect();
         errors.sort_by_key(|(span, _)| span.start);

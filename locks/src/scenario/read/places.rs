@@ -41,7 +41,7 @@ const EXPECT: [&str; 8] = [
 
 /// Describes where a key belongs in a scenario file. `None` if the key is unknown. A name that is both an action and a
 /// setting is treated as the setting.
-pub(super) fn place_of(key: &str) -> Option<&'static str> {
+pub(super) fn table_of(key: &str) -> Option<&'static str> {
     let is_in = |keys: &[&str]| keys.iter().any(|known| known.eq_ignore_ascii_case(key));
     match () {
         () if is_in(&SETUP) => Some("below `[setup]`"),
@@ -56,7 +56,7 @@ pub(super) fn place_of(key: &str) -> Option<&'static str> {
 /// Like [`Table::done`], but the error for a misplaced key says where the key belongs.
 pub(super) fn done(table: Table<'_>, problems: &mut Problems) {
     table.done_with(problems, |name, key| {
-        Some((format!("`{key}` does not belong in {name}"), format!("`{key}` {}", place_of(key)?)))
+        Some((format!("`{key}` does not belong in {name}"), format!("`{key}` {}", table_of(key)?)))
     });
 }
 
@@ -68,7 +68,7 @@ mod tests {
 
     /// Checks that this module's key lists match the keys that the parser lists as allowed in its "unknown key" error.
     #[test]
-    fn every_key_has_its_place() {
+    fn every_key_is_mapped_to_its_table() {
         for (text, keys) in [("\"?\" = 1", &TOP[..]), ("[setup]\n\"?\" = 1", &SETUP), ("[expect]\n\"?\" = 1", &EXPECT)]
         {
             let problems = Scenario::parse(text).unwrap_err();

@@ -16,9 +16,9 @@ const ISOLATIONS: &[(&str, &str)] =
     &[("read committed", "read committed"), ("repeatable read", "repeatable read"), ("serializable", "serializable")];
 /// The store commands that the `gated` setting may list. Listing a command enables its breakpoint. For `release`, which
 /// has one by default, it also enables breakpoints on retries.
-const FURTHER_GATES: [&str; 9] = ["renew", "release", "mint", "look", "ensure", "begin", "rollback", "reap", "wait"];
+const OPTIONAL_GATES: [&str; 9] = ["renew", "release", "mint", "look", "ensure", "begin", "rollback", "reap", "wait"];
 /// Values of the `mutant` setting (deliberate defects) that are reserved but not implemented yet.
-const PLANNED_PARTS: [&str; 1] = ["session/pooled"];
+const RESERVED_MUTANTS: [&str; 1] = ["session/pooled"];
 /// The values of Redis' `maxmemory-policy`.
 const POLICIES: [&str; 8] = [
     "noeviction",
@@ -164,13 +164,13 @@ fn gated(node: &Node, problems: &mut Problems) -> Option<Gated> {
         Value::Bool(false) => Some(Gated::No),
         Value::List(items) if items.is_empty() => Some(Gated::Yes(Vec::new())),
         Value::List(_) => one_or_list(node, "gated", problems, |node, problems| {
-            let words = FURTHER_GATES.map(|name| (name, name));
+            let words = OPTIONAL_GATES.map(|name| (name, name));
             Some(vec![word(node, "gated", &words, problems)?.to_owned()])
         })
         .map(Gated::Yes),
         _ => {
             let what = format!("`gated` must be `true`, `false` or a list of commands to stop at, not {}", node.kind());
-            problems.add(&node.span, what, format!("`true`, `false`, a list of {}", list(FURTHER_GATES)));
+            problems.add(&node.span, what, format!("`true`, `false`, a list of {}", list(OPTIONAL_GATES)));
             None
         }
     }
@@ -184,9 +184,9 @@ fn broken_parts(node: &Node, problems: &mut Problems) -> Option<Vec<String>> {
         if known().any(|part| part == name) {
             return Some(vec![name]);
         }
-        let what = match PLANNED_PARTS.contains(&name.as_str()) {
+        let what = match RESERVED_MUTANTS.contains(&name.as_str()) {
             true => format!("`{name}` is not supported yet"),
-            false => format!("no mutant is called {name:?}{}", hint(&name, known().chain(PLANNED_PARTS))),
+            false => format!("no mutant is called {name:?}{}", hint(&name, known().chain(RESERVED_MUTANTS))),
         };
         let of_strategy = "for a broken lock variant, write `strategy = \"NAME/VARIANT\"`";
         problems.add(&node.span, what, format!("{}; {of_strategy}", list(known())));
@@ -259,7 +259,7 @@ fn of_node(node: &Node, name: &str, problems: &mut Problems) -> NodeSetup {
 }
 
 /// Reports settings that conflict with each other.
-pub(super) fn check_together(setup: &Setup, node: &Node, problems: &mut Problems) {
+pub(super) fn check_conflicts(setup: &Setup, node: &Node, problems: &mut Problems) {
     let at = |name: &str| node.find(name).unwrap_or_else(|| node.span.clone());
     if setup.margin_ms >= setup.lease_ms {
         let what = format!("`margin_ms` {} is not below `lease_ms` {}", setup.margin_ms, setup.lease_ms);

@@ -454,7 +454,7 @@ fn homework(head: &str, steps: &[&str]) -> String {
     format!("name = \"mine\"\ntitle = \"Mine\"\n\n[homework]\n{head}\n[setup]\ngated = false\n{}", steps.concat())
 }
 
-const OF_HOMEWORK: &[&str] = &[
+const HOMEWORK_STEPS: &[&str] = &[
     "session = { replica = \"A\", do = \"begin\" }",
     "session = { replica = \"A\", set = { TimeZone = \"Asia/Tokyo\" } }",
     "session = { replica = \"A\", do = \"send\", with = [\"settle\", 1, { clock_ms = -5 }], until = \"write\" }",
@@ -466,7 +466,7 @@ const OF_HOMEWORK: &[&str] = &[
 fn files_of_homework_read_back() {
     for answer in ["select 'a',\n  \"b\"\n", "return 1", "select '''x'''\n'", "a\r\nb\u{1}"] {
         let head = "exercise = \"lease\"\nschedule = \"3\"\nanswer = \"\"\n";
-        let mut scenario = Scenario::parse(&homework(head, OF_HOMEWORK)).unwrap();
+        let mut scenario = Scenario::parse(&homework(head, HOMEWORK_STEPS)).unwrap();
         answer.clone_into(&mut scenario.homework.as_mut().unwrap().answer);
         let text = scenario.to_toml();
         let back = Scenario::parse(&text).unwrap_or_else(|problems| panic!("{problems:#?}\n{text}"));
@@ -477,7 +477,7 @@ fn files_of_homework_read_back() {
 
 #[test]
 fn a_file_has_steps_of_homework_or_of_the_lab() {
-    for step in &OF_HOMEWORK[..4] {
+    for step in &HOMEWORK_STEPS[..4] {
         let problems = steps(&[step]);
         let expected = "bad.toml:8:1: `session` is only allowed in a homework scenario, and this file has no \
                         `[homework]`\n    allowed: a `[homework]` table with the keys \

@@ -8,27 +8,27 @@ const DOUBLE: [char; 8] = ['“', '”', '„', '‟', '«', '»', '″', '＂']
 const SINGLE: [char; 6] = ['‘', '’', '‚', '‛', '′', '＇'];
 
 /// Corrects quotes, spaces and booleans, but never inside strings and comments.
-pub(super) fn tidy(text: &str) -> String {
-    let mut tidy = Tidy { out: String::with_capacity(text.len()), rest: text, header: false };
-    while let Some(next) = tidy.rest.chars().next() {
+pub(super) fn normalize(text: &str) -> String {
+    let mut normalize = Normalizer { out: String::with_capacity(text.len()), rest: text, header: false };
+    while let Some(next) = normalize.rest.chars().next() {
         match next {
-            '#' => tidy.copy(line(tidy.rest).len()),
+            '#' => normalize.copy(line(normalize.rest).len()),
             // Remove the code fence around an example that was copied from a page or a chat.
-            '`' if tidy.rest.starts_with("```") => line(tidy.rest).chars().for_each(|c| tidy.blank(c)),
-            '"' | '\'' => tidy.string(next),
-            _ if DOUBLE.contains(&next) => tidy.curly('"', &DOUBLE),
-            _ if SINGLE.contains(&next) => tidy.curly('\'', &SINGLE),
-            _ if next.is_ascii_alphanumeric() || next == '_' || next == '-' => tidy.word(),
-            _ if is_hidden(next) => tidy.blank(next),
+            '`' if normalize.rest.starts_with("```") => line(normalize.rest).chars().for_each(|c| normalize.blank(c)),
+            '"' | '\'' => normalize.string(next),
+            _ if DOUBLE.contains(&next) => normalize.curly('"', &DOUBLE),
+            _ if SINGLE.contains(&next) => normalize.curly('\'', &SINGLE),
+            _ if next.is_ascii_alphanumeric() || next == '_' || next == '-' => normalize.word(),
+            _ if is_hidden(next) => normalize.blank(next),
             '[' => {
-                let line = tidy.out.rsplit('\n').next().unwrap_or_default();
-                tidy.header = line.trim_start_matches([' ', '\t', '[']).is_empty();
-                tidy.copy(1);
+                let line = normalize.out.rsplit('\n').next().unwrap_or_default();
+                normalize.header = line.trim_start_matches([' ', '\t', '[']).is_empty();
+                normalize.copy(1);
             }
-            _ => tidy.copy(next.len_utf8()),
+            _ => normalize.copy(next.len_utf8()),
         }
     }
-    tidy.out
+    normalize.out
 }
 
 /// Whether `c` is invisible, or is Unicode whitespace that TOML rejects.
@@ -42,7 +42,7 @@ fn line(text: &str) -> &str {
     text.split(['\n', '\r']).next().unwrap_or_default()
 }
 
-struct Tidy<'t> {
+struct Normalizer<'t> {
     out: String,
     rest: &'t str,
     /// Whether the next word starts a table header. Such a word is lower-cased, so that `[[Step]]` and `[[step]]` form
@@ -50,7 +50,7 @@ struct Tidy<'t> {
     header: bool,
 }
 
-impl Tidy<'_> {
+impl Normalizer<'_> {
     fn copy(&mut self, bytes: usize) {
         let (done, rest) = self.rest.split_at(bytes);
         self.out.push_str(done);
@@ -147,11 +147,11 @@ fn end_of(text: &str, quote: &str, has_escapes: bool) -> Option<usize> {
 mod tests {
     use super::*;
 
-    /// Runs `tidy`, asserts that the length is unchanged, and collapses repeated spaces.
-    fn tidied(text: &str) -> String {
-        let tidied = tidy(text);
-        assert_eq!(tidied.len(), text.len(), "{text}");
-        tidied.split(' ').filter(|part| !part.is_empty()).collect::<Vec<_>>().join(" ")
+    /// Runs `normalize`, asserts that the length is unchanged, and collapses repeated spaces.
+    fn normalized(text: &str) -> String {
+        let normalized = normalize(text);
+        assert_eq!(normalized.len(), text.len(), "{text}");
+        normalized.split(' ').filter(|part| !part.is_empty()).collect::<Vec<_>>().join(" ")
     }
 
     #[test]
@@ -165,16 +165,16 @@ mod tests {
             ("strategy = \"pg-lease”", r#"strategy = "pg-lease""#),
             ("title = “It’s A’s turn”", r#"title = "It’s A’s turn""#),
         ] {
-            assert_eq!(tidied(typed), meant);
+            assert_eq!(normalized(typed), meant);
         }
     }
 
     #[test]
     fn hidden_characters_and_capitals_are_corrected() {
-        assert_eq!(tidied("\u{feff}lease_ms\u{a0}=\u{a0}3000\u{200b}"), "lease_ms = 3000");
-        assert_eq!(tidied("```toml\nlease_ms = 3000\n```"), "\nlease_ms = 3000\n");
-        assert_eq!(tidied("renew = True\ngated = FALSE"), "renew = true\ngated = false");
-        assert_eq!(tidied("[Setup.replica.B]\n[[STEP]]\nX = [ [A] ]"), "[setup.replica.B]\n[[step]]\nX = [ [A] ]");
+        assert_eq!(normalized("\u{feff}lease_ms\u{a0}=\u{a0}3000\u{200b}"), "lease_ms = 3000");
+        assert_eq!(normalized("```toml\nlease_ms = 3000\n```"), "\nlease_ms = 3000\n");
+        assert_eq!(normalized("renew = True\ngated = FALSE"), "renew = true\ngated = false");
+        assert_eq!(normalized("[Setup.replica.B]\n[[STEP]]\nX = [ [A] ]"), "[setup.replica.B]\n[[step]]\nX = [ [A] ]");
     }
 
     #[test]
@@ -187,7 +187,7 @@ mod tests {
             "title = \"never closed",
             "True-ish = 1",
         ] {
-            assert_eq!(tidy(text), text);
+            assert_eq!(normalize(text), text);
         }
     }
 }

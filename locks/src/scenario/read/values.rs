@@ -7,7 +7,7 @@ use std::str::FromStr;
 use super::node::{Node, Table, Value};
 use crate::action::Links;
 use crate::guard::Guard;
-use crate::ids::{BadName, Endpoint, Gate};
+use crate::ids::{Endpoint, Gate, InvalidName};
 use crate::scenario::read::hints::{hint, list};
 use crate::scenario::read::problems::Problems;
 use crate::setup::StrategyName;
@@ -80,11 +80,11 @@ pub(crate) fn word<T: Copy>(node: &Node, name: &str, words: &[(&str, T)], proble
 }
 
 /// Parses a name with `T::from_str`, ignoring case. `near` lists the names to suggest after a typo.
-fn parsed<T: FromStr<Err = BadName>>(node: &Node, name: &str, near: &[&str], problems: &mut Problems) -> Option<T> {
+fn parsed<T: FromStr<Err = InvalidName>>(node: &Node, name: &str, near: &[&str], problems: &mut Problems) -> Option<T> {
     let text = text(node, name, problems)?;
     text.to_ascii_lowercase()
         .parse()
-        .map_err(|bad: BadName| {
+        .map_err(|bad: InvalidName| {
             // `wanted` has the form "<what was expected>: <allowed names>". Split it into these two parts.
             let (what, allowed) = bad.wanted.split_once(": ").unwrap_or((bad.wanted, ""));
             let near = hint(&text, near.iter().copied());

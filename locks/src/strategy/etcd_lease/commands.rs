@@ -2,8 +2,8 @@
 
 use super::*;
 use crate::ids::{At, Token};
-use crate::strategy::line::Line;
 use crate::strategy::recipe::{Action, Request, found, int, nothing, text};
+use crate::strategy::wait_queue::WaitQueue;
 use crate::strategy::{Language, Reply, Wire};
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -31,13 +31,13 @@ fn lease_id(token: &Token) -> u64 {
         >> 1
 }
 
-fn first_key(line: &Line) -> Reply {
+fn first_key(line: &WaitQueue) -> Reply {
     let first = line.places.iter().take(1).flat_map(|(revision, token)| [text(token), int(*revision)]);
     found([int(line.last_number)].into_iter().chain(first).collect())
 }
 
 impl Action for EtcdAction {
-    type Store = Line;
+    type Store = WaitQueue;
 
     fn wire(&self, Request { lock, token, .. }: &Request) -> Wire {
         let id = text(lease_id(token));
@@ -54,7 +54,7 @@ impl Action for EtcdAction {
         Wire { name, language: Language::Etcd, text, params }
     }
 
-    fn apply(&self, Request { token, .. }: &Request, line: &mut Line, now: At) -> Reply {
+    fn apply(&self, Request { token, .. }: &Request, line: &mut WaitQueue, now: At) -> Reply {
         line.drop_expired(now);
         match *self {
             Self::Grant { seconds } if !line.has_lease(token) => line.grant(token, seconds * 1000, now),

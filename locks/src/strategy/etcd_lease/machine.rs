@@ -3,7 +3,7 @@
 use super::*;
 use crate::ids::{At, Token};
 use crate::setup::Setup;
-use crate::strategy::recipe::{Answer, Ending, Next, Recipe, RecipeMachine, lock_session, took_effect, values};
+use crate::strategy::recipe::{AcquireResult, Ending, Next, Recipe, RecipeMachine, lock_session, took_effect, values};
 use crate::strategy::{Param, SessionSpec};
 
 pub type EtcdLease = RecipeMachine<EtcdRecipe>;
@@ -56,7 +56,7 @@ impl Recipe for EtcdRecipe {
         if now >= self.renewed.plus(self.lease_ms / 3) { EtcdAction::Renew } else { self.look() }
     }
 
-    fn next(&mut self, action: &EtcdAction, answer: &Answer) -> Next<EtcdAction> {
+    fn next(&mut self, action: &EtcdAction, answer: &AcquireResult) -> Next<EtcdAction> {
         let Some(has_worked) = took_effect(answer.reply) else { return Next::after_error(answer.reply) };
         match (action, values(answer.reply)) {
             (EtcdAction::Grant { .. }, _) if has_worked || self.mutant == Some(HOST_LEASE) => {

@@ -70,7 +70,7 @@ pub const INFO: Info = Info {
     scope: LockScope::Schedule,
     has_lease: true,
     epochs: Epochs::Own,
-    lock_at: LockAt::EtcdLine,
+    lock_at: LockAt::EtcdQueue,
     uses: &[Endpoint::Etcd],
     transitions: transitions!(lease, "its key is the oldest", "an older key exists"),
     commands: &[

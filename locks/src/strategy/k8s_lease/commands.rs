@@ -63,7 +63,7 @@ pub(super) fn timestamp(wall_us: i64) -> String {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub enum LeaseAction {
+pub enum LeaseObjectAction {
     Look,
     /// Writes the Lease if its revision is still `revision`. `name` is `acquire`, `renew` or `release`.
     Write {
@@ -81,7 +81,7 @@ pub struct StoredLease {
     pub holder: String,
 }
 
-impl Action for LeaseAction {
+impl Action for LeaseObjectAction {
     type Store = StoredLease;
 
     fn wire(&self, request: &Request) -> Wire {

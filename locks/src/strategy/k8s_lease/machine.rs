@@ -6,7 +6,7 @@ use super::*;
 use crate::ids::{At, Token};
 use crate::setup::Setup;
 use crate::strategy::recipe::{
-    Answer, Ending, Next, Recipe, RecipeMachine, Renewal, lock_session, took_effect, values,
+    AcquireResult, Ending, Next, Recipe, RecipeMachine, Renewal, lock_session, took_effect, values,
 };
 use crate::strategy::{Param, Reply, SessionSpec};
 
@@ -27,7 +27,7 @@ pub struct ElectionRecipe {
 }
 
 impl ElectionRecipe {
-    fn leads(&self) -> bool {
+    fn is_leader(&self) -> bool {
         !self.identity.is_empty() && self.seen.1.holder_identity == self.identity
     }
 
@@ -40,28 +40,28 @@ impl ElectionRecipe {
             }
             _ => now >= self.seen_since.plus(duration_ms),
         };
-        has_expired || spec.holder_identity.is_empty() || self.leads()
+        has_expired || spec.holder_identity.is_empty() || self.is_leader()
     }
 
-    fn write(&self, name: &'static str, holder: &str) -> LeaseAction {
+    fn write(&self, name: &'static str, holder: &str) -> LeaseObjectAction {
         let (revision, mut spec) = self.seen.clone();
         spec.renew_time = timestamp(self.wall_us);
-        if !self.leads() {
+        if !self.is_leader() {
             spec.acquire_time.clone_from(&spec.renew_time);
             spec.lease_transitions += u64::from(revision > 0);
         }
         holder.clone_into(&mut spec.holder_identity);
         spec.lease_duration_seconds =
             if self.mutant == Some(WHOLE_SECONDS) { self.lease_ms / 1000 } else { self.lease_ms.div_ceil(1000) };
-        LeaseAction::Write { name, revision, spec }
+        LeaseObjectAction::Write { name, revision, spec }
     }
 
     /// Stores the Lease's state from a reply. Returns whether this replica wrote the Lease, or `None` if the reply does
     /// not contain that information.
-    fn observe(&mut self, action: &LeaseAction, reply: &Reply, now: At) -> Option<bool> {
-        let has_written = took_effect(reply)? && *action != LeaseAction::Look;
+    fn observe(&mut self, action: &LeaseObjectAction, reply: &Reply, now: At) -> Option<bool> {
+        let has_written = took_effect(reply)? && *action != LeaseObjectAction::Look;
         let seen = match (action, values(reply)) {
-            (LeaseAction::Write { spec, .. }, [Param::Int(revision)]) if has_written => {
+            (LeaseObjectAction::Write { spec, .. }, [Param::Int(revision)]) if has_written => {
                 (revision.unsigned_abs(), spec.clone())
             }
             (_, [_, Param::Text(json), Param::Int(revision)]) => {
@@ -77,7 +77,7 @@ impl ElectionRecipe {
 }
 
 impl Recipe for ElectionRecipe {
-    type Action = LeaseAction;
+    type Action = LeaseObjectAction;
     const INFO: &'static Info = &INFO;
 
     fn new(setup: &Setup, mutant: Option<&'static str>, host: &str) -> Self {
@@ -103,15 +103,15 @@ impl Recipe for ElectionRecipe {
         Token(self.identity.clone())
     }
 
-    fn start(&mut self) -> LeaseAction {
-        LeaseAction::Look
+    fn start(&mut self) -> LeaseObjectAction {
+        LeaseObjectAction::Look
     }
 
-    fn retry(&mut self, _: At, _: u64) -> LeaseAction {
-        LeaseAction::Look
+    fn retry(&mut self, _: At, _: u64) -> LeaseObjectAction {
+        LeaseObjectAction::Look
     }
 
-    fn next(&mut self, action: &LeaseAction, answer: &Answer) -> Next<LeaseAction> {
+    fn next(&mut self, action: &LeaseObjectAction, answer: &AcquireResult) -> Next<LeaseObjectAction> {
         match self.observe(action, answer.reply, answer.now) {
             Some(true) => Next::Granted { since: answer.sent, epoch: Some(self.seen.0), slot: None },
             Some(false) if self.may_write(answer.now) => Next::Send(self.write("acquire", &self.identity)),
@@ -124,13 +124,13 @@ impl Recipe for ElectionRecipe {
         self.lease_ms * 2 / 3
     }
 
-    fn renew(&self) -> LeaseAction {
+    fn renew(&self) -> LeaseObjectAction {
         self.write("renew", &self.identity)
     }
 
-    fn read_renewal(&mut self, action: &LeaseAction, reply: &Reply, now: At) -> Renewal {
+    fn read_renewal(&mut self, action: &LeaseObjectAction, reply: &Reply, now: At) -> Renewal {
         match self.observe(action, reply, now) {
-            _ if !self.leads() => Renewal::Lost,
+            _ if !self.is_leader() => Renewal::Lost,
             Some(true) => Renewal::Renewed,
             // This replica is still the leader, so retry. The conflict must come from its own earlier renewal, which
             // timed out but was applied.
@@ -138,16 +138,16 @@ impl Recipe for ElectionRecipe {
         }
     }
 
-    fn release(&self, _: Ending) -> Option<LeaseAction> {
+    fn release(&self, _: Ending) -> Option<LeaseObjectAction> {
         None
     }
 
-    fn between_slots(&self) -> Option<LeaseAction> {
-        Some(if self.leads() { self.renew() } else { LeaseAction::Look })
+    fn between_slots(&self) -> Option<LeaseObjectAction> {
+        Some(if self.is_leader() { self.renew() } else { LeaseObjectAction::Look })
     }
 
-    fn resign(&self, is_working: bool) -> Option<LeaseAction> {
-        (self.leads() && (!is_working || self.mutant == Some(RELEASES_FIRST))).then(|| self.write("release", ""))
+    fn resign(&self, is_working: bool) -> Option<LeaseObjectAction> {
+        (self.is_leader() && (!is_working || self.mutant == Some(RELEASES_FIRST))).then(|| self.write("release", ""))
     }
 
     fn set_wall_clock(&mut self, wall_us: i64) {

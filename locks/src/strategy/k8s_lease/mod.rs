@@ -14,7 +14,7 @@ mod commands;
 mod machine;
 
 #[cfg(feature = "strategies")]
-pub use commands::{LeaseAction, LeaseObject, LeaseSpec, StoredLease};
+pub use commands::{LeaseObject, LeaseObjectAction, LeaseSpec, StoredLease};
 #[cfg(feature = "strategies")]
 pub use machine::K8sLease;
 

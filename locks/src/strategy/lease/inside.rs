@@ -48,7 +48,7 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
             && let Some(end) = section.exit()
         {
             let renewal = renewal.clone();
-            self.give_back(attempt, end.into(), renewal, out);
+            self.begin_release(attempt, end.into(), renewal, out);
         }
     }
 

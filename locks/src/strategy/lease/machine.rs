@@ -1,5 +1,5 @@
 //! The state machine of a lease, up to the critical section: get a new epoch if one is needed, acquire the lock,
-//! confirm it, publish the epoch, enter. The modules `inside` and `give_back` handle renewal and release.
+//! confirm it, publish the epoch, enter. The modules `inside` and `release` handle renewal and release.
 //!
 //! A session never has two commands in flight: a release waits for the answer to a renewal.
 
@@ -17,7 +17,7 @@ use crate::strategy::{Epochs, Info, Input, Output, Reply, Session, SessionSpec, 
 const EPOCHS: Session = Session("epochs");
 /// How often an attempt retries after another replica published a newer epoch. These retries ignore the acquire
 /// timeout.
-const MOST_OVERTAKEN: u16 = 3;
+const MAX_OVERTAKEN: u16 = 3;
 const OVERTAKEN: AttemptEnd = (Outcome::Skipped, "overtaken by a newer epoch");
 
 /// The state machine of the lease strategy `L`.
@@ -186,7 +186,7 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
 
     /// Starts acquiring the lock. First takes a new epoch from Postgres if a guard checks epochs.
     fn begin_try(&mut self, attempt: &mut LeaseAttempt, is_retry: bool, out: &mut Outputs<L::Op>) {
-        let mint = EpochStatement::MintSeeing { lock: attempt.request.lock.clone() };
+        let mint = EpochStatement::MintAndRead { lock: attempt.request.lock.clone() };
         match self.lease.epoch_command(mint).filter(|_| self.settings.epochs) {
             Some(op) => attempt.phase = Phase::Minting(self.send_about_epoch(attempt, op, is_retry, out)),
             None => self.acquire(attempt, is_retry, out),
@@ -256,16 +256,16 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
             return self.retry_later(attempt, now, end);
         }
         let after = if L::STORES.len() > 1 { AfterRelease::RetryOrEnd(end) } else { AfterRelease::End(end) };
-        self.give_back(attempt, after, PendingCall::Idle, out);
+        self.begin_release(attempt, after, PendingCall::Idle, out);
         None
     }
 
     /// Schedules a retry of the acquisition. Returns `end` instead if the attempt is cancelled or out of time.
     pub(super) fn retry_later(&mut self, attempt: &mut LeaseAttempt, now: At, end: AttemptEnd) -> Option<AttemptEnd> {
         let again = now.plus(self.pause_ms(attempt, false));
-        // If another replica published its epoch first, retry even past the acquire timeout, up to `MOST_OVERTAKEN`
+        // If another replica published its epoch first, retry even past the acquire timeout, up to `MAX_OVERTAKEN`
         // times.
-        let replaces_overtaken_try = end == OVERTAKEN && attempt.overtaken <= MOST_OVERTAKEN;
+        let replaces_overtaken_try = end == OVERTAKEN && attempt.overtaken <= MAX_OVERTAKEN;
         if attempt.is_cancelled || (again > attempt.give_up_at && !replaces_overtaken_try) {
             return Some(end);
         }
@@ -277,7 +277,7 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
     /// Handles a granted lock. The lease is measured from when the request was sent, not from the reply.
     fn on_granted(&mut self, attempt: &mut LeaseAttempt, now: At, grant: ReceivedGrant, out: &mut Outputs<L::Op>) {
         attempt.lease_end = grant.sent.plus(self.settings.lease_ms);
-        if self.gave_back_useless_grant(attempt, now, &grant, out) {
+        if self.release_if_unusable(attempt, now, &grant, out) {
             return;
         }
         match self.lease.confirm(&attempt.request, self.settings.lease_ms) {
@@ -298,7 +298,7 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
         out: &mut Outputs<L::Op>,
     ) {
         let why = match self.lease.read_confirm_reply(reply) {
-            AcquireReply::Granted(_) if self.gave_back_useless_grant(attempt, now, &grant, out) => return,
+            AcquireReply::Granted(_) if self.release_if_unusable(attempt, now, &grant, out) => return,
             AcquireReply::Granted(_) => return self.publish(attempt, grant, out),
             AcquireReply::NotGranted(why) => why,
             AcquireReply::NotSent => "not sent",
@@ -307,7 +307,7 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
                 "no answer"
             }
         };
-        self.give_back(attempt, AfterRelease::RetryOrEnd((Outcome::Skipped, why)), PendingCall::Idle, out);
+        self.begin_release(attempt, AfterRelease::RetryOrEnd((Outcome::Skipped, why)), PendingCall::Idle, out);
     }
 
     /// Stores the grant's epoch in Postgres if a guard checks epochs. Otherwise enters the critical section at once.
@@ -316,7 +316,7 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
         let publish = grant
             .epoch
             .filter(|_| self.settings.epochs)
-            .and_then(|epoch| self.lease.epoch_command(EpochStatement::PublishOver { lock, epoch, seen }));
+            .and_then(|epoch| self.lease.epoch_command(EpochStatement::PublishIfUnchanged { lock, epoch, seen }));
         match publish {
             Some(op) => attempt.phase = Phase::Publishing(self.send_about_epoch(attempt, op, false, out), grant),
             None => self.enter(attempt, grant, out),
@@ -332,7 +332,7 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
         out: &mut Outputs<L::Op>,
     ) {
         let after = match read_change_reply(reply) {
-            ChangeReply::Applied if self.gave_back_useless_grant(attempt, now, &grant, out) => return,
+            ChangeReply::Applied if self.release_if_unusable(attempt, now, &grant, out) => return,
             ChangeReply::Applied => return self.enter(attempt, grant, out),
             ChangeReply::NotOwner => {
                 attempt.overtaken = attempt.overtaken.saturating_add(1);
@@ -344,11 +344,11 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
                 AfterRelease::End((Outcome::Skipped, "the epoch was not published"))
             }
         };
-        self.give_back(attempt, after, PendingCall::Idle, out);
+        self.begin_release(attempt, after, PendingCall::Idle, out);
     }
 
     /// Starts releasing the lock if the grant has expired or the attempt was cancelled. Returns `true` in that case.
-    fn gave_back_useless_grant(
+    fn release_if_unusable(
         &mut self,
         attempt: &mut LeaseAttempt,
         now: At,
@@ -362,7 +362,7 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
         } else {
             return false;
         };
-        self.give_back(attempt, AfterRelease::End((Outcome::Skipped, why)), PendingCall::Idle, out);
+        self.begin_release(attempt, AfterRelease::End((Outcome::Skipped, why)), PendingCall::Idle, out);
         true
     }
 

@@ -8,13 +8,13 @@ mod attempt;
 #[cfg(feature = "strategies")]
 mod definition;
 #[cfg(feature = "strategies")]
-mod give_back;
-#[cfg(feature = "strategies")]
 mod inside;
 #[cfg(feature = "strategies")]
 mod machine;
 #[cfg(feature = "strategies")]
 mod quorum_call;
+#[cfg(feature = "strategies")]
+mod release;
 #[cfg(all(test, feature = "strategies"))]
 mod tests;
 #[cfg(feature = "strategies")]

@@ -1,7 +1,7 @@
 //! Uses a lock library as an ordinary program would: one call at a time, without timeouts or retries. The lock is
 //! trusted until its deadline, or until the adapter reports it lost.
 
-use super::protocol::{self, Answer};
+use super::protocol::{self, AdapterReply};
 use super::{INFO, SESSION};
 use crate::ids::{At, AttemptId, CommandId, Endpoint, LockName, Token};
 use crate::machine::Outcome;
@@ -57,11 +57,11 @@ pub struct OwnLock {
     is_stubborn: bool,
     publishes_fence: bool,
     last_command: CommandId,
-    attempt: Option<Attempt>,
+    attempt: Option<OwnAttempt>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-struct Attempt {
+struct OwnAttempt {
     id: AttemptId,
     lock: LockName,
     phase: Phase,
@@ -150,17 +150,17 @@ impl Strategy for OwnLock {
 }
 
 impl OwnLock {
-    fn begin(&mut self, id: AttemptId, lock: LockName, token: Token, out: &mut Outputs) -> Attempt {
+    fn begin(&mut self, id: AttemptId, lock: LockName, token: Token, out: &mut Outputs) -> OwnAttempt {
         let OwnLock { lease_ms, wait_ms, renew, .. } = *self;
         let grant = Grant { token: Some(token), epoch: None, not_after: None, nodes: self.stores.to_vec() };
         let request = Request::Acquire { lock: lock.clone(), lease_ms, wait_ms, renew };
         let mut attempt =
-            Attempt { id, lock, phase: Phase::Acquiring, grant, pending: None, lease_ms, renew_at: None, end: None };
+            OwnAttempt { id, lock, phase: Phase::Acquiring, grant, pending: None, lease_ms, renew_at: None, end: None };
         self.send(&mut attempt, request, out);
         attempt
     }
 
-    fn handle(&mut self, attempt: &mut Attempt, now: At, input: &Input, out: &mut Outputs) {
+    fn handle(&mut self, attempt: &mut OwnAttempt, now: At, input: &Input, out: &mut Outputs) {
         match (&mut attempt.phase, input) {
             (_, Input::Reply { command, sent, reply }) if *command == self.last_command => match attempt.pending.take()
             {
@@ -187,7 +187,7 @@ impl OwnLock {
     }
 
     /// Sends the next request if one is due. Returns `None` if the attempt has finished.
-    fn proceed(&mut self, mut attempt: Attempt, now: At, out: &mut Outputs) -> Option<Attempt> {
+    fn proceed(&mut self, mut attempt: OwnAttempt, now: At, out: &mut Outputs) -> Option<OwnAttempt> {
         if let Phase::Inside(section) = &attempt.phase
             && let Some(end) = section.exit()
         {
@@ -211,7 +211,7 @@ impl OwnLock {
         Some(attempt)
     }
 
-    fn acquired(&mut self, attempt: &mut Attempt, now: At, reply: &Reply, out: &mut Outputs) {
+    fn acquired(&mut self, attempt: &mut OwnAttempt, now: At, reply: &Reply, out: &mut Outputs) {
         let (answer, valid_until) = read("acquire", reply);
         if answer.success != Some(true) {
             attempt.end.get_or_insert((
@@ -241,7 +241,7 @@ impl OwnLock {
 
     /// Handles the reply to `publish`. The replica enters even if its fencing token is outdated, because rejecting old
     /// tokens is the guard's job.
-    fn published(&self, attempt: &mut Attempt, reply: &Reply, out: &mut Outputs) {
+    fn published(&self, attempt: &mut OwnAttempt, reply: &Reply, out: &mut Outputs) {
         if !matches!(reply, Reply::Rows { .. }) {
             out.push(Output::Discard { session: EPOCHS });
             attempt.end.get_or_insert((Outcome::Skipped, "the fencing token could not be published"));
@@ -249,7 +249,7 @@ impl OwnLock {
         self.enter(attempt, out);
     }
 
-    fn enter(&self, attempt: &mut Attempt, out: &mut Outputs) {
+    fn enter(&self, attempt: &mut OwnAttempt, out: &mut Outputs) {
         attempt.phase = match attempt.end {
             Some(_) => Phase::Releasing,
             None => {
@@ -258,7 +258,7 @@ impl OwnLock {
         };
     }
 
-    fn send(&mut self, attempt: &mut Attempt, op: Request, out: &mut Outputs) {
+    fn send(&mut self, attempt: &mut OwnAttempt, op: Request, out: &mut Outputs) {
         // Requests to the adapter never time out. Their `timeout_ms` is only logged, to show how long the lock library
         // may wait.
         let (to, session, timeout_ms) = match op {
@@ -280,7 +280,7 @@ impl OwnLock {
     }
 }
 
-impl Attempt {
+impl OwnAttempt {
     fn next_renewal(&self, after: At) -> At {
         const SHORTEST_INTERVAL_MS: u64 = 10;
         after.plus((self.lease_ms / 3).max(SHORTEST_INTERVAL_MS))
@@ -300,9 +300,9 @@ impl Attempt {
     }
 }
 
-fn read(op: &str, reply: &Reply) -> (Answer, Option<At>) {
+fn read(op: &str, reply: &Reply) -> (AdapterReply, Option<At>) {
     match reply {
-        Reply::Adapter { line, valid_until } => (Answer::parse(op, line).unwrap_or_default(), *valid_until),
+        Reply::Adapter { line, valid_until } => (AdapterReply::parse(op, line).unwrap_or_default(), *valid_until),
         _ => Default::default(),
     }
 }

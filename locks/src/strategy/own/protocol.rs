@@ -30,7 +30,7 @@ pub fn request(template: &str, params: &[Param]) -> String {
 
 /// An adapter's answer to any request.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Answer {
+pub struct AdapterReply {
     /// The value of `ok`, `granted`, `held` or `released`. `None` after an error, or if the adapter does not know.
     pub success: Option<bool>,
     pub is_error: bool,
@@ -44,9 +44,9 @@ pub struct Answer {
     pub renews: bool,
 }
 
-impl Answer {
+impl AdapterReply {
     /// Parses the answer to the request `op`. The error describes the expected line.
-    pub fn parse(op: &str, line: &str) -> Result<Answer, String> {
+    pub fn parse(op: &str, line: &str) -> Result<AdapterReply, String> {
         let value: Value = serde_json::from_str(line).unwrap_or_default();
         let (field, expected) = expected(op);
         // Accept fractions, because many languages compute times as floating-point numbers.
@@ -62,9 +62,11 @@ impl Answer {
         let is_error = !value["error"].is_null() && value["error"] != "";
         let is_unsupported = op == "renew" && value["unsupported"] == true;
         let success = match value.get(field) {
-            _ if is_error || is_unsupported => return Ok(Answer { is_error, is_unsupported, ..Answer::default() }),
+            _ if is_error || is_unsupported => {
+                return Ok(AdapterReply { is_error, is_unsupported, ..AdapterReply::default() });
+            }
             Some(Value::Bool(true)) => Some(true),
-            Some(Value::Bool(false)) => return Ok(Answer { success: Some(false), ..Answer::default() }),
+            Some(Value::Bool(false)) => return Ok(AdapterReply { success: Some(false), ..AdapterReply::default() }),
             Some(Value::Null) if op == "release" => None,
             _ => return Err(expected.to_owned()),
         };
@@ -72,14 +74,14 @@ impl Answer {
         if valid_until_ms.is_some_and(|ms| !(EARLIEST_TIME_MS..10 * EARLIEST_TIME_MS).contains(&ms)) {
             return Err("a Unix time in milliseconds, not a duration, in the field \"valid_until_ms\"".to_owned());
         }
-        Ok(Answer {
+        Ok(AdapterReply {
             success,
             valid_until_ms,
             fence: number("fence")?,
             lease_ms: number("lease_ms")?,
             never_expires: value.get("lease_ms") == Some(&Value::Null),
             renews: value["renews"] == true,
-            ..Answer::default()
+            ..AdapterReply::default()
         })
     }
 }
@@ -96,5 +98,5 @@ pub fn expected(op: &str) -> (&'static str, &'static str) {
 
 /// Whether `line` reports success or failure of the request `op`. `None` if it reports neither.
 pub fn success(op: &str, line: &str) -> Option<bool> {
-    Answer::parse(op, line).ok()?.success
+    AdapterReply::parse(op, line).ok()?.success
 }

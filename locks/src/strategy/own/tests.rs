@@ -1,7 +1,7 @@
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 
-use super::protocol::{self, Answer};
+use super::protocol::{self, AdapterReply};
 use super::{INFO, OwnLock};
 use crate::guard::Guard;
 use crate::ids::{At, AttemptId, Token};
@@ -21,7 +21,7 @@ fn invalid_answers_are_explained() {
         (r#"{"granted":true,"valid_until_ms":3000}"#, "not a duration"),
         (r#"{"granted":true,"fence":"7"}"#, "without quotes"),
     ] {
-        assert!(Answer::parse("acquire", line).unwrap_err().contains(expected), "{line}");
+        assert!(AdapterReply::parse("acquire", line).unwrap_err().contains(expected), "{line}");
     }
 }
 

@@ -4,7 +4,7 @@ use super::*;
 use crate::ids::At;
 use crate::setup::Setup;
 use crate::strategy::pg_row_lock::idle_limit_ms;
-use crate::strategy::recipe::{Answer, Ending, LOCK, Next, Recipe, RecipeMachine, lock_session, took_effect};
+use crate::strategy::recipe::{AcquireResult, Ending, LOCK, Next, Recipe, RecipeMachine, lock_session, took_effect};
 use crate::strategy::{Session, SessionSpec};
 
 pub type PgAdvisory = RecipeMachine<AdvisoryRecipe>;
@@ -40,7 +40,7 @@ impl Recipe for AdvisoryRecipe {
         self.start()
     }
 
-    fn next(&mut self, _: &AdvisoryAction, answer: &Answer) -> Next<AdvisoryAction> {
+    fn next(&mut self, _: &AdvisoryAction, answer: &AcquireResult) -> Next<AdvisoryAction> {
         match took_effect(answer.reply) {
             Some(true) => Next::Granted { since: answer.sent, epoch: None, slot: None },
             Some(false) => Next::Busy("busy"),

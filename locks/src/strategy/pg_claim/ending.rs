@@ -77,7 +77,7 @@ impl PgClaim {
     }
 
     /// Release a claim that the attempt never used.
-    pub(super) fn give_back(&mut self, attempt: &mut ClaimAttempt, end: AttemptEnd, out: &mut Outputs) {
+    pub(super) fn release_unused_claim(&mut self, attempt: &mut ClaimAttempt, end: AttemptEnd, out: &mut Outputs) {
         let ending = ClaimEnding {
             action: ClosingAction::Release,
             end: Some(end),

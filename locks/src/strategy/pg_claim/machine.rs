@@ -19,7 +19,7 @@ use crate::strategy::{EffectAnswer, Info, Input, Output, Param, Reply, Session, 
 
 pub(super) const SESSION: Session = Session("lock");
 /// The maximum number of immediate retries if reading the slot's row returns nothing.
-const MOST_EMPTY_LOOKS: u16 = 3;
+const MAX_EMPTY_LOOKS: u16 = 3;
 /// The outcome when an earlier holder may already have sent the effect. Such a slot is never run again.
 const IN_DOUBT: AttemptEnd = (Outcome::Skipped, "the effect may have been sent, so the slot is not run again");
 
@@ -246,7 +246,7 @@ impl PgClaim {
         let Some(claim) = ObservedClaim::of(reply) else {
             let why = match reply {
                 // Another replica inserted the row at the same moment. Reading again will return it.
-                Reply::Rows { .. } | Reply::Busy if attempt.tries < MOST_EMPTY_LOOKS => {
+                Reply::Rows { .. } | Reply::Busy if attempt.tries < MAX_EMPTY_LOOKS => {
                     attempt.tries += 1;
                     self.look(attempt, true, out);
                     return None;
@@ -372,10 +372,10 @@ impl PgClaim {
         attempt.lease_end = sent.plus(self.settings.lease_ms);
         let deadline = self.deadline(sent);
         if attempt.is_cancelled {
-            return self.give_back(attempt, (Outcome::Skipped, "cancelled"), out);
+            return self.release_unused_claim(attempt, (Outcome::Skipped, "cancelled"), out);
         }
         if now >= deadline {
-            return self.give_back(attempt, (Outcome::Skipped, "claimed too late"), out);
+            return self.release_unused_claim(attempt, (Outcome::Skipped, "claimed too late"), out);
         }
         let grant = Grant {
             token: Some(attempt.token.clone()),

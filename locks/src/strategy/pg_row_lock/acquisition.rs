@@ -214,7 +214,7 @@ impl PgRowLock {
                 attempt.phase = Phase::Acquiring(Acquisition::Confirming(command));
                 None
             }
-            Reply::Busy if self.dies_of_errors() => {
+            Reply::Busy if self.stops_on_errors() => {
                 self.is_dead = true;
                 out.push(Output::Discard { session: SESSION });
                 Some((Outcome::Skipped, "an unhandled error stopped the scheduler"))

@@ -350,7 +350,7 @@ impl PgRowLock {
         command
     }
 
-    pub(super) fn dies_of_errors(&self) -> bool {
+    pub(super) fn stops_on_errors(&self) -> bool {
         self.is(UNHANDLED_ERROR)
     }
 }

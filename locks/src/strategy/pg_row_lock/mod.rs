@@ -2,8 +2,8 @@
 //! itself never changes. The lock ends with its transaction: by a commit, a closed connection or a restart of Postgres.
 //!
 //! The lock has an idle timeout instead of a lease. Postgres cannot tell that a holder is cut off, so it aborts a
-//! transaction that is idle for [`BOUND`] times `lease_ms`. The replica stops trusting its lock by then. A holder that
-//! is paused for longer loses the lock, just as it would lose a lease.
+//! transaction that is idle for [`IDLE_LIMIT_LEASES`] times `lease_ms`. The replica stops trusting its lock by then. A
+//! holder that is paused for longer loses the lock, just as it would lose a lease.
 
 use super::{Commands, Epochs, Info, LockAt, LockScope, Mutant};
 use crate::ids::Endpoint;
@@ -23,11 +23,12 @@ pub use machine::PgRowLock;
 pub use statements::{OpenTransaction, RowLockAction, RowLockStatement, RowLockTables};
 
 /// How long a transaction may be idle before Postgres ends it, as a multiple of the lease.
-pub const BOUND: u64 = 3;
+pub const IDLE_LIMIT_LEASES: u64 = 3;
 
-/// Returns the idle-transaction timeout: [`BOUND`] times `lease_ms`, capped at the maximum that Postgres accepts.
+/// Returns the idle-transaction timeout: [`IDLE_LIMIT_LEASES`] times `lease_ms`, capped at the maximum that Postgres
+/// accepts.
 pub fn idle_limit_ms(lease_ms: u64) -> u64 {
-    lease_ms.saturating_mul(BOUND).min(i32::MAX as u64)
+    lease_ms.saturating_mul(IDLE_LIMIT_LEASES).min(i32::MAX as u64)
 }
 
 const NO_ROW: &str = "no-row";

@@ -4,7 +4,7 @@ use super::*;
 use crate::ids::At;
 use crate::setup::Setup;
 use crate::strategy::pg_row_lock::idle_limit_ms;
-use crate::strategy::recipe::{Answer, Ending, Next, Recipe, RecipeMachine, lock_session, values};
+use crate::strategy::recipe::{AcquireResult, Ending, Next, Recipe, RecipeMachine, lock_session, values};
 use crate::strategy::{Param, Reply, SessionSpec};
 
 pub type PgSkipLocked = RecipeMachine<JobRecipe>;
@@ -54,7 +54,7 @@ impl Recipe for JobRecipe {
         JobAction::Begin { idle_ms: self.idle_ms }
     }
 
-    fn next(&mut self, action: &JobAction, answer: &Answer) -> Next<JobAction> {
+    fn next(&mut self, action: &JobAction, answer: &AcquireResult) -> Next<JobAction> {
         // A `Busy` reply to the insert is not a failure: another replica has just inserted the same row.
         if !matches!(answer.reply, Reply::Rows { .. } | Reply::Busy) {
             return Next::after_error(answer.reply);

@@ -4,8 +4,8 @@
 //! If the store provides no epoch, the replica takes one from a Postgres sequence after the grant, and then checks that
 //! it still holds the lock. So each epoch is taken under the lock, and a later grant always has a higher epoch.
 
-use super::machine::{Attempt, Command, Outputs, Phase};
-use super::{Answer, Next, Recipe, RecipeCommand, RecipeMachine, took_effect};
+use super::machine::{Command, Outputs, Phase, RecipeAttempt};
+use super::{AcquireResult, Next, Recipe, RecipeCommand, RecipeMachine, took_effect};
 use crate::ids::At;
 use crate::machine::Outcome;
 use crate::strategy::critical_section::{CriticalSection, GRANT_LOST, Grant, SESSION_LOST};
@@ -13,7 +13,7 @@ use crate::strategy::epochs::{EpochStatement, minted_epoch};
 use crate::strategy::{Output, Reply};
 
 impl<R: Recipe> RecipeMachine<R> {
-    pub(super) fn start(&mut self, attempt: &mut Attempt, out: &mut Outputs<R>) {
+    pub(super) fn start(&mut self, attempt: &mut RecipeAttempt, out: &mut Outputs<R>) {
         attempt.phase = Phase::Acquiring;
         let action = self.recipe.start();
         self.send(attempt, action, out);
@@ -21,14 +21,17 @@ impl<R: Recipe> RecipeMachine<R> {
 
     pub(super) fn on_step(
         &mut self,
-        attempt: &mut Attempt,
+        attempt: &mut RecipeAttempt,
         action: &R::Action,
         (sent, now): (At, At),
         reply: &Reply,
         out: &mut Outputs<R>,
     ) {
-        let patience_ms = attempt.give_up_at.minus(now.0).0;
-        match self.recipe.next(action, &Answer { request: &attempt.request, reply, sent, now, patience_ms }) {
+        let remaining_wait_ms = attempt.give_up_at.minus(now.0).0;
+        match self
+            .recipe
+            .next(action, &AcquireResult { request: &attempt.request, reply, sent, now, remaining_wait_ms })
+        {
             Next::Granted { since, epoch, slot } => {
                 (attempt.held_since, attempt.tries) = (Some(since), 0);
                 attempt.epoch = epoch.filter(|_| self.settings.epochs);
@@ -37,7 +40,7 @@ impl<R: Recipe> RecipeMachine<R> {
                     attempt.request.slot = slot.clone();
                     out.push(Output::Takes { attempt: attempt.request.attempt.clone(), slot });
                 }
-                match self.why_useless(attempt, now) {
+                match self.why_unusable(attempt, now) {
                     Some(why) => self.skip(attempt, now, why, out),
                     None if self.settings.epochs => self.mint_or_publish(attempt, out),
                     None => self.enter(attempt, out),
@@ -53,7 +56,7 @@ impl<R: Recipe> RecipeMachine<R> {
         }
     }
 
-    fn mint_or_publish(&mut self, attempt: &mut Attempt, out: &mut Outputs<R>) {
+    fn mint_or_publish(&mut self, attempt: &mut RecipeAttempt, out: &mut Outputs<R>) {
         attempt.phase = Phase::Publishing;
         let publish = |epoch| EpochStatement::Publish { lock: attempt.request.lock.clone(), epoch };
         self.send_about_epoch(attempt, attempt.epoch.map_or(EpochStatement::Mint, publish), out);
@@ -61,13 +64,13 @@ impl<R: Recipe> RecipeMachine<R> {
 
     pub(super) fn on_epoch_step(
         &mut self,
-        attempt: &mut Attempt,
+        attempt: &mut RecipeAttempt,
         command: &Command<R>,
         now: At,
         reply: &Reply,
         out: &mut Outputs<R>,
     ) {
-        if let Some(why) = self.why_useless(attempt, now) {
+        if let Some(why) = self.why_unusable(attempt, now) {
             return self.skip(attempt, now, why, out);
         }
         match (command, took_effect(reply)) {
@@ -87,7 +90,7 @@ impl<R: Recipe> RecipeMachine<R> {
     }
 
     /// The reason why the attempt must not use its grant, or `None` if the grant is usable.
-    fn why_useless(&self, attempt: &Attempt, now: At) -> Option<&'static str> {
+    fn why_unusable(&self, attempt: &RecipeAttempt, now: At) -> Option<&'static str> {
         if attempt.is_cancelled {
             Some("cancelled")
         } else if attempt.has_lost_session {
@@ -97,7 +100,7 @@ impl<R: Recipe> RecipeMachine<R> {
         }
     }
 
-    fn enter(&mut self, attempt: &mut Attempt, out: &mut Outputs<R>) {
+    fn enter(&mut self, attempt: &mut RecipeAttempt, out: &mut Outputs<R>) {
         let grant = Grant {
             token: Some(attempt.request.token.clone()),
             epoch: attempt.epoch,
@@ -109,8 +112,8 @@ impl<R: Recipe> RecipeMachine<R> {
         self.timer = attempt.held_since.filter(|_| self.settings.renew).map(|since| self.renew_at(since));
     }
 
-    pub(super) fn skip(&mut self, attempt: &mut Attempt, now: At, why: &'static str, out: &mut Outputs<R>) {
+    pub(super) fn skip(&mut self, attempt: &mut RecipeAttempt, now: At, why: &'static str, out: &mut Outputs<R>) {
         attempt.end = Some((Outcome::Skipped, why));
-        self.give_back(attempt, now, out);
+        self.begin_release(attempt, now, out);
     }
 }

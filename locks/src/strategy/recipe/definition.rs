@@ -79,13 +79,13 @@ impl<A: Action> Op for RecipeCommand<A> {
 }
 
 /// The store's reply to a command that was sent to acquire the lock.
-pub struct Answer<'a> {
+pub struct AcquireResult<'a> {
     pub request: &'a Request,
     pub reply: &'a Reply,
     pub sent: At,
     pub now: At,
     /// How much longer the attempt may wait for the lock.
-    pub patience_ms: u64,
+    pub remaining_wait_ms: u64,
 }
 
 /// What the state machine does next while it acquires the lock.
@@ -158,9 +158,9 @@ pub trait Recipe: Clone + Eq + Hash + Debug + Send + 'static {
     fn start(&mut self) -> Self::Action;
 
     /// The first command of a retry after [`Next::Busy`].
-    fn retry(&mut self, now: At, patience_ms: u64) -> Self::Action;
+    fn retry(&mut self, now: At, remaining_wait_ms: u64) -> Self::Action;
 
-    fn next(&mut self, action: &Self::Action, answer: &Answer) -> Next<Self::Action>;
+    fn next(&mut self, action: &Self::Action, answer: &AcquireResult) -> Next<Self::Action>;
 
     /// How long a grant or a renewal is valid.
     fn valid_ms(&self) -> u64;

@@ -1,7 +1,7 @@
 //! The second part of an attempt, from the critical section on: renew the lock, release it, and wait for the answer to
 //! the job's effect.
 
-use super::machine::{Attempt, Outputs, Phase};
+use super::machine::{Outputs, Phase, RecipeAttempt};
 use super::{Ending, LOCK, Recipe, RecipeCommand, RecipeMachine, Renewal, took_effect};
 use crate::guard::Guard;
 use crate::ids::At;
@@ -11,7 +11,7 @@ use crate::strategy::{EffectAnswer, Input, Output, Reply};
 
 impl<R: Recipe> RecipeMachine<R> {
     /// Handles every input of the current attempt except replies from stores.
-    pub(super) fn on_input(&mut self, attempt: &mut Attempt, now: At, input: &Input, out: &mut Outputs<R>) {
+    pub(super) fn on_input(&mut self, attempt: &mut RecipeAttempt, now: At, input: &Input, out: &mut Outputs<R>) {
         match input {
             Input::Cancel { .. } | Input::Shutdown => attempt.is_cancelled = true,
             // Ignore a connection loss before the grant. The next command will fail with `NotSent`, which ends the
@@ -44,7 +44,7 @@ impl<R: Recipe> RecipeMachine<R> {
                 }
                 if let Some(end) = section.exit() {
                     attempt.end = end.or(attempt.end);
-                    self.give_back(attempt, now, out);
+                    self.begin_release(attempt, now, out);
                 } else if is_due && section.needs_grant() {
                     self.send(attempt, self.recipe.renew(), out);
                 } else if must_stop
@@ -54,7 +54,7 @@ impl<R: Recipe> RecipeMachine<R> {
                     self.push(RecipeCommand::Lock(attempt.request.clone(), action), None, out);
                 }
             }
-            Phase::AwaitingEffect if attempt.end.is_some() => self.give_back(attempt, now, out),
+            Phase::AwaitingEffect if attempt.end.is_some() => self.begin_release(attempt, now, out),
             Phase::Releasing if is_due => self.release(attempt, out),
             _ => {}
         }
@@ -62,7 +62,7 @@ impl<R: Recipe> RecipeMachine<R> {
 
     pub(super) fn on_renewal(
         &mut self,
-        attempt: &mut Attempt,
+        attempt: &mut RecipeAttempt,
         action: &R::Action,
         (sent, now): (At, At),
         reply: &Reply,
@@ -83,7 +83,7 @@ impl<R: Recipe> RecipeMachine<R> {
     }
 
     /// Releases the lock, but first waits for any reply that is pending on the lock's connection.
-    pub(super) fn give_back(&mut self, attempt: &mut Attempt, now: At, out: &mut Outputs<R>) {
+    pub(super) fn begin_release(&mut self, attempt: &mut RecipeAttempt, now: At, out: &mut Outputs<R>) {
         self.timer = None;
         attempt.tries = 0;
         attempt.give_up_at = attempt.held_since.unwrap_or(now).plus(self.settings.lease_ms);
@@ -98,7 +98,7 @@ impl<R: Recipe> RecipeMachine<R> {
         }
     }
 
-    fn release(&mut self, attempt: &mut Attempt, out: &mut Outputs<R>) {
+    fn release(&mut self, attempt: &mut RecipeAttempt, out: &mut Outputs<R>) {
         let ending = match attempt.answer {
             // A rejection by the guard `unique-slot` means that the slot is already done. A queue must not retry such a
             // slot.
@@ -115,7 +115,7 @@ impl<R: Recipe> RecipeMachine<R> {
         }
     }
 
-    pub(super) fn on_released(&mut self, attempt: &mut Attempt, now: At, reply: &Reply, out: &mut Outputs<R>) {
+    pub(super) fn on_released(&mut self, attempt: &mut RecipeAttempt, now: At, reply: &Reply, out: &mut Outputs<R>) {
         if took_effect(reply).is_some() {
             attempt.phase = Phase::Settling;
         } else if R::INFO.has_lease {
@@ -135,7 +135,7 @@ impl<R: Recipe> RecipeMachine<R> {
         }
     }
 
-    fn end_without_commit(&self, attempt: &mut Attempt, why: &'static str) {
+    fn end_without_commit(&self, attempt: &mut RecipeAttempt, why: &'static str) {
         if R::COMMITS_EFFECT && self.effect_session.is_some() && attempt.answer == Some(EffectAnswer::Accepted) {
             attempt.end = Some((Outcome::Failed, why));
         }

@@ -26,13 +26,13 @@ pub struct RecipeMachine<R: Recipe> {
     pub(super) in_flight: Option<Command<R>>,
     /// When to send the next command that acquires, renews or releases the lock.
     pub(super) timer: Option<At>,
-    attempt: Option<Attempt>,
+    attempt: Option<RecipeAttempt>,
     /// The latest attempt's lock request. Commands sent between attempts, such as a leader's renewals, reuse it.
     previous: Option<Request>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(super) struct Attempt {
+pub(super) struct RecipeAttempt {
     pub request: Request,
     pub jitter: u16,
     /// The number of retries of the current operation: acquire, renew or release.
@@ -164,7 +164,7 @@ impl<R: Recipe> RecipeMachine<R> {
     fn on_idle(&mut self, now: At, input: Input, out: &mut Outputs<R>) {
         match input {
             Input::Due { attempt, slot, lock, token, jitter } => {
-                let mut attempt = Attempt {
+                let mut attempt = RecipeAttempt {
                     request: Request { attempt, slot, lock, token: self.recipe.token(token) },
                     jitter,
                     tries: 0,
@@ -213,7 +213,7 @@ impl<R: Recipe> RecipeMachine<R> {
 
     fn on_reply(
         &mut self,
-        attempt: &mut Attempt,
+        attempt: &mut RecipeAttempt,
         command: &Command<R>,
         (sent, now): (At, At),
         reply: &Reply,
@@ -233,7 +233,7 @@ impl<R: Recipe> RecipeMachine<R> {
             }
             (Phase::AwaitingRenewal, RecipeCommand::Lock(_, action)) => {
                 self.recipe.read_renewal(action, reply, now);
-                self.give_back(attempt, now, out);
+                self.begin_release(attempt, now, out);
             }
             (Phase::Releasing, _) => self.on_released(attempt, now, reply, out),
             _ => {}
@@ -254,22 +254,27 @@ impl<R: Recipe> RecipeMachine<R> {
     }
 
     /// Counts a retry, and returns when it is due.
-    pub(super) fn retry_at(&self, attempt: &mut Attempt, now: At, backoff: bool) -> At {
+    pub(super) fn retry_at(&self, attempt: &mut RecipeAttempt, now: At, backoff: bool) -> At {
         let pause_ms = self.settings.pause_ms(attempt.tries, Some(attempt.jitter), backoff);
         attempt.tries = attempt.tries.saturating_add(1);
         now.plus(pause_ms)
     }
 
-    pub(super) fn send(&mut self, attempt: &Attempt, action: R::Action, out: &mut Outputs<R>) {
+    pub(super) fn send(&mut self, attempt: &RecipeAttempt, action: R::Action, out: &mut Outputs<R>) {
         self.push(RecipeCommand::Lock(attempt.request.clone(), action), Some(attempt), out);
     }
 
-    pub(super) fn send_about_epoch(&mut self, attempt: &Attempt, statement: EpochStatement, out: &mut Outputs<R>) {
+    pub(super) fn send_about_epoch(
+        &mut self,
+        attempt: &RecipeAttempt,
+        statement: EpochStatement,
+        out: &mut Outputs<R>,
+    ) {
         self.push(RecipeCommand::Epoch(statement), Some(attempt), out);
     }
 
     /// Sends a command. Only commands that belong to an attempt stop at gates (breakpoints).
-    pub(super) fn push(&mut self, op: Command<R>, attempt: Option<&Attempt>, out: &mut Outputs<R>) {
+    pub(super) fn push(&mut self, op: Command<R>, attempt: Option<&RecipeAttempt>, out: &mut Outputs<R>) {
         let (to, session, blocks_ms) = Self::route(&op);
         self.commands = self.commands.wrapping_add(1);
         self.in_flight = Some(op.clone());

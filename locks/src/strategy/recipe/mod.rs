@@ -16,7 +16,7 @@ mod machine;
 mod tests;
 
 #[cfg(feature = "strategies")]
-pub use definition::{Action, Answer, Ending, Next, Recipe, RecipeCommand, RecipeModel, Renewal, Request};
+pub use definition::{AcquireResult, Action, Ending, Next, Recipe, RecipeCommand, RecipeModel, Renewal, Request};
 #[cfg(feature = "strategies")]
 pub(super) use definition::{LOCK, found, int, lock_session, nothing, text, took_effect, values};
 #[cfg(feature = "strategies")]

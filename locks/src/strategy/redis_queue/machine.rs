@@ -3,13 +3,13 @@
 use super::*;
 use crate::ids::At;
 use crate::setup::Setup;
-use crate::strategy::recipe::{Answer, Ending, Next, Recipe, RecipeMachine, lock_session};
+use crate::strategy::recipe::{AcquireResult, Ending, Next, Recipe, RecipeMachine, lock_session};
 use crate::strategy::{Param, Reply, SessionSpec};
 
 pub type RedisQueue = RecipeMachine<QueueRecipe>;
 
 /// The longest time that a worker blocks on the queue before it checks for dead workers again.
-const LONGEST_WAIT_MS: u64 = 250;
+const MAX_WAIT_MS: u64 = 250;
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct QueueRecipe {
@@ -23,8 +23,8 @@ pub struct QueueRecipe {
 }
 
 impl QueueRecipe {
-    fn acquire(&self, patience_ms: u64) -> QueueAction {
-        match (self.mutant, patience_ms.min(self.lease_ms / 3).min(LONGEST_WAIT_MS)) {
+    fn acquire(&self, remaining_wait_ms: u64) -> QueueAction {
+        match (self.mutant, remaining_wait_ms.min(self.lease_ms / 3).min(MAX_WAIT_MS)) {
             (Some(BRPOP), _) => QueueAction::Pop,
             (Some(KEEPS_CONNECTION), _) => QueueAction::AcquireWaiting { wait_ms: 0 },
             // Do not block for 1 ms: Redis may round that down to 0, which means "block forever".
@@ -55,7 +55,7 @@ impl Recipe for QueueRecipe {
         QueueAction::Begin { lease_ms: self.lease_ms }
     }
 
-    fn next(&mut self, action: &QueueAction, answer: &Answer) -> Next<QueueAction> {
+    fn next(&mut self, action: &QueueAction, answer: &AcquireResult) -> Next<QueueAction> {
         self.is_in_doubt = *answer.reply == Reply::Unknown;
         let Reply::Redis(value) = answer.reply else { return Next::after_error(answer.reply) };
         match (action, value) {
@@ -64,7 +64,7 @@ impl Recipe for QueueRecipe {
                 self.alive_since = answer.sent;
                 Next::Send(QueueAction::Reap { by_age: self.mutant == Some(REAPS_LIVE) })
             }
-            (QueueAction::Reap { .. }, _) => Next::Send(self.acquire(answer.patience_ms)),
+            (QueueAction::Reap { .. }, _) => Next::Send(self.acquire(answer.remaining_wait_ms)),
             (_, Param::Text(slot)) => match slot.parse() {
                 Ok(slot) => Next::Granted { since: self.alive_since, epoch: None, slot: Some(slot) },
                 Err(_) => Next::Failed("the queue's entry is not a slot"),

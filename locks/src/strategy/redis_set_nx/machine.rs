@@ -58,7 +58,7 @@ impl LeaseStrategy for SetNxCommands {
     fn acquire(&self, request: &LockRequest, lease_ms: u64, at: Endpoint) -> KeyLockCommand {
         let action = match self.mutant {
             Some(LOOK_THEN_TAKE) => KeyAction::Look,
-            Some(SETNX_EXPIRE) => KeyAction::SetForEver,
+            Some(SETNX_EXPIRE) => KeyAction::SetWithoutExpiry,
             Some(WHOLE_SECONDS) => KeyAction::SetSeconds { lease_s: lease_ms / 1000 },
             Some(HOST_TOKEN) => KeyAction::SetOrSame { lease_ms },
             _ => KeyAction::Set { lease_ms },
@@ -68,9 +68,9 @@ impl LeaseStrategy for SetNxCommands {
 
     fn confirm(&self, request: &LockRequest, lease_ms: u64) -> Option<KeyLockCommand> {
         let action = match self.mutant {
-            Some(LOOK_THEN_TAKE) => KeyAction::SetOver { lease_ms },
+            Some(LOOK_THEN_TAKE) => KeyAction::Overwrite { lease_ms },
             Some(SETNX_EXPIRE) => KeyAction::Expire { lease_ms },
-            Some(WAIT_1) => KeyAction::Wait { most_ms: self.wait_ms },
+            Some(WAIT_1) => KeyAction::Wait { timeout_ms: self.wait_ms },
             _ => return None,
         };
         Some(self.command(action, request, Self::STORES[0].0))

@@ -32,8 +32,8 @@ const COMMANDS: Commands = &[
     ("acquire", redis_keys::SET),
     ("renew", redis_keys::EXTEND_OWN),
     ("release", redis_keys::DELETE_OWN),
-    ("mint", epochs::MINT_SEEING),
-    ("publish", epochs::PUBLISH_OVER),
+    ("mint", epochs::MINT_AND_READ),
+    ("publish", epochs::PUBLISH_IF_UNCHANGED),
 ];
 
 const fn broken(name: &'static str, text: &'static str, commands: Commands) -> Mutant {
@@ -60,13 +60,13 @@ pub const INFO: Info = Info {
             LOOK_THEN_TAKE,
             "One command checks whether the key exists, and a second one sets it without checking: a replica that \
              checks in between also gets the lock.",
-            &[("look", redis_keys::LOOK), ("acquire", redis_keys::SET_OVER)],
+            &[("look", redis_keys::LOOK), ("acquire", redis_keys::OVERWRITE)],
         ),
         broken(
             SETNX_EXPIRE,
             "SETNX creates the key, and a second command sets its expiry: a replica that dies in between leaves a lock \
              that never expires.",
-            &[("acquire", redis_keys::SET_FOR_EVER), ("expire", redis_keys::EXPIRE)],
+            &[("acquire", redis_keys::SET_WITHOUT_EXPIRY), ("expire", redis_keys::EXPIRE)],
         ),
         broken(
             WHOLE_SECONDS,

@@ -27,8 +27,8 @@ const COMMANDS: Commands = &[
     ("acquire", redis_keys::SET),
     ("renew", redis_keys::EXTEND_OWN),
     ("release", redis_keys::DELETE_OWN),
-    ("mint", epochs::MINT_SEEING),
-    ("publish", epochs::PUBLISH_OVER),
+    ("mint", epochs::MINT_AND_READ),
+    ("publish", epochs::PUBLISH_IF_UNCHANGED),
 ];
 
 pub const INFO: Info = Info {

@@ -26,8 +26,8 @@ impl FakeDriver<Redlock> {
         for at in order {
             let (command, sent, _) = asked[at].clone();
             let reply = replies[at].clone();
-            let said = self.feed(Input::Reply { command, sent, reply });
-            out.extend(said);
+            let outputs = self.feed(Input::Reply { command, sent, reply });
+            out.extend(outputs);
         }
         out
     }

@@ -2,12 +2,12 @@
 
 use super::*;
 use crate::ids::{At, Token};
-use crate::strategy::line::Line;
 use crate::strategy::recipe::{Action, Request, found, int, nothing, text};
+use crate::strategy::wait_queue::WaitQueue;
 use crate::strategy::{Language, Param, Reply, Wire};
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub enum NodeAction {
+pub enum ZnodeAction {
     Connect {
         timeout_ms: u64,
     },
@@ -35,8 +35,8 @@ fn name_of((number, token): (&u64, &Token)) -> Param {
     text(format!("{token}-{:010}", number - 1))
 }
 
-impl Action for NodeAction {
-    type Store = Line;
+impl Action for ZnodeAction {
+    type Store = WaitQueue;
 
     fn wire(&self, Request { lock, token, .. }: &Request) -> Wire {
         let (name, text, params) = match self {
@@ -53,7 +53,7 @@ impl Action for NodeAction {
         Wire { name, language: Language::ZooKeeper, text, params }
     }
 
-    fn apply(&self, Request { token, .. }: &Request, line: &mut Line, now: At) -> Reply {
+    fn apply(&self, Request { token, .. }: &Request, line: &mut WaitQueue, now: At) -> Reply {
         line.drop_expired(now);
         match self {
             Self::Connect { timeout_ms } => {

@@ -3,13 +3,13 @@
 use super::*;
 use crate::ids::At;
 use crate::setup::Setup;
-use crate::strategy::recipe::{Answer, Ending, Next, Recipe, RecipeMachine, lock_session, took_effect, values};
+use crate::strategy::recipe::{AcquireResult, Ending, Next, Recipe, RecipeMachine, lock_session, took_effect, values};
 use crate::strategy::{Param, Reply, SessionSpec};
 
 pub type ZooKeeper = RecipeMachine<NodeRecipe>;
 
 /// A waiter blocks this long at most, so that it notices when it is cancelled.
-const LONGEST_WAIT_MS: u64 = 1000;
+const MAX_WAIT_MS: u64 = 1000;
 
 const EXPIRED: &str = "the session expired while waiting for the lock";
 
@@ -28,7 +28,7 @@ pub struct NodeRecipe {
 }
 
 impl NodeRecipe {
-    fn find_place(&mut self, answer: &Answer) -> Next<NodeAction> {
+    fn find_place(&mut self, answer: &AcquireResult) -> Next<ZnodeAction> {
         let names =
             values(answer.reply).iter().filter_map(|name| if let Param::Text(name) = name { Some(name) } else { None });
         if !names.clone().any(|name| *name == self.node) && self.mutant != Some(OLD_NODE) {
@@ -45,7 +45,7 @@ impl NodeRecipe {
 }
 
 impl Recipe for NodeRecipe {
-    type Action = NodeAction;
+    type Action = ZnodeAction;
     const INFO: &'static Info = &INFO;
 
     fn new(setup: &Setup, mutant: Option<&'static str>, _: &str) -> Self {
@@ -56,43 +56,45 @@ impl Recipe for NodeRecipe {
         vec![lock_session(Endpoint::ZooKeeper, Vec::new())]
     }
 
-    fn start(&mut self) -> NodeAction {
+    fn start(&mut self) -> ZnodeAction {
         self.node.clear();
-        NodeAction::Connect { timeout_ms: self.lease_ms }
+        ZnodeAction::Connect { timeout_ms: self.lease_ms }
     }
 
-    fn retry(&mut self, _: At, patience_ms: u64) -> NodeAction {
-        let wait_ms = patience_ms.min(self.session_ms / 3).min(LONGEST_WAIT_MS);
+    fn retry(&mut self, _: At, remaining_wait_ms: u64) -> ZnodeAction {
+        let wait_ms = remaining_wait_ms.min(self.session_ms / 3).min(MAX_WAIT_MS);
         match self.mutant {
-            Some(WATCHES_ALL) => NodeAction::WaitForAny { wait_ms },
-            _ => NodeAction::Wait { node: self.before.clone(), wait_ms },
+            Some(WATCHES_ALL) => ZnodeAction::WaitForAny { wait_ms },
+            _ => ZnodeAction::Wait { node: self.before.clone(), wait_ms },
         }
     }
 
-    fn next(&mut self, action: &NodeAction, answer: &Answer) -> Next<NodeAction> {
+    fn next(&mut self, action: &ZnodeAction, answer: &AcquireResult) -> Next<ZnodeAction> {
         Next::Send(match (action, took_effect(answer.reply), values(answer.reply)) {
-            (NodeAction::Connect { .. }, Some(true), [Param::Int(granted_ms)]) => {
+            (ZnodeAction::Connect { .. }, Some(true), [Param::Int(granted_ms)]) => {
                 self.session_ms = self.lease_ms.min(granted_ms.unsigned_abs());
-                if self.node.is_empty() { NodeAction::Ensure } else { NodeAction::Look }
+                if self.node.is_empty() { ZnodeAction::Ensure } else { ZnodeAction::Look }
             }
-            (NodeAction::Ensure, Some(true), _) => NodeAction::Acquire,
-            (NodeAction::Acquire, Some(true), [Param::Text(node), Param::Int(zxid)]) => {
+            (ZnodeAction::Ensure, Some(true), _) => ZnodeAction::Acquire,
+            (ZnodeAction::Acquire, Some(true), [Param::Text(node), Param::Int(zxid)]) => {
                 (self.node, self.zxid) = (node.clone(), zxid.unsigned_abs());
-                NodeAction::Look
+                ZnodeAction::Look
             }
-            (NodeAction::Acquire, ..)
-                if *answer.reply == Reply::Unknown && self.mutant == Some(CREATES_AGAIN) && answer.patience_ms > 0 =>
+            (ZnodeAction::Acquire, ..)
+                if *answer.reply == Reply::Unknown
+                    && self.mutant == Some(CREATES_AGAIN)
+                    && answer.remaining_wait_ms > 0 =>
             {
-                NodeAction::Acquire
+                ZnodeAction::Acquire
             }
-            (NodeAction::Look, Some(true), _) => return self.find_place(answer),
-            (NodeAction::Look, ..) if self.mutant == Some(OLD_NODE) => {
-                NodeAction::Connect { timeout_ms: self.lease_ms }
+            (ZnodeAction::Look, Some(true), _) => return self.find_place(answer),
+            (ZnodeAction::Look, ..) if self.mutant == Some(OLD_NODE) => {
+                ZnodeAction::Connect { timeout_ms: self.lease_ms }
             }
-            (NodeAction::Wait { .. }, Some(true), _) => return Next::Busy("busy"),
+            (ZnodeAction::Wait { .. }, Some(true), _) => return Next::Busy("busy"),
             // The watched node is gone, or the connection was lost. The session may still exist, so list the nodes
             // again.
-            (NodeAction::Wait { .. } | NodeAction::WaitForAny { .. }, ..) => NodeAction::Look,
+            (ZnodeAction::Wait { .. } | ZnodeAction::WaitForAny { .. }, ..) => ZnodeAction::Look,
             (_, Some(false), _) => return Next::Failed(EXPIRED),
             _ => return Next::after_error(answer.reply),
         })
@@ -102,11 +104,11 @@ impl Recipe for NodeRecipe {
         self.session_ms
     }
 
-    fn renew(&self) -> NodeAction {
-        NodeAction::Renew { node: self.node.clone() }
+    fn renew(&self) -> ZnodeAction {
+        ZnodeAction::Renew { node: self.node.clone() }
     }
 
-    fn release(&self, ending: Ending) -> Option<NodeAction> {
-        Some(if ending == Ending::NotGranted { NodeAction::Rollback } else { NodeAction::Release })
+    fn release(&self, ending: Ending) -> Option<ZnodeAction> {
+        Some(if ending == Ending::NotGranted { ZnodeAction::Rollback } else { ZnodeAction::Release })
     }
 }

@@ -15,7 +15,7 @@ mod commands;
 mod machine;
 
 #[cfg(feature = "strategies")]
-pub use commands::NodeAction;
+pub use commands::ZnodeAction;
 #[cfg(feature = "strategies")]
 pub use machine::ZooKeeper;
 
@@ -69,7 +69,7 @@ pub const INFO: Info = Info {
     scope: LockScope::Schedule,
     has_lease: true,
     epochs: Epochs::Own,
-    lock_at: LockAt::ZooKeeperLine,
+    lock_at: LockAt::ZooKeeperQueue,
     uses: &[Endpoint::ZooKeeper],
     transitions: transitions!(lease, "own node has the lowest number", "watch the preceding node"),
     commands: &[

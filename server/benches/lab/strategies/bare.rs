@@ -66,7 +66,7 @@ impl Bare {
         let took = began.elapsed();
         let mut rest = Duration::ZERO;
         if acquired || recorded.has_quorum() {
-            for step in &recorded.behind {
+            for step in &recorded.after_grant {
                 commands += step.len();
                 let began = Instant::now();
                 self.step(step, fire_ms).await?;

@@ -16,7 +16,7 @@ use server::link::Links;
 use tokio::sync::mpsc;
 
 use crate::Failure;
-use crate::figures::{Many, microseconds, milliseconds};
+use crate::figures::{Samples, microseconds, milliseconds};
 use crate::table::{Contention, Figure};
 use bare::Bare;
 use recorded::Recorded;
@@ -113,15 +113,15 @@ fn quorum_figure(what: &str, ours: &Rounds, bare: &Rounds) -> Figure {
     }
 }
 
-fn ratio(ours: &Many, bare: &Many) -> f64 {
+fn ratio(ours: &Samples, bare: &Samples) -> f64 {
     ours.median().as_secs_f64() / bare.median().as_secs_f64()
 }
 
 /// The lock latencies and counters, accumulated over several benchmark rounds.
 #[derive(Default)]
 struct Rounds {
-    whole: Many,
-    acquired: Many,
+    whole: Samples,
+    acquired: Samples,
     attempts: usize,
     commands: usize,
     took: Duration,

@@ -14,7 +14,7 @@ pub(crate) struct Recorded {
     /// The commands sent before the lock was granted.
     pub acquiring: Vec<Step>,
     /// The commands sent after the lock was granted.
-    pub behind: Vec<Step>,
+    pub after_grant: Vec<Step>,
     token: String,
     fire_ms: i64,
     owner: String,
@@ -33,7 +33,7 @@ impl Recorded {
                     recorded.token.clone_from(&token.0);
                 }
                 Kind::Sent { attempt: Some(_), command, .. } if command.name != "audit" => {
-                    let steps = if granted { &mut recorded.behind } else { &mut recorded.acquiring };
+                    let steps = if granted { &mut recorded.after_grant } else { &mut recorded.acquiring };
                     match steps.last_mut() {
                         Some(step) if !answered => step.push(command.clone()),
                         _ => steps.push(vec![command.clone()]),
@@ -48,7 +48,7 @@ impl Recorded {
     }
 
     pub fn commands(&self) -> impl Iterator<Item = &StoreCommand> {
-        self.acquiring.iter().chain(&self.behind).flatten()
+        self.acquiring.iter().chain(&self.after_grant).flatten()
     }
 
     /// Whether the strategy acquires the lock on several nodes at once.

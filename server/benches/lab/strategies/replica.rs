@@ -19,10 +19,10 @@ use super::{LEASE_MS, Recorded, SCHEDULE, Sample};
 use crate::Failure;
 
 /// How long the replica may take to write its next event.
-const SILENCE: Duration = Duration::from_secs(10);
+const EVENT_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long to wait before reading the events of a single contender. Its attempt is over well before then, so reading
 /// cannot slow it down.
-const ALONE: Duration = Duration::from_millis(8);
+const READ_DELAY: Duration = Duration::from_millis(8);
 
 pub(crate) struct Replica {
     process: server::warden::Process,
@@ -54,7 +54,7 @@ impl Replica {
             redis: arena.redis_login(),
             postgres: arena.postgres_login(),
         };
-        replica.tell(&hello).await?;
+        replica.send_control(&hello).await?;
         while !matches!(replica.next().await?.kind, Kind::Ready) {}
         Ok(replica)
     }
@@ -73,7 +73,7 @@ impl Replica {
             replica.fire(slot).await?;
         }
         if replicas.len() == 1 {
-            sleep(ALONE).await;
+            sleep(READ_DELAY).await;
         }
         let mut attempts = Vec::new();
         for replica in replicas {
@@ -89,16 +89,16 @@ impl Replica {
     async fn fire(&mut self, slot: &Slot) -> Result<(), Failure> {
         let info = strategy::info(self.strategy).ok_or("no such strategy")?;
         debug_assert_eq!(slot.schedule, SCHEDULE);
-        self.tell(&Control::Fire { slot: slot.clone(), lock: info.scope.lock_of(slot) }).await
+        self.send_control(&Control::Fire { slot: slot.clone(), lock: info.scope.lock_of(slot) }).await
     }
 
-    async fn tell(&mut self, control: &Control) -> Result<(), Failure> {
+    async fn send_control(&mut self, control: &Control) -> Result<(), Failure> {
         let line = serde_json::to_string(control)? + "\n";
         Ok(self.stdin.write_all(line.as_bytes()).await?)
     }
 
     async fn next(&mut self) -> Result<Line, Failure> {
-        let line = timeout(SILENCE, self.lines.next_line()).await??.ok_or("the replica ended")?;
+        let line = timeout(EVENT_TIMEOUT, self.lines.next_line()).await??.ok_or("the replica ended")?;
         Ok(serde_json::from_str(&line)?)
     }
 

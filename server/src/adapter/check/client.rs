@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use locks::event::Param;
-use locks::strategy::own::protocol::{self, Answer, expected};
+use locks::strategy::own::protocol::{self, AdapterReply, expected};
 use tokio::time::timeout;
 
 use crate::adapter::{Adapter, Failure, Message};
@@ -34,20 +34,20 @@ impl Client {
         }
     }
 
-    pub(super) async fn acquire(&mut self, lease_ms: u64, wait_ms: u64) -> Result<Answer, String> {
+    pub(super) async fn acquire(&mut self, lease_ms: u64, wait_ms: u64) -> Result<AdapterReply, String> {
         let params = [lock(), int(lease_ms), int(wait_ms), Param::Bool(false)];
         self.ask("acquire", protocol::request(protocol::ACQUIRE, &params), wait_ms).await
     }
 
-    pub(super) async fn renew(&mut self, lease_ms: u64) -> Result<Answer, String> {
+    pub(super) async fn renew(&mut self, lease_ms: u64) -> Result<AdapterReply, String> {
         self.ask("renew", protocol::request(protocol::RENEW, &[lock(), int(lease_ms)]), 0).await
     }
 
-    pub(super) async fn release(&mut self) -> Result<Answer, String> {
+    pub(super) async fn release(&mut self) -> Result<AdapterReply, String> {
         self.ask("release", protocol::request(protocol::RELEASE, &[lock()]), 0).await
     }
 
-    async fn ask(&mut self, op: &'static str, request: String, wait_ms: u64) -> Result<Answer, String> {
+    async fn ask(&mut self, op: &'static str, request: String, wait_ms: u64) -> Result<AdapterReply, String> {
         self.adapter.send(op, &request).await;
         (self.sent, self.received, self.output) = (request, "no answer".to_owned(), Vec::new());
         let limit = ANSWER_LIMIT + Duration::from_millis(wait_ms);
@@ -77,7 +77,7 @@ impl Client {
         Err(self.mistake(&text, expected(op).1))
     }
 
-    async fn answer(&mut self) -> Result<Answer, Failure> {
+    async fn answer(&mut self) -> Result<AdapterReply, Failure> {
         loop {
             match self.adapter.receive().await? {
                 Message::Answer { line, answer } => {

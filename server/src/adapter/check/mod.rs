@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use locks::ids::Endpoint;
 use locks::strategy::own::Profile;
-use locks::strategy::own::protocol::{Answer, expected};
+use locks::strategy::own::protocol::{AdapterReply, expected};
 use nix::sys::signal::Signal;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -153,7 +153,7 @@ impl Report {
         Ok(())
     }
 
-    async fn check_expiry(&mut self, a: &mut Client, b: &mut Client, earlier: &Answer) -> Result<(), String> {
+    async fn check_expiry(&mut self, a: &mut Client, b: &mut Client, earlier: &AdapterReply) -> Result<(), String> {
         if earlier.never_expires || earlier.renews {
             return Ok(());
         }

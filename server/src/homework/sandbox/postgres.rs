@@ -12,16 +12,16 @@ use sqlx::{AssertSqlSafe, ConnectOptions, Connection, PgConnection};
 use tokio::time::timeout;
 
 use super::Folder;
-use super::wire::Wire;
+use super::wire::PostgresSession;
 use crate::arena::embedded::POSTGRES;
 use crate::error::LabError;
 use crate::lab::Lab;
 use crate::stores::cluster::{Cluster, PostgresLauncher};
 use crate::stores::programs::Postgres;
-use crate::stores::template::{Recipe, Template};
+use crate::stores::template::{Template, TemplateRecipe};
 use crate::stores::{StoreError, memory};
 use crate::warden::Process;
-use crate::warden::limits::Limits;
+use crate::warden::limits::ResourceLimits;
 
 /// The name of the sandbox's only database.
 const DATABASE: &str = "attempt";
@@ -62,13 +62,13 @@ datestyle = 'iso, mdy'
 ";
 
 /// Makes backends end soon after their client has disconnected. Only Postgres 14 and later have this setting.
-const NOTICES_CLOSED: &str = "client_connection_check_interval = 500\n";
+const CONNECTION_CHECK: &str = "client_connection_check_interval = 500\n";
 
 /// The timeouts with which every session starts.
 const OPTIONS: &str = "-c statement_timeout=2s -c lock_timeout=1500ms -c idle_in_transaction_session_timeout=10s";
 
 /// For each process of the cluster: 512 MB of memory, and files of at most 64 MB.
-const LIMITS: Limits = Limits { memory_kb: Some(512 * 1024), file_blocks: Some(128 * 1024) };
+const LIMITS: ResourceLimits = ResourceLimits { memory_kb: Some(512 * 1024), file_blocks: Some(128 * 1024) };
 
 /// The time limit of the grader's statements.
 const QUERY_LIMIT: Duration = Duration::from_secs(5);
@@ -76,9 +76,9 @@ const QUERY_LIMIT: Duration = Duration::from_secs(5);
 const QUIT_LIMIT: Duration = Duration::from_secs(1);
 
 /// Returns the configuration of the template cluster that sandboxes are copied from.
-fn recipe(version: (u32, u32)) -> Recipe {
-    let notices = if version >= (14, 0) { NOTICES_CLOSED } else { "" };
-    Recipe {
+fn recipe(version: (u32, u32)) -> TemplateRecipe {
+    let notices = if version >= (14, 0) { CONNECTION_CHECK } else { "" };
+    TemplateRecipe {
         kind: "homework",
         settings: format!("{SETTINGS}{notices}"),
         logins: "local attempt hw_learner,hw_grader trust",
@@ -112,21 +112,21 @@ async fn fill(cluster: &Cluster) -> Result<(), StoreError> {
 
 /// The Postgres binaries and template cluster that all sandboxes share. Created once per lab.
 #[derive(Clone, Debug)]
-pub struct Workshop {
+pub struct SandboxFactory {
     launcher: PostgresLauncher,
     template: Template,
 }
 
-impl Workshop {
+impl SandboxFactory {
     /// Locates the Postgres binaries, and creates the template cluster if it is missing.
-    pub async fn open(lab: &Lab) -> Result<Workshop, LabError> {
+    pub async fn open(lab: &Lab) -> Result<SandboxFactory, LabError> {
         // Submissions never run on an external database server, so grading always needs a local Postgres installation.
         let postgres = Postgres::find()?;
         let recipe = recipe(postgres.postgres.version);
         let (warden, user) = (lab.warden().clone(), lab.store_user().cloned());
-        let launcher = PostgresLauncher { warden, postgres, user, limits: Limits::default() };
+        let launcher = PostgresLauncher { warden, postgres, user, limits: ResourceLimits::default() };
         let template = lab.template(&recipe, &launcher).await?;
-        Ok(Workshop { launcher: PostgresLauncher { limits: LIMITS, ..launcher }, template })
+        Ok(SandboxFactory { launcher: PostgresLauncher { limits: LIMITS, ..launcher }, template })
     }
 }
 
@@ -140,19 +140,19 @@ pub struct Sandbox {
 
 impl Sandbox {
     /// Starts a cluster and creates the exercise's tables.
-    pub async fn open(lab: &Lab, workshop: &Workshop, schema: &'static str) -> Result<Sandbox, LabError> {
+    pub async fn open(lab: &Lab, factory: &SandboxFactory, schema: &'static str) -> Result<Sandbox, LabError> {
         let folder = Folder::new(lab)?;
         let data = folder.path().join(POSTGRES);
-        let (template, user, to) = (workshop.template.clone(), workshop.launcher.user.clone(), data.clone());
+        let (template, user, to) = (factory.template.clone(), factory.launcher.user.clone(), data.clone());
         let copied = tokio::task::spawn_blocking(move || template.copy(&to, user.as_ref())).await;
         copied.map_err(|error| LabError::Lab(error.to_string()))??;
         let cluster = Cluster {
             data,
             sockets: folder.sockets.folder().to_owned(),
             log: folder.path().join("postgres.log"),
-            password: workshop.template.password().to_owned(),
+            password: factory.template.password().to_owned(),
         };
-        let process = cluster.start(&workshop.launcher).await?;
+        let process = cluster.start(&factory.launcher).await?;
         // Disable statement logging. On a busy machine, slow-statement warnings would flood the log.
         let options = cluster.superuser(DATABASE).disable_statement_logging().options([
             ("statement_timeout", "4s"),
@@ -180,13 +180,13 @@ impl Sandbox {
     }
 
     /// Opens a session with the learner's role.
-    pub async fn learner(&self) -> Result<Wire, String> {
-        Wire::open(&self.cluster.socket(), LEARNER, DATABASE, OPTIONS).await
+    pub async fn learner(&self) -> Result<PostgresSession, String> {
+        PostgresSession::open(&self.cluster.socket(), LEARNER, DATABASE, OPTIONS).await
     }
 
     /// Opens a session with the grader's role, which simulates a competing scheduler replica.
-    pub async fn grader(&self) -> Result<Wire, String> {
-        Wire::open(&self.cluster.socket(), GRADER, DATABASE, OPTIONS).await
+    pub async fn grader(&self) -> Result<PostgresSession, String> {
+        PostgresSession::open(&self.cluster.socket(), GRADER, DATABASE, OPTIONS).await
     }
 
     /// Terminates a session's backend. Returns `false` if the backend survives, which makes the sandbox unusable.
@@ -221,7 +221,7 @@ async fn end(process: Process, cluster: Cluster, folder: Folder) {
     {
         tracing::warn!(%error, "the Postgres of a sandbox could not be killed");
     }
-    memory::give_back(&cluster.data);
+    memory::free(&cluster.data);
     drop(folder);
 }
 

@@ -14,12 +14,12 @@ use crate::error::LabError;
 use crate::lab::Lab;
 use crate::stores::programs::{self, Program};
 use crate::stores::redis_node::{connect, unix};
-use crate::stores::{StoreError, environment, last_words, log_file};
-use crate::warden::limits::Limits;
+use crate::stores::{StoreError, environment, log_file, log_tail};
+use crate::warden::limits::ResourceLimits;
 use crate::warden::{Io, Process, Spawn};
 
 /// From this version on, Redis has `PEXPIRETIME`, and options to disable debug and module commands.
-const SEVEN: (u32, u32) = (7, 0);
+const REDIS_7: (u32, u32) = (7, 0);
 
 const LEARNER: &str = "learner";
 
@@ -50,7 +50,7 @@ pub fn commands() -> String {
 const OUTPUT_LIMIT: [&str; 5] = ["--client-output-buffer-limit", "normal", "1mb", "1mb", "0"];
 
 /// Limits Redis to 400 MB of memory. File size needs no limit, because this Redis writes no files.
-const LIMITS: Limits = Limits { memory_kb: Some(400 * 1024), file_blocks: None };
+const LIMITS: ResourceLimits = ResourceLimits { memory_kb: Some(400 * 1024), file_blocks: None };
 
 /// How long Redis may take to become ready.
 const START_LIMIT: Duration = Duration::from_secs(5);
@@ -59,31 +59,31 @@ const POLL_INTERVAL: Duration = Duration::from_millis(2);
 
 /// The Redis binary that all sandboxes use. Located once per lab.
 #[derive(Clone, Debug)]
-pub struct Workshop {
+pub struct SandboxFactory {
     redis: Program,
 }
 
-impl Workshop {
-    pub fn open() -> Result<Workshop, LabError> {
-        Ok(Workshop { redis: programs::find_redis()? })
+impl SandboxFactory {
+    pub fn open() -> Result<SandboxFactory, LabError> {
+        Ok(SandboxFactory { redis: programs::find_redis()? })
     }
 
     /// Whether the server is Redis 7 or later. Valkey always qualifies, because its first version is 7.2.
-    fn is_seven(&self) -> bool {
-        self.redis.version >= SEVEN
+    fn is_redis_7(&self) -> bool {
+        self.redis.version >= REDIS_7
     }
 }
 
 pub struct Sandbox {
     process: Process,
     admin: MultiplexedConnection,
-    is_seven: bool,
+    is_redis_7: bool,
     /// The sandbox's folder, which is removed after Redis exits. `None` once the sandbox is closed.
     folder: Option<Folder>,
 }
 
 impl Sandbox {
-    pub async fn open(lab: &Lab, workshop: &Workshop) -> Result<Sandbox, LabError> {
+    pub async fn open(lab: &Lab, factory: &SandboxFactory) -> Result<Sandbox, LabError> {
         let folder = Folder::new(lab)?;
         let (socket, log) = (folder.sockets.folder().join("redis.sock"), folder.path().join("redis.log"));
         let password = format!("{:032x}", rand::random::<u128>());
@@ -107,14 +107,14 @@ impl Sandbox {
             // Redis 7 renamed this option to `busy-reply-threshold`, but still accepts the old name.
             ("--lua-time-limit", "200"),
         ];
-        let is_seven = workshop.is_seven();
-        if is_seven {
+        let is_redis_7 = factory.is_redis_7();
+        if is_redis_7 {
             args.extend([("--enable-debug-command", "no"), ("--enable-module-command", "no")]);
         }
         let spawned = lab
             .warden()
             .spawn(Spawn {
-                program: workshop.redis.path.clone(),
+                program: factory.redis.path.clone(),
                 args: args
                     .iter()
                     .flat_map(|(name, value)| [*name, *value])
@@ -136,20 +136,20 @@ impl Sandbox {
             if socket.exists() {
                 let to = unix(&socket).into_connection_info()?.set_redis_settings(login.clone());
                 if let Ok(admin) = connect(to).await {
-                    break prepare(admin, is_seven).await;
+                    break prepare(admin, is_redis_7).await;
                 }
             }
             let what = "the sandbox's Redis".to_owned();
             if let Some(exit) = process.exit() {
-                break Err(StoreError::Died { what, exit: exit.to_string(), log: last_words(&log) }.into());
+                break Err(StoreError::Died { what, exit: exit.to_string(), log: log_tail(&log) }.into());
             }
             if Instant::now() > until {
-                break Err(StoreError::Silent { what, limit: START_LIMIT, log: last_words(&log) }.into());
+                break Err(StoreError::Silent { what, limit: START_LIMIT, log: log_tail(&log) }.into());
             }
             tokio::time::sleep(POLL_INTERVAL).await;
         };
         match opened {
-            Ok(admin) => Ok(Sandbox { process, admin, is_seven, folder: Some(folder) }),
+            Ok(admin) => Ok(Sandbox { process, admin, is_redis_7, folder: Some(folder) }),
             Err(error) => {
                 end(process, folder).await;
                 Err(error)
@@ -165,8 +165,8 @@ impl Sandbox {
     /// Builds the command that reads a key's expiry time, in milliseconds since the Unix epoch. The reply is -1 if the
     /// key does not expire, and -2 if there is no such key.
     pub fn expiry(&self, key: &[u8]) -> redis::Cmd {
-        let mut command = redis::cmd(if self.is_seven { "PEXPIRETIME" } else { "EVAL" });
-        if !self.is_seven {
+        let mut command = redis::cmd(if self.is_redis_7 { "PEXPIRETIME" } else { "EVAL" });
+        if !self.is_redis_7 {
             command.arg(EXPIRY_SCRIPT).arg(1);
         }
         command.arg(key);
@@ -218,11 +218,11 @@ impl Drop for Sandbox {
 }
 
 /// Creates the restricted Redis user that runs the learner's scripts.
-async fn prepare(mut admin: MultiplexedConnection, is_seven: bool) -> Result<MultiplexedConnection, LabError> {
+async fn prepare(mut admin: MultiplexedConnection, is_redis_7: bool) -> Result<MultiplexedConnection, LabError> {
     let mut rights = redis::cmd("ACL");
     rights.arg("SETUSER").arg(LEARNER);
     RIGHTS.split_whitespace().for_each(|right| _ = rights.arg(right));
-    if is_seven {
+    if is_redis_7 {
         rights.arg(RIGHT_SINCE_7);
     }
     rights.query_async::<()>(&mut admin).await?;

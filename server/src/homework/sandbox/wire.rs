@@ -20,7 +20,7 @@ const START_LIMIT: Duration = Duration::from_secs(3);
 
 /// A parameter of a statement.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Bound {
+pub struct TypedParam {
     /// The OID of the parameter's Postgres type.
     pub oid: u32,
     pub text: String,
@@ -60,7 +60,7 @@ pub enum Response {
 }
 
 /// A session in Postgres.
-pub struct Wire {
+pub struct PostgresSession {
     stream: UnixStream,
     bytes: Vec<u8>,
     /// The backend's pid.
@@ -76,12 +76,12 @@ struct Message {
     body: Vec<u8>,
 }
 
-impl Wire {
+impl PostgresSession {
     /// Opens a session. `options` holds start-up settings in the format of `PGOPTIONS`.
-    pub async fn open(socket: &Path, user: &str, database: &str, options: &str) -> Result<Wire, String> {
+    pub async fn open(socket: &Path, user: &str, database: &str, options: &str) -> Result<PostgresSession, String> {
         let opened = async {
             let stream = UnixStream::connect(socket).await.map_err(|error| error.to_string())?;
-            let mut wire = Wire { stream, bytes: Vec::new(), pid: 0, status: b'I', is_closed: false };
+            let mut wire = PostgresSession { stream, bytes: Vec::new(), pid: 0, status: b'I', is_closed: false };
             let mut body = 196_608u32.to_be_bytes().to_vec();
             for (key, value) in [("user", user), ("database", database), ("options", options), ("application_name", "")]
             {
@@ -118,7 +118,7 @@ impl Wire {
     }
 
     /// Sends a statement with parameters.
-    pub async fn send(&mut self, sql: &str, params: &[Bound]) {
+    pub async fn send(&mut self, sql: &str, params: &[TypedParam]) {
         let count = (params.len() as u16).to_be_bytes();
         let mut parse = [&[0], sql.as_bytes(), &[0], &count].concat();
         params.iter().for_each(|one| parse.extend(one.oid.to_be_bytes()));
@@ -292,7 +292,8 @@ mod tests {
         // Write in a separate task, because the bytes may exceed the socket buffer and the client may stop reading
         // early.
         let writing = tokio::spawn(async move { server.write_all(&bytes).await });
-        let response = Wire { stream, bytes: Vec::new(), pid: 0, status: b'I', is_closed: false }.response().await;
+        let response =
+            PostgresSession { stream, bytes: Vec::new(), pid: 0, status: b'I', is_closed: false }.response().await;
         drop(writing.await);
         response
     }

@@ -20,7 +20,7 @@ use app::Page;
 use app::homework::content::Text;
 use app::homework::data::{Grading, Results};
 use app::homework::replay;
-use app::homework::{ExercisePage, HomeworkPage, Passed, Stand, Standing, SubmissionView};
+use app::homework::{ExercisePage, ExerciseProgress, HomeworkPage, HomeworkProgress, Passed, SubmissionView};
 use axum::body::Bytes;
 use axum::extract::{Path, Query, State};
 use axum::http::{HeaderMap, StatusCode, header};
@@ -32,13 +32,13 @@ use serde::Deserialize;
 use tower_governor::GovernorLayer;
 use tower_governor::governor::GovernorConfigBuilder;
 
-use self::submissions::HandInError;
+use self::submissions::SubmitError;
 use super::App;
 use super::learner::Learner;
 use super::live::too_many;
 use super::pages::{problem, show};
 use super::problem::ApiError;
-use crate::control::homework::{Standing as Row, Submission};
+use crate::control::homework::{ExerciseSummary as Row, Submission};
 use crate::error::LabError;
 
 /// How many submissions one IP address may send in a burst. After that, it may send one every `SUBMISSION_MS`.
@@ -78,11 +78,11 @@ pub fn router() -> Router<App> {
         .merge(drafts)
 }
 
-impl From<HandInError> for ApiError {
-    fn from(error: HandInError) -> Self {
+impl From<SubmitError> for ApiError {
+    fn from(error: SubmitError) -> Self {
         match error {
-            HandInError::UnderWay(_) => ApiError::Conflict(error.to_string()),
-            HandInError::Lab(error) => ApiError::lab(error),
+            SubmitError::UnderWay(_) => ApiError::Conflict(error.to_string()),
+            SubmitError::Lab(error) => ApiError::lab(error),
         }
     }
 }
@@ -94,8 +94,8 @@ fn find_exercise(name: &str) -> Result<&'static Exercise, ApiError> {
 }
 
 async fn list(State(app): State<App>, learner: Learner) -> Response {
-    match standing(&app, &learner).await {
-        Ok(standing) => show(Page::Homework(HomeworkPage::List(standing))),
+    match homework_progress(&app, &learner).await {
+        Ok(homework_progress) => show(Page::Homework(HomeworkPage::List(homework_progress))),
         Err(error) => problem(ApiError::lab(error)),
     }
 }
@@ -154,7 +154,7 @@ async fn press(
             store_draft(&app, &learner, exercise, &form.text).await?;
             return Ok(Redirect::to(&format!("/homework/{name}")).into_response());
         }
-        let grading = app.homework.hand_in(app.run_store.clone(), &learner.0, exercise, form.text).await?;
+        let grading = app.homework.submit(app.run_store.clone(), &learner.0, exercise, form.text).await?;
         grading.await.map_err(ApiError::lab)??;
         match parts_only {
             true => Ok(Html(load(&app, &learner, exercise).await.map_err(ApiError::lab)?.parts()).into_response()),
@@ -176,7 +176,7 @@ async fn start_grading(
 ) -> Result<StatusCode, ApiError> {
     let exercise = find_exercise(&name)?;
     let text = form::submission(&body, exercise).map_err(ApiError::Bad)?;
-    app.homework.hand_in(app.run_store.clone(), &learner.0, exercise, text).await?;
+    app.homework.submit(app.run_store.clone(), &learner.0, exercise, text).await?;
     Ok(StatusCode::ACCEPTED)
 }
 
@@ -227,11 +227,11 @@ async fn store_draft(app: &App, learner: &Learner, exercise: &Exercise, text: &s
 }
 
 /// The learner's progress with all exercises.
-pub(super) async fn standing(app: &App, learner: &Learner) -> Result<Standing, LabError> {
-    Ok(to_standing(app.homework.control().await?.homework(&learner.0).await?))
+pub(super) async fn homework_progress(app: &App, learner: &Learner) -> Result<HomeworkProgress, LabError> {
+    Ok(to_progress(app.homework.control().await?.homework(&learner.0).await?))
 }
 
-fn to_standing(rows: Vec<Row>) -> Standing {
+fn to_progress(rows: Vec<Row>) -> HomeworkProgress {
     let number = |of: i64| u32::try_from(of).unwrap_or_default();
     let stand = |row: Row| {
         let passed = row.passed_at.map(|at| Passed {
@@ -241,10 +241,10 @@ fn to_standing(rows: Vec<Row>) -> Standing {
             best: row.best.filter(|best| best + i64::from(MAX_ATTEMPTS) > row.submissions).map(number),
             score: row.score.and_then(|score| u32::try_from(score).ok()),
         });
-        let stand = Stand { attempts: number(row.attempts), passed };
+        let stand = ExerciseProgress { attempts: number(row.attempts), passed };
         (row.exercise, stand)
     };
-    Standing { exercises: rows.into_iter().map(stand).collect() }
+    HomeworkProgress { exercises: rows.into_iter().map(stand).collect() }
 }
 
 /// Loads an exercise page with the learner's draft and latest submission.
@@ -257,10 +257,10 @@ async fn load(app: &App, learner: &Learner, exercise: &'static Exercise) -> Resu
     let rows = control.homework(&learner.0).await?;
     let of_exercise = rows.iter().find(|row| row.exercise == exercise.slug);
     let count = of_exercise.map_or(0, |row| u32::try_from(row.submissions).unwrap_or_default());
-    let standing = to_standing(rows);
+    let homework_progress = to_progress(rows);
     let submissions = control.submissions(&learner.0, exercise.slug, MAX_ATTEMPTS).await?;
     // List the newest submission first. Submissions that hit an internal error do not count as attempts.
-    let mut left = standing.of(exercise).attempts;
+    let mut left = homework_progress.of(exercise).attempts;
     let attempts = (1..=count).rev().zip(submissions).map(|(number, of)| {
         let counts = !matches!(of.graded, Graded::LabFailed { .. });
         let counted = counts.then_some(left);
@@ -271,7 +271,7 @@ async fn load(app: &App, learner: &Learner, exercise: &'static Exercise) -> Resu
     let attempts: Vec<SubmissionView> = attempts.collect();
     Ok(ExercisePage {
         exercise,
-        standing,
+        progress: homework_progress,
         kept_ms: draft.as_ref().map(|draft| draft.saved_at.timestamp_millis()),
         text: draft.map_or_else(|| exercise.starter.to_owned(), |draft| draft.text),
         shown: attempts.first().cloned(),

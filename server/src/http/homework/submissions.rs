@@ -22,7 +22,7 @@ pub struct Submissions {
 }
 
 #[derive(Debug, thiserror::Error)]
-pub enum HandInError {
+pub enum SubmitError {
     #[error(
         "Your submission to \u{201c}{0}\u{201d} is still being graded. Wait for its result. Your text is saved as \
          the draft."
@@ -59,18 +59,18 @@ impl Submissions {
 
     /// Saves the text as the draft, and starts a task that grades it. The task stores the result even if the client
     /// disconnects.
-    pub async fn hand_in(
+    pub async fn submit(
         self: &Arc<Self>,
         run_store: RunStore,
         learner: &str,
         exercise: &'static Exercise,
         text: String,
-    ) -> Result<JoinHandle<Result<(), RunStoreError>>, HandInError> {
+    ) -> Result<JoinHandle<Result<(), RunStoreError>>, SubmitError> {
         // Save the draft first, so that the text is not lost if another submission is still being graded.
         self.control().await?.save_draft(learner, exercise.slug, &text).await?;
         let progress = Progress::default();
         match self.grading.lock().unwrap_or_else(PoisonError::into_inner).entry(learner.to_owned()) {
-            Entry::Occupied(other) => return Err(HandInError::UnderWay(other.get().0.title)),
+            Entry::Occupied(other) => return Err(SubmitError::UnderWay(other.get().0.title)),
             Entry::Vacant(place) => _ = place.insert((exercise, progress.clone())),
         }
         let guard = GradingGuard(self.clone(), learner.to_owned());

@@ -17,7 +17,7 @@ const STILL_RUNNING: &str = "previous slot still running";
 /// The reason logged when a slot is skipped because the replica noticed it too late.
 const MISSED: &str = "missed: the replica was stopped, or its clock was set ahead";
 
-pub(super) struct Attempt {
+pub(super) struct RunningAttempt {
     pub(super) id: AttemptId,
     pub(super) slot: Slot,
     pub(super) lock: LockName,
@@ -28,7 +28,7 @@ pub(super) struct Attempt {
     state: TaskState,
 }
 
-impl Attempt {
+impl RunningAttempt {
     /// Changes the state of the attempt's task and logs it.
     pub(super) fn set_state(&mut self, context: &Context, to: TaskState) {
         let from = std::mem::replace(&mut self.state, to);
@@ -52,7 +52,7 @@ impl<S: Strategy> Driver<S> {
             return self.log_finished(attempt, Outcome::Skipped, STILL_RUNNING);
         }
         self.pass_finished();
-        let Attempt { id, slot, lock, .. } = &attempt;
+        let RunningAttempt { id, slot, lock, .. } = &attempt;
         let (token, jitter) = (self.context.new_token(), self.context.random_jitter());
         self.inputs.push_back(Input::Due {
             attempt: id.clone(),
@@ -70,12 +70,20 @@ impl<S: Strategy> Driver<S> {
         self.log_finished(attempt, Outcome::Skipped, MISSED);
     }
 
-    fn new_attempt(&self, DueSlot { slot, lock, by_timer, work_ms }: DueSlot) -> Attempt {
+    fn new_attempt(&self, DueSlot { slot, lock, by_timer, work_ms }: DueSlot) -> RunningAttempt {
         let work = Duration::from_millis(work_ms);
         let id = self.context.next_attempt();
         self.context.emit(Kind::SlotDue { attempt: id.clone(), slot: slot.clone(), lock: lock.clone(), by_timer });
-        let mut attempt =
-            Attempt { id, slot, lock, token: None, epoch: None, handler: None, work, state: TaskState::Scheduled };
+        let mut attempt = RunningAttempt {
+            id,
+            slot,
+            lock,
+            token: None,
+            epoch: None,
+            handler: None,
+            work,
+            state: TaskState::Scheduled,
+        };
         attempt.set_state(&self.context, TaskState::Due);
         attempt
     }
@@ -104,17 +112,17 @@ impl<S: Strategy> Driver<S> {
         }
     }
 
-    fn log_finished(&mut self, mut attempt: Attempt, outcome: Outcome, why: &'static str) {
+    fn log_finished(&mut self, mut attempt: RunningAttempt, outcome: Outcome, why: &'static str) {
         if let Some(state) = outcome.state() {
             attempt.set_state(&self.context, state);
         }
-        let Attempt { id, slot, lock, epoch, .. } = attempt;
+        let RunningAttempt { id, slot, lock, epoch, .. } = attempt;
         self.context.emit(Kind::Finished { attempt: id.clone(), slot: slot.clone(), outcome, why: why.to_owned() });
         self.audit.record(&id, &lock, &slot, outcome, epoch);
     }
 
     /// The current attempt, if it has this id.
-    pub(super) fn current_attempt(&mut self, id: &AttemptId) -> Option<&mut Attempt> {
+    pub(super) fn current_attempt(&mut self, id: &AttemptId) -> Option<&mut RunningAttempt> {
         self.attempt.as_mut().filter(|attempt| attempt.id == *id)
     }
 }

@@ -22,7 +22,7 @@ use super::context::{Context, now, sleep_until_lease_time};
 use super::effect::Sink;
 use super::gates::{Gates, Waiting};
 use super::session::{self, postgres::Postgres, redis::Redis, yield_to_ready_tasks};
-use attempt::Attempt;
+use attempt::RunningAttempt;
 pub(super) use start::{DriverHandle, Opening, Spec};
 
 /// The maximum number of slots in a driver's backlog. Further slots are logged as missed.
@@ -91,7 +91,7 @@ struct Driver<S: Strategy> {
     sink: Sink,
     audit: Audit,
     gates: Gates<S::Op>,
-    attempt: Option<Attempt>,
+    attempt: Option<RunningAttempt>,
     backlog: VecDeque<DueSlot>,
     /// Inputs for the strategy that are still to be processed.
     inputs: VecDeque<Input>,
@@ -169,7 +169,7 @@ impl<S: Strategy> Driver<S> {
             Message::Cancel => {
                 if let Some(attempt) = self.attempt.as_ref().map(|attempt| attempt.id.clone()) {
                     self.inputs.push_back(Input::Cancel { attempt: attempt.clone() });
-                    self.take_back(&attempt);
+                    self.withdraw_outputs(&attempt);
                 }
             }
             Message::EndWork => {
@@ -263,7 +263,7 @@ impl<S: Strategy> Driver<S> {
 
     /// Withdraws a cancelled attempt's outputs that still wait at breakpoints, as the contract of `Input::Cancel`
     /// requires.
-    fn take_back(&mut self, attempt: &AttemptId) {
+    fn withdraw_outputs(&mut self, attempt: &AttemptId) {
         while let Some(waiting) =
             self.gates.take_first(|waiting| waiting.attempt == *attempt && waiting.gate != Gate::Done)
         {

@@ -20,7 +20,7 @@ use crate::replica::session::postgres::Call;
 use crate::replica::session::redis;
 
 /// What the driver does with one output of the strategy.
-enum Decision {
+enum OutputAction {
     Perform,
     /// Wait at an enabled breakpoint. If a deadline is given, the attempt resumes automatically at that time.
     Wait(AttemptId, Gate, Option<At>),
@@ -41,12 +41,12 @@ impl<S: Strategy> Driver<S> {
     pub(super) fn perform(&mut self, mut outputs: VecDeque<Output<S::Op>>, mut passed: Option<&'static str>) {
         while let Some(output) = outputs.pop_front() {
             match self.decide(&output, passed) {
-                Decision::Perform => {
+                OutputAction::Perform => {
                     passed = command_name(&output);
                     self.execute(output);
                 }
-                Decision::Reject(input) => self.inputs.push_back(input),
-                Decision::Wait(attempt, gate, until) => {
+                OutputAction::Reject(input) => self.inputs.push_back(input),
+                OutputAction::Wait(attempt, gate, until) => {
                     outputs.push_front(output);
                     return self.wait(Waiting { attempt, gate, until, outputs });
                 }
@@ -97,19 +97,19 @@ impl<S: Strategy> Driver<S> {
         }
     }
 
-    fn decide(&mut self, output: &Output<S::Op>, passed: Option<&'static str>) -> Decision {
+    fn decide(&mut self, output: &Output<S::Op>, passed: Option<&'static str>) -> OutputAction {
         let (attempt, gate, retry, until) = match output {
             Output::Send { attempt: Some(attempt), op, retry, .. } => {
                 let name = op.wire().name;
                 if passed == Some(name) {
-                    return Decision::Perform;
+                    return OutputAction::Perform;
                 }
                 (attempt, Gate::Send(Some(name.to_owned())), *retry, None)
             }
             Output::Enter { attempt, token, epoch, not_after, nodes } => {
                 if let Some(token) = token {
                     let attempt = attempt.clone();
-                    let Some(current) = self.current_attempt(&attempt) else { return Decision::Perform };
+                    let Some(current) = self.current_attempt(&attempt) else { return OutputAction::Perform };
                     current.token = Some(token.clone());
                     let lock = current.lock.clone();
                     self.context.emit(Kind::Granted {
@@ -126,13 +126,13 @@ impl<S: Strategy> Driver<S> {
             // This is the last check of the lease before the effect is sent. It is not repeated after the breakpoint
             // `effect`.
             Output::Effect { attempt, not_after, .. } if has_passed(*not_after) => {
-                return Decision::Reject(Input::EffectRefused { attempt: attempt.clone() });
+                return OutputAction::Reject(Input::EffectRefused { attempt: attempt.clone() });
             }
             Output::Effect { attempt, .. } => (attempt, Gate::Effect, false, None),
             Output::Leave { attempt, not_after, forced, .. } => {
-                self.take_back_commands(attempt);
+                self.withdraw_commands(attempt);
                 if *forced || has_passed(*not_after) {
-                    return Decision::Perform;
+                    return OutputAction::Perform;
                 }
                 (attempt, Gate::Leave, false, *not_after)
             }
@@ -141,16 +141,16 @@ impl<S: Strategy> Driver<S> {
             | Output::Extended { .. }
             | Output::Takes { .. }
             | Output::Stop { .. }
-            | Output::Finish { .. } => return Decision::Perform,
+            | Output::Finish { .. } => return OutputAction::Perform,
         };
         if self.gates.closed_at(&gate, retry) {
-            Decision::Wait(attempt.clone(), gate, until)
+            OutputAction::Wait(attempt.clone(), gate, until)
         } else {
-            Decision::Perform
+            OutputAction::Perform
         }
     }
 
-    fn take_back_commands(&mut self, attempt: &AttemptId) {
+    fn withdraw_commands(&mut self, attempt: &AttemptId) {
         let any = Gate::Send(None);
         while let Some(waiting) =
             self.gates.take_first(|waiting| waiting.attempt == *attempt && any.covers(&waiting.gate))

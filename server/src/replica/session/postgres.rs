@@ -182,18 +182,18 @@ fn encode(statement: &PgStatement, params: &[Param]) -> Result<PgArguments, Stri
     }
     let mut arguments = PgArguments::default();
     for (param, wanted) in params.iter().zip(types) {
-        let unfit = || format!("{param:?} is not {}", wanted.name());
+        let unsuitable = || format!("{param:?} is not {}", wanted.name());
         let added = match (param, wanted.name()) {
             (Param::Null, _) => arguments.add(None::<i64>),
             (Param::Int(int), "INT8") => arguments.add(*int),
-            (Param::Int(int), "INT4") => arguments.add(i32::try_from(*int).map_err(|_| unfit())?),
-            (Param::Int(int), "INT2") => arguments.add(i16::try_from(*int).map_err(|_| unfit())?),
+            (Param::Int(int), "INT4") => arguments.add(i32::try_from(*int).map_err(|_| unsuitable())?),
+            (Param::Int(int), "INT2") => arguments.add(i16::try_from(*int).map_err(|_| unsuitable())?),
             (Param::Text(text), "TEXT" | "VARCHAR" | "NAME") => arguments.add(text.as_str()),
             (Param::Bool(truth), "BOOL") => arguments.add(*truth),
             (Param::Time(us), "TIMESTAMPTZ") => {
-                arguments.add(DateTime::<Utc>::from_timestamp_micros(*us).ok_or_else(unfit)?)
+                arguments.add(DateTime::<Utc>::from_timestamp_micros(*us).ok_or_else(unsuitable)?)
             }
-            _ => return Err(unfit()),
+            _ => return Err(unsuitable()),
         };
         added.map_err(|error| error.to_string())?;
     }

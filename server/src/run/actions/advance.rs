@@ -38,7 +38,7 @@ pub(super) async fn run(env: &Environment, advance: &Advance) -> Result<(), ActE
         advancing.spawn(async move {
             tokio::select! {
                 done = advance_one(&env, &name, &advance) => done,
-                hang = crate::run::adapters::hang_of(&env, &name) => Err(hang),
+                hang = crate::run::adapters::wait_for_hang(&env, &name) => Err(hang),
             }
         });
     }
@@ -113,7 +113,7 @@ async fn pass_gates_until(
             Some(outcome) if waiting.gate == Gate::Done && !has_next(env, name) => {
                 let outcome = outcome.name();
                 let text = format!("{name} cannot reach gate {until}: its attempt has ended ({outcome})");
-                return Err(ActError::NoFurther(text));
+                return Err(ActError::GateUnreachable(text));
             }
             Some(_) => moving = None,
         }
@@ -180,8 +180,8 @@ fn check_end(name: &str, until: &Gate, outcome: Outcome) -> Result<(), ActError>
 }
 
 fn missed_gate(env: &Environment, name: &str, advance: &Advance) -> ActError {
-    if let Some(text) = role::why_kept_out(env, name) {
-        return ActError::NoFurther(text);
+    if let Some(text) = role::why_locked_out(env, name) {
+        return ActError::GateUnreachable(text);
     }
     let at = env.state_watch.look(|state| {
         let replica = state.replicas.get(name)?;

@@ -15,5 +15,5 @@ pub(super) fn run(env: &Environment, names: &[String]) -> Result<(), ActError> {
             return Err(ActError::NothingUnderWay { name: name.clone() });
         }
     }
-    names.iter().try_for_each(|name| env.replicas.tell(name, Control::Cancel))
+    names.iter().try_for_each(|name| env.replicas.send_control(name, Control::Cancel))
 }

@@ -26,7 +26,7 @@ pub(super) fn run(env: &Environment, fire: &Fire) -> Result<(), ActError> {
     env.recorder.note(Kind::SlotFired { slot: slot.clone(), lock, to: to.clone() });
     for name in &to {
         let lock = env.lock_of(&slot, Some(name))?;
-        env.replicas.tell(name, Control::Fire { slot: slot.clone(), lock })?;
+        env.replicas.send_control(name, Control::Fire { slot: slot.clone(), lock })?;
     }
     Ok(())
 }
@@ -39,7 +39,7 @@ fn new_slot(env: &Environment, fire: &Fire) -> Result<Slot, ActError> {
     let mut state = env.state();
     if !state.catalog.iter().any(|schedule| schedule.name == fire.schedule) {
         let existing = state.catalog.iter().map(|schedule| schedule.name.clone()).collect();
-        return Err(ActError::NoSchedule { name: fire.schedule.clone(), there: existing });
+        return Err(ActError::NoSchedule { name: fire.schedule.clone(), known_names: existing });
     }
     let next = (chrono::Utc::now().timestamp_millis() + 1).max(state.newest_fire_ms + 1);
     // Timers fire on whole seconds, so avoid those to keep the slot unique.

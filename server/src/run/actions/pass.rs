@@ -41,5 +41,5 @@ pub(super) fn pass(env: &Environment, waiting: Waiting) -> Result<(), ActError> 
     let Waiting { attempt, gate, number, .. } = waiting;
     env.state().passed.insert(attempt.clone(), number);
     let name = attempt.replica.clone();
-    env.replicas.tell(&name, Control::Pass { attempt, gate: Some(gate) })
+    env.replicas.send_control(&name, Control::Pass { attempt, gate: Some(gate) })
 }

@@ -93,7 +93,7 @@ pub(super) async fn wait_for_lease_end(env: &Environment, replica: &str, limit_m
 }
 
 /// Returns a message that names the lock holder blocking replica `name`, or `None` if `name` is not waiting for a lock.
-pub(super) fn why_kept_out(env: &Environment, name: &str) -> Option<String> {
+pub(super) fn why_locked_out(env: &Environment, name: &str) -> Option<String> {
     let roles = current_roles(env);
     let (attempt, part) = roles.part(name, None)?;
     let holder = roles.holder_before(attempt)?;

@@ -39,7 +39,7 @@ pub(super) async fn publish(env: &Environment, setup: &Setup, to: Option<&[Strin
     env.recorder.note(Kind::CatalogChanged { catalog: catalog.clone() });
     let alive = || env.replicas.alive().into_iter().map(|(name, ..)| name).collect();
     let names: Vec<String> = to.map_or_else(alive, <[String]>::to_vec);
-    names.iter().try_for_each(|name| env.replicas.tell(name, Control::Rebind))?;
+    names.iter().try_for_each(|name| env.replicas.send_control(name, Control::Rebind))?;
     let bound = env.state_watch.until(BIND_LIMIT, |run| {
         let mut reachable =
             names.iter().filter(|name| env.stores.can_be_ready(run, name)).filter_map(|name| run.replicas.get(name));

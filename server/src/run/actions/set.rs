@@ -18,7 +18,7 @@ pub(super) async fn run(env: &Environment, change: &SetupChange) -> Result<(), A
     check_limits(change)?;
     let mut setup = env.state().setup.clone();
     setup.apply(change);
-    check_together(&setup)?;
+    check_conflicts(&setup)?;
     crate::run::adapters::check(&setup)?;
     check_observable(&env.arena, &setup)?;
     // Changing `every_s` rewrites the catalog in Postgres. If Postgres is down, fail before changing anything.
@@ -41,7 +41,7 @@ pub(super) async fn run(env: &Environment, change: &SetupChange) -> Result<(), A
     if change.guard.is_some() {
         env.bank.set_guards(&setup.guard);
     }
-    env.replicas.tell_all(&Control::Set { setup: Box::new(setup.clone()) });
+    env.replicas.send_to_all(&Control::Set { setup: Box::new(setup.clone()) });
     if change.every_s.is_some() {
         super::schedule::publish(env, &setup, None).await?;
     }
@@ -51,7 +51,7 @@ pub(super) async fn run(env: &Environment, change: &SetupChange) -> Result<(), A
 }
 
 /// Rejects invalid combinations of settings.
-fn check_together(setup: &Setup) -> Result<(), ActError> {
+fn check_conflicts(setup: &Setup) -> Result<(), ActError> {
     if setup.margin_ms >= setup.lease_ms {
         let (margin, lease) = (setup.margin_ms, setup.lease_ms);
         return Err(ActError::BadValue(format!("margin_ms ({margin}) must be below lease_ms ({lease})")));

@@ -15,7 +15,7 @@ pub(super) async fn run(env: &Environment, names: &[String]) -> Result<(), ActEr
     for name in names {
         let what = Fault::Terminate { replica: name.clone() };
         let asked_us = now_us();
-        let terminated = backends::terminate_of(env, name).await?;
+        let terminated = backends::terminate_replica(env, name).await?;
         if terminated == 0 {
             return Err(ActError::Inconclusive(format!("{name} has no Postgres connection to terminate")));
         }

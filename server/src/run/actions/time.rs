@@ -32,7 +32,7 @@ pub(super) async fn run(env: &Environment, time: &str) -> Result<(), ActError> {
 /// Sends the scripted time, if there is one, to a running replica. Waits until the replica has fired its due slots.
 pub(super) async fn sync(env: &Environment, name: &str) -> Result<(), ActError> {
     let Some(time_ms) = scripted_ms(env).filter(|_| env.check_runs(name).is_ok()) else { return Ok(()) };
-    env.replicas.tell(name, Control::Time { time_ms })?;
+    env.replicas.send_control(name, Control::Time { time_ms })?;
     let fired = env.state_watch.until(TIME_LIMIT, |run| {
         run.replicas
             .get(name)
@@ -58,7 +58,7 @@ pub(super) async fn catch_up(env: &Environment, name: &str) -> Result<(), ActErr
     let is_unchanged = |old: &Schedule| catalog.iter().any(|new| new.has_same_timer(old));
     let schedules: Vec<String> = before.into_iter().filter(is_unchanged).map(|old| old.name).collect();
     if !schedules.is_empty() {
-        env.replicas.tell(name, Control::CatchUp { schedules, since_ms })?;
+        env.replicas.send_control(name, Control::CatchUp { schedules, since_ms })?;
     }
     sync(env, name).await
 }

@@ -18,7 +18,7 @@ use crate::clock::now_us;
 
 /// How long a script waits for a lock adapter's answer, on top of the request's own timeout (`wait_ms`). The script
 /// then continues without the answer.
-const PATIENCE: Duration = Duration::from_secs(8);
+const ANSWER_MARGIN: Duration = Duration::from_secs(8);
 const FOREVER: Duration = Duration::from_secs(365 * 86_400);
 
 /// Checks that each user-supplied lock in the set-up is registered. If a guard needs fencing tokens, also checks that
@@ -39,14 +39,14 @@ pub(super) fn check(setup: &Setup) -> Result<(), ActError> {
 }
 
 /// Completes when the replica has waited too long for its adapter, and logs that the adapter hangs.
-pub(super) async fn hang_of(env: &Environment, name: &str) -> ActError {
+pub(super) async fn wait_for_hang(env: &Environment, name: &str) -> ActError {
     let blocking = |run: &RunState| run.adapters.blocking(run, name).cloned();
     loop {
         let Some(request) = env.state_watch.until(FOREVER, blocking).await else { continue };
-        let limit = PATIENCE + Duration::from_micros(request.due_us.saturating_sub(now_us()));
+        let limit = ANSWER_MARGIN + Duration::from_micros(request.due_us.saturating_sub(now_us()));
         if env.state_watch.until(limit, |run| (blocking(run).as_ref() != Some(&request)).then_some(())).await.is_none()
         {
-            return ActError::NoFurther(log_hang(env, name, &request.op));
+            return ActError::GateUnreachable(log_hang(env, name, &request.op));
         }
     }
 }

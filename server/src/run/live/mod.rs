@@ -3,7 +3,7 @@
 //! the lab or the lesson. If all lab sessions are in use, learners wait in a queue.
 
 mod limits;
-mod line;
+mod queue;
 mod session;
 mod shortcuts;
 mod supervisor;
@@ -17,7 +17,7 @@ use futures_util::future::join_all;
 use locks::setup::Setup;
 
 pub use self::limits::Limits;
-use self::line::Line;
+use self::queue::WaitingQueue;
 pub use self::session::{DecisionSummary, LiveSession, WatchGuard};
 use super::error::ActError;
 use super::journal::{self, Journal};
@@ -51,7 +51,7 @@ struct Shared {
     open: Mutex<Vec<Arc<LiveSession>>>,
     /// Held while a session is opened, so that two pages of one learner get the same session.
     opening: tokio::sync::Mutex<()>,
-    line: Mutex<Line>,
+    line: Mutex<WaitingQueue>,
     /// The run id and set-up of each learner's lab session that was closed for being idle. The entry is removed when
     /// the learner sees their next session.
     suspended: Mutex<BTreeMap<String, (RunId, Setup)>>,
@@ -147,7 +147,7 @@ impl Sessions {
 
     /// Adds the learner to the waiting queue if needed, and returns their position. 0 means that they can open a lab
     /// session now.
-    pub fn wait_in_line(&self, owner: &str) -> usize {
+    pub fn wait_in_queue(&self, owner: &str) -> usize {
         self.0.line().position(owner, self.labs(), &self.0.lab_owners(), Instant::now())
     }
 
@@ -252,7 +252,7 @@ async fn run_detached(
 
 impl Shared {
     /// Locks the waiting queue. To avoid a deadlock, never call this while holding the `open` mutex.
-    fn line(&self) -> MutexGuard<'_, Line> {
+    fn line(&self) -> MutexGuard<'_, WaitingQueue> {
         self.line.lock().unwrap_or_else(PoisonError::into_inner)
     }
 

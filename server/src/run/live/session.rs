@@ -180,7 +180,7 @@ impl LiveSession {
         if self.is_over() || script.is_some_and(|undo_count| undo_count != history.undo_count) {
             return Err(ActError::Ended);
         }
-        let (before, thought, began) =
+        let (before, thinking_time, began) =
             (self.env.state_watch.look(Position::of), history.last_action_at.elapsed(), Instant::now());
         history.step += 1;
         let step = history.step;
@@ -193,7 +193,7 @@ impl LiveSession {
         history.last_action_at = Instant::now();
         match action {
             Action::Reset => history.decisions = Decisions::new(self.setup()),
-            action => history.decisions.made.push(Decision { action, before, thought, took: began.elapsed() }),
+            action => history.decisions.made.push(Decision { action, before, thinking_time, took: began.elapsed() }),
         }
         self.publish_summary(DecisionSummary::of(&history.decisions, None));
         Ok(step)

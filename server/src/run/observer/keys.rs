@@ -18,7 +18,7 @@ use crate::error::LabError;
 use crate::run::log::Recorder;
 
 /// The reply of `PTTL` for a key that does not exist.
-pub(super) const GONE: i64 = -2;
+pub(super) const NO_SUCH_KEY: i64 = -2;
 /// The maximum number of characters of a Redis value that the event log records.
 const LOGGED_CHARS: usize = 1000;
 /// The index of the last byte to read from a value, which is enough for `LOGGED_CHARS` characters. Reading a huge value
@@ -95,7 +95,7 @@ async fn read(
     match read {
         Ok((exists, bytes, pttl_ms)) => {
             // The key may have expired between `EXISTS` and `PTTL`.
-            let value = (exists && pttl_ms != GONE)
+            let value = (exists && pttl_ms != NO_SUCH_KEY)
                 .then(|| crate::text::shortened(&String::from_utf8_lossy(&bytes), LOGGED_CHARS));
             match value {
                 Some(_) => known.insert(key.to_owned()),

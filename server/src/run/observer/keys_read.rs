@@ -14,8 +14,8 @@ use sqlx::{PgPool, Row};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout};
 
-use super::keys::GONE;
-use super::locks_read::{BEHIND_EXPIRY, Reading};
+use super::keys::NO_SUCH_KEY;
+use super::locks_read::{EXPIRY_DELAY, Reading};
 use crate::arena::Arena;
 use crate::clock;
 use crate::error::LabError;
@@ -47,14 +47,14 @@ impl Expired {
 
 /// The last known value of a key on a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct Seen {
+struct CachedKey {
     token: String,
     /// `None` if the key does not expire.
     expires: Option<Instant>,
 }
 
 /// The result of reading the lock keys from one Redis node.
-enum Answer {
+enum NodeReply {
     /// Holds the connection, the start time of the read, and the value and TTL of each key.
     Values(MultiplexedConnection, Instant, Vec<(Option<String>, i64)>),
     /// The node did not answer in time.
@@ -78,7 +78,7 @@ pub(super) struct Reader {
     pool: PgPool,
     expired: Arc<Expired>,
     connections: BTreeMap<u8, MultiplexedConnection>,
-    seen: BTreeMap<(u8, LockName), Seen>,
+    seen: BTreeMap<(u8, LockName), CachedKey>,
     epochs: BTreeMap<LockName, i64>,
     /// When each held lock will expire.
     held_until: BTreeMap<LockName, Option<Instant>>,
@@ -124,12 +124,12 @@ impl Reader {
         }
         while let Some(answer) = asked.join_next().await {
             match answer {
-                Ok((node, Answer::Values(connection, began, values))) => {
+                Ok((node, NodeReply::Values(connection, began, values))) => {
                     self.connections.insert(node, connection);
                     self.take(node, known, began, values);
                 }
-                Ok((_, Answer::Silent)) => (silent, whole) = (true, false),
-                Ok((node, Answer::Down)) => {
+                Ok((_, NodeReply::Silent)) => (silent, whole) = (true, false),
+                Ok((node, NodeReply::Down)) => {
                     self.seen.retain(|(of, _), _| *of != node);
                     silent = true;
                 }
@@ -156,7 +156,7 @@ impl Reader {
             match value {
                 Some(token) => {
                     let expires = u64::try_from(pttl_ms).ok().map(|ms| began + Duration::from_millis(ms));
-                    self.seen.insert(place, Seen { token, expires });
+                    self.seen.insert(place, CachedKey { token, expires });
                 }
                 None => drop(self.seen.remove(&place)),
             }
@@ -177,7 +177,7 @@ impl Reader {
 
     fn reading(&mut self, lock: &LockName, nodes: u8, quorum: u8, (before_us, after_us): (u64, u64)) -> Reading {
         let now = Instant::now();
-        let valid: Vec<&Seen> = (1..=nodes)
+        let valid: Vec<&CachedKey> = (1..=nodes)
             .filter_map(|node| self.seen.get(&(node, lock.clone())))
             .filter(|seen| seen.expires.is_none_or(|at| at > now))
             .collect();
@@ -211,7 +211,7 @@ impl Reader {
             epoch: self.epochs.get(lock).copied(),
             expires_us: None,
             ttl_us: left_ms.map(|ms| ms.saturating_mul(1000)),
-            expires: expires.map(|at| at + BEHIND_EXPIRY),
+            expires: expires.map(|at| at + EXPIRY_DELAY),
         }
     }
 
@@ -231,7 +231,7 @@ impl Reader {
 }
 
 /// Reads the keys from one node. Opens a new connection if there is none or the old one fails.
-async fn ask(arena: &Arena, node: u8, connection: Option<MultiplexedConnection>, keys: &[String]) -> Answer {
+async fn ask(arena: &Arena, node: u8, connection: Option<MultiplexedConnection>, keys: &[String]) -> NodeReply {
     let asked = async {
         if let Some(connection) = connection
             && let Ok(answer) = values(connection, keys).await
@@ -244,13 +244,13 @@ async fn ask(arena: &Arena, node: u8, connection: Option<MultiplexedConnection>,
         Ok(Ok(answer)) => answer,
         Ok(Err(error)) => {
             tracing::debug!(node, %error, "the locks could not be read from a Redis node");
-            Answer::Down
+            NodeReply::Down
         }
-        Err(_) => Answer::Silent,
+        Err(_) => NodeReply::Silent,
     }
 }
 
-async fn values(mut connection: MultiplexedConnection, keys: &[String]) -> Result<Answer, LabError> {
+async fn values(mut connection: MultiplexedConnection, keys: &[String]) -> Result<NodeReply, LabError> {
     let mut all = redis::pipe();
     for key in keys {
         all.get(key).pttl(key);
@@ -259,10 +259,11 @@ async fn values(mut connection: MultiplexedConnection, keys: &[String]) -> Resul
     let flat: Vec<redis::Value> = all.query_async(&mut connection).await?;
     let values = flat.chunks(2).map(|pair| {
         let value = pair.first().and_then(|value| redis::from_redis_value_ref::<Option<String>>(value).ok());
-        let pttl_ms = pair.get(1).and_then(|value| redis::from_redis_value_ref::<i64>(value).ok()).unwrap_or(GONE);
+        let pttl_ms =
+            pair.get(1).and_then(|value| redis::from_redis_value_ref::<i64>(value).ok()).unwrap_or(NO_SUCH_KEY);
         // The key may have expired between `GET` and `PTTL`.
-        (value.flatten().filter(|_| pttl_ms != GONE), pttl_ms)
+        (value.flatten().filter(|_| pttl_ms != NO_SUCH_KEY), pttl_ms)
     });
     let values = values.collect();
-    Ok(Answer::Values(connection, began, values))
+    Ok(NodeReply::Values(connection, began, values))
 }

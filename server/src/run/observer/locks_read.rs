@@ -15,7 +15,7 @@ use crate::run::state_watch::StateWatch;
 
 /// How long after its expiry a lock is read again. The delay ensures that the database agrees that the lock has
 /// expired.
-pub(super) const BEHIND_EXPIRY: Duration = Duration::from_micros(500);
+pub(super) const EXPIRY_DELAY: Duration = Duration::from_micros(500);
 
 /// Expiry times computed from a TTL are imprecise. Two that differ by at most this much count as equal.
 const TOLERANCE: Duration = Duration::from_millis(25);
@@ -100,7 +100,7 @@ pub(super) async fn read(
                 epoch: row.try_get("epoch")?,
                 expires_us: row.try_get("expires_us")?,
                 ttl_us,
-                expires: expires.map(|us| began + Duration::from_micros(us) + BEHIND_EXPIRY),
+                expires: expires.map(|us| began + Duration::from_micros(us) + EXPIRY_DELAY),
             })
         })
         .collect()

@@ -10,7 +10,7 @@ use super::{Observer, READ_LIMIT};
 use crate::run::error::ActError;
 
 /// The maximum length of the value that a scenario's SQL query may return, in characters.
-const LONGEST_ANSWER: usize = 65_536;
+const MAX_ANSWER_CHARS: usize = 65_536;
 
 impl Observer {
     /// Runs a built-in query with full privileges. Returns the first column of each row as text.
@@ -70,7 +70,7 @@ impl Observer {
         let whole = format!(
             "with asserted as ({statement}) \
              select left(value::text, {}) from asserted, lateral json_each(row_to_json(asserted)) limit 1",
-            LONGEST_ANSWER + 1
+            MAX_ANSWER_CHARS + 1
         );
         let fetch = async {
             let mut connection = self.reader.connect().await?;
@@ -83,10 +83,10 @@ impl Observer {
             Ok::<_, sqlx::Error>(fetched.flatten())
         };
         let long =
-            || ActError::BadValue(format!("the result of {statement:?} is longer than {LONGEST_ANSWER} characters"));
+            || ActError::BadValue(format!("the result of {statement:?} is longer than {MAX_ANSWER_CHARS} characters"));
         match timeout(READ_LIMIT, fetch).await {
             Ok(Ok(None)) => Ok(Value::Null),
-            Ok(Ok(Some(text))) if text.chars().count() > LONGEST_ANSWER => Err(long()),
+            Ok(Ok(Some(text))) if text.chars().count() > MAX_ANSWER_CHARS => Err(long()),
             Ok(Ok(Some(text))) => serde_json::from_str(&text).map_err(ActError::lab),
             Ok(Err(error)) => Err(ActError::BadValue(format!("{statement:?}: {error}"))),
             Err(_) => Err(ActError::Inconclusive(format!("{statement:?} was not answered within {READ_LIMIT:?}"))),

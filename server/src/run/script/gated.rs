@@ -10,7 +10,7 @@ use locks::scenario::LIMIT_MS;
 use locks::setup::{Gated, Handler, Setup};
 use locks::strategy::LockAt;
 
-use super::incident::{Attempt, Incident, Times};
+use super::incident::{Incident, IncidentAttempt, Times};
 
 /// A store timeout that is long enough not to expire just because the machine is busy.
 const GENEROUS_TIMEOUT_MS: u64 = 2000;
@@ -19,7 +19,7 @@ const MAX_AWAITED_LEASE_MS: u64 = 5000;
 
 /// Extends the acquire timeout of each replica that takes over a Kubernetes Lease. Such a replica must first watch the
 /// Lease for a full lease duration. In the original run, it had done so before the incident began.
-pub(super) fn let_candidates_watch(incident: &mut Incident) {
+pub(super) fn extend_candidate_timeouts(incident: &mut Incident) {
     for attempt in incident.attempts.iter().filter(|attempt| attempt.times.granted.is_some()).skip(1) {
         let own = incident.setup.of_replica(&attempt.id.replica);
         if own.info(&own.strategy).is_some_and(|info| info.lock_at == LockAt::LeaseObject) {
@@ -77,7 +77,7 @@ pub(super) fn steps(incident: &Incident) -> Vec<Action> {
 }
 
 /// Returns the scenario steps that replay one lock attempt, each with its time in the original run for sorting.
-fn advances(incident: &Incident, attempt: &Attempt) -> Vec<(u64, Action)> {
+fn advances(incident: &Incident, attempt: &IncidentAttempt) -> Vec<(u64, Action)> {
     let (name, times) = (&attempt.id.replica, attempt.times);
     let own = incident.setup.of_replica(name);
     let schedule = incident.setup.schedules.iter().find(|schedule| schedule.name == attempt.slot.schedule);
@@ -130,7 +130,7 @@ fn after_the_winner(incident: &Incident, finished: u64) -> u64 {
 }
 
 /// The step that lets an attempt's lease expire. `None` if the attempt released the lock in time.
-fn expiry(incident: &Incident, attempt: &Attempt) -> Option<(u64, Action)> {
+fn expiry(incident: &Incident, attempt: &IncidentAttempt) -> Option<(u64, Action)> {
     let at = attempt.times.trusted_until?;
     let is_running = attempt.times.finished.is_none_or(|finished| finished > at);
     if !is_running && !incident.moves.iter().any(|one| one.disturbs(attempt)) {

@@ -18,14 +18,14 @@ pub(super) struct Incident {
     /// The set-up that was in effect when the incident's first lock attempt began.
     pub setup: Setup,
     /// The attempts, ordered by start time.
-    pub attempts: Vec<Attempt>,
-    pub moves: Vec<Move>,
+    pub attempts: Vec<IncidentAttempt>,
+    pub moves: Vec<IncidentAction>,
     /// Three flags: whether the incident includes an overlap, a stale effect, and a foreign release.
     pub violations: [bool; 3],
 }
 
 #[derive(Clone)]
-pub(super) struct Attempt {
+pub(super) struct IncidentAttempt {
     pub id: AttemptId,
     pub slot: Slot,
     pub times: Times,
@@ -50,14 +50,14 @@ pub(super) struct Times {
 }
 
 /// An action that causes a fault, ends one, or changes the set-up.
-pub(super) struct Move {
+pub(super) struct IncidentAction {
     pub at: u64,
     pub action: Action,
     /// When the fault caused by the action ended.
     until: u64,
 }
 
-impl Move {
+impl IncidentAction {
     /// The replicas that the action names. Empty if it affects all replicas.
     pub fn replicas(&self) -> &[String] {
         match &self.action {
@@ -65,22 +65,22 @@ impl Move {
             | Action::Start(names)
             | Action::Remove(names)
             | Action::Clock { replica: names, .. } => names,
-            action => action.links().map_or(action.strikes(), |links| &links.replica),
+            action => action.links().map_or(action.victims(), |links| &links.replica),
         }
     }
 
-    pub fn affects(&self, attempt: &Attempt) -> bool {
+    pub fn affects(&self, attempt: &IncidentAttempt) -> bool {
         self.replicas().is_empty() || self.replicas().contains(&attempt.id.replica)
     }
 
     /// Whether this action, or the fault that it injected, hit the attempt's replica while the attempt was running.
-    pub fn disturbs(&self, attempt: &Attempt) -> bool {
+    pub fn disturbs(&self, attempt: &IncidentAttempt) -> bool {
         let is_during = self.until >= attempt.times.due && attempt.times.finished.is_none_or(|end| self.at <= end);
         is_during && self.affects(attempt) && !matches!(self.action, Action::Set(_))
     }
 }
 
-impl Attempt {
+impl IncidentAttempt {
     fn is_in(&self, finding: &Finding) -> bool {
         finding.certain && finding.events.iter().any(|seq| self.events.contains(seq))
     }
@@ -100,7 +100,8 @@ pub(super) fn find(events: &[Arc<Event>], schedule: &str) -> Option<Incident> {
     let attempts = involved(main, &all);
     let start = attempts.first()?.times.due;
     // If an attempt never continued after an action such as a kill, it ends at the time of that action.
-    let stopped_at = |attempt: &Attempt| moves.iter().find(|one| one.at >= attempt.times.last && one.disturbs(attempt));
+    let stopped_at =
+        |attempt: &IncidentAttempt| moves.iter().find(|one| one.at >= attempt.times.last && one.disturbs(attempt));
     let end = attempts.iter().map(|attempt| stopped_at(attempt).map_or(attempt.times.last, |one| one.at)).max()?;
     moves.retain(|one| one.until >= start && one.at <= end && attempts.iter().any(|attempt| one.affects(attempt)));
     let is_within = |finding: &Finding| attempts.iter().filter(|attempt| attempt.is_in(finding)).count() > 1;
@@ -110,14 +111,14 @@ pub(super) fn find(events: &[Arc<Event>], schedule: &str) -> Option<Incident> {
 
 /// Returns the attempts since the last reset or change of strategy or guard. In a run without breakpoints, slots that
 /// are still in progress are left out, unless a fault has hit the running attempt.
-fn current_attempts(events: &[Arc<Event>], moves: &[Move]) -> Option<Vec<Attempt>> {
+fn current_attempts(events: &[Arc<Event>], moves: &[IncidentAction]) -> Option<Vec<IncidentAttempt>> {
     let start = events.iter().rposition(|event| match &event.kind {
         Kind::Set { change, .. } => change.strategy.is_some() || change.guard.is_some(),
         kind => matches!(kind, Kind::Began { .. } | Kind::StepBegan { action: Action::Reset, .. }),
     })?;
     let mut all = attempts(&events[start..]);
     if setup_at(events, u64::MAX)?.gated == Gated::No {
-        let is_running = |attempt: &&Attempt| {
+        let is_running = |attempt: &&IncidentAttempt| {
             attempt.outcome.is_none() && !moves.iter().any(|one| one.at >= attempt.times.due && one.disturbs(attempt))
         };
         let running: BTreeSet<Slot> = all.iter().filter(is_running).map(|attempt| attempt.slot.clone()).collect();
@@ -128,7 +129,11 @@ fn current_attempts(events: &[Arc<Event>], moves: &[Move]) -> Option<Vec<Attempt
 
 /// Picks the attempt to reproduce. In order of preference: one with a duplicate effect, one with another violation, one
 /// that a fault hit. Ties go to the latest attempt.
-fn main_attempt<'a>(all: &'a [Attempt], moves: &[Move], verdict: &Verdict) -> Option<&'a Attempt> {
+fn main_attempt<'a>(
+    all: &'a [IncidentAttempt],
+    moves: &[IncidentAction],
+    verdict: &Verdict,
+) -> Option<&'a IncidentAttempt> {
     let certain = findings(verdict).into_iter().flatten().filter(|finding| finding.certain);
     let proofs: BTreeSet<u64> = certain.flat_map(|finding| finding.events.iter().copied()).collect();
     let mut effects = BTreeMap::<&Slot, usize>::new();
@@ -146,11 +151,11 @@ fn main_attempt<'a>(all: &'a [Attempt], moves: &[Move], verdict: &Verdict) -> Op
 }
 
 /// Returns `main` and the other attempts that are needed to reproduce what happened to it.
-fn involved(main: &Attempt, all: &[Attempt]) -> Vec<Attempt> {
-    let mut attempts: Vec<Attempt> = all.iter().filter(|attempt| attempt.slot == main.slot).cloned().collect();
-    let got_lock = |attempt: &Attempt| attempt.times.granted.or(attempt.times.entered);
+fn involved(main: &IncidentAttempt, all: &[IncidentAttempt]) -> Vec<IncidentAttempt> {
+    let mut attempts: Vec<IncidentAttempt> = all.iter().filter(|attempt| attempt.slot == main.slot).cloned().collect();
+    let got_lock = |attempt: &IncidentAttempt| attempt.times.granted.or(attempt.times.entered);
     let holders = attempts.iter().filter_map(got_lock).count();
-    let is_concurrent = |other: &Attempt| {
+    let is_concurrent = |other: &IncidentAttempt| {
         other.id != main.id
             && got_lock(other).is_some_and(|at| {
                 main.times.finished.is_none_or(|_| at < main.times.last) && other.times.last > main.times.due
@@ -174,14 +179,14 @@ fn involved(main: &Attempt, all: &[Attempt]) -> Vec<Attempt> {
 }
 
 /// Returns all attempts that requested the lock or entered the critical section, ordered by start time.
-pub(super) fn attempts(events: &[Arc<Event>]) -> Vec<Attempt> {
+pub(super) fn attempts(events: &[Arc<Event>]) -> Vec<IncidentAttempt> {
     let mut attempts = BTreeMap::new();
     for event in events {
         if let Kind::SlotDue { attempt: id, slot, .. } = &event.kind {
             let times = Times { due: event.at_us, ..Times::default() };
             attempts.insert(
                 id,
-                Attempt {
+                IncidentAttempt {
                     id: id.clone(),
                     slot: slot.clone(),
                     times,
@@ -211,7 +216,7 @@ pub(super) fn attempts(events: &[Arc<Event>]) -> Vec<Attempt> {
         }
         times.last = times.last.max(event.at_us);
     }
-    let mut attempts: Vec<Attempt> =
+    let mut attempts: Vec<IncidentAttempt> =
         attempts.into_values().filter(|attempt| attempt.times.asked.or(attempt.times.entered).is_some()).collect();
     attempts.sort_by_key(|attempt| attempt.times.due);
     attempts
@@ -231,14 +236,14 @@ fn attempt_of(kind: &Kind) -> Option<&AttemptId> {
     }
 }
 
-fn moves(events: &[Arc<Event>]) -> Vec<Move> {
+fn moves(events: &[Arc<Event>]) -> Vec<IncidentAction> {
     let refused = steps_without_effect(events);
     let (mut moves, mut current, mut causes) = (Vec::new(), None, BTreeMap::new());
     for event in events {
         match (&event.kind, current) {
             (Kind::StepBegan { step, action }, _) if is_move(action) && !refused.contains(step) => {
                 current = Some(moves.len());
-                moves.push(Move { at: event.at_us, action: action.clone(), until: event.at_us });
+                moves.push(IncidentAction { at: event.at_us, action: action.clone(), until: event.at_us });
             }
             (Kind::FaultBegan { fault, .. }, Some(index)) => {
                 causes.insert(fault, index);

@@ -9,7 +9,7 @@ use locks::scenario::{Bound, Expect, Scenario, Step};
 use locks::setup::Setup;
 use tokio_util::sync::CancellationToken;
 
-use super::incident::{self, Attempt, Incident, findings};
+use super::incident::{self, Incident, IncidentAttempt, findings};
 use super::{gated, of_log};
 use crate::lab::Lab;
 use crate::run::runner::{Finished, Outcome, run_cancellable};
@@ -46,7 +46,7 @@ pub async fn write(
     cancel: &CancellationToken,
 ) -> Result<RegressionTest, RegressionError> {
     let mut incident = incident::find(events, schedule).ok_or(RegressionError::NoIncident)?;
-    gated::let_candidates_watch(&mut incident);
+    gated::extend_candidate_timeouts(&mut incident);
     let scenario = scenario(events, &incident).map_err(RegressionError::NotRepeated)?;
     let mut tries = 1;
     let verdict = loop {
@@ -128,7 +128,7 @@ fn describe(holders: &[(&str, bool)]) -> String {
 }
 
 /// For each attempt that entered the critical section, returns its replica and whether its effect was accepted.
-fn holders(attempts: &[Attempt]) -> Vec<(&str, bool)> {
+fn holders(attempts: &[IncidentAttempt]) -> Vec<(&str, bool)> {
     let entered = attempts.iter().filter(|attempt| attempt.times.entered.is_some());
     let mut holders: Vec<_> =
         entered.map(|attempt| (attempt.id.replica.as_str(), attempt.effect == Some(EffectAnswer::Accepted))).collect();

@@ -24,7 +24,7 @@ const GAP_US: u64 = 20_000;
 const SLACK_US: u64 = 50_000;
 /// How long a replay waits for a replica to reach its next gate. This is needed after an `advance` without `until`,
 /// which returns immediately.
-const SETTLES_US: u64 = 300_000;
+const SETTLE_US: u64 = 300_000;
 
 /// Builds the steps that replay a log. `events` must be sorted by time. `setup` is the set-up before the first event.
 /// The steps in `refused` are omitted.
@@ -33,12 +33,12 @@ pub(super) fn steps(events: &[&Event], setup: &Setup, refused: &BTreeSet<u32>) -
         events,
         setup: setup.clone(),
         roles: Roles::default(),
-        cast: BTreeMap::new(),
+        assigned_roles: BTreeMap::new(),
         since_us: events.first().map_or(0, |event| event.at_us),
         moved_us: 0,
         settles: false,
         steps: Vec::new(),
-        joins: false,
+        can_merge: false,
     };
     let mut timers = timers(events);
     for (nth, event) in events.iter().enumerate() {
@@ -92,7 +92,7 @@ struct Writer<'a> {
     setup: Setup,
     roles: Roles,
     /// The replicas that already have a `role` step, each with the attempt on which its role is based.
-    cast: BTreeMap<String, Option<AttemptId>>,
+    assigned_roles: BTreeMap<String, Option<AttemptId>>,
     /// When the latest action ended in the original run.
     since_us: u64,
     /// When any lock attempt last made progress in the original run.
@@ -101,7 +101,7 @@ struct Writer<'a> {
     settles: bool,
     steps: Vec<Action>,
     /// Whether the last emitted step is an `advance` that can be merged with the same replica's next `advance`.
-    joins: bool,
+    can_merge: bool,
 }
 
 impl Writer<'_> {
@@ -149,13 +149,13 @@ impl Writer<'_> {
             }
             other => other.clone(),
         };
-        let roles: Vec<RoleStep> = action.strikes().iter().filter_map(|name| self.role(name)).collect();
+        let roles: Vec<RoleStep> = action.victims().iter().filter_map(|name| self.role(name)).collect();
         // A `role` step blocks until some replica holds or awaits the lock, so it needs no timed wait before it.
         self.wait_until(at_us, roles.iter().any(|casting| casting.is != Role::Idle));
         self.steps.extend(roles.into_iter().map(Action::Role));
         self.steps.push(action);
         self.since_us = at_us;
-        (self.joins, self.settles) = (false, false);
+        (self.can_merge, self.settles) = (false, false);
     }
 
     /// Builds a `role` step, so that `name` refers to the replica that has the same role in the replay. Returns `None`
@@ -166,10 +166,10 @@ impl Writer<'_> {
         let schedule = part.map(|(_, part)| part.schedule.clone());
         let is = self.roles.role(name, None);
         let all_idle = self.setup.replicas.iter().all(|name| self.roles.role(name, None) == Role::Idle);
-        if all_idle || self.cast.get(name) == Some(&attempt) {
+        if all_idle || self.assigned_roles.get(name) == Some(&attempt) {
             return None;
         }
-        self.cast.insert(name.to_owned(), attempt);
+        self.assigned_roles.insert(name.to_owned(), attempt);
         Some(RoleStep { replica: name.to_owned(), is, schedule, limit_ms: LIMIT_MS })
     }
 
@@ -194,7 +194,7 @@ impl Writer<'_> {
         let from_us = over_us.unwrap_or(since_us);
         let wait_us = match self.setup.gated {
             // The replica only needs time to reach its next breakpoint, so a short wait is enough.
-            Gated::Yes(_) if self.settles => SETTLES_US.min(at_us - since_us),
+            Gated::Yes(_) if self.settles => SETTLE_US.min(at_us - since_us),
             Gated::Yes(_) => 0,
             Gated::No if role_is_awaited || self.moved_us <= from_us => 0,
             Gated::No => (self.moved_us - from_us + SLACK_US).min(at_us - from_us),
@@ -211,8 +211,8 @@ impl Writer<'_> {
             let setup = self.setup.of_replica(name);
             self.roles.parts(name).filter_map(move |(attempt, part)| {
                 let over_us = part.lease_over_us(&setup).filter(|over_us| (since_us..at_us).contains(over_us))?;
-                let is_struck = self.cast.get(name) == Some(&Some(attempt.clone()));
-                Some((is_struck, over_us, name))
+                let was_hit = self.assigned_roles.get(name) == Some(&Some(attempt.clone()));
+                Some((was_hit, over_us, name))
             })
         });
         over.max().map(|(_, over_us, name)| (name.clone(), over_us))
@@ -252,7 +252,9 @@ impl Writer<'_> {
         let to_a_command = matches!(until, Some(Gate::Send(_)));
         match self.steps.last_mut() {
             // Merge consecutive `advance` steps of the same replica into one.
-            Some(Action::Advance(last)) if self.joins && !to_a_command && until.is_some() && last.replica == [name] => {
+            Some(Action::Advance(last))
+                if self.can_merge && !to_a_command && until.is_some() && last.replica == [name] =>
+            {
                 last.until.clone_from(&until);
             }
             _ => {
@@ -261,7 +263,7 @@ impl Writer<'_> {
             }
         }
         self.settles = until.is_none();
-        self.joins = until.is_some() && !to_a_command;
+        self.can_merge = until.is_some() && !to_a_command;
     }
 }
 

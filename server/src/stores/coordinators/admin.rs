@@ -22,7 +22,7 @@ pub enum Admin {
 }
 
 /// The queue of a lock: its holder, followed by the waiters.
-pub struct Line {
+pub struct LockQueue {
     pub tokens: Vec<String>,
     /// The remaining time of the holder's lease, rounded down. `None` for ZooKeeper, which does not report it.
     pub seconds_left: Option<i64>,
@@ -42,7 +42,7 @@ impl Admin {
         timeout(CONNECT_LIMIT, connected).await?
     }
 
-    pub async fn line(&mut self, lock: &str) -> io::Result<Line> {
+    pub async fn line(&mut self, lock: &str) -> io::Result<LockQueue> {
         match self {
             Admin::Etcd(etcd) => {
                 let keys = keys_under(etcd, &format!("/locks/{lock}/")).await?;
@@ -52,12 +52,12 @@ impl Admin {
                     }
                     None => None,
                 };
-                Ok(Line { tokens: keys.into_iter().map(|key| key.value).collect(), seconds_left })
+                Ok(LockQueue { tokens: keys.into_iter().map(|key| key.value).collect(), seconds_left })
             }
             Admin::ZooKeeper(client) => {
                 let names = children(client, &format!("/locks/{lock}")).await?;
                 let tokens = names.iter().filter_map(|name| Some(parse_node(name)?.1.to_owned())).collect();
-                Ok(Line { tokens, seconds_left: None })
+                Ok(LockQueue { tokens, seconds_left: None })
             }
         }
     }
@@ -69,7 +69,7 @@ impl Admin {
     }
 
     /// Removes the holder and the waiters of every lock, as if every lease and session had expired.
-    pub async fn empty_lines(&mut self) -> io::Result<()> {
+    pub async fn clear_queues(&mut self) -> io::Result<()> {
         match self {
             Admin::Etcd(etcd) => {
                 for key in keys_under(etcd, "/locks/").await?.iter().rev() {
@@ -89,7 +89,7 @@ impl Admin {
 
     /// Deletes all of this run's keys from etcd or ZooKeeper.
     pub async fn delete_all(&mut self) -> io::Result<()> {
-        self.empty_lines().await?;
+        self.clear_queues().await?;
         match self {
             Admin::Etcd(etcd) => {
                 etcd.request("kv/deleterange", json!({ "key": "/", "range_end": "/~" })).await.map(drop)
@@ -107,7 +107,7 @@ impl Admin {
     }
 
     /// Makes a dummy write, and returns the store's new revision (etcd) or transaction id (ZooKeeper).
-    pub async fn count_up(&mut self) -> io::Result<i64> {
+    pub async fn bump_revision(&mut self) -> io::Result<i64> {
         let reply = match self {
             Admin::Etcd(etcd) => etcd.execute(r#"kv/put {"key": "/counter"}"#, &[]).await?,
             Admin::ZooKeeper(client) => client.execute("create -p /locks", &[]).await?,

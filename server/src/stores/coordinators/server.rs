@@ -12,8 +12,8 @@ use tokio::net::TcpSocket;
 use super::admin::Admin;
 use super::programs::Installed;
 use crate::link::Upstream;
-use crate::stores::{StoreError, at, environment, last_words, log_file};
-use crate::warden::limits::Limits;
+use crate::stores::{StoreError, at, environment, log_file, log_tail};
+use crate::warden::limits::ResourceLimits;
 use crate::warden::{Io, Process, Spawn, User, Warden};
 
 /// The start timeout is long, because ZooKeeper's JVM starts slowly on a busy machine.
@@ -97,7 +97,7 @@ impl Server {
             env,
             folder: self.sockets.clone(),
             user: user.cloned(),
-            limits: Limits::default(),
+            limits: ResourceLimits::default(),
             io: Io::Nothing,
             errors: log_file(&log)?,
         };
@@ -105,11 +105,11 @@ impl Server {
         let until = Instant::now() + START_LIMIT;
         while Admin::connect(self.store, &self.upstream, "").await.is_err() {
             if let Some(exit) = process.exit() {
-                return Err(StoreError::Died { what, exit: exit.to_string(), log: last_words(&log) });
+                return Err(StoreError::Died { what, exit: exit.to_string(), log: log_tail(&log) });
             }
             if Instant::now() > until {
                 process.kill().await?;
-                return Err(StoreError::Silent { what, limit: START_LIMIT, log: last_words(&log) });
+                return Err(StoreError::Silent { what, limit: START_LIMIT, log: log_tail(&log) });
             }
             tokio::time::sleep(CHECK_INTERVAL).await;
         }

@@ -8,7 +8,7 @@ use crate::common::{aegis, data_dir};
 use crate::learner::Learner;
 
 /// The timeout for running the scenario that the learner wrote.
-const MEASURED: Duration = Duration::from_secs(120);
+const MEASURE_LIMIT: Duration = Duration::from_secs(120);
 
 pub async fn holds_and_fails(one: &Learner) {
     run_own_test(one, "pg-lease", "an expectation failed").await;
@@ -70,5 +70,5 @@ async fn run_own_test(one: &Learner, strategy: &str, outcome: &str) {
         "const of = document.getElementById('l-own'), run = of.querySelector('a')?.getAttribute('href');
          return of.textContent.includes('Under {strategy}: {outcome}') && run !== window.ownRun && (window.ownRun = run, true)"
     );
-    one.until_within(MEASURED, &format!("{strategy}: {outcome}"), &over).await;
+    one.until_within(MEASURE_LIMIT, &format!("{strategy}: {outcome}"), &over).await;
 }

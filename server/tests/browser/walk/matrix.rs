@@ -6,7 +6,7 @@ use std::time::Duration;
 use crate::learner::Learner;
 
 /// The timeout for measuring a few matrix cells, or for comparing several strategies under one fault.
-const MEASURED: Duration = Duration::from_secs(120);
+const MEASURE_LIMIT: Duration = Duration::from_secs(120);
 
 /// Runs a strategy comparison for each of three faults. Before each one, predicts the results of four strategies.
 pub async fn races(one: &Learner) {
@@ -18,7 +18,7 @@ pub async fn races(one: &Learner) {
             }
             one.press_by("button[name=race]").await;
             let over = "return document.querySelector('[data-busy=false] .race-v b') !== null";
-            one.until_within(MEASURED, &format!("the race {race}"), over).await;
+            one.until_within(MEASURE_LIMIT, &format!("the race {race}"), over).await;
         })
         .await;
     }
@@ -48,7 +48,7 @@ async fn measure_with_guard(one: &Learner) {
     }
     let shown = faults.map(|fault| format!("a.mx-b[href*='cell=pg-lease/{fault}']")).join(",");
     let shown = format!("return document.querySelectorAll(\"{shown}\").length === 4");
-    one.until_within(MEASURED, "four cells behind the guard", &shown).await;
+    one.until_within(MEASURE_LIMIT, "four cells behind the guard", &shown).await;
 }
 
 /// Predict that a strategy covers a fault.

@@ -8,7 +8,7 @@ mod scenes;
 use app::lesson::Lesson;
 
 use crate::common::served::Served;
-use crate::hand::Hand;
+use crate::device::InputDevice;
 use crate::learner::Learner;
 
 macro_rules! walks {
@@ -19,13 +19,13 @@ macro_rules! walks {
             #[tokio::test(flavor = "multi_thread")]
             #[ignore = "needs the page and a browser: scripts/test runs it"]
             async fn by_mouse() {
-                walk(Hand::Mouse, $steps, $size).await;
+                walk(InputDevice::Mouse, $steps, $size).await;
             }
 
             #[tokio::test(flavor = "multi_thread")]
             #[ignore = "needs the page and a browser: scripts/test runs it"]
             async fn by_keyboard() {
-                walk(Hand::Keyboard, $steps, DESKTOP).await;
+                walk(InputDevice::Keyboard, $steps, DESKTOP).await;
             }
         }
     )*};
@@ -43,9 +43,9 @@ walks! {
     step_7: &[7], DESKTOP;
 }
 
-async fn walk(hand: Hand, steps: &[u8], (width, height): (u32, u32)) {
+async fn walk(device: InputDevice, steps: &[u8], (width, height): (u32, u32)) {
     let lab = Served::start();
-    let learner = Learner::open(hand, width, height).await;
+    let learner = Learner::open(device, width, height).await;
     learner.to_step(&lab, 1).await;
     for &step in steps {
         learner.follow(&format!("#l-steps a[href='/lesson/{step}']")).await;

@@ -4,7 +4,7 @@ use locks::event::{Event, Kind, ProcessState, Source};
 
 use super::wire::{answer_words, result};
 use crate::stage::view::{epoch_words, words};
-use crate::stage::wire::Answer;
+use crate::stage::wire::WireReply;
 
 /// An event as a line of the log.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -97,7 +97,7 @@ fn describe(kind: &Kind) -> (&'static str, String) {
         }
         Kind::Sent { command, .. } => ("command sent", format!("{} to {}", command.name, command.to)),
         Kind::Answered { name, reply, took_us, .. } => {
-            let reply = result(&Answer::Store(reply.clone()));
+            let reply = result(&WireReply::Store(reply.clone()));
             ("command answered", format!("{name}: {reply}, {}", words::fine_ms(*took_us)))
         }
         Kind::Granted { epoch, token, .. } => {

@@ -9,7 +9,7 @@ use crate::stage::Stage;
 use crate::stage::view::words;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub struct Cell {
+pub struct SheetCellData {
     pub text: String,
     /// The replica whose coloured badge is shown in this table cell, if any.
     pub replica: Option<String>,
@@ -19,16 +19,16 @@ pub struct Cell {
     pub harm: bool,
 }
 
-fn text_cell(text: impl Into<String>) -> Cell {
-    Cell { text: text.into(), ..Cell::default() }
+fn text_cell(text: impl Into<String>) -> SheetCellData {
+    SheetCellData { text: text.into(), ..SheetCellData::default() }
 }
 
-fn number_cell(text: impl Into<String>) -> Cell {
-    Cell { text: text.into(), number: true, ..Cell::default() }
+fn number_cell(text: impl Into<String>) -> SheetCellData {
+    SheetCellData { text: text.into(), number: true, ..SheetCellData::default() }
 }
 
-fn replica_cell(name: &str) -> Cell {
-    Cell { replica: Some(name.to_owned()), ..Cell::default() }
+fn replica_cell(name: &str) -> SheetCellData {
+    SheetCellData { replica: Some(name.to_owned()), ..SheetCellData::default() }
 }
 
 /// A table of a store, or the keys of a Redis node.
@@ -40,7 +40,7 @@ pub struct Sheet {
     /// Column names, each with whether its values are numbers.
     pub heads: Vec<(String, bool)>,
     /// The rows, newest first. The `bool` is `true` if the event at the current playback position wrote the row.
-    pub rows: Vec<(bool, Vec<Cell>)>,
+    pub rows: Vec<(bool, Vec<SheetCellData>)>,
 }
 
 /// List all reported tables and Redis keys. `schedule`, if set, filters the audit rows and the sink's effects.
@@ -72,10 +72,10 @@ pub fn sheets(stage: &Stage, schedule: Option<&str>) -> Vec<Sheet> {
             }
         }
         let line = |row: &crate::stage::tables::Row| {
-            let cells = heads.iter().map(|(head, right)| Cell {
+            let cells = heads.iter().map(|(head, right)| SheetCellData {
                 text: row.cells.get(head).map(value_words).unwrap_or_default(),
                 number: *right,
-                ..Cell::default()
+                ..SheetCellData::default()
             });
             (row.seq == stage.seq, cells.collect())
         };
@@ -110,7 +110,11 @@ fn audit(stage: &Stage, schedule: Option<&str>) -> Sheet {
             let twice = row.outcome == Outcome::Executed
                 && audit.iter().filter(|other| other.slot == row.slot && other.outcome == Outcome::Executed).count()
                     > 1;
-            let outcome = Cell { text: row.outcome.name().to_ascii_uppercase(), harm: twice, ..Cell::default() };
+            let outcome = SheetCellData {
+                text: row.outcome.name().to_ascii_uppercase(),
+                harm: twice,
+                ..SheetCellData::default()
+            };
             let cells = vec![
                 text_cell(words::clock(row.slot.fire_ms)),
                 text_cell(row.slot.schedule.clone()),
@@ -141,7 +145,7 @@ fn settlements(stage: &Stage, schedule: Option<&str>) -> Sheet {
                 text_cell(effect.slot.schedule.clone()),
                 replica_cell(&effect.attempt.replica),
                 number_cell(effect.epoch.map_or("–".to_owned(), |epoch| epoch.to_string())),
-                Cell { text: result, harm: is_duplicate, ..Cell::default() },
+                SheetCellData { text: result, harm: is_duplicate, ..SheetCellData::default() },
             ];
             (effect.seq == stage.seq, cells)
         },

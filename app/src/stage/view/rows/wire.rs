@@ -4,7 +4,7 @@ use locks::event::{EffectAnswer, Param, Reply};
 
 use crate::stage::Stage;
 use crate::stage::view::words;
-use crate::stage::wire::{Answer, Route, WireRow};
+use crate::stage::wire::{Route, WireReply, WireRow};
 
 /// One row of the Wire tab: a request and its reply.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -92,19 +92,19 @@ fn param_words(param: &Param) -> String {
 }
 
 /// Format the reply of a store or sink.
-pub fn result(what: &Answer) -> String {
+pub fn result(what: &WireReply) -> String {
     match what {
-        Answer::Sink(answer) => answer_words(answer),
-        Answer::Store(Reply::Rows { affected: 1, row }) if row.is_empty() => "1 row".to_owned(),
-        Answer::Store(Reply::Rows { affected, row }) if row.is_empty() => format!("{affected} rows"),
-        Answer::Store(Reply::Rows { row, .. }) => row.iter().map(param_words).collect::<Vec<_>>().join(", "),
-        Answer::Store(Reply::Redis(Param::Null)) => "(nil)".to_owned(),
-        Answer::Store(Reply::Redis(param)) => param_words(param),
-        Answer::Store(Reply::Adapter { line, .. }) => line.clone(),
-        Answer::Store(Reply::Busy) => "busy".to_owned(),
-        Answer::Store(Reply::Refused { code, message }) => format!("refused {code}: {message}"),
-        Answer::Store(Reply::NotSent) => "not sent".to_owned(),
-        Answer::Store(Reply::Unknown) => "no answer in time".to_owned(),
+        WireReply::Sink(answer) => answer_words(answer),
+        WireReply::Store(Reply::Rows { affected: 1, row }) if row.is_empty() => "1 row".to_owned(),
+        WireReply::Store(Reply::Rows { affected, row }) if row.is_empty() => format!("{affected} rows"),
+        WireReply::Store(Reply::Rows { row, .. }) => row.iter().map(param_words).collect::<Vec<_>>().join(", "),
+        WireReply::Store(Reply::Redis(Param::Null)) => "(nil)".to_owned(),
+        WireReply::Store(Reply::Redis(param)) => param_words(param),
+        WireReply::Store(Reply::Adapter { line, .. }) => line.clone(),
+        WireReply::Store(Reply::Busy) => "busy".to_owned(),
+        WireReply::Store(Reply::Refused { code, message }) => format!("refused {code}: {message}"),
+        WireReply::Store(Reply::NotSent) => "not sent".to_owned(),
+        WireReply::Store(Reply::Unknown) => "no answer in time".to_owned(),
     }
 }
 

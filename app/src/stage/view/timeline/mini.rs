@@ -2,7 +2,7 @@
 
 use std::fmt::Write;
 
-use super::{ShownSchedules, clashes, sections};
+use super::{ShownSchedules, overlap_periods, sections};
 use crate::stage::Stage;
 use crate::stage::view::hue;
 
@@ -31,8 +31,8 @@ pub fn mini(stage: &Stage, shown: &ShownSchedules, now_us: u64) -> (String, u64,
             hue(&section.attempt.replica)
         );
     }
-    for clash in clashes(stage, shown) {
-        let (a, b) = (x(clash.from_us), x(clash.until_us.unwrap_or(now_us)));
+    for overlap in overlap_periods(stage, shown) {
+        let (a, b) = (x(overlap.from_us), x(overlap.until_us.unwrap_or(now_us)));
         _ = write!(
             svg,
             r#"<rect x="{a:.1}" y="0" width="{:.1}" height="{HEIGHT}" class="viol-mini"/>"#,

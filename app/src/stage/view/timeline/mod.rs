@@ -10,32 +10,32 @@ use locks::judge::Job;
 use crate::stage::Stage;
 use crate::stage::track::{Section, Span};
 
-mod clash;
-mod ground;
+mod background;
 mod marks;
 mod mini;
+mod overlap;
 mod scale;
 mod table;
 
-pub use clash::{Clash, clashes};
-pub use ground::{ground, scheduled};
+pub use background::{background, scheduled};
 pub use marks::{Mark, marks};
 pub use mini::mini;
-pub use scale::{Piece, Scale};
+pub use overlap::{Overlap, overlap_periods};
+pub use scale::{Scale, Segment};
 pub use table::{TableRow, table};
 
 /// Height of the axis, in pixels.
-pub const AXIS: f64 = 18.0;
+pub const AXIS_HEIGHT: f64 = 18.0;
 /// Height of the top row, which shows due slots, faults and set-up changes.
-pub const CAUSES: f64 = 22.0;
+pub const CAUSES_HEIGHT: f64 = 22.0;
 /// Height of a replica's lane if one schedule is shown.
-pub const REPLICA: f64 = 32.0;
+pub const REPLICA_HEIGHT: f64 = 32.0;
 /// Height of a replica's lane if all schedules are shown.
-pub const REPLICA_ALL: f64 = 44.0;
+pub const REPLICA_HEIGHT_ALL: f64 = 44.0;
 /// Height of the sink's lane, and of the store's lane if one schedule is shown.
-pub const STORE: f64 = 28.0;
+pub const STORE_HEIGHT: f64 = 28.0;
 /// Height of the store's lane if all schedules are shown.
-pub const STORE_ALL: f64 = 36.0;
+pub const STORE_HEIGHT_ALL: f64 = 36.0;
 pub const JUDGE: f64 = 22.0;
 
 /// The schedules that the timeline shows.
@@ -90,9 +90,9 @@ pub struct Lanes {
 
 impl Lanes {
     pub fn new(stage: &Stage, shown: &ShownSchedules) -> Lanes {
-        let replica_height = if shown.is_all() { REPLICA_ALL } else { REPLICA };
-        let store_height = if shown.is_all() { STORE_ALL } else { STORE };
-        let mut y = AXIS + CAUSES;
+        let replica_height = if shown.is_all() { REPLICA_HEIGHT_ALL } else { REPLICA_HEIGHT };
+        let store_height = if shown.is_all() { STORE_HEIGHT_ALL } else { STORE_HEIGHT };
+        let mut y = AXIS_HEIGHT + CAUSES_HEIGHT;
         let mut replicas = Vec::new();
         for name in stage.replicas.keys() {
             replicas.push((name.clone(), y));
@@ -100,7 +100,7 @@ impl Lanes {
         }
         let store = y;
         let sink = store + store_height;
-        let judge = sink + STORE;
+        let judge = sink + STORE_HEIGHT;
         Lanes { replicas, replica_height, store, store_height, sink, judge, height: judge + JUDGE }
     }
 

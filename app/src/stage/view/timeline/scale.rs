@@ -6,12 +6,12 @@ use std::collections::BTreeMap;
 /// The width to which a long idle period is collapsed, in pixels.
 pub const GAP: f64 = 44.0;
 /// Padding before a busy period, in pixels. The padding after it is larger, to leave room for the last label.
-const BEFORE: f64 = 26.0;
-const AFTER: f64 = 92.0;
+const PADDING_BEFORE: f64 = 26.0;
+const PADDING_AFTER: f64 = 92.0;
 
 /// A segment of the time axis: a period with activity, or the collapsed idle time between two such periods.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub struct Piece {
+pub struct Segment {
     pub from_us: u64,
     /// The segment's end time. Times after the last segment are extrapolated from it.
     pub to_us: u64,
@@ -26,7 +26,7 @@ pub struct Piece {
 #[derive(Clone, Debug, PartialEq)]
 pub struct Scale {
     /// The segments of the time axis, in chronological order. Never empty.
-    pub pieces: Vec<Piece>,
+    pub segments: Vec<Segment>,
     per_us: f64,
 }
 
@@ -35,8 +35,8 @@ impl Scale {
     /// than `max_gap` pixels are collapsed.
     pub fn new(busy: &[(u64, u64)], origin_us: u64, now_us: u64, px_per_s: f64, max_gap: f64) -> Scale {
         let per_us = px_per_s / 1e6;
-        let before = (BEFORE / per_us) as u64;
-        let after = (AFTER / per_us) as u64;
+        let before = (PADDING_BEFORE / per_us) as u64;
+        let after = (PADDING_AFTER / per_us) as u64;
         // Pad each busy period on both sides, then merge the periods that are close together.
         let mut starts: BTreeMap<u64, u64> = BTreeMap::new();
         for (from, to) in busy {
@@ -59,16 +59,16 @@ impl Scale {
         if joined.is_empty() {
             joined.push((origin_us, origin_us));
         }
-        let mut pieces = Vec::with_capacity(joined.len() * 2);
+        let mut segments = Vec::with_capacity(joined.len() * 2);
         let mut x = 0.0;
         let mut last_to: Option<u64> = None;
         for (from, to) in joined {
             if let Some(last) = last_to {
-                pieces.push(Piece { from_us: last, to_us: from, x, x_to: x + GAP, gap: true });
+                segments.push(Segment { from_us: last, to_us: from, x, x_to: x + GAP, gap: true });
                 x += GAP;
             }
             let width = (to - from) as f64 * per_us;
-            pieces.push(Piece { from_us: from, to_us: to, x, x_to: x + width, gap: false });
+            segments.push(Segment { from_us: from, to_us: to, x, x_to: x + width, gap: false });
             x += width;
             last_to = Some(to);
         }
@@ -79,38 +79,38 @@ impl Scale {
             let width = (now_us - last) as f64 * per_us;
             let gap = width > max_gap.max(GAP);
             let x_to = if gap { x + GAP } else { x + width };
-            pieces.push(Piece { from_us: last, to_us: now_us, x, x_to, gap });
+            segments.push(Segment { from_us: last, to_us: now_us, x, x_to, gap });
         }
-        Scale { pieces, per_us }
+        Scale { segments, per_us }
     }
 
     /// Create a linear scale that maps `from_us..to_us` to `width` pixels.
     pub fn linear(from_us: u64, to_us: u64, width: f64) -> Scale {
         let per_us = width / to_us.saturating_sub(from_us).max(1) as f64;
-        Scale { pieces: vec![Piece { from_us, to_us, x: 0.0, x_to: width, gap: false }], per_us }
+        Scale { segments: vec![Segment { from_us, to_us, x: 0.0, x_to: width, gap: false }], per_us }
     }
 
     /// Convert a time to an x position.
     pub fn x(&self, at_us: u64) -> f64 {
-        let i = self.pieces.partition_point(|piece| piece.to_us < at_us).min(self.pieces.len() - 1);
-        let piece = &self.pieces[i];
-        if piece.gap {
-            let part = at_us.saturating_sub(piece.from_us) as f64 / (piece.to_us - piece.from_us).max(1) as f64;
-            piece.x + part.min(1.0) * (piece.x_to - piece.x)
+        let i = self.segments.partition_point(|segment| segment.to_us < at_us).min(self.segments.len() - 1);
+        let segment = &self.segments[i];
+        if segment.gap {
+            let part = at_us.saturating_sub(segment.from_us) as f64 / (segment.to_us - segment.from_us).max(1) as f64;
+            segment.x + part.min(1.0) * (segment.x_to - segment.x)
         } else {
-            piece.x + (at_us as f64 - piece.from_us as f64) * self.per_us
+            segment.x + (at_us as f64 - segment.from_us as f64) * self.per_us
         }
     }
 
     /// Convert an x position to a time.
     pub fn at(&self, x: f64) -> u64 {
-        let i = self.pieces.partition_point(|piece| piece.x_to < x).min(self.pieces.len() - 1);
-        let piece = &self.pieces[i];
-        let at = if piece.gap {
-            let part = ((x - piece.x) / (piece.x_to - piece.x)).clamp(0.0, 1.0);
-            piece.from_us as f64 + part * (piece.to_us - piece.from_us) as f64
+        let i = self.segments.partition_point(|segment| segment.x_to < x).min(self.segments.len() - 1);
+        let segment = &self.segments[i];
+        let at = if segment.gap {
+            let part = ((x - segment.x) / (segment.x_to - segment.x)).clamp(0.0, 1.0);
+            segment.from_us as f64 + part * (segment.to_us - segment.from_us) as f64
         } else {
-            piece.from_us as f64 + (x - piece.x) / self.per_us
+            segment.from_us as f64 + (x - segment.x) / self.per_us
         };
         at.max(0.0) as u64
     }
@@ -144,17 +144,17 @@ mod tests {
     #[test]
     fn only_long_gaps_are_shortened() {
         let scale = scale(13 * S);
-        assert_eq!(scale.pieces.iter().filter(|piece| piece.gap).count(), 1);
+        assert_eq!(scale.segments.iter().filter(|segment| segment.gap).count(), 1);
         assert!(scale.x(12 * S) - scale.x(2 * S) < 200.0);
         let near = Scale::new(&[(S, 2 * S), (S * 5 / 2, 3 * S)], 0, 3 * S, 300.0, 130.0);
-        assert!(near.pieces.iter().all(|piece| !piece.gap));
+        assert!(near.segments.iter().all(|segment| !segment.gap));
         assert!((near.x(3 * S) - near.x(2 * S) - 300.0).abs() < 0.01, "linear outside gaps");
     }
 
     #[test]
     fn period_that_ends_before_its_start_takes_no_space() {
         let scale = Scale::new(&[(5 * S, S)], 0, S, 420.0, 130.0);
-        assert!(scale.pieces.iter().all(|piece| piece.x_to >= piece.x && piece.x_to < 1000.0), "{scale:?}");
+        assert!(scale.segments.iter().all(|segment| segment.x_to >= segment.x && segment.x_to < 1000.0), "{scale:?}");
     }
 
     #[test]

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 
 use locks::event::EffectAnswer;
 
-use super::{ShownSchedules, clashes, marks, schedule_of, sections};
+use super::{ShownSchedules, marks, overlap_periods, schedule_of, sections};
 use crate::stage::Stage;
 use crate::stage::track::Span;
 use crate::stage::view::words;
@@ -86,9 +86,9 @@ pub fn table(stage: &Stage, shown: &ShownSchedules, now_us: u64, max: usize) -> 
         let span = (effect.at_us, Some(effect.at_us));
         add(&stage.setup.sink.to_string(), Some(&effect.attempt.replica), span, what, harm);
     }
-    for clash in clashes(stage, shown) {
-        let what = format!("{}overlap of {}", shown.prefix(schedule_of(&clash.lock)), clash.replicas.join(", "));
-        add("judge", None, (clash.from_us, clash.until_us), what, true);
+    for overlap in overlap_periods(stage, shown) {
+        let what = format!("{}overlap of {}", shown.prefix(schedule_of(&overlap.lock)), overlap.replicas.join(", "));
+        add("judge", None, (overlap.from_us, overlap.until_us), what, true);
     }
     for cause in
         stage.track.causes.iter().filter(|cause| cause.schedule.as_deref().is_none_or(|s| shown.row(s).is_some()))

@@ -19,7 +19,7 @@ pub(super) struct MapLabel<'a> {
     /// Text in a monospaced font.
     pub code: &'a str,
     /// Bold text.
-    pub loud: &'a str,
+    pub bold: &'a str,
     /// Normal text.
     pub text: String,
     /// Further CSS classes.
@@ -32,13 +32,13 @@ impl MapLabel<'_> {
     }
 
     fn is_bare(&self) -> bool {
-        self.code.is_empty() && self.loud.is_empty() && self.text.is_empty()
+        self.code.is_empty() && self.bold.is_empty() && self.text.is_empty()
     }
 
     fn width(&self) -> i32 {
-        let (code, loud, text) = (chars(self.code), chars(self.loud), chars(&self.text));
-        let gaps = [code, loud, text].iter().filter(|n| **n > 0).count() as i32 * 5;
-        self.head() + (code * 67 + loud * 64 + text * 59) / 10 + gaps + 2
+        let (code, bold, text) = (chars(self.code), chars(self.bold), chars(&self.text));
+        let gaps = [code, bold, text].iter().filter(|n| **n > 0).count() as i32 * 5;
+        self.head() + (code * 67 + bold * 64 + text * 59) / 10 + gaps + 2
     }
 
     fn draw(&self, area: Area, whole: bool, out: &mut String) {
@@ -65,7 +65,7 @@ impl MapLabel<'_> {
         }
         if whole {
             at += 2;
-            for (text, class, wide) in [(self.code, "pc", 67), (self.loud, "pl", 64), (self.text.as_str(), "pt", 59)] {
+            for (text, class, wide) in [(self.code, "pc", 67), (self.bold, "pl", 64), (self.text.as_str(), "pt", 59)] {
                 if !text.is_empty() {
                     _ = write!(out, r#"<text x="{at}" y="14" class="{class}">{}</text>"#, escaped(text));
                     at += chars(text) * wide / 10 + 5;

@@ -96,7 +96,7 @@ fn held_back<'a>(view: &MapView<'a>, link: &Link) -> Vec<&'a Packet> {
 fn label<'a>(view: &MapView<'a>, link: &Link) -> Option<MapLabel<'a>> {
     let since_text = |since: u64| words::short(view.now_us.saturating_sub(since) / 10_000 * 10_000);
     let small = view.geometry.small;
-    let kept = if link.keeps(Direction::Request) { held_back(view, link) } else { Vec::new() };
+    let kept = if link.holds_back(Direction::Request) { held_back(view, link) } else { Vec::new() };
     let (icon, what, since) = match link {
         Link { cut_us: Some(since), .. } => ("cut", "cut", *since),
         Link { requests_us: Some(since), .. } => ("hand", "held", *since),

@@ -6,11 +6,11 @@
 //! |---|---|
 //! | [`geometry`] | the layout |
 //! | [`links`] | the lines, and the faults of links |
-//! | [`faces`] | the boxes of stores and replicas |
+//! | [`boxes`] | the boxes of stores and replicas |
 //! | [`packets`] | the positions of messages |
 //! | [`targets`] | everything that can be clicked or focused |
 
-pub mod faces;
+pub mod boxes;
 pub mod geometry;
 mod labels;
 pub mod links;

@@ -15,15 +15,15 @@ use crate::stage::replica::Process;
 use crate::stage::topology::{Link, Packet};
 use crate::stage::view::rows::result;
 use crate::stage::view::words;
-use crate::stage::wire::Answer;
+use crate::stage::wire::WireReply;
 
 /// The minimum and maximum time that an animated message takes to travel half of its link, in microseconds.
-const HALF_US: (u64, u64) = (150_000, 600_000);
+const HALF_LINK_US: (u64, u64) = (150_000, 600_000);
 /// After this many microseconds of waiting, a message's label shows the waiting time.
-const LONG_US: u64 = 150_000;
+const SHOW_WAIT_AFTER_US: u64 = 150_000;
 
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub struct Place {
+pub struct PacketPosition {
     pub direction: Direction,
     /// How far the message is along the line, from 0 (at the replica) to 1 (at the store).
     pub part: f64,
@@ -33,23 +33,23 @@ pub struct Place {
 
 /// Compute a message's position on its link. `None` if the message is not in flight. `still` turns animation off, so
 /// that the position follows the log exactly.
-pub fn place(packet: &Packet, link: Option<&Link>, stopped: bool, now_us: u64, still: bool) -> Option<Place> {
+pub fn place(packet: &Packet, link: Option<&Link>, stopped: bool, now_us: u64, still: bool) -> Option<PacketPosition> {
     let then = |stamp: Option<u64>| stamp.filter(|at| *at <= now_us);
     let (passed, replied, answered) = (then(packet.passed_us), then(packet.replied_us), then(packet.answered_us));
-    let at = |direction, part, waits_us| Some(Place { direction, part, waits_us });
+    let at = |direction, part, waits_us| Some(PacketPosition { direction, part, waits_us });
     let since = now_us.checked_sub(packet.sent_us)?;
-    let keeps = |direction| link.is_some_and(|link| link.keeps(direction));
+    let holds_back = |direction| link.is_some_and(|link| link.holds_back(direction));
     let slow = packet.delay_ms > 0;
-    let half = if still { 0 } else { (packet.delay_ms * 500).clamp(HALF_US.0, HALF_US.1) };
+    let half = if still { 0 } else { (packet.delay_ms * 500).clamp(HALF_LINK_US.0, HALF_LINK_US.1) };
 
     let Some(passed) = passed else {
         // After the sender times out, draw the request only while the proxy still buffers it.
-        if answered.is_some() && !keeps(Direction::Request) && !slow {
+        if answered.is_some() && !holds_back(Direction::Request) && !slow {
             return None;
         }
         let waits = since >= half;
         let part = if waits { 0.5 } else { 0.5 * part_of(since, half) };
-        let part = if still && !keeps(Direction::Request) && !slow { 0.25 } else { part };
+        let part = if still && !holds_back(Direction::Request) && !slow { 0.25 } else { part };
         return at(Direction::Request, part, waits.then_some(packet.sent_us + half));
     };
     let arrives = if passed - packet.sent_us <= half { packet.sent_us + 2 * half } else { passed + half };
@@ -61,7 +61,7 @@ pub fn place(packet: &Packet, link: Option<&Link>, stopped: bool, now_us: u64, s
         return if answered.is_some() { None } else { at(Direction::Request, 0.86, Some(arrives.max(passed))) };
     };
     let leaves = replied.max(arrives);
-    let back = if still { 0 } else { 2 * HALF_US.0 };
+    let back = if still { 0 } else { 2 * HALF_LINK_US.0 };
     if now_us < leaves + back {
         return at(Direction::Reply, 1.0 - part_of(now_us - leaves, back), None);
     }
@@ -78,7 +78,7 @@ fn part_of(some: u64, whole: u64) -> f64 {
 }
 
 /// The position of a message on this map.
-pub(super) fn placed(view: &MapView<'_>, packet: &Packet) -> Option<Place> {
+pub(super) fn placed(view: &MapView<'_>, packet: &Packet) -> Option<PacketPosition> {
     let stage = view.stage;
     let link = stage.topology.link(&packet.replica, packet.to);
     let stopped = stage.replicas.get(&packet.replica).is_some_and(|replica| replica.process == Process::Stopped);
@@ -98,11 +98,11 @@ fn is_stale(view: &MapView<'_>, packet: &Packet) -> bool {
 pub fn svg(view: &MapView<'_>) -> String {
     let mut out = String::new();
     let mut space = links::space(view);
-    let mut under_way: Vec<(&Packet, Place)> =
+    let mut run_status: Vec<(&Packet, PacketPosition)> =
         view.stage.topology.packets.iter().filter_map(|packet| Some((packet, placed(view, packet)?))).collect();
     // Lay out waiting messages first, then the others from newest to oldest.
-    under_way.sort_by_key(|(packet, place)| (place.waits_us.is_none(), Reverse(packet.sent_us)));
-    for (packet, place) in under_way {
+    run_status.sort_by_key(|(packet, place)| (place.waits_us.is_none(), Reverse(packet.sent_us)));
+    for (packet, place) in run_status {
         draw(view, packet, place, &mut space, &mut out);
     }
     out
@@ -112,17 +112,18 @@ fn joined(one: String, other: String) -> String {
     if one.is_empty() { other } else { one + ", " + &other }
 }
 
-fn draw(view: &MapView<'_>, packet: &Packet, place: Place, space: &mut LabelSpace, out: &mut String) {
+fn draw(view: &MapView<'_>, packet: &Packet, place: PacketPosition, space: &mut LabelSpace, out: &mut String) {
     let Some(curve) = view.geometry.curve(&packet.replica, packet.to) else { return };
     let link = view.stage.topology.link(&packet.replica, packet.to);
     let is_request = place.direction == Direction::Request;
-    if place.part == 0.5 && place.waits_us.is_some() && link.is_some_and(|link| link.keeps(Direction::Request)) {
+    if place.part == 0.5 && place.waits_us.is_some() && link.is_some_and(|link| link.holds_back(Direction::Request)) {
         // Do not draw a held-back message: the label of the faulty link already shows it.
         return;
     }
     let answer = packet.answer.as_ref().map(result).filter(|answer| answer.chars().count() <= 14);
     let mut text = String::new();
-    let waits = place.waits_us.map(|since| view.now_us.saturating_sub(since)).filter(|long| *long >= LONG_US);
+    let waits =
+        place.waits_us.map(|since| view.now_us.saturating_sub(since)).filter(|long| *long >= SHOW_WAIT_AFTER_US);
     if let (true, Some(epoch)) = (is_request, packet.epoch) {
         text = format!("epoch {epoch}");
     }
@@ -146,7 +147,7 @@ fn draw(view: &MapView<'_>, packet: &Packet, place: Place, space: &mut LabelSpac
             (Some(answer), false) => answer,
             (None, false) => "reply",
         },
-        loud: if stale && packet.answer != Some(Answer::Sink(EffectAnswer::Accepted)) { "stale" } else { "" },
+        bold: if stale && packet.answer != Some(WireReply::Sink(EffectAnswer::Accepted)) { "stale" } else { "" },
         text: if small && place.waits_us.is_none() { String::new() } else { text },
         class: if stale { "stale" } else { "" },
     };

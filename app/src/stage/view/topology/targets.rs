@@ -6,11 +6,11 @@ use std::fmt::Write;
 use locks::ids::Endpoint;
 
 use super::geometry::Area;
-use super::{MapView, faces, is_used, links};
+use super::{MapView, boxes, is_used, links};
 use crate::html::escaped;
 use crate::stage::menu::Target;
 use crate::stage::replica::Process;
-use crate::stage::topology::Back;
+use crate::stage::topology::Recovery;
 
 /// Render the map's click targets as SVG.
 pub fn svg(view: &MapView<'_>) -> String {
@@ -59,11 +59,11 @@ fn process_words(process: Process) -> &'static str {
 /// Describe a store's state for screen readers. The lock holder is omitted because it changes too often.
 fn store_words(view: &MapView<'_>, endpoint: Endpoint) -> &'static str {
     let words = process_words(view.stage.topology.process(endpoint));
-    match faces::recent_restart(view, endpoint) {
+    match boxes::recent_restart(view, endpoint) {
         _ if !words.is_empty() => words,
-        Some(Back::Promoted) => "its replica took over",
-        Some(Back::Empty) => "restarted empty",
-        Some(Back::Kept) => "restarted",
+        Some(Recovery::Promoted) => "its replica took over",
+        Some(Recovery::Empty) => "restarted empty",
+        Some(Recovery::Kept) => "restarted",
         None if !is_used(view.stage, endpoint) => "not used",
         None => "",
     }

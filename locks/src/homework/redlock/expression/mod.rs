@@ -42,12 +42,12 @@ impl Type {
 
 /// A position in the text. Lines and columns (in characters) start at 1.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Place {
+pub struct Position {
     pub line: u32,
     pub column: u32,
 }
 
-impl Place {
+impl Position {
     fn mistake(self, message: impl Into<String>) -> Mistake {
         Mistake { message: message.into(), line: Some(self.line), column: Some(self.column), ..Mistake::default() }
     }
@@ -55,7 +55,7 @@ impl Place {
 
 /// A formula that the learner's submission must define: its name, result type and allowed variables.
 #[derive(Clone, Copy, Debug)]
-pub struct Wanted {
+pub struct RequiredFormula {
     pub name: &'static str,
     pub value_type: Type,
     /// The variables that the definition may use.
@@ -74,7 +74,7 @@ impl Expression {
 }
 
 /// Parses a submission, and returns its expressions in the order of `wanted`. Each name must be defined exactly once.
-pub fn read(text: &str, wanted: &[Wanted]) -> Result<Vec<Expression>, Mistake> {
+pub fn read(text: &str, wanted: &[RequiredFormula]) -> Result<Vec<Expression>, Mistake> {
     let mut found: Vec<Option<Expression>> = vec![None; wanted.len()];
     for (line, number) in text.lines().zip(1..) {
         let tokens = token::tokens(line, number)?;
@@ -85,7 +85,7 @@ pub fn read(text: &str, wanted: &[Wanted]) -> Result<Vec<Expression>, Mistake> {
         }
         *at = Some(Expression(definition.tree));
     }
-    let end = Place { line: text.lines().count().max(1).try_into().unwrap_or(u32::MAX), column: 1 };
-    let missing = |wanted: &Wanted| end.mistake(format!("`{}` is not defined", wanted.name));
+    let end = Position { line: text.lines().count().max(1).try_into().unwrap_or(u32::MAX), column: 1 };
+    let missing = |wanted: &RequiredFormula| end.mistake(format!("`{}` is not defined", wanted.name));
     found.into_iter().zip(wanted).map(|(found, wanted)| found.ok_or_else(|| missing(wanted))).collect()
 }

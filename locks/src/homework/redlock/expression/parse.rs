@@ -1,7 +1,7 @@
 //! Builds the syntax tree of a line and checks its types, so that `eval` fails only on overflow or division by zero.
 
-use super::token::{Token, Word};
-use super::{Place, Type, Wanted};
+use super::token::{Token, TokenKind};
+use super::{Position, RequiredFormula, Type};
 use crate::homework::Mistake;
 
 /// The maximum nesting depth of brackets and unary operators. The limit prevents a stack overflow.
@@ -9,7 +9,7 @@ const MAX_DEPTH: u8 = 40;
 
 #[derive(Clone, Debug)]
 pub(super) struct Tree {
-    pub place: Place,
+    pub place: Position,
     pub node: Node,
 }
 
@@ -48,16 +48,20 @@ pub(super) enum Operator {
 pub(super) struct Definition {
     /// Which of the required formulas this line defines, as an index into the `wanted` slice.
     pub index: usize,
-    pub place: Place,
+    pub place: Position,
     pub tree: Tree,
 }
 
 /// Parses one line. Returns `None` for an empty line.
-pub(super) fn definition(tokens: &[Token], line: u32, wanted: &[Wanted]) -> Result<Option<Definition>, Mistake> {
+pub(super) fn definition(
+    tokens: &[Token],
+    line: u32,
+    wanted: &[RequiredFormula],
+) -> Result<Option<Definition>, Mistake> {
     let Some(first) = tokens.first() else { return Ok(None) };
     let names = || wanted.iter().map(|wanted| format!("`{}`", wanted.name)).collect::<Vec<_>>().join(", ");
     let index = match &first.word {
-        Word::Name(name) => wanted.iter().position(|wanted| wanted.name == name),
+        TokenKind::Name(name) => wanted.iter().position(|wanted| wanted.name == name),
         _ => None,
     };
     let index = index.ok_or_else(|| {
@@ -88,25 +92,25 @@ struct Parser<'a> {
 type Parsed = Result<(Tree, Type), Mistake>;
 
 impl Parser<'_> {
-    fn next(&self) -> Option<&Word> {
+    fn next(&self) -> Option<&TokenKind> {
         self.tokens.get(self.at).map(|token| &token.word)
     }
 
     /// The position of the next token, or the end of the line.
-    fn place(&self) -> Place {
+    fn place(&self) -> Position {
         match (self.tokens.get(self.at), self.tokens.last()) {
             (Some(token), _) => token.place,
             (None, Some(last)) => {
                 let length = u32::try_from(last.word.text().chars().count()).unwrap_or_default();
-                Place { column: last.place.column + length, ..last.place }
+                Position { column: last.place.column + length, ..last.place }
             }
-            (None, None) => Place { line: self.line, column: 1 },
+            (None, None) => Position { line: self.line, column: 1 },
         }
     }
 
     fn expect(&mut self, sign: &'static str) -> Result<(), Mistake> {
         match self.next() {
-            Some(Word::Symbol(found)) if *found == sign => {
+            Some(TokenKind::Symbol(found)) if *found == sign => {
                 self.at += 1;
                 Ok(())
             }
@@ -118,9 +122,9 @@ impl Parser<'_> {
     /// Takes the next token if it is one of these operators.
     fn operator(&mut self, of: &[(&str, Operator)]) -> Option<Operator> {
         let text = match self.next()? {
-            Word::Symbol(sign) => (*sign).to_owned(),
-            Word::Name(name) => name.clone(),
-            Word::Number(_) | Word::Fraction(..) => return None,
+            TokenKind::Symbol(sign) => (*sign).to_owned(),
+            TokenKind::Name(name) => name.clone(),
+            TokenKind::Number(_) | TokenKind::Fraction(..) => return None,
         };
         let (_, operator) = of.iter().find(|(name, _)| *name == text)?;
         self.at += 1;
@@ -151,7 +155,7 @@ impl Parser<'_> {
     }
 
     fn comparison(&mut self) -> Parsed {
-        if self.next() == Some(&Word::Name("not".to_owned())) {
+        if self.next() == Some(&TokenKind::Name("not".to_owned())) {
             let place = self.place();
             self.at += 1;
             let (tree, is) = self.nested(Parser::comparison)?;
@@ -196,27 +200,27 @@ impl Parser<'_> {
         };
         self.at += 1;
         match word {
-            Word::Number(n) => Ok((Tree { place, node: Node::Number(n) }, Type::Number)),
-            Word::Fraction(_, numerator, denominator) => {
+            TokenKind::Number(n) => Ok((Tree { place, node: Node::Number(n) }, Type::Number)),
+            TokenKind::Fraction(_, numerator, denominator) => {
                 Ok((Tree { place, node: Node::Fraction(numerator, denominator) }, Type::Fraction))
             }
-            Word::Symbol("-") => {
+            TokenKind::Symbol("-") => {
                 let (tree, is) = self.nested(Parser::operand)?;
                 check_type(&tree, is, Type::Number, "`-`")?;
                 Ok((Tree { place, node: Node::Negative(Box::new(tree)) }, Type::Number))
             }
-            Word::Symbol("(") => {
+            TokenKind::Symbol("(") => {
                 let inner = self.expression()?;
                 self.expect(")")?;
                 Ok(inner)
             }
-            Word::Name(name) => self.name(name, place),
-            Word::Symbol("=") => Err(place.mistake("`=` defines a name; use `==` to compare")),
-            Word::Symbol(sign) => Err(place.mistake(format!("a value is missing before `{sign}`"))),
+            TokenKind::Name(name) => self.name(name, place),
+            TokenKind::Symbol("=") => Err(place.mistake("`=` defines a name; use `==` to compare")),
+            TokenKind::Symbol(sign) => Err(place.mistake(format!("a value is missing before `{sign}`"))),
         }
     }
 
-    fn name(&mut self, name: String, place: Place) -> Parsed {
+    fn name(&mut self, name: String, place: Position) -> Parsed {
         match name.as_str() {
             "true" | "false" => Ok((Tree { place, node: Node::Bool(name == "true") }, Type::Bool)),
             "min" | "max" => {
@@ -259,7 +263,7 @@ fn check_type(tree: &Tree, is: Type, expected: Type, by: &str) -> Result<(), Mis
     }
 }
 
-fn binary(operator: Operator, place: Place, left: (Tree, Type), right: (Tree, Type)) -> Parsed {
+fn binary(operator: Operator, place: Position, left: (Tree, Type), right: (Tree, Type)) -> Parsed {
     use Operator::*;
     let (takes, gives) = match operator {
         Add | Subtract | Multiply | Divide | Min | Max => (Type::Number, Type::Number),

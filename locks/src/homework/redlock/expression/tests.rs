@@ -1,18 +1,19 @@
-use super::{Type, Value, Wanted, read};
+use super::{RequiredFormula, Type, Value, read};
 
-const WANTED: &[Wanted] = &[
-    Wanted { name: "x", value_type: Type::Number, variables: &[("n", Type::Number)] },
-    Wanted { name: "ok", value_type: Type::Bool, variables: &[("n", Type::Number), ("x", Type::Number)] },
+const REQUIRED_FORMULAS: &[RequiredFormula] = &[
+    RequiredFormula { name: "x", value_type: Type::Number, variables: &[("n", Type::Number)] },
+    RequiredFormula { name: "ok", value_type: Type::Bool, variables: &[("n", Type::Number), ("x", Type::Number)] },
 ];
 
 fn x(expression: &str) -> i64 {
-    let read = read(&format!("x = {expression}\nok = true\n"), WANTED).unwrap_or_else(|why| panic!("{why:?}"));
+    let read =
+        read(&format!("x = {expression}\nok = true\n"), REQUIRED_FORMULAS).unwrap_or_else(|why| panic!("{why:?}"));
     read[0].value(&|name| (name == "n").then_some(Value::Number(7))).unwrap().number()
 }
 
 fn ok(expression: &str) -> bool {
-    let read =
-        read(&format!("ok = {expression}\n\n# a comment\nx = 1"), WANTED).unwrap_or_else(|why| panic!("{why:?}"));
+    let read = read(&format!("ok = {expression}\n\n# a comment\nx = 1"), REQUIRED_FORMULAS)
+        .unwrap_or_else(|why| panic!("{why:?}"));
     read[1].value(&|name| (name == "n").then_some(Value::Number(7))).unwrap().bool()
 }
 
@@ -76,7 +77,7 @@ fn invalid_expressions_are_refused_with_their_position() {
         ("x = min(1)", 1, 10, "`,` expected"),
         ("x", 1, 2, "`=` expected"),
     ] {
-        let why = read(text, WANTED).unwrap_err();
+        let why = read(text, REQUIRED_FORMULAS).unwrap_err();
         assert!(why.message.contains(says), "{text}: {}", why.message);
         assert_eq!((why.line, why.column), (Some(line), Some(column)), "{text}: {}", why.message);
     }
@@ -87,7 +88,7 @@ fn failed_computations_are_reported_with_their_position() {
     for (expression, column, says) in
         [("n / (n - 7)", 7, "zero"), ("n * 9000000000000000000", 7, "too large"), ("n / 0.0", 7, "zero")]
     {
-        let read = read(&format!("x = {expression}\nok = true"), WANTED).unwrap();
+        let read = read(&format!("x = {expression}\nok = true"), REQUIRED_FORMULAS).unwrap();
         let why = read[0].value(&|_| Some(Value::Number(7))).unwrap_err();
         assert!(why.message.contains(says), "{why:?}");
         assert_eq!((why.line, why.column), (Some(1), Some(column)));
@@ -97,11 +98,11 @@ fn failed_computations_are_reported_with_their_position() {
 #[test]
 fn nesting_and_length_are_limited() {
     for deep in ["(".repeat(900) + "1", "-".repeat(900) + "1", "not ".repeat(900)] {
-        let why = read(&format!("x = 1\nok = {deep}"), WANTED).unwrap_err();
+        let why = read(&format!("x = 1\nok = {deep}"), REQUIRED_FORMULAS).unwrap_err();
         assert!(why.message.contains("levels deep"), "{}", why.message);
     }
     // A long line without nesting is allowed, up to the maximum number of tokens.
     assert_eq!(x(&("1".to_owned() + &" + 1".repeat(400))), 401);
-    let why = read(&format!("x = 1{}\nok = true", " + 1".repeat(3000)), WANTED).unwrap_err();
+    let why = read(&format!("x = 1{}\nok = true", " + 1".repeat(3000)), REQUIRED_FORMULAS).unwrap_err();
     assert!(why.message.contains("more than 1000 names"), "{}", why.message);
 }

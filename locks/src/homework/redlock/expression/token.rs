@@ -1,16 +1,16 @@
 //! Splits a line into tokens.
 
-use super::Place;
+use super::Position;
 use crate::homework::Mistake;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Token {
-    pub place: Place,
-    pub word: Word,
+    pub place: Position,
+    pub word: TokenKind,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Word {
+pub(super) enum TokenKind {
     Number(i64),
     /// A decimal fraction with its text, numerator and denominator: `1.01` is 101 / 100.
     Fraction(String, i64, i64),
@@ -19,25 +19,25 @@ pub(super) enum Word {
     Symbol(&'static str),
 }
 
-impl Word {
+impl TokenKind {
     pub fn text(&self) -> String {
         match self {
-            Word::Number(n) => n.to_string(),
-            Word::Fraction(text, ..) => text.clone(),
-            Word::Name(name) => name.clone(),
-            Word::Symbol(sign) => (*sign).to_owned(),
+            TokenKind::Number(n) => n.to_string(),
+            TokenKind::Fraction(text, ..) => text.clone(),
+            TokenKind::Name(name) => name.clone(),
+            TokenKind::Symbol(sign) => (*sign).to_owned(),
         }
     }
 
     /// Reads an integer or a decimal fraction. Digits may be separated by `_`.
-    fn number(text: &str) -> Option<Word> {
+    fn number(text: &str) -> Option<TokenKind> {
         let digits = text.replace('_', "");
-        let Some((whole, decimals)) = digits.split_once('.') else { return digits.parse().ok().map(Word::Number) };
+        let Some((whole, decimals)) = digits.split_once('.') else { return digits.parse().ok().map(TokenKind::Number) };
         if decimals.is_empty() {
             return None;
         }
         let denominator = 10_i64.checked_pow(u32::try_from(decimals.len()).ok()?)?;
-        Some(Word::Fraction(text.to_owned(), format!("{whole}{decimals}").parse().ok()?, denominator))
+        Some(TokenKind::Fraction(text.to_owned(), format!("{whole}{decimals}").parse().ok()?, denominator))
     }
 }
 
@@ -55,7 +55,7 @@ pub(super) fn tokens(line: &str, number: u32) -> Result<Vec<Token>, Mistake> {
         if first == '#' {
             break;
         }
-        let place = Place { line: number, column };
+        let place = Position { line: number, column };
         if tokens.len() == MAX_TOKENS {
             return Err(place
                 .mistake(format!("the line is too long: it has more than {MAX_TOKENS} names, numbers and operators")));
@@ -64,13 +64,13 @@ pub(super) fn tokens(line: &str, number: u32) -> Result<Vec<Token>, Mistake> {
             first.len_utf8()
         } else if first.is_ascii_digit() {
             let length = prefix_length(rest, |c| c.is_ascii_alphanumeric() || c == '_' || c == '.');
-            let word = Word::number(&rest[..length]);
+            let word = TokenKind::number(&rest[..length]);
             let invalid = || place.mistake(format!("`{}` is not a number of at most 18 digits", &rest[..length]));
             tokens.push(Token { place, word: word.ok_or_else(invalid)? });
             length
         } else if first.is_ascii_alphabetic() || first == '_' {
             let length = prefix_length(rest, |c| c.is_ascii_alphanumeric() || c == '_');
-            tokens.push(Token { place, word: Word::Name(rest[..length].to_owned()) });
+            tokens.push(Token { place, word: TokenKind::Name(rest[..length].to_owned()) });
             length
         } else {
             let sign = SYMBOLS.iter().find(|sign| rest.starts_with(**sign));
@@ -81,7 +81,7 @@ pub(super) fn tokens(line: &str, number: u32) -> Result<Vec<Token>, Mistake> {
                 "≥" => ">=",
                 sign => sign,
             };
-            tokens.push(Token { place, word: Word::Symbol(symbol) });
+            tokens.push(Token { place, word: TokenKind::Symbol(symbol) });
             sign.len()
         };
         column += u32::try_from(rest[..length].chars().count()).unwrap_or(u32::MAX);

@@ -32,7 +32,7 @@ fn read(text: &str) -> Scenario {
 }
 
 #[test]
-fn text_with_only_one_meaning_is_corrected() {
+fn unambiguous_typing_mistakes_are_corrected() {
     let meant = read(PLAIN);
     let with = |from: &str, to: &str| {
         assert!(PLAIN.contains(from));

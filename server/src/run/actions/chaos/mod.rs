@@ -13,7 +13,7 @@ use tokio::time::{Instant, sleep};
 use super::pass::next_gate;
 use crate::run::environment::Environment;
 use crate::run::error::ActError;
-use series::{ChaosState, Move};
+use series::{ChaosState, ChaosStep};
 
 /// How long to wait for a replica to reach a breakpoint before giving up on advancing it.
 const GATE_LIMIT: Duration = Duration::from_millis(300);
@@ -38,17 +38,17 @@ pub(super) async fn run(env: &Environment, seed: u64, faults: u64, limit_ms: u64
             break;
         }
         let done = match next {
-            Move::Pass(name) => pass_gate(env, &name).await,
-            Move::Wait(time) => {
+            ChaosStep::Pass(name) => pass_gate(env, &name).await,
+            ChaosStep::Wait(time) => {
                 sleep(time).await;
                 Ok(())
             }
-            Move::Begin { fault, undo } => {
+            ChaosStep::Begin { fault, undo } => {
                 let begun = perform_fault(env, &fault).await;
                 open.extend(undo.filter(|_| begun.is_ok()));
                 begun
             }
-            Move::Undo(undo) => {
+            ChaosStep::Undo(undo) => {
                 open.retain(|other| *other != undo);
                 perform_fault(env, &undo).await
             }

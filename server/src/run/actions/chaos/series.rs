@@ -18,7 +18,7 @@ pub(super) struct ChaosState {
 }
 
 #[derive(Clone, Debug, PartialEq)]
-pub(super) enum Move {
+pub(super) enum ChaosStep {
     /// Resume this replica from the breakpoint at which it waits.
     Pass(String),
     Wait(Duration),
@@ -39,7 +39,7 @@ const MAX_WAIT_MS: u64 = 40;
 
 /// Generates a sequence of moves that injects `faults` random faults and also ends each of them. The moves between the
 /// faults are waits, or resume a replica from its breakpoint.
-pub(super) fn draw_series(seed: u64, faults: u64, state: &ChaosState) -> Vec<Move> {
+pub(super) fn draw_series(seed: u64, faults: u64, state: &ChaosState) -> Vec<ChaosStep> {
     let mut random = StdRng::seed_from_u64(seed);
     let mut series = Vec::new();
     // The target of each active fault, and the action that ends the fault.
@@ -49,7 +49,7 @@ pub(super) fn draw_series(seed: u64, faults: u64, state: &ChaosState) -> Vec<Mov
         add_moves(&mut random, state, &mut series);
         if open.len() == MAX_OPEN || (!open.is_empty() && random.random_bool(0.4)) {
             let (_, undo) = open.remove(random.random_range(0..open.len()));
-            series.push(Move::Undo(undo));
+            series.push(ChaosStep::Undo(undo));
             continue;
         }
         let Some((target, fault, undo)) = draw_fault(&mut random, state) else { return series };
@@ -59,19 +59,19 @@ pub(super) fn draw_series(seed: u64, faults: u64, state: &ChaosState) -> Vec<Mov
         }
         begun += 1;
         open.extend(undo.clone().map(|undo| (target, undo)));
-        series.push(Move::Begin { fault, undo });
+        series.push(ChaosStep::Begin { fault, undo });
     }
     add_moves(&mut random, state, &mut series);
-    series.extend(open.into_iter().map(|(_, undo)| Move::Undo(undo)));
+    series.extend(open.into_iter().map(|(_, undo)| ChaosStep::Undo(undo)));
     series
 }
 
-fn add_moves(random: &mut StdRng, state: &ChaosState, series: &mut Vec<Move>) {
+fn add_moves(random: &mut StdRng, state: &ChaosState, series: &mut Vec<ChaosStep>) {
     for _ in 0..random.random_range(1..=MAX_MOVES) {
         if let Some(name) = state.replicas.choose(random) {
-            series.push(Move::Pass(name.clone()));
+            series.push(ChaosStep::Pass(name.clone()));
         }
-        series.push(Move::Wait(Duration::from_millis(random.random_range(0..=MAX_WAIT_MS))));
+        series.push(ChaosStep::Wait(Duration::from_millis(random.random_range(0..=MAX_WAIT_MS))));
     }
 }
 
@@ -127,8 +127,8 @@ mod tests {
         ChaosState { replicas: vec!["A".to_owned(), "B".to_owned()], has_processes: true }
     }
 
-    fn faults(series: &[Move]) -> usize {
-        series.iter().filter(|one| matches!(one, Move::Begin { .. })).count()
+    fn faults(series: &[ChaosStep]) -> usize {
+        series.iter().filter(|one| matches!(one, ChaosStep::Begin { .. })).count()
     }
 
     #[test]
@@ -145,12 +145,12 @@ mod tests {
             let mut open: Vec<Action> = Vec::new();
             for one in series {
                 match one {
-                    Move::Begin { undo, .. } => open.extend(undo),
-                    Move::Undo(undo) => {
+                    ChaosStep::Begin { undo, .. } => open.extend(undo),
+                    ChaosStep::Undo(undo) => {
                         let at = open.iter().position(|other| *other == undo).expect("the fault had begun");
                         open.remove(at);
                     }
-                    Move::Pass(_) | Move::Wait(_) => assert!(open.len() <= MAX_OPEN),
+                    ChaosStep::Pass(_) | ChaosStep::Wait(_) => assert!(open.len() <= MAX_OPEN),
                 }
             }
             assert_eq!(open, [], "seed {seed}");
@@ -160,7 +160,8 @@ mod tests {
     #[test]
     fn shared_stores_are_not_disturbed() {
         let state = ChaosState { has_processes: false, ..state() };
-        let store = |one: &Move| matches!(one, Move::Begin { fault: Action::Node(_) | Action::Postgres(_), .. });
+        let store =
+            |one: &ChaosStep| matches!(one, ChaosStep::Begin { fault: Action::Node(_) | Action::Postgres(_), .. });
         assert!(!draw_series(3, 200, &state).iter().any(store));
     }
 }

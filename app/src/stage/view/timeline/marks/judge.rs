@@ -3,26 +3,26 @@
 
 use std::fmt::Write;
 
-use super::super::{Clash, clashes, schedule_of};
+use super::super::{Overlap, overlap_periods, schedule_of};
 use super::{MarkWriter, repeated_positions, text_width};
 use crate::html::escaped;
 use crate::stage::view::words;
 
 /// An overlap of critical sections, with its position on the timeline. `open` is `true` while it is ongoing.
-struct PlacedClash {
-    clash: Clash,
+struct PlacedOverlap {
+    overlap: Overlap,
     from: f64,
     to: f64,
     open: bool,
 }
 
 impl MarkWriter<'_> {
-    pub(super) fn clashes(&mut self) {
-        let placed: Vec<PlacedClash> = clashes(self.stage, self.shown)
+    pub(super) fn overlap_periods(&mut self) {
+        let placed: Vec<PlacedOverlap> = overlap_periods(self.stage, self.shown)
             .into_iter()
-            .filter_map(|clash| {
-                let (from, to, open) = self.visible_span((clash.from_us, clash.until_us))?;
-                Some(PlacedClash { clash, from, to, open })
+            .filter_map(|overlap| {
+                let (from, to, open) = self.visible_span((overlap.from_us, overlap.until_us))?;
+                Some(PlacedOverlap { overlap, from, to, open })
             })
             .collect();
         placed.iter().for_each(|one| self.stripes(one));
@@ -34,8 +34,8 @@ impl MarkWriter<'_> {
         }
     }
 
-    fn stripes(&mut self, PlacedClash { clash, from, to, .. }: &PlacedClash) {
-        let (top, bottom) = self.clash_lanes(clash);
+    fn stripes(&mut self, PlacedOverlap { overlap, from, to, .. }: &PlacedOverlap) {
+        let (top, bottom) = self.overlap_lanes(overlap);
         let w = to - from;
         let judge = self.lanes.judge;
         let mut svg = format!(
@@ -55,26 +55,26 @@ impl MarkWriter<'_> {
         _ = write!(
             svg,
             "<title>{}{} of {}</title>",
-            escaped(&self.shown.prefix(schedule_of(&clash.lock))),
-            escaped(&self.duration_text(clash)),
-            escaped(&clash.replicas.join(", "))
+            escaped(&self.shown.prefix(schedule_of(&overlap.lock))),
+            escaped(&self.duration_text(overlap)),
+            escaped(&overlap.replicas.join(", "))
         );
-        self.add(0, format!("v{}", clash.seq), svg);
+        self.add(0, format!("v{}", overlap.seq), svg);
     }
 
-    fn duration_text(&self, clash: &Clash) -> String {
-        let until = clash.until_us.unwrap_or(self.now_us);
-        format!("overlap {}", words::ms(until.saturating_sub(clash.from_us)))
+    fn duration_text(&self, overlap: &Overlap) -> String {
+        let until = overlap.until_us.unwrap_or(self.now_us);
+        format!("overlap {}", words::ms(until.saturating_sub(overlap.from_us)))
     }
 
     /// Draw an overlap's label inside its stripes, or else to their left or right. The label must fit between the
     /// neighbouring overlaps, from `taken_to` to `free_to`. Returns the label's left edge, or `None` if there is no
     /// room.
-    fn label(&mut self, placed: &PlacedClash, (taken_to, free_to): (f64, f64)) -> Option<f64> {
-        let PlacedClash { clash, from, to, open } = placed;
+    fn label(&mut self, placed: &PlacedOverlap, (taken_to, free_to): (f64, f64)) -> Option<f64> {
+        let PlacedOverlap { overlap, from, to, open } = placed;
         let (from, to, open, w) = (*from, *to, *open, to - from);
         // An ongoing overlap is labelled at its start. Omit the duration, which would force a redraw on every frame.
-        let text = if open { format!("{} inside", clash.replicas.len()) } else { self.duration_text(clash) };
+        let text = if open { format!("{} inside", overlap.replicas.len()) } else { self.duration_text(overlap) };
         let chip = text_width(&text) + 28.0;
         let left = from - chip - 4.0;
         let places: Vec<f64> = if open || w > 700.0 {
@@ -102,12 +102,12 @@ impl MarkWriter<'_> {
                 escaped(&text)
             );
         }
-        self.add(6, format!("w{}", clash.seq), svg);
+        self.add(6, format!("w{}", overlap.seq), svg);
         places.first().copied()
     }
 
-    fn clash_lanes(&self, clash: &Clash) -> (f64, f64) {
-        let lanes = clash.replicas.iter().filter_map(|name| self.lanes.of(name));
+    fn overlap_lanes(&self, overlap: &Overlap) -> (f64, f64) {
+        let lanes = overlap.replicas.iter().filter_map(|name| self.lanes.of(name));
         let (top, bottom) = lanes.fold((f64::INFINITY, 0.0_f64), |(top, bottom), y| (top.min(y), bottom.max(y)));
         if top.is_finite() { (top, bottom + self.lanes.replica_height - 12.0) } else { (40.0, 40.0) }
     }

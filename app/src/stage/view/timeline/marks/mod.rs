@@ -4,12 +4,12 @@
 use super::{Lanes, Scale, ShownSchedules};
 use crate::stage::Stage;
 
+mod causes;
 mod judge;
 mod message;
 mod replica;
 mod sink;
 mod store;
-mod you;
 
 pub(super) use message::message;
 pub(super) use replica::{section_words, wait_words};
@@ -32,9 +32,9 @@ pub(super) fn text_width(text: &str) -> f64 {
 
 /// The x positions of a bar's label. The label repeats at a fixed distance, so it stays visible on a long bar.
 fn repeated_positions(from: f64, to: f64, window: (f64, f64)) -> impl Iterator<Item = f64> {
-    const EVERY: f64 = 560.0;
-    let first = ((window.0 - from) / EVERY).floor().max(0.0);
-    let places = (0..16).map(move |i| from + (first + f64::from(i)) * EVERY);
+    const LABEL_SPACING: f64 = 560.0;
+    let first = ((window.0 - from) / LABEL_SPACING).floor().max(0.0);
+    let places = (0..16).map(move |i| from + (first + f64::from(i)) * LABEL_SPACING);
     places.take_while(move |x| *x <= to.min(window.1))
 }
 
@@ -60,7 +60,7 @@ pub fn marks(
 ) -> Vec<Mark> {
     let mut writer = MarkWriter { stage, shown, scale, lanes, window, now_us, marks: Vec::new() };
     writer.causes();
-    writer.clashes();
+    writer.overlap_periods();
     writer.sections();
     writer.stops();
     writer.waits();

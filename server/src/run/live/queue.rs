@@ -10,14 +10,14 @@ const ABSENT_AFTER: Duration = Duration::from_secs(75);
 const FORGOTTEN_AFTER: Duration = Duration::from_secs(300);
 
 #[derive(Default)]
-pub(super) struct Line {
+pub(super) struct WaitingQueue {
     /// The waiting learners in order of arrival, each with the time at which their page last polled.
     waiting: Vec<(String, Instant)>,
     /// The learners whose lab sessions are starting. A learner appears once per pending request.
     starting: Vec<String>,
 }
 
-impl Line {
+impl WaitingQueue {
     /// Adds the learner to the waiting queue if needed, and returns their position. 0 means that they may open a lab
     /// session now. `labs` is the session limit, and `owners` are the learners who already have a session.
     pub fn position(&mut self, learner: &str, labs: usize, owners: &[String], now: Instant) -> usize {
@@ -38,7 +38,7 @@ impl Line {
         self.present(now).count() > self.free(labs, owners)
     }
 
-    /// Removes the learner from the waiting queue, and reserves a lab session for them until [`Line::release`].
+    /// Removes the learner from the waiting queue, and reserves a lab session for them until [`WaitingQueue::release`].
     pub fn reserve(&mut self, learner: &str) {
         self.waiting.retain(|(other, _)| other != learner);
         self.starting.push(learner.to_owned());
@@ -65,7 +65,7 @@ mod tests {
 
     #[test]
     fn a_free_lab_goes_to_the_first_learner_who_is_still_there() {
-        let (mut line, start) = (Line::default(), Instant::now());
+        let (mut line, start) = (WaitingQueue::default(), Instant::now());
         let owners = ["owner".to_owned()];
         assert_eq!(["ann", "bob", "ann", "owner"].map(|name| line.position(name, 1, &owners, start)), [1, 2, 1, 0]);
         assert_eq!(["new", "bob"].map(|name| line.position(name, 1, &[], start)), [2, 1], "the lab is kept for ann");

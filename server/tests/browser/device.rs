@@ -1,4 +1,4 @@
-//! The two ways to use a page: by mouse, or only by keyboard. A test that takes a [`Hand`] can run both ways.
+//! The two ways to use a page: by mouse, or only by keyboard. A test that takes a [`InputDevice`] can run both ways.
 
 use fantoccini::actions::{InputSource, KeyAction, KeyActions};
 use fantoccini::elements::{Element, ElementRef};
@@ -14,11 +14,11 @@ const DOWN: char = '\u{e015}';
 const UP: char = '\u{e013}';
 
 /// The maximum number of choices that a question can have.
-const ANSWERS: usize = 12;
+const MAX_CHOICES: usize = 12;
 /// How many times `tab_to` tries a batch of Tab presses before it falls back to single presses.
-const JUMPS: usize = 12;
+const MAX_TAB_BATCHES: usize = 12;
 /// The maximum number of elements on a page that the Tab key can focus.
-const STOPS: usize = 600;
+const MAX_TAB_STOPS: usize = 600;
 
 /// JavaScript helpers. `saying` finds an element by its text. `way` counts the Tab presses needed to focus an element,
 /// and is negative for Shift+Tab.
@@ -39,7 +39,7 @@ const NAVIGATION: &str = "
 
 /// The input device that a test uses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Hand {
+pub enum InputDevice {
     Mouse,
     Keyboard,
 }
@@ -54,11 +54,13 @@ pub fn saying(text: &str) -> String {
     format!("saying({})", Value::from(text))
 }
 
-impl Hand {
+impl InputDevice {
     pub async fn press(self, chrome: &Chrome, what: &str) {
         match self {
-            Hand::Mouse => chrome.element(what).await.click().await.unwrap_or_else(|error| panic!("{what}: {error}")),
-            Hand::Keyboard => {
+            InputDevice::Mouse => {
+                chrome.element(what).await.click().await.unwrap_or_else(|error| panic!("{what}: {error}"))
+            }
+            InputDevice::Keyboard => {
                 chrome.tab_to(what).await;
                 chrome.key(ENTER).await;
             }
@@ -68,7 +70,7 @@ impl Hand {
     /// Choose one answer of a question: a radio button or a checkbox.
     pub async fn tick(self, chrome: &Chrome, question: &str, value: &str) {
         let answer = by(&format!("{question} input[value='{value}']"));
-        if self == Hand::Mouse {
+        if self == InputDevice::Mouse {
             return chrome.element(&answer).await.click().await.unwrap();
         }
         if chrome.script(&format!("return {answer}.type === 'checkbox'")).await == true {
@@ -79,7 +81,7 @@ impl Hand {
         let stop = format!("{} ?? {}", by(&format!("{question} input:checked")), by(&format!("{question} input")));
         chrome.tab_to(&format!("({stop})")).await;
         chrome.key(' ').await;
-        for _ in 0..ANSWERS {
+        for _ in 0..MAX_CHOICES {
             if chrome.script(&format!("return {answer}.checked && {answer} === document.activeElement")).await == true {
                 return;
             }
@@ -90,7 +92,7 @@ impl Hand {
 
     /// Chooses an option of a `<select>` element.
     pub async fn choose(self, chrome: &Chrome, list: &str, value: &str) {
-        if self == Hand::Mouse {
+        if self == InputDevice::Mouse {
             return chrome.element(list).await.select_by_value(value).await.expect(value);
         }
         chrome.tab_to(list).await;
@@ -105,8 +107,8 @@ impl Hand {
     /// Replace the content of a text field.
     pub async fn write(self, chrome: &Chrome, area: &str, text: &str) {
         match self {
-            Hand::Mouse => chrome.element(area).await.click().await.unwrap(),
-            Hand::Keyboard => chrome.tab_to(area).await,
+            InputDevice::Mouse => chrome.element(area).await.click().await.unwrap(),
+            InputDevice::Keyboard => chrome.tab_to(area).await,
         }
         chrome.held(CONTROL, "a").await;
         chrome.keys(&text.replace('\n', &ENTER.to_string())).await;
@@ -115,7 +117,7 @@ impl Hand {
     /// Chooses a file. The file dialog belongs to the operating system, so the keyboard variant only checks that the
     /// field can be focused.
     pub async fn give_file(self, chrome: &Chrome, input: &str, path: &str) {
-        if self == Hand::Keyboard {
+        if self == InputDevice::Keyboard {
             chrome.tab_to(input).await;
         }
         chrome.element(input).await.send_keys(path).await.unwrap();
@@ -156,7 +158,7 @@ impl Chrome {
     /// Focuses an element with Tab or Shift+Tab, whichever needs fewer presses. Checks that the focus is visible.
     pub async fn tab_to(&self, what: &str) {
         self.until(what, &format!("{NAVIGATION} return {what} != null")).await;
-        for look in 0..JUMPS + STOPS {
+        for look in 0..MAX_TAB_BATCHES + MAX_TAB_STOPS {
             match self.script(&format!("{NAVIGATION} return way({what})")).await.as_i64() {
                 Some(0) => {
                     let visible = "return document.activeElement.matches(':focus-visible')";
@@ -165,11 +167,12 @@ impl Chrome {
                 }
                 // The page is re-rendering the element, so wait for it to reappear.
                 None => self.until(what, &format!("{NAVIGATION} return {what} != null")).await,
-                // The computed number of Tab presses can be wrong. After `JUMPS` tries, fall back to single presses.
+                // The computed number of Tab presses can be wrong. After `MAX_TAB_BATCHES` tries, fall back to single
+                // presses.
                 Some(stops) => {
-                    let times = if look < JUMPS { stops.unsigned_abs() as usize } else { 1 };
+                    let times = if look < MAX_TAB_BATCHES { stops.unsigned_abs() as usize } else { 1 };
                     let tabs = TAB.to_string().repeat(times);
-                    match stops > 0 || look >= JUMPS {
+                    match stops > 0 || look >= MAX_TAB_BATCHES {
                         true => self.keys(&tabs).await,
                         false => self.held(SHIFT, &tabs).await,
                     }

@@ -13,7 +13,7 @@ use super::labels::badge;
 use super::{MapView, is_used};
 use crate::html::escaped;
 use crate::stage::replica::Process;
-use crate::stage::topology::Back;
+use crate::stage::topology::Recovery;
 use crate::stage::view::words;
 
 /// How long a store's box shows a notice after a restart or failover, in microseconds.
@@ -21,7 +21,7 @@ const RESTART_SHOWN_US: u64 = 6_000_000;
 
 /// The content of a store's box.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Face {
+pub struct BoxContent {
     /// CSS classes of the box.
     pub class: &'static str,
     /// The name of an icon before the text.
@@ -33,12 +33,12 @@ pub struct Face {
 }
 
 /// Compute the content of a store's box.
-pub fn face(view: &MapView<'_>, endpoint: Endpoint) -> Face {
+pub fn box_content(view: &MapView<'_>, endpoint: Endpoint) -> BoxContent {
     let store = view.stage.topology.store(endpoint);
     let ago = |at: u64| words::short(view.now_us.saturating_sub(at) / 10_000 * 10_000);
     let short = view.geometry.small;
     let narrow = view.geometry.store(endpoint).is_none_or(|area| area.w < 100);
-    let plain = |class, icon, text: String| Face { class, icon, of: None, text };
+    let plain = |class, icon, text: String| BoxContent { class, icon, of: None, text };
     if let Some(store) = store {
         let since = if narrow { String::new() } else { format!(" {}", ago(store.since_us)) };
         match store.process {
@@ -53,10 +53,10 @@ pub fn face(view: &MapView<'_>, endpoint: Endpoint) -> Face {
     if let Some(back) = back {
         let text = match (back, short, narrow) {
             (_, true, _) => "back",
-            (Back::Empty, _, true) => "empty",
-            (Back::Empty, ..) => "restarted empty",
-            (Back::Kept, ..) => "restarted",
-            (Back::Promoted, ..) => "took over",
+            (Recovery::Empty, _, true) => "empty",
+            (Recovery::Empty, ..) => "restarted empty",
+            (Recovery::Kept, ..) => "restarted",
+            (Recovery::Promoted, ..) => "took over",
         };
         return plain("", Some("redo"), text.to_owned());
     }
@@ -90,13 +90,13 @@ pub fn face(view: &MapView<'_>, endpoint: Endpoint) -> Face {
 }
 
 /// How a store recovered from a restart or failover, if that happened within the last `RESTART_SHOWN_US`.
-pub(super) fn recent_restart(view: &MapView<'_>, endpoint: Endpoint) -> Option<Back> {
+pub(super) fn recent_restart(view: &MapView<'_>, endpoint: Endpoint) -> Option<Recovery> {
     let (back, at) = view.stage.topology.store(endpoint)?.back?;
     (view.now_us.saturating_sub(at) < RESTART_SHOWN_US).then_some(back)
 }
 
 /// The content of a store's box for the shown schedule: its lock, or the effects that the bank accepted.
-fn held(view: &MapView<'_>, endpoint: Endpoint) -> Option<Face> {
+fn held(view: &MapView<'_>, endpoint: Endpoint) -> Option<BoxContent> {
     match endpoint {
         Endpoint::Postgres | Endpoint::Etcd | Endpoint::ZooKeeper => as_observed(view, endpoint),
         Endpoint::Redis(_) if view.stage.strategy().is_some_and(|info| info.lock_at == LockAt::Queue) => {
@@ -108,7 +108,7 @@ fn held(view: &MapView<'_>, endpoint: Endpoint) -> Option<Face> {
     }
 }
 
-fn as_observed(view: &MapView<'_>, endpoint: Endpoint) -> Option<Face> {
+fn as_observed(view: &MapView<'_>, endpoint: Endpoint) -> Option<BoxContent> {
     let lock = view.stage.locks.get(&view.stage.lock_of(view.schedule))?;
     let here = lock.endpoint == Some(endpoint) && lock.state == LockState::Held;
     let short = view.geometry.small || matches!(endpoint, Endpoint::Redis(_));
@@ -122,10 +122,10 @@ fn as_observed(view: &MapView<'_>, endpoint: Endpoint) -> Option<Face> {
         (false, ..) => return None,
     };
     let of = lock.owner.as_ref().filter(|_| here).map(|owner| owner.replica.clone());
-    Some(Face { of, text, ..Face::default() })
+    Some(BoxContent { of, text, ..BoxContent::default() })
 }
 
-fn in_redis(view: &MapView<'_>, endpoint: Endpoint) -> Option<Face> {
+fn in_redis(view: &MapView<'_>, endpoint: Endpoint) -> Option<BoxContent> {
     let keys = view.stage.tables.keys.get(&endpoint)?;
     let lock = view.stage.lock_of(view.schedule);
     let is_alive =
@@ -143,7 +143,7 @@ fn in_redis(view: &MapView<'_>, endpoint: Endpoint) -> Option<Face> {
         (false, true) => tenths(left),
         (false, false) => words::short(left),
     };
-    Some(Face { of: owner_of_token(view, &key.value), text, ..Face::default() })
+    Some(BoxContent { of: owner_of_token(view, &key.value), text, ..BoxContent::default() })
 }
 
 /// The replica that owns a lock token, or `None` if no event in the log names its owner.
@@ -163,7 +163,7 @@ fn owner_of_token(view: &MapView<'_>, token: &str) -> Option<String> {
         .next()
 }
 
-fn at_bank(view: &MapView<'_>) -> Option<Face> {
+fn at_bank(view: &MapView<'_>) -> Option<BoxContent> {
     let slot = view.stage.slots.get(view.schedule)?;
     if !is_used(view.stage, Endpoint::Bank) {
         return None;
@@ -175,7 +175,7 @@ fn at_bank(view: &MapView<'_>) -> Option<Face> {
     let at = if wide { format!("slot {}: ", words::clock(slot.fire_ms)) } else { String::new() };
     let Some(last) = of_slot.next() else {
         let text = format!("{at}none yet");
-        return Some(Face { text, ..Face::default() });
+        return Some(BoxContent { text, ..BoxContent::default() });
     };
     let count = of_slot.count() + 1;
     let class = if count > 1 { "harm" } else { "" };
@@ -187,7 +187,7 @@ fn at_bank(view: &MapView<'_>) -> Option<Face> {
         (false, 1) => format!("{at}1 effect"),
         (false, _) => format!("{at}{count} effects"),
     };
-    Some(Face { class, icon, of, text })
+    Some(BoxContent { class, icon, of, text })
 }
 
 /// Format a duration compactly, in tenths of a second: `1.1s`.
@@ -202,12 +202,12 @@ const WIDTH_WITH_SLOT: i32 = 200;
 pub fn svg(view: &MapView<'_>) -> String {
     let mut out = String::new();
     for (endpoint, area) in &view.geometry.stores {
-        let face = face(view, *endpoint);
+        let box_content = box_content(view, *endpoint);
         let mut name = endpoint.to_string();
         if endpoint.primary().is_some() {
             "replica".clone_into(&mut name);
         }
-        store(view, *area, &name, &face, &mut out);
+        store(view, *area, &name, &box_content, &mut out);
     }
     if view.geometry.has_replica_boxes {
         for (name, area) in &view.geometry.replicas {
@@ -218,24 +218,24 @@ pub fn svg(view: &MapView<'_>) -> String {
 }
 
 /// Draws a store's box as a nested `svg` element, so that long text is clipped.
-fn store(view: &MapView<'_>, area: Area, name: &str, face: &Face, out: &mut String) {
+fn store(view: &MapView<'_>, area: Area, name: &str, box_content: &BoxContent, out: &mut String) {
     let Area { x, y, w, h } = area;
     let pad = if view.geometry.small { 3 } else { 8 };
     _ = write!(
         out,
         r#"<svg x="{x}" y="{y}" width="{w}" height="{h}" class="sto {}"><rect x=".5" y="1.5" width="{}" height="{}" class="sto-b"/><rect width="{w}" height="3" class="sto-t"/>"#,
-        face.class,
+        box_content.class,
         w - 1,
         h - 2
     );
-    if face.class == "stopped" {
+    if box_content.class == "stopped" {
         _ = write!(out, r#"<rect x="1" y="3" width="{}" height="{}" fill="url(#fr)" opacity=".3"/>"#, w - 2, h - 4);
     }
     _ = write!(out, r#"<text x="{pad}" y="19" class="sto-n">{name}</text>"#);
     let mut at = pad;
     let base = h - 11;
     // On a narrow screen, omit the icon unless it warns of a violation.
-    let icon = face.icon.filter(|_| !view.geometry.small || face.class == "harm");
+    let icon = box_content.icon.filter(|_| !view.geometry.small || box_content.class == "harm");
     if let Some(icon) = icon {
         _ = write!(
             out,
@@ -244,11 +244,11 @@ fn store(view: &MapView<'_>, area: Area, name: &str, face: &Face, out: &mut Stri
         );
         at += 16;
     }
-    if let Some(of) = &face.of {
+    if let Some(of) = &box_content.of {
         badge(of, at, base - 11, out);
         at += 18;
     }
-    _ = write!(out, r#"<text x="{at}" y="{base}" class="sto-d">{}</text></svg>"#, escaped(&face.text));
+    _ = write!(out, r#"<text x="{at}" y="{base}" class="sto-d">{}</text></svg>"#, escaped(&box_content.text));
 }
 
 fn replica_box(view: &MapView<'_>, name: &str, area: Area, out: &mut String) {

@@ -11,34 +11,34 @@ use crate::stage::view::{epoch_words, hue, words};
 use crate::stage::wire::WireRow;
 
 /// Half the width of a tick's label, in pixels.
-const LABEL: f64 = 20.0;
+const HALF_LABEL_WIDTH: f64 = 20.0;
 
 /// Draw the timeline's background for the visible range: the axis, the lanes and the collapsed idle periods.
-pub fn ground(stage: &Stage, scale: &Scale, lanes: &Lanes, window: (f64, f64)) -> String {
+pub fn background(stage: &Stage, scale: &Scale, lanes: &Lanes, window: (f64, f64)) -> String {
     let mut svg = String::new();
     let (left, right) = window;
     let height = lanes.height;
     let tick = scale.tick_us();
-    for (i, piece) in scale.pieces.iter().enumerate() {
-        let is_open = i + 1 == scale.pieces.len() && !piece.gap;
-        let x_to = if is_open { right.max(piece.x_to) } else { piece.x_to };
-        if x_to < left || piece.x > right {
+    for (i, segment) in scale.segments.iter().enumerate() {
+        let is_open = i + 1 == scale.segments.len() && !segment.gap;
+        let x_to = if is_open { right.max(segment.x_to) } else { segment.x_to };
+        if x_to < left || segment.x > right {
             continue;
         }
-        if piece.gap {
-            gap(&mut svg, piece.x, height, words::about(piece.to_us - piece.from_us));
+        if segment.gap {
+            gap(&mut svg, segment.x, height, words::about(segment.to_us - segment.from_us));
             continue;
         }
         let since = |us: u64| us.saturating_sub(stage.origin_us);
         let until = since(scale.at(x_to));
         // Start from the first visible tick.
-        let from = since(scale.at(left.max(piece.x)).max(piece.from_us));
+        let from = since(scale.at(left.max(segment.x)).max(segment.from_us));
         let mut at = from.div_ceil(tick) * tick;
         let mut first = true;
         while at <= until {
             let x = scale.x(at + stage.origin_us);
             // Omit the tick's label if it would extend into a collapsed idle gap.
-            let inside = (x > piece.x + LABEL || i == 0) && (x < x_to - LABEL || is_open);
+            let inside = (x > segment.x + HALF_LABEL_WIDTH || i == 0) && (x < x_to - HALF_LABEL_WIDTH || is_open);
             if !inside {
                 _ = write!(svg, r#"<path d="M{x:.1} 14V{height}" class="axl"/>"#);
             } else {

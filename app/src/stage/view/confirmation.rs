@@ -7,7 +7,7 @@ use super::words;
 
 /// Builds the message that confirms an action. `action` uses the syntax of scenario files. `ahead_us` is how far the
 /// live run is ahead of the moment that the user is viewing.
-pub fn in_live_run(action: &Value, ahead_us: u64) -> String {
+pub fn confirmation_text(action: &Value, ahead_us: u64) -> String {
     // Actions on a Redis node are nested under the key `node`.
     let (name, what) = first(action.get("node").unwrap_or(action)).unzip();
     let name = name.map_or("", String::as_str);
@@ -47,7 +47,7 @@ mod tests {
 
     #[test]
     fn action_is_described_with_its_target_and_delay() {
-        let describe = |action| in_live_run(&action, 3_200_000);
+        let describe = |action| confirmation_text(&action, 3_200_000);
         assert_eq!(
             describe(json!({ "kill": "A" })),
             "Your action was applied to the live run, which is 3.20 s ahead of this view: kill A"

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use crate::ids::{At, Token};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub struct Line {
+pub struct WaitQueue {
     /// The duration in milliseconds and the expiry time of each lease.
     leases: BTreeMap<Token, (u64, At)>,
     /// The token of each waiter, keyed by its sequence number. The lowest number holds the lock.
@@ -14,7 +14,7 @@ pub struct Line {
     pub(super) last_number: u64,
 }
 
-impl Line {
+impl WaitQueue {
     /// The token of the lock's holder: the first waiter whose lease has not expired.
     pub fn holder(&self, now: At) -> Option<&str> {
         let is_alive = |token: &&Token| self.leases.get(token).is_some_and(|(_, ends)| *ends > now);

@@ -26,14 +26,14 @@ pub fn check<S: Checkable>(name: &str, lab: Lab<S>, violated: &[fn() -> Invarian
         for (invariant, _) in right {
             match checker.discovery(invariant) {
                 None => println!("  holds: {invariant}"),
-                Some(path) => panic!("{name}: violated: {invariant}\n{}", story(&path)),
+                Some(path) => panic!("{name}: violated: {invariant}\n{}", report(&path)),
             }
         }
     }
     for invariant in wrong {
         match find_counterexample(&lab, invariant) {
             None => panic!("{name}: no counterexample to: {}", invariant.0),
-            Some(path) => println!("{name}: violated: {}\n{}{}", invariant.0, story(&path), as_scenario(&lab, &path)),
+            Some(path) => println!("{name}: violated: {}\n{}{}", invariant.0, report(&path), as_scenario(&lab, &path)),
         }
     }
 }
@@ -59,7 +59,7 @@ fn as_scenario<S: Checkable>(lab: &Lab<S>, path: &Path<World<S>, Step>) -> Strin
 }
 
 /// Describes a counterexample, one line per step.
-fn story<S: Checkable>(path: &Path<World<S>, Step>) -> String {
+fn report<S: Checkable>(path: &Path<World<S>, Step>) -> String {
     let mut text = String::new();
     let states = path.clone().into_states();
     for (step, (before, after)) in path.clone().into_actions().iter().zip(states.iter().zip(&states[1..])) {

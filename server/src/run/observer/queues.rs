@@ -86,7 +86,7 @@ impl Reader {
     ) -> io::Result<(Vec<Reading>, Option<Instant>)> {
         let at = match lock_at {
             LockAt::Queue => Endpoint::Redis(1),
-            LockAt::ZooKeeperLine => Endpoint::ZooKeeper,
+            LockAt::ZooKeeperQueue => Endpoint::ZooKeeper,
             _ => Endpoint::Etcd,
         };
         if !watch.look(|run| run.store_runs(at)) {
@@ -158,7 +158,7 @@ impl Reader {
         let holder = self.holders.entry(schedule.to_owned()).or_default();
         let waiting = match lock_at {
             LockAt::LeaseObject => read_lease(&mut admin, schedule, holder, watch).await.map(|()| Vec::new())?,
-            _ => read_line(&mut admin, schedule, holder, watch).await?,
+            _ => read_waiters(&mut admin, schedule, holder, watch).await?,
         };
         self.admin = Some(admin);
         Ok(waiting)
@@ -208,7 +208,12 @@ async fn read_lease(admin: &mut Admin, lock: &str, holder: &mut Holder, watch: &
 }
 
 /// Updates `holder` from the lock's wait queue, and returns the names of the waiting replicas.
-async fn read_line(admin: &mut Admin, lock: &str, holder: &mut Holder, watch: &StateWatch) -> io::Result<Vec<String>> {
+async fn read_waiters(
+    admin: &mut Admin,
+    lock: &str,
+    holder: &mut Holder,
+    watch: &StateWatch,
+) -> io::Result<Vec<String>> {
     let line = admin.line(lock).await?;
     let attempt_of = |token: &String| watch.look(|run| run.owners.get(&Token(token.clone())).cloned());
     if let Some(first) = line.tokens.first() {

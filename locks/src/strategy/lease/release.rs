@@ -12,11 +12,11 @@ use crate::strategy::critical_section::{AttemptEnd, end_after_answer};
 
 /// How often a release is sent at most, once too few stores hold the lock to form a quorum. The lock is then
 /// effectively free.
-const MOST_TRIES: u16 = 3;
+const MAX_TRIES: u16 = 3;
 
 impl<L: LeaseStrategy> LeaseMachine<L> {
     /// Release the lock. If a renewal is still in flight, wait for its answer first.
-    pub(super) fn give_back(
+    pub(super) fn begin_release(
         &mut self,
         attempt: &mut LeaseAttempt,
         after: AfterRelease,
@@ -79,7 +79,7 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
                         let is_free = L::STORES.len() - remaining.len() > L::STORES.len() - self.settings.quorum;
                         let is_done = remaining.is_empty()
                             || (again >= attempt.lease_end && !retries_foreign)
-                            || (is_free && attempt.tries >= MOST_TRIES);
+                            || (is_free && attempt.tries >= MAX_TRIES);
                         ((!is_done).then_some(PendingCall::Scheduled(again)), false)
                     }
                 }

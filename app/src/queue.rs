@@ -5,14 +5,14 @@ use leptos::prelude::*;
 
 use crate::client::http::{self, Body};
 use crate::client::sleep;
-use crate::data::LinePage;
+use crate::data::QueuePage;
 use crate::root::Root;
 
 const POLL_MS: i32 = 1500;
 
-pub(crate) const ROOT: Root<LinePage> = Root { id: "line-page", view: page };
+pub(crate) const ROOT: Root<QueuePage> = Root { id: "line-page", view: page };
 
-fn page(LinePage { position, labs, path, fields }: LinePage) -> AnyView {
+fn page(QueuePage { position, labs, path, fields }: QueuePage) -> AnyView {
     // The position in the waiting queue. `None` while the server is not responding.
     let position = RwSignal::new(Some(position));
     let (form, is_post) = (NodeRef::<Form>::new(), !fields.is_empty());

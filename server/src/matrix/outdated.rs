@@ -16,7 +16,7 @@ static HASHES: LazyLock<Mutex<BTreeMap<Key, Option<String>>>> = LazyLock::new(Mu
 
 /// Whether `hash` matches the current script of the matrix cell. Always true if `script` is the id of a stored run,
 /// because such a script cannot change.
-pub fn is_todays(script: &str, strategy: &str, guard: &str, hash: Option<&str>) -> bool {
+pub fn is_current(script: &str, strategy: &str, guard: &str, hash: Option<&str>) -> bool {
     let Some(fault) = faults::find(script) else { return true };
     let key = (fault.name, strategy.to_owned(), guard.parse().ok());
     // A poisoned mutex is safe to use here, because a panic cannot leave an entry half written.
@@ -28,9 +28,9 @@ pub fn is_todays(script: &str, strategy: &str, guard: &str, hash: Option<&str>) 
     today.is_some() && today.as_deref() == hash
 }
 
-/// Whether `hash` matches the current script of a user-supplied lock's matrix cell. Unlike [`is_todays`], this is not
+/// Whether `hash` matches the current script of a user-supplied lock's matrix cell. Unlike [`is_current`], this is not
 /// cached, because the lock's author can edit the lock at any time.
-pub fn is_todays_of_own(script: &str, lock: Arc<OwnLock>, guard: &str, hash: Option<&str>) -> bool {
+pub fn is_current_for_own_lock(script: &str, lock: Arc<OwnLock>, guard: &str, hash: Option<&str>) -> bool {
     let Some(fault) = faults::find(script) else { return true };
     let cell = Cell::new(fault, lock.strategy(), guard.parse().ok());
     Cell { own: Some(lock), ..cell }.trial().ok().flatten().is_some_and(|trial| Some(trial.hash().as_str()) == hash)
@@ -45,10 +45,10 @@ mod tests {
         let fault = faults::find("two-at-once").unwrap();
         let cell = Cell::new(fault, "pg-lease".into(), None);
         let today = cell.trial().unwrap().unwrap().hash();
-        assert!(is_todays("two-at-once", "pg-lease", "none", Some(&today)));
-        assert!(!is_todays("two-at-once", "pg-lease", "none", Some(&"0".repeat(64))));
-        assert!(!is_todays("two-at-once", "pg-lease", "none", None), "an unknown script is outdated");
-        assert!(!is_todays("two-at-once", "pg-lease", "max-seen", Some(&today)), "the guard is part of the script");
-        assert!(is_todays(&"c51e".repeat(8), "pg-lease", "none", None), "races of stored runs are always current");
+        assert!(is_current("two-at-once", "pg-lease", "none", Some(&today)));
+        assert!(!is_current("two-at-once", "pg-lease", "none", Some(&"0".repeat(64))));
+        assert!(!is_current("two-at-once", "pg-lease", "none", None), "an unknown script is outdated");
+        assert!(!is_current("two-at-once", "pg-lease", "max-seen", Some(&today)), "the guard is part of the script");
+        assert!(is_current(&"c51e".repeat(8), "pg-lease", "none", None), "races of stored runs are always current");
     }
 }

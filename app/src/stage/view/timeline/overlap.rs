@@ -8,7 +8,7 @@ use crate::stage::Stage;
 
 /// A period in which two or more replicas were in their critical sections.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Clash {
+pub struct Overlap {
     /// The `seq` of the event in which the second replica entered its critical section.
     pub seq: u64,
     /// The lock that the second replica believed it held.
@@ -20,10 +20,10 @@ pub struct Clash {
 }
 
 /// All overlaps, in order of their start.
-pub fn clashes(stage: &Stage, shown: &ShownSchedules) -> Vec<Clash> {
+pub fn overlap_periods(stage: &Stage, shown: &ShownSchedules) -> Vec<Overlap> {
     let all: Vec<_> = sections(stage, shown).collect();
     let collide = |a: &str, b: &str| Job::of_lock(a).collides(Job::of_lock(b));
-    let mut out: Vec<Clash> = Vec::new();
+    let mut out: Vec<Overlap> = Vec::new();
     for (i, late) in all.iter().enumerate() {
         for early in all[..i].iter().rev() {
             let ended = early.span.1.is_some_and(|until| until <= late.span.0);
@@ -37,21 +37,21 @@ pub fn clashes(stage: &Stage, shown: &ShownSchedules) -> Vec<Clash> {
             };
             let (a, b) = (&early.attempt.replica, &late.attempt.replica);
             let pair = [a.min(b), a.max(b)];
-            let is_same_clash = |clash: &&mut Clash| {
-                collide(&clash.lock, &late.lock) && clash.until_us.is_none_or(|until| until >= from_us)
+            let is_same_overlap = |overlap: &&mut Overlap| {
+                collide(&overlap.lock, &late.lock) && overlap.until_us.is_none_or(|until| until >= from_us)
             };
-            match out.iter_mut().rev().find(is_same_clash) {
-                Some(clash) => {
-                    clash.until_us = clash.until_us.zip(until_us).map(|(a, b)| a.max(b));
+            match out.iter_mut().rev().find(is_same_overlap) {
+                Some(overlap) => {
+                    overlap.until_us = overlap.until_us.zip(until_us).map(|(a, b)| a.max(b));
                     for name in pair {
-                        if let Err(at) = clash.replicas.binary_search(name) {
-                            clash.replicas.insert(at, name.clone());
+                        if let Err(at) = overlap.replicas.binary_search(name) {
+                            overlap.replicas.insert(at, name.clone());
                         }
                     }
                 }
                 None => {
                     let replicas = pair.map(Clone::clone).to_vec();
-                    out.push(Clash { seq: late.seq, lock: late.lock.clone(), replicas, from_us, until_us });
+                    out.push(Overlap { seq: late.seq, lock: late.lock.clone(), replicas, from_us, until_us });
                 }
             }
         }

@@ -6,7 +6,7 @@ use axum::extract::Request;
 use axum::http::{HeaderMap, Method, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::Response;
-use locks::event::Whose;
+use locks::event::Blame;
 
 use super::problem::{PROBLEM, respond};
 use super::{BODY_LIMIT, lesson, pages, runs};
@@ -14,7 +14,7 @@ use super::{BODY_LIMIT, lesson, pages, runs};
 /// The maximum length of the framework's error text, in bytes. Longer text is ignored.
 const MAX_TEXT: usize = 2048;
 
-const NOTHING_HERE: &str = "There is nothing at this address. GET /api/runs lists your runs.";
+const NOT_FOUND_TEXT: &str = "There is nothing at this address. GET /api/runs lists your runs.";
 
 /// Rewrites the framework's plain-text or empty error responses. Browser navigations get an HTML page. All other
 /// requests get JSON problem details.
@@ -27,13 +27,13 @@ pub async fn explain(request: Request, next: Next) -> Response {
         return response;
     }
     let (title, whose) = match response.status() {
-        StatusCode::NOT_FOUND => ("Not found", Whose::Yours),
-        StatusCode::METHOD_NOT_ALLOWED => ("Not possible here", Whose::Yours),
-        StatusCode::PAYLOAD_TOO_LARGE => ("Too long", Whose::Yours),
+        StatusCode::NOT_FOUND => ("Not found", Blame::Yours),
+        StatusCode::METHOD_NOT_ALLOWED => ("Not possible here", Blame::Yours),
+        StatusCode::PAYLOAD_TOO_LARGE => ("Too long", Blame::Yours),
         StatusCode::BAD_REQUEST | StatusCode::UNSUPPORTED_MEDIA_TYPE | StatusCode::UNPROCESSABLE_ENTITY => {
-            ("Invalid request", Whose::Yours)
+            ("Invalid request", Blame::Yours)
         }
-        StatusCode::SERVICE_UNAVAILABLE => ("Too slow", Whose::Lab),
+        StatusCode::SERVICE_UNAVAILABLE => ("Too slow", Blame::Lab),
         _ => return response,
     };
     let (mut parts, body) = response.into_parts();
@@ -74,7 +74,7 @@ fn too_long(path: &str) -> String {
 
 fn detail(status: StatusCode, text: &str) -> String {
     match status {
-        StatusCode::NOT_FOUND => NOTHING_HERE.to_owned(),
+        StatusCode::NOT_FOUND => NOT_FOUND_TEXT.to_owned(),
         StatusCode::METHOD_NOT_ALLOWED => {
             "This address does not support this method. The header `Allow` lists the supported ones.".to_owned()
         }
@@ -89,5 +89,5 @@ fn detail(status: StatusCode, text: &str) -> String {
 
 /// The response for unknown addresses below `/api/`.
 pub async fn unknown_address() -> Response {
-    respond(StatusCode::NOT_FOUND, "Not found", NOTHING_HERE.to_owned(), Whose::Yours)
+    respond(StatusCode::NOT_FOUND, "Not found", NOT_FOUND_TEXT.to_owned(), Blame::Yours)
 }

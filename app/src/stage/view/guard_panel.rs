@@ -5,17 +5,17 @@
 //! lock at that time.
 
 use locks::event::EffectAnswer;
-use locks::guard::{Guard, Seen, rejects};
+use locks::guard::{Guard, SinkState, rejects};
 use locks::ids::{AttemptId, LockName, Slot};
 use locks::strategy::Epochs;
 
 use super::{epoch_words, words};
 use crate::stage::Stage;
 use crate::stage::replica::Process;
-use crate::stage::track::{Effect, Flight};
+use crate::stage::track::{Effect, InFlightEffect};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Decision {
+pub enum GuardDecision {
     Accepts,
     Rejects,
     /// The decision is unknown: the guard needs an epoch, but the effect was sent without one.
@@ -24,10 +24,10 @@ pub enum Decision {
 
 /// One row of the guard panel: whether a guard accepts the effect, and why.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Rung {
+pub struct GuardRow {
     /// The guard in this row. `None` for the baseline row, in which the sink checks nothing.
     pub guard: Option<Guard>,
-    pub decision: Decision,
+    pub decision: GuardDecision,
     /// Why the guard accepts or rejects the effect, in a few words.
     pub why: String,
     /// Whether the guard is part of the current set-up.
@@ -36,7 +36,7 @@ pub struct Rung {
 
 /// The decisions of all guards for one effect.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Ladder {
+pub struct GuardPanel {
     /// The replica that sends the effect.
     pub replica: String,
     /// The panel's heading, such as `When A’s epoch 8 arrives`.
@@ -44,7 +44,7 @@ pub struct Ladder {
     /// Small text next to the heading, such as `sent 519 ms ago`.
     pub note: String,
     /// The unguarded sink comes first, then the guards from weakest to strongest.
-    pub rungs: Vec<Rung>,
+    pub rows: Vec<GuardRow>,
 }
 
 /// The side effect that the panel examines, with the data that the guards check.
@@ -61,33 +61,38 @@ struct Subject<'a> {
 }
 
 /// Compute the guard panel for a schedule. `None` if there is no stale or duplicate effect to show.
-pub fn ladder(stage: &Stage, schedule: &str, now_us: u64) -> Option<Ladder> {
+pub fn guard_panel(stage: &Stage, schedule: &str, now_us: u64) -> Option<GuardPanel> {
     let subject = in_flight(stage, schedule, now_us)
         .or_else(|| not_sent_yet(stage, schedule, now_us))
         .or_else(|| settled(stage, schedule))?;
     let seen = seen_before(stage, &subject);
-    let era = stage.history.iter().rev().find(|era| era.from_us <= subject.at_us);
-    let set = era.map_or(&stage.setup.guard[..], |era| &era.guard);
+    let setup_period = stage.history.iter().rev().find(|setup_period| setup_period.from_us <= subject.at_us);
+    let set = setup_period.map_or(&stage.setup.guard[..], |setup_period| &setup_period.guard);
     let minted = stage.strategy().is_some_and(|info| matches!(info.epochs, Epochs::Minted | Epochs::Own));
-    let rung = |guard: Guard| {
+    let row = |guard: Guard| {
         let decision = match rejects(&[guard], subject.epoch, &seen) {
-            _ if guard.needs_epoch() && minted && subject.epoch.is_none() => Decision::Unknown,
-            Some(_) => Decision::Rejects,
-            None => Decision::Accepts,
+            _ if guard.needs_epoch() && minted && subject.epoch.is_none() => GuardDecision::Unknown,
+            Some(_) => GuardDecision::Rejects,
+            None => GuardDecision::Accepts,
         };
-        let why = if decision == Decision::Unknown {
+        let why = if decision == GuardDecision::Unknown {
             "no epoch was sent, because this guard was turned off".to_owned()
         } else {
             why(guard, subject.epoch, &seen)
         };
-        Rung { guard: Some(guard), decision, why, set: set.contains(&guard) }
+        GuardRow { guard: Some(guard), decision, why, set: set.contains(&guard) }
     };
-    let none = Rung { guard: None, decision: Decision::Accepts, why: "checks nothing".to_owned(), set: set.is_empty() };
-    let mut rungs = vec![none];
-    for guard in Guard::LADDER {
-        rungs.push(rung(guard));
+    let none = GuardRow {
+        guard: None,
+        decision: GuardDecision::Accepts,
+        why: "checks nothing".to_owned(),
+        set: set.is_empty(),
+    };
+    let mut rows = vec![none];
+    for guard in Guard::ALL {
+        rows.push(row(guard));
     }
-    Some(Ladder { replica: subject.attempt.replica.clone(), rungs, title: subject.title, note: subject.note })
+    Some(GuardPanel { replica: subject.attempt.replica.clone(), rows, title: subject.title, note: subject.note })
 }
 
 fn accepted<'a>(effects: &'a [Effect], slot: &'a Slot) -> impl Iterator<Item = &'a Effect> {
@@ -101,7 +106,7 @@ fn is_late(stage: &Stage, id: &AttemptId, slot: &Slot) -> bool {
     let own = sections.iter().find(|section| section.attempt == *id);
     let overtaken = own.is_some_and(|own| {
         let newer = |epoch: Option<u64>| own.epoch.is_none() || epoch > own.epoch;
-        let asks = stage.asks_a_store();
+        let asks = stage.uses_store();
         sections.iter().any(|other| {
             asks && other.lock == own.lock && other.attempt != *id && other.span.0 > own.span.0 && newer(other.epoch)
         })
@@ -114,7 +119,7 @@ fn lock_of(stage: &Stage, slot: &Slot) -> LockName {
 }
 
 fn in_flight<'a>(stage: &'a Stage, schedule: &str, now_us: u64) -> Option<Subject<'a>> {
-    let late = |flight: &&Flight| {
+    let late = |flight: &&InFlightEffect| {
         !flight.settled && flight.slot.schedule == schedule && is_late(stage, &flight.attempt, &flight.slot)
     };
     let flight = stage.track.flights.iter().rev().find(late)?;
@@ -159,8 +164,13 @@ fn settled<'a>(stage: &'a Stage, schedule: &str) -> Option<Subject<'a>> {
     let effects = &stage.track.effects;
     // Ignore effects that arrived under an earlier strategy.
     let now = &stage.setup.strategy;
-    let since_us =
-        stage.history.iter().rev().take_while(|era| era.strategy == *now).last().map_or(0, |era| era.from_us);
+    let since_us = stage
+        .history
+        .iter()
+        .rev()
+        .take_while(|setup_period| setup_period.strategy == *now)
+        .last()
+        .map_or(0, |setup_period| setup_period.from_us);
     let of_interest = |(_, effect): &(usize, &Effect)| {
         let again = effect.nth > 1 || effect.answer != EffectAnswer::Accepted;
         effect.at_us >= since_us && effect.slot.schedule == schedule && (again || stage.is_stale(effect.seq))
@@ -181,7 +191,7 @@ fn settled<'a>(stage: &'a Stage, schedule: &str) -> Option<Subject<'a>> {
 }
 
 /// Reconstruct the epochs and the effect count that the guards see when the effect arrives.
-fn seen_before(stage: &Stage, subject: &Subject<'_>) -> Seen {
+fn seen_before(stage: &Stage, subject: &Subject<'_>) -> SinkState {
     let before = stage.track.effects.get(..subject.before).unwrap_or_default();
     let of_lock = before.iter().filter(|e| e.lock == subject.lock && e.answer == EffectAnswer::Accepted);
     // The current epoch is the most recently granted one. After a failover, it may not be the highest.
@@ -192,7 +202,7 @@ fn seen_before(stage: &Stage, subject: &Subject<'_>) -> Seen {
             && section.lock == subject.lock
             && (stage.strategy_us..=subject.at_us).contains(&section.span.0)
     });
-    Seen {
+    SinkState {
         highest_epoch: of_lock.filter_map(|effect| effect.epoch).max(),
         current_epoch: fences
             .filter_map(|section| section.epoch)
@@ -202,7 +212,7 @@ fn seen_before(stage: &Stage, subject: &Subject<'_>) -> Seen {
     }
 }
 
-fn why(guard: Guard, epoch: Option<u64>, seen: &Seen) -> String {
+fn why(guard: Guard, epoch: Option<u64>, seen: &SinkState) -> String {
     match (guard, epoch) {
         (Guard::UniqueSlot, _) if seen.effects_of_slot > 0 => "the slot is settled".to_owned(),
         (Guard::UniqueSlot, _) => "first of its slot".to_owned(),
