@@ -14,6 +14,7 @@
 //! | `sql`, `lua` | grading of SQL statements and Redis scripts |
 //! | `series`, `progress` | plays all schedules, reduces a random one that failed, and reports progress |
 //! | `play_sql`, `play_lua` | plays one schedule in a store |
+//! | `sql_values` | converts parameters and replies for Postgres |
 //! | `sandbox` | the store of one submission |
 //! | `evidence` | writes a schedule down as an event log |
 //! | `graded`, `stop`, `cpu_time` | turns the end of a schedule into a result |
@@ -46,6 +47,7 @@ mod rescue;
 mod sandbox;
 mod series;
 mod sql;
+mod sql_values;
 mod stop;
 mod submission;
 
@@ -217,7 +219,8 @@ mod tests {
         let mut check = |exercise, schedules: Vec<Schedule>, environment: &ExerciseSettings| {
             let known = ExerciseSteps { environment, schedules: &schedules };
             for schedule in &schedules {
-                let text = Evidence::new(exercise, schedule, environment, "answer", &Stopwatch::default()).steps_as_file();
+                let text =
+                    Evidence::new(exercise, schedule, environment, "answer", &Stopwatch::default()).steps_as_file();
                 let scenario = Scenario::parse(&text).unwrap_or_else(|problems| {
                     panic!("{}\n{text}", Problem::render_all(&problems, &schedule.name));
                 });

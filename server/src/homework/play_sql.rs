@@ -1,14 +1,13 @@
 //! Runs a test schedule against Postgres. Executes the learner's statement in each replica's session, and reads the row
 //! changes from an audit log.
 //!
-//! A [`SqlJudge`] checks the replies and changes. This module itself reports only statements that fail, time out, or begin
-//! or end a transaction.
+//! A [`SqlJudge`] checks the replies and changes. This module itself reports only statements that fail, time out, or
+//! begin or end a transaction.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use chrono::{DateTime, Datelike, Utc};
-use locks::event::{Param, Reply};
+use locks::event::Param;
 use locks::homework::Mistake;
 use locks::homework::schedule::{Arg, Session, Step, grader, learner};
 use locks::homework::sql::Tables;
@@ -19,7 +18,8 @@ use tokio::time::{Instant, timeout};
 use super::cpu_time::{CpuTime, grader_delay, starvation};
 use super::evidence::{Evidence, GRADER, truncated};
 use super::sandbox::postgres::Sandbox;
-use super::sandbox::wire::{BIGINT, TypedParam, Response, ServerError, TEXT, TIMESTAMPTZ, PostgresSession};
+use super::sandbox::wire::{PostgresSession, Response, ServerError};
+use super::sql_values::{line_and_column, logged_reply, time_zone, typed_param};
 use super::stop::{Stop, Violation};
 
 /// The grader's own timeout for a statement. Postgres usually cancels the statement earlier, after
@@ -234,7 +234,7 @@ impl Play<'_> {
         self.note_sent(session, sql, &[]).await?;
         self.open(session).await?.wire.send_plain(sql).await;
         let response = self.response(session).await?;
-        self.evidence.command_answered(session.replica, name(session), reply(&response));
+        self.evidence.command_answered(session.replica, name(session), logged_reply(&response));
         match response {
             Response::Rows { .. } => Ok(()),
             // The grader's own `sql` is valid, so the error must have been caused by the learner's earlier statement in
@@ -260,7 +260,7 @@ impl Play<'_> {
         }
         let submission = self.submission;
         let now = now_us();
-        let bound: Vec<_> = args.iter().map(|arg| bound(arg, now)).collect();
+        let bound: Vec<_> = args.iter().map(|arg| typed_param(arg, now)).collect();
         let params = bound.iter().map(|bound| Param::Text(bound.text.clone())).collect::<Vec<_>>();
         self.note_sent(session, submission, &params).await?;
         let waited = self.waited;
@@ -311,7 +311,7 @@ impl Play<'_> {
         let response = self.response(session).await?;
         let answered_us = now_us();
         let sent_us = self.open(session).await?.sent_us.take().unwrap_or(answered_us);
-        self.evidence.command_answered(session.replica, name(session), reply(&response));
+        self.evidence.command_answered(session.replica, name(session), logged_reply(&response));
         let mistake = |message: &str| Mistake { message: message.to_owned(), ..Mistake::default() };
         match response {
             Response::Rows { rows, .. } => Ok(QueryResult { rows, sent_us, answered_us }),
@@ -368,7 +368,7 @@ impl Play<'_> {
 
     /// Converts a Postgres error to a message for the learner, with the line and column in the submission.
     fn mistake(&self, error: ServerError, session: Session) -> Stop {
-        let place = error.position.map(|position| place(self.submission, position));
+        let place = error.position.map(|position| line_and_column(self.submission, position));
         let timed_out = TIMED_OUT.contains(&error.code.as_str());
         let message = match error.code.as_str() {
             NOT_ALLOWED => format!("{} (allowed: {}; {FUNCTIONS})", truncated(&error.message), self.tables.rights),
@@ -472,77 +472,10 @@ pub fn plain_text(value: &Value) -> String {
     value.as_str().map_or_else(|| value.to_string(), str::to_owned)
 }
 
-/// Converts an argument to a typed Postgres parameter. `now_us` is the wall clock in microseconds since the Unix epoch.
-fn bound(arg: &Arg, now_us: i64) -> TypedParam {
-    match arg {
-        Arg::Text(text) => TypedParam { oid: TEXT, text: text.clone() },
-        Arg::Bytes(bytes) => TypedParam { oid: TEXT, text: String::from_utf8_lossy(bytes).into_owned() },
-        Arg::Int(number) => TypedParam { oid: BIGINT, text: number.to_string() },
-        Arg::Clock(ahead_ms) => {
-            let at = DateTime::from_timestamp_micros(now_us + ahead_ms * 1000).unwrap_or_default();
-            TypedParam { oid: TIMESTAMPTZ, text: at.format("%Y-%m-%d %H:%M:%S%.6f+00").to_string() }
-        }
-    }
-}
-
-/// The value for Postgres' setting `TimeZone`.
-///
-/// `summer time ends in 20 min` (or `in -20 min`) is translated into a POSIX time zone whose clocks go back one hour at
-/// that time. Any other name is returned unchanged.
-fn time_zone(name: &str) -> String {
-    let ends =
-        name.strip_prefix("summer time ends in ").and_then(|rest| rest.strip_suffix(" min")?.parse::<i32>().ok());
-    let Some(in_min) = ends else { return name.to_owned() };
-    // A POSIX time zone gives the end of daylight saving time in local time. Until then, this zone is one hour ahead of
-    // UTC, so add 60 minutes.
-    let end = Utc::now() + chrono::Duration::minutes(i64::from(in_min) + 60);
-    let begin = end - chrono::Duration::days(90);
-    // The POSIX date format `Jn` is the day of the year, not counting February 29.
-    let day = |at: DateTime<Utc>| {
-        let is_after_leap_day = at.date_naive().leap_year() && at.ordinal() > 59;
-        at.ordinal() - u32::from(is_after_leap_day)
-    };
-    format!("AAA0BBB,J{}/0,J{}/{}", day(begin), day(end), end.format("%H:%M:%S"))
-}
-
 fn name(session: Session) -> &'static str {
     if session.is_grader { GRADER } else { "submission" }
 }
 
 fn running(session: Session) -> String {
     format!("{}'s statement", session.replica)
-}
-
-fn reply(response: &Response) -> Reply {
-    match response {
-        Response::Rows { rows, tag } => {
-            let count = tag.rsplit(' ').next().and_then(|count| count.parse().ok()).unwrap_or(0);
-            let value =
-                |value: &Option<String>| value.as_deref().map_or(Param::Null, |text| Param::Text(truncated(text)));
-            let row = rows.first().map(|row| row.iter().map(value).collect()).unwrap_or_default();
-            Reply::Rows { affected: count, row }
-        }
-        Response::Error(error) => Reply::Refused { code: error.code.clone(), message: truncated(&error.message) },
-        Response::Copy | Response::TooLong | Response::Closed => Reply::Unknown,
-    }
-}
-
-/// Converts a character position in `text` to a line and column. All three are 1-based.
-fn place(text: &str, position: usize) -> (u32, u32) {
-    let before: String = text.chars().take(position.saturating_sub(1)).collect();
-    let line = before.matches('\n').count() + 1;
-    let column = before.chars().rev().take_while(|c| *c != '\n').count() + 1;
-    (line as u32, column as u32)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_position_is_converted_to_line_and_column() {
-        assert_eq!(place("select\n  x", 1), (1, 1));
-        assert_eq!(place("select\n  x", 10), (2, 3));
-        assert_eq!(place("ä\nb", 3), (2, 1));
-    }
 }

@@ -12,20 +12,18 @@ use std::time::Duration;
 
 use locks::action;
 use locks::catalog::timetable::parse_time;
-use locks::event::{EndReason, Fault, Kind, Problem, ProcessName, ProcessState, Schedule, Source, Blame};
-use locks::ids::{AttemptId, Endpoint, LockName, SinkName, Slot};
+use locks::event::{Blame, EndReason, Fault, Kind, Problem, ProcessName, ProcessState, Schedule, Source};
+use locks::ids::{AttemptId, Endpoint, LockName, Slot};
 use locks::setup::{Setup, StrategyName};
 use locks::strategy;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
-use tokio::time::timeout;
-use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
 
 use super::aliases::Aliases;
 use super::error::ActError;
 use super::faults::ActiveFaults;
 use super::log::{Log, Recorder, RunId, new_run_id};
+use super::log_writers::LogWriters;
 use super::observer::Observer;
 use super::redis_pair;
 use super::replicas::Replicas;
@@ -35,13 +33,10 @@ use super::traffic::Traffic;
 use super::{catalog, connections, coordinators, postgres_pair, redis_nodes};
 use crate::arena::Arena;
 use crate::arena::budget::Reservation;
-use crate::bank::{Bank, Settled};
+use crate::bank::Bank;
 use crate::lab::Lab;
-use crate::link::{LinkError, Links, Passed};
+use crate::link::{LinkError, Links};
 use crate::protocol::control::Control;
-
-/// How long an ending run waits for pending network messages and payments to be logged.
-const LOG_LIMIT: Duration = Duration::from_secs(2);
 
 /// How long a replica may take to set its clocks.
 const CLOCK_LIMIT: Duration = Duration::from_secs(5);
@@ -139,13 +134,6 @@ impl MutableState {
             faults: ActiveFaults::default(),
         }
     }
-}
-
-/// The background tasks that log the proxies' messages and the bank's payments.
-struct LogWriters {
-    /// Cancelled when the run ends. The tasks then drain their channels and stop.
-    ending: CancellationToken,
-    tasks: TaskTracker,
 }
 
 impl Deref for Environment {
@@ -272,40 +260,6 @@ impl Environment {
         self.recorder.note(Kind::Ended { why });
         self.arena.close().await;
         self.reservation.release();
-    }
-}
-
-impl LogWriters {
-    fn spawn(
-        messages: mpsc::UnboundedReceiver<Passed>,
-        effects: mpsc::UnboundedReceiver<Settled>,
-        recorder: &Recorder,
-        traffic: &Arc<Traffic>,
-        observer: &Arc<Observer>,
-    ) -> LogWriters {
-        let (ending, tasks) = (CancellationToken::new(), TaskTracker::new());
-        tasks.spawn(forward(messages, ending.clone(), {
-            let (traffic, observer) = (traffic.clone(), observer.clone());
-            move |message| record_message(&traffic, &observer, message)
-        }));
-        tasks.spawn(forward(effects, ending.clone(), {
-            let recorder = recorder.clone();
-            move |effect| record_effect(&recorder, effect)
-        }));
-        tasks.spawn({
-            let (traffic, ending) = (traffic.clone(), ending.clone());
-            async move { ending.run_until_cancelled(traffic.run()).await.unwrap_or_default() }
-        });
-        LogWriters { ending, tasks }
-    }
-
-    /// Stops the writer tasks, and waits up to `LOG_LIMIT` for them to log their pending events.
-    async fn finish(&self) {
-        self.ending.cancel();
-        self.tasks.close();
-        if timeout(LOG_LIMIT, self.tasks.wait()).await.is_err() {
-            tracing::warn!("timed out writing the event log; the run's last events may be missing");
-        }
     }
 }
 
@@ -486,35 +440,11 @@ fn began(id: &str, plan: &Plan, setup: &Setup, catalog: &[Schedule]) -> Kind {
     }
 }
 
-/// Passes every item from `items` to `record`. Once `ending` is cancelled, drains the channel and returns.
-async fn forward<T>(mut items: mpsc::UnboundedReceiver<T>, ending: CancellationToken, mut record: impl FnMut(T)) {
-    while let Some(Some(item)) = ending.run_until_cancelled(items.recv()).await {
-        record(item);
-    }
-    while let Ok(item) = items.try_recv() {
-        record(item);
-    }
-}
-
 /// Returns the Redis node that needs a Redis replica because a strategy in `setup` waits for replication, if any.
 pub fn replicated_node(setup: &Setup) -> Option<u8> {
     let own = setup.replica.values().filter_map(|own| own.strategy.as_ref());
     let wants = |name: &StrategyName| name.mutant.as_deref() == Some(WAITS_FOR_REPLICA);
     own.chain([&setup.strategy]).any(wants).then_some(1)
-}
-
-/// Logs a message that a proxy has forwarded, unless it is replication traffic. After a store's reply, asks the
-/// observer to read the locks again, because the command may have changed them.
-fn record_message(traffic: &Traffic, observer: &Observer, passed: Passed) {
-    if passed.endpoint.primary().is_some() {
-        return;
-    }
-    let is_store = passed.endpoint != Endpoint::Bank;
-    let may_have_changed = is_store && passed.direction == action::Direction::Reply;
-    traffic.record_passed(passed);
-    if may_have_changed {
-        observer.request_read();
-    }
 }
 
 /// Refuses a Redis-based strategy if the shared Redis nodes send no keyspace notifications. Without them, the observer
@@ -527,10 +457,4 @@ pub(super) fn check_observable(arena: &Arena, setup: &Setup) -> Result<(), ActEr
         Some(why) if uses_redis => Err(ActError::BadValue(why.to_owned())),
         _ => Ok(()),
     }
-}
-
-fn record_effect(recorder: &Recorder, settled: Settled) {
-    let Settled { at_us, attempt, lock, slot, epoch, answer, nth } = settled;
-    let kind = Kind::EffectSettled { attempt, lock, slot, epoch, answer, nth };
-    recorder.record(at_us, None, Source::Sink(SinkName::Bank), kind);
 }

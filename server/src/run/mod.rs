@@ -17,6 +17,7 @@
 //! | [`state_watch`] | waits until the run is in a given state |
 //! | [`replicas`], [`stores`] | starts, pauses and kills the processes of replicas and stores |
 //! | [`traffic`], [`correlate`] | log the replicas' events and network messages; match each message to its command |
+//! | `log_writers` | the tasks that log network messages and payments as they arrive |
 //! | [`observer`] | reads locks, keys and rows directly from the stores |
 //! | [`outsider`], [`keys`], [`backends`] | commands that are sent to a store by the lab, not by a replica |
 //! | `redis_nodes`, `coordinators` | start Redis nodes, etcd and ZooKeeper when the run first needs them |
@@ -45,6 +46,7 @@ pub mod journal;
 pub mod keys;
 pub mod live;
 pub mod log;
+mod log_writers;
 pub mod observer;
 pub mod outsider;
 mod postgres_pair;

@@ -1,0 +1,91 @@
+//! The background tasks that write the proxies' messages and the bank's payments to a run's event log.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use locks::action::Direction;
+use locks::event::{Kind, Source};
+use locks::ids::{Endpoint, SinkName};
+use tokio::sync::mpsc;
+use tokio::time::timeout;
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
+
+use super::log::Recorder;
+use super::observer::Observer;
+use super::traffic::Traffic;
+use crate::bank::Settled;
+use crate::link::Passed;
+
+/// How long an ending run waits for pending network messages and payments to be logged.
+const LOG_LIMIT: Duration = Duration::from_secs(2);
+
+pub(super) struct LogWriters {
+    /// Cancelled when the run ends. The tasks then drain their channels and stop.
+    ending: CancellationToken,
+    tasks: TaskTracker,
+}
+
+impl LogWriters {
+    pub(super) fn spawn(
+        messages: mpsc::UnboundedReceiver<Passed>,
+        effects: mpsc::UnboundedReceiver<Settled>,
+        recorder: &Recorder,
+        traffic: &Arc<Traffic>,
+        observer: &Arc<Observer>,
+    ) -> LogWriters {
+        let (ending, tasks) = (CancellationToken::new(), TaskTracker::new());
+        tasks.spawn(forward(messages, ending.clone(), {
+            let (traffic, observer) = (traffic.clone(), observer.clone());
+            move |message| record_message(&traffic, &observer, message)
+        }));
+        tasks.spawn(forward(effects, ending.clone(), {
+            let recorder = recorder.clone();
+            move |effect| record_effect(&recorder, effect)
+        }));
+        tasks.spawn({
+            let (traffic, ending) = (traffic.clone(), ending.clone());
+            async move { ending.run_until_cancelled(traffic.run()).await.unwrap_or_default() }
+        });
+        LogWriters { ending, tasks }
+    }
+
+    /// Stops the writer tasks, and waits up to `LOG_LIMIT` for them to log their pending events.
+    pub(super) async fn finish(&self) {
+        self.ending.cancel();
+        self.tasks.close();
+        if timeout(LOG_LIMIT, self.tasks.wait()).await.is_err() {
+            tracing::warn!("timed out writing the event log; the run's last events may be missing");
+        }
+    }
+}
+
+/// Passes every item from `items` to `record`. Once `ending` is cancelled, drains the channel and returns.
+async fn forward<T>(mut items: mpsc::UnboundedReceiver<T>, ending: CancellationToken, mut record: impl FnMut(T)) {
+    while let Some(Some(item)) = ending.run_until_cancelled(items.recv()).await {
+        record(item);
+    }
+    while let Ok(item) = items.try_recv() {
+        record(item);
+    }
+}
+
+/// Logs a message that a proxy has forwarded, unless it is replication traffic. After a store's reply, asks the
+/// observer to read the locks again, because the command may have changed them.
+fn record_message(traffic: &Traffic, observer: &Observer, passed: Passed) {
+    if passed.endpoint.primary().is_some() {
+        return;
+    }
+    let is_store = passed.endpoint != Endpoint::Bank;
+    let may_have_changed = is_store && passed.direction == Direction::Reply;
+    traffic.record_passed(passed);
+    if may_have_changed {
+        observer.request_read();
+    }
+}
+
+fn record_effect(recorder: &Recorder, settled: Settled) {
+    let Settled { at_us, attempt, lock, slot, epoch, answer, nth } = settled;
+    let kind = Kind::EffectSettled { attempt, lock, slot, epoch, answer, nth };
+    recorder.record(at_us, None, Source::Sink(SinkName::Bank), kind);
+}
