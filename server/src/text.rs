@@ -3,6 +3,7 @@
 
 use std::borrow::Cow;
 
+use serde::de::{DeserializeOwned, IgnoredAny};
 use serde_json::error::Category;
 
 /// Decodes a UTF-8 or UTF-16 file. The error message suggests a fix and, for UTF-8, names the invalid line.
@@ -30,6 +31,12 @@ pub(crate) fn shortened(text: &str, max_chars: usize) -> String {
     let mut chars = text.chars().map(|c| if c.is_control() { ' ' } else { c });
     let start: String = chars.by_ref().take(max_chars).collect();
     if chars.next().is_some() { start + "…" } else { start }
+}
+
+/// Parses a JSON file. If the file is not JSON at all, returns that syntax error, even if serde met a value of the
+/// wrong type first.
+pub(crate) fn from_json<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, serde_json::Error> {
+    serde_json::from_slice(bytes).map_err(|error| serde_json::from_slice::<IgnoredAny>(bytes).err().unwrap_or(error))
 }
 
 /// Explains why a JSON file that the lab wrote cannot be imported.
@@ -71,6 +78,15 @@ mod tests {
             assert_eq!(decode(bytes).unwrap(), text);
         }
         assert_eq!(decode(b"").unwrap(), "");
+    }
+
+    #[test]
+    fn text_that_starts_like_json_is_reported_as_not_json() {
+        let problem = |text: &str| json_problem(&from_json::<Vec<u8>>(text.as_bytes()).unwrap_err());
+        assert_eq!(problem("2026 notes"), "it is not valid JSON in line 1");
+        assert_eq!(problem("\"name\",\"cron\"\n"), "it is not valid JSON in line 1");
+        assert_eq!(problem("[\"a\", "), "it is empty or cut off");
+        assert!(problem("[\"a\"]").starts_with("it has other fields"));
     }
 
     #[test]

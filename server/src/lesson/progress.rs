@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use app::lesson::{LessonProgress, Lesson, ProofAt};
+use app::lesson::{Lesson, LessonProgress, ProofAt};
 use app::scenes::data::StoredResult;
 use app::scenes::decision::Decision;
 use chrono::{DateTime, Datelike, Utc};
@@ -58,7 +58,10 @@ pub async fn lesson_progress(control: &Control, learner: &str) -> Result<LessonP
     let (answers, proofs) = (control.answers(learner).await?, control.proofs(learner).await?);
     let answer = |row: AnswerRow| (row.question, row.answer);
     let proof = |row: ProofRow| (row.mark, ProofAt { run: row.run, event: row.event.unsigned_abs() });
-    Ok(LessonProgress { answers: answers.into_iter().map(answer).collect(), proofs: proofs.into_iter().map(proof).collect() })
+    Ok(LessonProgress {
+        answers: answers.into_iter().map(answer).collect(),
+        proofs: proofs.into_iter().map(proof).collect(),
+    })
 }
 
 impl File {
@@ -85,13 +88,13 @@ impl File {
             let why = crate::text::json_problem(&error);
             InvalidFile(format!("This is not a progress file, because {why}. Export your progress again."))
         };
-        let Header { version } = serde_json::from_slice(bytes).map_err(invalid)?;
+        let Header { version } = crate::text::from_json(bytes).map_err(invalid)?;
         if version != VERSION {
             return Err(InvalidFile(format!(
                 "This file has version {version}, and only version {VERSION} can be imported."
             )));
         }
-        let file: File = serde_json::from_slice(bytes).map_err(invalid)?;
+        let file: File = crate::text::from_json(bytes).map_err(invalid)?;
         file.check()?;
         Ok(file)
     }
@@ -114,11 +117,11 @@ impl File {
 
 fn check_answer(row: &AnswerRow) -> Result<(), InvalidFile> {
     let AnswerRow { question, answer, said_at, .. } = row;
-    let lesson_progress =
-        split_step(question).and_then(|(step, id)| Lesson::step(step)?.questions().find(|lesson_progress| lesson_progress.id == id));
-    let lesson_progress = lesson_progress.ok_or_else(|| InvalidFile(format!("The lesson has no question {question:?}.")))?;
+    let known =
+        split_step(question).and_then(|(step, id)| Lesson::step(step)?.questions().find(|known| known.id == id));
+    let known = known.ok_or_else(|| InvalidFile(format!("The lesson has no question {question:?}.")))?;
     let values: Vec<&str> = answer.split(',').collect();
-    if !lesson_progress.accepts(&values) {
+    if !known.accepts(&values) {
         return Err(InvalidFile(format!("{answer:?} is not a possible answer to question {question:?}.")));
     }
     match is_plausible(said_at) {
@@ -129,7 +132,8 @@ fn check_answer(row: &AnswerRow) -> Result<(), InvalidFile> {
 
 fn check_proof(row: &ProofRow) -> Result<(), InvalidFile> {
     let ProofRow { mark, run, event, proved_at } = row;
-    let check = check_of(mark).ok_or_else(|| InvalidFile(format!("The lesson has no task goal with the id {mark:?}.")))?;
+    let check =
+        check_of(mark).ok_or_else(|| InvalidFile(format!("The lesson has no task goal with the id {mark:?}.")))?;
     let is_run = run.is_empty() || is_run_id(run);
     if *event < 0 || !is_run {
         return Err(InvalidFile(format!(
@@ -154,15 +158,17 @@ fn check_results(step: u8, results: &Results) -> Result<(), InvalidFile> {
         }
         let is_valid = |text: &str| text.len() <= MAX_RESULT_BYTES && !text.contains('\0');
         if !is_run_id(run) || !is_valid(&result.words) || !is_valid(&result.note) {
-            return Err(InvalidFile(format!("The result of scenario {stage:?} is damaged. Export the progress again.")));
+            return Err(InvalidFile(format!(
+                "The result of scenario {stage:?} is damaged. Export the progress again."
+            )));
         }
     }
     Ok(())
 }
 
 fn check_homework(slug: &str, saved: &SavedExercise) -> Result<(), InvalidFile> {
-    let exercise =
-        locks::homework::exercise(slug).ok_or_else(|| InvalidFile(format!("The homework has no exercise {slug:?}.")))?;
+    let exercise = locks::homework::exercise(slug)
+        .ok_or_else(|| InvalidFile(format!("The homework has no exercise {slug:?}.")))?;
     let is_valid_text = |text: &str| text.len() <= exercise.language.max_bytes() && !text.contains('\0');
     let are_submissions_valid = saved.submissions.iter().all(|submission| {
         // The number of passed test cases (`schedules`) must fit in an `i32`, because the database reads it as one.

@@ -68,7 +68,7 @@ impl Export {
 
     /// Parses and validates an exported run, and recomputes its verdict.
     pub fn read(json: &[u8]) -> Result<Export, ImportError> {
-        let mut export: Export = serde_json::from_slice(json)?;
+        let mut export: Export = crate::text::from_json(json)?;
         if export.format != FORMAT {
             return Err(ImportError::Format(export.format));
         }
