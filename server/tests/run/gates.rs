@@ -132,7 +132,7 @@ async fn the_guard_current_epoch_rejects_the_late_effect_of_a_paused_holder() {
 }
 
 #[tokio::test]
-async fn without_a_lease_a_wait_for_its_expiry_only_takes_as_long() {
+async fn wait_for_expiry_sleeps_one_lease_if_there_is_no_lease() {
     let expect = "effects_per_slot = 2";
     assert_held(&run_text(&pause_past_lease("none", "none", expect)).await);
 }
@@ -188,7 +188,7 @@ overlaps = 0
         ))
         .await;
         let Outcome::Inconclusive(why) = finished.outcome else { panic!("{:?}", finished.outcome) };
-        assert!(why.contains("A did not reach gate done") && why.contains(cause), "{why}");
+        assert!(why.contains("A did not reach gate done within 100 ms (`limit_ms`)") && why.contains(cause), "{why}");
     }
 }
 
