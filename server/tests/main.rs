@@ -7,6 +7,7 @@ mod arena;
 mod bank;
 mod claims_and_store;
 mod compatibility;
+mod contributing;
 mod control;
 mod coordinators;
 mod doctor;

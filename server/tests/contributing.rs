@@ -1,0 +1,84 @@
+//! Checks the Rust examples in `CONTRIBUTING.md` against the sources, so that a rename cannot silently break a recipe.
+//! The examples are fragments and cannot be compiled, so only their names are checked.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::path::Path;
+
+const GUIDE: &str = include_str!("../../CONTRIBUTING.md");
+
+/// The words in the source code of each module. Modules with the same name share an entry.
+type Modules = BTreeMap<String, BTreeSet<String>>;
+
+fn words(text: &str) -> impl Iterator<Item = &str> {
+    text.split(|c: char| !c.is_ascii_alphanumeric() && c != '_').filter(|word| !word.is_empty())
+}
+
+/// Removes comments and single-line string literals.
+fn code_only(source: &str) -> String {
+    let without_strings = |line: &str| line.split('"').step_by(2).collect::<Vec<_>>().join(" ");
+    let without_comment = |line: String| line.split("//").next().unwrap().to_owned();
+    source.lines().map(without_strings).map(without_comment).collect::<Vec<_>>().join("\n")
+}
+
+fn read_modules(folder: &Path, modules: &mut Modules) {
+    for entry in fs::read_dir(folder).unwrap() {
+        let path = entry.unwrap().path();
+        if path.is_dir() {
+            read_modules(&path, modules);
+        } else if path.extension().is_some_and(|extension| extension == "rs") {
+            let name = if path.ends_with("mod.rs") { folder.file_name() } else { path.file_stem() };
+            let code = code_only(&fs::read_to_string(&path).unwrap());
+            let module = modules.entry(name.unwrap().to_str().unwrap().to_owned()).or_default();
+            module.extend(words(&code).map(str::to_owned));
+        }
+    }
+}
+
+fn modules() -> Modules {
+    let mut modules = Modules::new();
+    for folder in ["../locks/src", "src"] {
+        read_modules(&Path::new(env!("CARGO_MANIFEST_DIR")).join(folder), &mut modules);
+    }
+    modules
+}
+
+fn examples() -> String {
+    let blocks = GUIDE.split("```rust").skip(1).map(|block| block.split("```").next().unwrap());
+    let code = code_only(&blocks.collect::<String>());
+    assert!(code.lines().count() > 100, "the examples of the guide were not found");
+    code
+}
+
+/// The names that the examples define themselves.
+fn defined(code: &str) -> BTreeSet<&str> {
+    let words: Vec<&str> = words(code).collect();
+    let definitions =
+        words.windows(2).filter(|pair| ["const", "fn", "let", "mod", "struct", "type"].contains(&pair[0]));
+    // `Restart` is an enum variant, which has no keyword.
+    definitions.map(|pair| pair[1]).chain(["Restart"]).collect()
+}
+
+#[test]
+fn examples_use_only_names_that_exist() {
+    let (code, modules) = (examples(), modules());
+    let defined = defined(&code);
+    let exists = |word: &str| defined.contains(word) || modules.values().any(|module| module.contains(word));
+    let unknown: BTreeSet<&str> = words(&code).filter(|word| !exists(word)).collect();
+    assert!(unknown.is_empty(), "CONTRIBUTING.md uses names that the code does not have: {unknown:?}");
+}
+
+#[test]
+fn examples_import_names_from_the_right_modules() {
+    let (code, modules) = (examples(), modules());
+    let imports = code.lines().filter_map(|line| line.strip_prefix("use ")?.rsplit_once("::"));
+    for (path, names) in imports {
+        let module = path.rsplit("::").next().unwrap();
+        // What `super` refers to depends on the example's folder.
+        if module != "super" {
+            let content = modules.get(module).unwrap_or_else(|| panic!("CONTRIBUTING.md: there is no module {path}"));
+            let missing: Vec<&str> = words(names).filter(|name| !content.contains(*name)).collect();
+            assert!(missing.is_empty(), "CONTRIBUTING.md: the module {path} does not have {missing:?}");
+        }
+    }
+}
