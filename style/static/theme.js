@@ -1,5 +1,5 @@
 // Sets the theme before the first paint, from: ?theme= in the address, else the saved choice, else the system's theme.
-// The last one is followed when it changes.
+// Without a saved choice, the page follows changes of the system theme.
 (function (root, asked) {
   var kept = null;
   try { kept = localStorage.getItem("theme"); } catch (e) { /* storage may be disabled */ }

@@ -12,8 +12,8 @@ use locks::setup::Setup;
 
 use crate::invariants::{no_stale_effect_during_overlap, sections_never_overlap};
 use crate::lab::{Invariant, Lab};
-use crate::scenario::{ScenarioHeader, scenario_for};
 use crate::report::{Checkable, find_counterexample};
+use crate::scenario::{ScenarioHeader, scenario_for};
 use crate::{redis_set_nx, redlock};
 
 /// Returns a set-up whose lease and timeouts are long enough for real stores on a busy machine.
@@ -26,7 +26,11 @@ fn matches_saved_scenario<S: Checkable>(lab: Lab<S>, invariant: fn() -> Invarian
     let path = find_counterexample(&lab, invariant()).expect("the invariant should have a counterexample");
     let file = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("../server/scenarios/{}.toml", header.name));
     let scenario = scenario_for(&lab, &path, header).unwrap();
-    let content = format!("# A counterexample of the model check. Refuted: {}.\n{}", invariant().0, scenario.to_toml());
+    let content = format!(
+        "# A counterexample from the model checker. Violated invariant: {}.\n{}",
+        invariant().0,
+        scenario.to_toml()
+    );
     Scenario::parse(&content).expect("the saved scenario is valid");
     if std::env::var_os("KEEP_SCENARIOS").is_some() {
         std::fs::write(&file, &content).unwrap();
