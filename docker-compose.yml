@@ -1,11 +1,11 @@
 # The lab on shared stores: one Postgres and five Redis nodes that all runs use. Faults that need a store's
 # process, such as a failover, are not applicable here.
 #
-#   docker compose up --build        then http://localhost:3000
+# Run `docker compose up --build`, then open http://localhost:3000
 
 x-redis: &redis
   image: redis:7-bookworm
-  # The nodes write nothing. Without this, the image would leave an anonymous volume for each node.
+  # The nodes persist no data. Without this tmpfs, Docker would leave an anonymous volume behind for each node.
   tmpfs: /data
   # The settings of the lab's private nodes: no persistence, prompt expiry, keyspace notifications, no eviction.
   command: ["redis-server", "--save", "", "--hz", "100", "--notify-keyspace-events", "KEA", "--maxmemory-policy", "noeviction"]
@@ -46,7 +46,7 @@ services:
   redis-5:
     <<: *redis
 
-  # Optional, for three strategies. docs/installation.md has the command.
+  # etcd and ZooKeeper are optional: only three strategies need them. docs/installation.md shows how to start them.
   etcd:
     profiles: [coordinators]
     image: quay.io/coreos/etcd:v3.5.17
@@ -55,7 +55,7 @@ services:
       ETCD_DATA_DIR: /data/etcd
       ETCD_LISTEN_CLIENT_URLS: http://0.0.0.0:2379
       ETCD_ADVERTISE_CLIENT_URLS: http://etcd:2379
-      # These allow leases of one second.
+      # A short heartbeat interval and election timeout let etcd grant leases as short as one second.
       ETCD_HEARTBEAT_INTERVAL: "20"
       ETCD_ELECTION_TIMEOUT: "100"
       ETCD_AUTO_COMPACTION_RETENTION: 5m
@@ -107,7 +107,7 @@ services:
       interval: 5s
       timeout: 3s
       retries: 12
-    # The lab takes up to 30 seconds to store its open sessions.
+    # On shutdown, the lab takes up to 30 seconds to save its open sessions.
     stop_grace_period: 40s
     restart: unless-stopped
 

@@ -85,7 +85,7 @@ pub struct QueuePage {
     /// The learner's position in the waiting queue, starting at 1. It is 0 while the learner's lab is starting.
     pub position: usize,
     pub labs: usize,
-    /// The address to request when a lab is free.
+    /// The URL path that the waiting page requests once a lab becomes available.
     pub path: String,
     /// The form fields to post to `path`. If there are none, the request is a GET.
     pub fields: Vec<(String, String)>,

@@ -96,7 +96,7 @@ fn finished_replica_stays_at_the_end_until_its_next_slot() {
     assert_eq!(positions(&log.events, "A").replicas_in("idle"), ["A", "C"]);
 }
 
-/// An attempt keeps the strategy under which it began. Later attempts use the new one.
+/// An attempt keeps the strategy that it began with. A change of strategy applies only to later attempts.
 #[test]
 fn running_attempt_keeps_the_machine_of_its_strategy() {
     let mut log = log();

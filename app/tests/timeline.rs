@@ -216,7 +216,8 @@ fn stale_effect_is_marked_in_picture_and_table() {
     assert!(rows.iter().any(|row| row.harm && row.what.starts_with("stale, accepted")));
 }
 
-/// A command that its link delayed is drawn across the lanes. Others are drawn only while they are selected.
+/// A command that was delayed by the network is always drawn across the timeline's lanes. Other commands are drawn only
+/// while they are selected.
 #[test]
 fn delayed_message_is_always_drawn_and_a_quick_one_only_if_selected() {
     use app::stage::view::timeline::scheduled;

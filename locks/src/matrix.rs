@@ -13,8 +13,8 @@ use crate::judge::{Finding, Verdict};
 pub enum Coverage {
     /// Every scheduled firing of the job took effect exactly once.
     Covered,
-    /// A firing of the job took effect twice, never, or under an outdated grant. Without a guard, overlapping critical
-    /// sections also lead to this result.
+    /// A firing of the job took effect twice, did not take effect at all, or took effect under an outdated grant. If
+    /// there is no guard, overlapping critical sections also count as not covered.
     NotCovered,
     /// The failure cannot happen to this strategy.
     NotApplicable,

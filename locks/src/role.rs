@@ -53,7 +53,7 @@ pub struct Contender {
 }
 
 impl Contender {
-    /// Returns when the attempt's lease expires. For a lock without a lease, returns the grant time plus
+    /// Returns the time at which the attempt's lease expires. For a lock without a lease, returns the grant time plus
     /// `setup.lease_ms`.
     pub fn lease_over_us(&self, setup: &Setup) -> Option<u64> {
         let has_lease = strategy::info(&setup.strategy.strategy).is_some_and(|info| info.has_lease);

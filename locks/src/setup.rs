@@ -124,9 +124,8 @@ pub const BROKEN_PARTS: &[BrokenPart] = &[
 pub enum Gated {
     /// Attempts never stop at a breakpoint.
     No,
-    /// Attempts stop at the default breakpoints, and at extra ones for the listed commands. For a command in
-    /// [`Gate::OPEN_BY_DEFAULT`], the extra breakpoint is before the command. For any other command, it is before each
-    /// retry.
+    /// Attempts stop at the default breakpoints, and also before the listed commands. If a listed command is not in
+    /// [`Gate::OPEN_BY_DEFAULT`], it has a breakpoint already, and listing it adds one before each retry.
     Yes(Vec<String>),
 }
 

@@ -9,11 +9,12 @@ create table locks (
     expires_at timestamptz not null
 );
 
--- The fencing number of each lock. These are the only rows that guards read.
+-- The current epoch (fencing token) of each lock. Guards read no other lock state.
 create table lock_epochs (
     name  text primary key,
     epoch bigint not null
 );
 
--- Numbers for strategies whose store has none: taken before each attempt to acquire, published after a grant.
+-- Epochs for strategies whose store cannot generate them. A replica takes one before each attempt to acquire the lock,
+-- and publishes it after a grant.
 create sequence lock_epochs_minted;

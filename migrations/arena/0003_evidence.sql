@@ -12,7 +12,8 @@ create table audit (
 
 create index audit_by_slot on audit (schedule, fire_at);
 
--- Sink `ledger`: effects that arrive in the arena's own database, accepted or rejected by a guard.
+-- The sink `ledger`, in the arena's own database. It records each effect that arrives, whether it was accepted or a
+-- guard rejected it.
 create table ledger (
     id          bigserial primary key,
     attempt     text not null,

@@ -1,6 +1,6 @@
 -- Sink `ledger`: records an effect as accepted, or as rejected by the first guard in the list that objects. Returns
--- that guard, or null if accepted. This is a function and not a plain insert, because each statement in it sees what
--- was committed while the previous one waited.
+-- that guard, or null if accepted. This is a function and not a plain insert, because each statement in a function
+-- takes a new snapshot, so the guards see what was committed while the function waited for a lock.
 create function settle(
     attempt text, lock text, schedule text, fire_at timestamptz, replica text, epoch bigint, guards text[]
 ) returns text
@@ -10,8 +10,8 @@ declare
     objects  boolean := false;
 begin
     if cardinality(guards) > 0 then
-        -- Handle guarded effects of one lock one after the other. Two keys, because strategies use advisory locks with
-        -- one key.
+        -- Serialize guarded effects per lock. This advisory lock uses the two-key form, so that it cannot collide with
+        -- the single-key advisory locks of the strategies.
         perform pg_advisory_xact_lock(1, hashtext(settle.lock));
     end if;
     foreach guard in array guards loop
@@ -20,7 +20,7 @@ begin
                 select from ledger l
                  where l.lock = settle.lock and l.accepted
                    and (l.epoch > settle.epoch or (l.epoch is not null and settle.epoch is null)))
-            -- A shared row lock, so that no newer grant can be published until this is committed.
+            -- FOR SHARE locks the epoch's row, so that no newer epoch can be published until this transaction commits.
             when 'current-epoch' then not exists (
                 select from lock_epochs e where e.name = settle.lock and e.epoch = settle.epoch for share)
             when 'unique-slot' then exists (

@@ -1,6 +1,6 @@
--- Assertions of scenarios, including those of mere visitors, run as a role that can only read the arena: it owns
--- nothing, writes nothing and reads no files. As with `aegis_replica`, another arena of the same cluster may create it
--- at the same time.
+-- Scenario assertions, including those written by visitors, run as a role that can only read the arena: it owns
+-- nothing, writes nothing and reads no files. As with `aegis_replica`, another arena in the same cluster may be
+-- creating this role at the same time.
 do $$
 begin
     create role aegis_reader login noinherit;

@@ -1,4 +1,5 @@
--- One row per slot, for strategy `pg-skip-locked`. A row is taken while an open transaction has locked it.
+-- One row per slot, for strategy `pg-skip-locked`. A slot counts as taken for as long as an open transaction holds the
+-- lock on its row.
 create table slot_jobs (
     -- The lock's name: `schedule@milliseconds`.
     slot     text primary key,

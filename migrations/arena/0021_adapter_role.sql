@@ -1,5 +1,5 @@
--- The role of own locks' adapters. It sees none of the lab's tables, and can create its own in a separate schema.
--- The schema has the role's name, so it is first in the role's default search path.
+-- The role for the adapters of users' own locks. It sees none of the lab's tables, but can create tables in a separate
+-- schema. The schema has the role's name, so it is first in the role's default search path.
 do $$
 begin
     create role aegis_adapter login noinherit;

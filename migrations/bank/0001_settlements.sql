@@ -11,9 +11,9 @@ create table settlements (
     epoch             bigint,
     token             text,
     accepted          boolean not null,
-    -- The guard that rejected it.
+    -- The guard that rejected the settlement, if any.
     rejected_by       text,
-    -- The guard that could not read the epoch, which rejects the settlement too.
+    -- The guard that could not read the epoch. In that case, the settlement is also rejected.
     guard_unreachable text,
     -- Number of accepted settlements of the slot, including this one if it was accepted.
     nth               integer not null,
@@ -29,7 +29,8 @@ create table slots (
     primary key (schedule, fire_ms)
 );
 
--- One row per lock, locked after the slot's row. Guard `max-seen` compares with it.
+-- The highest accepted epoch of each lock. The guard `max-seen` compares a payment's epoch with it. A transaction locks
+-- this row after the row in `slots`.
 create table fences (
     lock          text primary key,
     highest_epoch bigint

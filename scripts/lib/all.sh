@@ -1,6 +1,6 @@
 # shellcheck shell=bash
-# Sourced by every script: the shared functions, and two folders. ROOT is the checkout. CACHE is for downloads that all
-# checkouts share (wasm compiler, wasm-opt).
+# Every script sources this file. It loads the shared functions and sets two paths. ROOT is the checkout. CACHE holds
+# downloads that all checkouts share (wasm compiler, wasm-opt).
 
 ROOT=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 CACHE=${XDG_CACHE_HOME:-$HOME/.cache}/aegis

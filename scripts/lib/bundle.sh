@@ -1,12 +1,13 @@
 # shellcheck shell=bash
 # Builds the web page into target/site: wasm, JavaScript bindings and stylesheet, each with compressed copies. Skips the
-# whole build if no source has changed, because even a cargo call without work takes seconds.
+# whole build if no source has changed, because cargo takes seconds even when it has nothing to compile.
 # Needs say.sh, packages.sh, wasm.sh, CACHE and ROOT.
 
 SITE=$ROOT/target/site
-# Tells the build of the program which page to contain, so that it does not build one itself.
+# Tells server/build.rs to embed this page instead of building its own.
 export AEGIS_PAGE=$SITE
-# This file's modification time is when the build began to read the sources. It contains AEGIS_WASM_TOOLCHAIN's value.
+# The stamp file holds the value of AEGIS_WASM_TOOLCHAIN used for the last build. Its modification time is the start of
+# that build.
 PAGE_STAMP=$ROOT/target/site.stamp
 BINARYEN_VERSION=132.0.0
 
@@ -43,9 +44,9 @@ build_page() {
     mv "$PAGE_STAMP.new" "$PAGE_STAMP"
 }
 
-# Sets WASM_OPT to npm's wasm-opt, or to the installed one if that is at least as new. An old version may report success
-# and still write a module that no browser can start (108 does). wasm-opt only makes the page smaller, so the build goes
-# on without it.
+# Sets WASM_OPT to npm's wasm-opt, or else to the system's if that is at least as new. An old version, such as 108, may
+# report success and still write a module that no browser can start. wasm-opt only makes the page smaller, so the build
+# continues if none is found.
 find_wasm_opt() {
     local folder=$CACHE/binaryen-$BINARYEN_VERSION
     WASM_OPT=$folder/node_modules/.bin/wasm-opt
@@ -61,8 +62,8 @@ find_wasm_opt() {
     return 1
 }
 
-# is_new_wasm_opt PROGRAM: checks the output of --version, "wasm-opt version N ...". npm's wasm-opt prints nothing with
-# an old node, such as the one of Ubuntu 22.04.
+# is_new_wasm_opt PROGRAM: checks that --version prints "wasm-opt version N ..." and that N is high enough. npm's
+# wasm-opt prints nothing under an old Node.js, such as the one in Ubuntu 22.04.
 is_new_wasm_opt() {
     [[ $("$1" --version 2>/dev/null) =~ version\ ([0-9]+) ]] && [ "${BASH_REMATCH[1]}" -ge "${BINARYEN_VERSION%%.*}" ]
 }

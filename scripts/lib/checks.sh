@@ -1,15 +1,15 @@
 # shellcheck shell=bash
-# Functions of scripts/test: run each check to its end even if it fails, count the tests that passed and failed, and
-# make sure that no process is left running. Needs say.sh.
+# Helper functions for scripts/test. They keep going when a check fails, count the passed and failed tests, and make
+# sure that no process is left running. Needs say.sh.
 
 CHECK_LINES=()
 REASONS=
 PASSED=0
 FAILED=0
 
-# Processes that tests start are recognised by their folder for temporary files: its path is in their environment, or
-# their working directory is inside it. The path is short, because paths of Unix sockets are limited. Everybody may
-# write there, because Postgres runs as another user.
+# Creates the tests' temporary folder. A process counts as started by a test if the folder's path is in its environment,
+# or if its working directory is inside the folder. The path is short, because Unix socket paths have a length limit.
+# The folder is world-writable, because Postgres runs as another user.
 begin_checks() {
     TESTS_FOLDER=$(mktemp -d /tmp/aegis.XXXXXX)
     chmod 1777 "$TESTS_FOLDER"
@@ -23,8 +23,8 @@ clear_checks() {
     rm -rf "$TESTS_FOLDER" "$CHECKS_LOG"
 }
 
-# in_tests_folder COMMAND...: sets TMPDIR for this command alone, so that the script's own processes do not count as
-# left over.
+# in_tests_folder COMMAND...: runs the command with the tests' TMPDIR. Leftover processes are recognised by that
+# variable, so the script's own processes must not have it.
 in_tests_folder() { env "TMPDIR=$TESTS_FOLDER" "$@"; }
 
 # check LABEL COMMAND...: runs the command, shows its output, and then counts the tests in it.
@@ -33,7 +33,8 @@ check() {
     shift
     say "== $label"
     began=$(now_ms)
-    # The command runs in a subshell and outside of any condition: inside one, bash ignores `set -e`.
+    # The command runs in a subshell, and not as part of a condition (`if`, `&&`, `||`), where bash would ignore
+    # `set -e`.
     set +e
     (
         set -e
@@ -86,7 +87,7 @@ left_over() {
     } 2>/dev/null | cut -d / -f 3 | sort -un
 }
 
-# Gives processes that are about to end five seconds, then fails and lists those that are left.
+# Waits up to five seconds for the tests' processes to exit. If any are still running, lists them and fails.
 nothing_left_running() {
     local tries=50
     while [ -n "$(left_over)" ] && [ "$tries" -gt 0 ]; do

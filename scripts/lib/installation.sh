@@ -1,6 +1,6 @@
 # shellcheck shell=bash
-# Prepares the installation tests: installs the working tree with `cargo install --git`, and makes the packages from
-# that program. Writes only into INSTALLATION, which keeps compiled dependencies for the next time.
+# Prepares the installation tests: installs the working tree with `cargo install --git`, and builds the packages from
+# the installed binary. Writes only into the folder INSTALLATION, which keeps compiled dependencies for the next run.
 # Needs say.sh, packages.sh, wasm.sh, CACHE and ROOT.
 
 INSTALLATION=$CACHE/installation
@@ -18,14 +18,15 @@ snapshot_git() {
 }
 
 # Cargo assumes that sources in its git checkouts never change, and would reuse the lab's crates from an older commit.
-# Without their fingerprints it compiles them again, both for the program and for the page.
+# Deleting their fingerprints makes cargo compile them again, both for the program and for the page.
 invalidate_own_crates() {
     [ -d "$INSTALLATION/target" ] || return 0
     find "$INSTALLATION/target" -regextype posix-extended \
         -regex '.*/\.fingerprint/(app|bundle|frontend|locks|server)-[0-9a-f]+' -prune -exec rm -rf {} +
 }
 
-# Commits the working tree with its uncommitted changes. An unchanged tree keeps its commit, so cargo builds nothing.
+# Commits the working tree, including uncommitted changes, to a separate snapshot repository. If nothing has changed, no
+# new commit is made, so cargo rebuilds nothing.
 commit_snapshot() {
     [ -d "$INSTALLATION/source.git" ] || git init --quiet --bare "$INSTALLATION/source.git"
     snapshot_git add --all
@@ -49,7 +50,8 @@ install_from_git() {
 }
 
 prepare_installation() {
-    # Without packages, the tests fail after a failed build instead of passing with the previous program.
+    # Delete the old packages first, so that after a failed build the tests fail instead of passing with the previous
+    # program.
     rm -rf "$INSTALLATION/packages"
     install_from_git
     "$ROOT/scripts/package" --program "$INSTALLATION/bin/aegis" "$INSTALLATION/packages"

@@ -31,7 +31,7 @@ need() {
     fi
 }
 
-# is_at_least MINIMUM VERSION
+# is_at_least MINIMUM VERSION: succeeds if VERSION is MINIMUM or newer.
 is_at_least() { [ -n "$2" ] && [ "$(printf '%s\n' "$1" "$2" | sort -V | head -n 1)" = "$1" ]; }
 
 # version_of PROGRAM: the first number that --version prints: 7.0.15 for "Redis server v=7.0.15 sha=...".
@@ -45,7 +45,7 @@ newest_of() {
     done | sort -V | tail -n 1
 }
 
-# apt_version PACKAGE: the version that apt would install, or nothing: 6.0.16 for "5:6.0.16-1ubuntu1".
+# apt_version PACKAGE: prints the version that apt would install, if any. "5:6.0.16-1ubuntu1" is shortened to 6.0.16.
 apt_version() { apt-cache policy "$1" 2>/dev/null | sed -n 's/^ *Candidate: \([0-9]*:\)\{0,1\}\([0-9][0-9.]*\).*/\2/p'; }
 
 # fresh_apt_version PACKAGE: like apt_version, but updates apt's lists first if they do not have the package.
@@ -56,8 +56,8 @@ fresh_apt_version() {
     apt_version "$1"
 }
 
-# need_store NAME MINIMUM FOUND APT_PACKAGE BREW_PACKAGE INSTRUCTIONS: does nothing if version FOUND is new enough.
-# Never replaces an old installed version, and never installs a package that is too old.
+# need_store NAME MINIMUM FOUND APT_PACKAGE BREW_PACKAGE INSTRUCTIONS: installs a store if it is missing. If the
+# installed version (FOUND) or apt's version is older than MINIMUM, asks the user to install a newer one instead.
 need_store() {
     local name=$1 oldest=$2 found=$3 package=$4 offered
     if is_at_least "$oldest" "$found"; then return; fi
@@ -80,9 +80,9 @@ need_store() {
     fi
 }
 
-# Prints the path of each installed Postgres. Debian, and brew for numbered versions, install `postgres` and `initdb`
-# into one folder per version that is not in the PATH. A `postgres` without `initdb` belongs to a client package and
-# cannot be used.
+# Prints the path of each installed Postgres. Debian's packages and brew's versioned formulas install `postgres` and
+# `initdb` into a separate folder for each version, outside the PATH. A `postgres` without `initdb` belongs to a client
+# package and cannot be used.
 postgres_programs() {
     local found
     for found in "$(command -v postgres)" /usr/lib/postgresql/*/bin/postgres /usr/pgsql-*/bin/postgres \
@@ -104,8 +104,8 @@ need_etcd() {
     have etcd || need etcd-server etcd
 }
 
-# Keep the places equal to those in server/src/stores/coordinators/programs.rs. Debian's package `zookeeper` installs
-# Java if it is missing, and starts no service.
+# Keep these paths in sync with server/src/stores/coordinators/programs.rs. Debian's package `zookeeper` installs Java
+# if it is missing, and starts no service.
 need_zookeeper() {
     local found
     for found in /usr/share/java/zookeeper.jar "${ZOOKEEPER_HOME:-/opt/zookeeper}/lib" \
@@ -115,7 +115,8 @@ need_zookeeper() {
     need zookeeper zookeeper
 }
 
-# Installs etcd, and ZooKeeper if Java is there. Only three strategies need them, so a failure does not stop the start.
+# Installs etcd, and also ZooKeeper if Java is installed. Only three strategies need them, so the lab starts even if
+# this fails.
 install_optional_stores() {
     need_etcd
     if have java; then need_zookeeper; fi
@@ -136,7 +137,7 @@ is_snap() {
     [ "${program##*/}" = snap ] || head -c 4096 "$program" | grep -aq /snap/
 }
 
-# have_without_snap PROGRAM...: is one of them installed that is not a snap?
+# have_without_snap PROGRAM...: succeeds if at least one of the programs is installed and is not a snap.
 have_without_snap() {
     local program
     for program in "$@"; do
@@ -151,7 +152,7 @@ need_browser() {
         [ -d "/Applications/Google Chrome.app" ]; then browser=yes; fi
     if have_without_snap chromedriver; then driver=yes; fi
     if [ -n "$browser" ] && [ -n "$driver" ]; then return; fi
-    # Ubuntu's apt has no such package, or one that installs the snap.
+    # Ubuntu's apt has no `chromium-driver` package, or only one that installs the Chromium snap.
     if [ "$(package_manager)" = apt ] && [ -z "$(fresh_apt_version chromium-driver)" ]; then
         BY_HAND+=("$(cat "$ROOT/scripts/lib/install/browser.txt")")
         return
@@ -162,7 +163,7 @@ need_browser() {
 
 need_checkers() {
     have shellcheck || need shellcheck shellcheck
-    # The tests of own locks run adapters in Python.
+    # The tests of user-supplied locks run adapters written in Python.
     have python3 || need python3 python3
 }
 

@@ -31,9 +31,9 @@ duration() {
     fi
 }
 
-# step LABEL COMMAND...: runs the command in this shell, so that variables that it sets are kept. If it fails, `set -e`
-# ends the script, and report_failed_step names the step. Do not call the command inside an `if`: bash ignores `set -e`
-# there.
+# step LABEL COMMAND...: runs the command in the current shell, so that any variables it sets are kept. If the command
+# fails, `set -e` ends the script, and report_failed_step names the step. Do not use `step` as the condition of an `if`:
+# bash ignores `set -e` there.
 step() {
     local began
     STEP=$1
@@ -61,7 +61,8 @@ quietly() {
     return "$status"
 }
 
-# within SECONDS COMMAND...: ends the command if it takes longer. macOS has no `timeout`, but it has perl.
+# within SECONDS COMMAND...: runs the command, and kills it after SECONDS. Falls back to perl, because macOS has no
+# `timeout`.
 within() {
     if command -v timeout >/dev/null; then
         timeout "$@"

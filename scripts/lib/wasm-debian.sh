@@ -1,7 +1,7 @@
 # shellcheck shell=bash
-# The wasm compiler for machines where rustup is missing or cannot download. Unpacks Debian's rustc-web and the sources
-# of its standard library into $DEBIAN_RUST and builds std for wasm once. The packages are not installed, because they
-# conflict with rustup. Only LLVM's library is installed into the system.
+# Provides a wasm compiler on machines where rustup is missing or cannot download the wasm target. Unpacks Debian's
+# rustc-web and the sources of its standard library into $DEBIAN_RUST and builds std for wasm once. The packages are not
+# installed, because they conflict with rustup. Only LLVM's library is installed into the system.
 # Needs say.sh, packages.sh, CACHE and WASM_TARGET.
 
 DEBIAN_RUST=$CACHE/rust-web
@@ -18,7 +18,7 @@ debian_rustc() { LD_LIBRARY_PATH=$(debian_libraries) "$DEBIAN_RUST/usr/bin/rustc
 # The oldest compiler that can build the workspace.
 minimum_rust() { sed -n 's/^rust-version = "\(.*\)"$/\1/p' "$ROOT/Cargo.toml"; }
 
-# is_new_enough VERSION
+# is_new_enough VERSION: can this version of rustc build the workspace?
 is_new_enough() {
     [ -n "$1" ] && [ "$(printf '%s\n' "$(minimum_rust)" "$1" | sort -V | head -n 1)" = "$(minimum_rust)" ]
 }
@@ -51,7 +51,8 @@ debian_dependency() {
 
 unpack_debian_packages() {
     local library llvm package
-    # Debian updates this compiler often. Old package lists may name only a version that is too old.
+    # Refresh the package lists: Debian updates this compiler often, and stale lists may offer only a version that is
+    # too old.
     if can_be_root; then
         quietly as_root apt-get update
     fi
@@ -69,7 +70,8 @@ unpack_debian_packages() {
     dpkg -s "$llvm" >/dev/null 2>&1 || apt_install "$llvm"
 }
 
-# rustc looks for its linker next to its own libraries. Links rustup's there, or else Debian's for the same LLVM.
+# rustc looks for its linker next to its own libraries. Creates a symlink there to rustup's rust-lld or, if that is
+# missing, to Debian's lld for the same LLVM version.
 link_debian_linker() {
     local folder linker lld
     folder=$DEBIAN_RUST/usr/lib/rustlib/$(debian_rustc -vV | sed -n 's/^host: //p')/bin
@@ -84,8 +86,8 @@ link_debian_linker() {
     done
 }
 
-# Building an empty crate with `-Zbuild-std` leaves the rlibs of std in its deps folder. Copied to the compiler's own
-# libraries, they work for all later builds as if rustup had installed them.
+# Building an empty crate with `-Zbuild-std` leaves the rlibs of std in that crate's deps folder. Once they are copied
+# to the compiler's library folder, all later builds use them as if rustup had installed them.
 build_debian_library() {
     local crate=$DEBIAN_RUST/std sources library rlib
     sources=$(echo "$DEBIAN_RUST"/usr/src/rustc-*/library)

@@ -1,7 +1,7 @@
 # shellcheck shell=bash
-# Finds a compiler for wasm32-unknown-unknown: the installed one, or rustup's target, or Debian's (see wasm-debian.sh).
-# `AEGIS_WASM_TOOLCHAIN` may be `rustup` or `debian` to allow only that one.
-# Needs say.sh, packages.sh, wasm-debian.sh and CACHE.
+# Finds a compiler for wasm32-unknown-unknown. Tries the installed compiler, then adding the target with rustup, then
+# Debian's compiler (see wasm-debian.sh). Set `AEGIS_WASM_TOOLCHAIN` to `rustup` or `debian` to allow only that
+# toolchain. Needs say.sh, packages.sh, wasm-debian.sh and CACHE.
 
 WASM_TARGET=wasm32-unknown-unknown
 
@@ -54,7 +54,7 @@ use_own_rustc() {
 wasm_cargo() {
     local subcommand=$1 cargo=(cargo)
     shift
-    # Clippy must match the compiler.
+    # With Debian's compiler, use Debian's clippy, because their versions must match.
     if [ "$WASM_KIND" = debian ] && [ "$subcommand" = clippy ]; then
         cargo=("$DEBIAN_RUST/usr/bin/cargo-clippy")
     fi

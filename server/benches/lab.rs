@@ -53,7 +53,7 @@ use visit::Visit;
 /// Why something could not be measured.
 type Failure = Box<dyn std::error::Error>;
 
-/// The timeout of each part of the benchmark.
+// The timeouts of the parts of the benchmark.
 const START_LIMIT: Duration = Duration::from_secs(30);
 const STORES_LIMIT: Duration = Duration::from_secs(180);
 const BROWSER_LIMIT: Duration = Duration::from_secs(75);

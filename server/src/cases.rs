@@ -64,7 +64,8 @@ pub struct DetectedVariant<'a> {
     pub variant: String,
     /// How the variant differs from the correct strategy.
     pub text: &'static str,
-    /// The scenarios that detect this variant. A pair of `NAME.toml` and `NAME-wrong.toml` is listed as `NAME`.
+    /// The scenarios that detect this variant. Each is a `NAME.toml` whose counterpart `NAME-wrong.toml` runs the
+    /// variant.
     pub by: Vec<&'a Scenario>,
 }
 

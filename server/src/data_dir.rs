@@ -25,7 +25,7 @@ use crate::warden::{User, processes};
 const LOCK_LIMIT: Duration = Duration::from_secs(60);
 /// The pause between two attempts to take a lock.
 const LOCK_RETRY: Duration = Duration::from_millis(20);
-/// How long the processes of a crashed lab may take to die.
+/// How long to wait for a crashed lab's leftover processes to exit after they are killed.
 const KILL_LIMIT: Duration = Duration::from_secs(5);
 
 /// The lock file of a folder.

@@ -152,7 +152,7 @@ impl Lab {
         self.arena_with_nodes(setups, (1..=Endpoint::REDIS_NODES).collect()).await
     }
 
-    /// Like [`Lab::arena`], but starts only the Redis nodes that are in `nodes` or have settings.
+    /// Like [`Lab::arena`], but starts only the Redis nodes that are listed in `nodes` or configured in `setups`.
     pub(crate) async fn arena_with_nodes(
         &self,
         setups: &BTreeMap<String, NodeSetup>,

@@ -42,8 +42,8 @@ impl Site {
         let Site::Folder(folder) = self else { return None };
         let missing = REQUIRED.iter().find(|file| !folder.join(file).is_file())?;
         Some(format!(
-            "the file {missing} is missing in {folder}, so the web pages will not work. Correct or unset AEGIS_SITE if \
-             it is set, or build the pages with scripts/run",
+            "the file {missing} is missing from {folder}, so the web pages will not work. If AEGIS_SITE is set, \
+             correct or unset it. Otherwise, build the pages with scripts/run",
             folder = folder.display()
         ))
     }

@@ -17,8 +17,8 @@ pub(crate) fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, String> {
     match bytes {
         [0xff, 0xfe, rest @ ..] => utf16(rest, u16::from_le_bytes),
         [0xfe, 0xff, rest @ ..] => utf16(rest, u16::from_be_bytes),
-        // Detect UTF-16 without a byte order mark by its zero bytes. Input files always start with an ASCII character,
-        // which has one.
+        // Detect UTF-16 that has no byte order mark. Input files start with an ASCII character, which has a zero byte
+        // in UTF-16.
         [1..=0x7f, 0, ..] => utf16(bytes, u16::from_le_bytes),
         [0, 1..=0x7f, ..] => utf16(bytes, u16::from_be_bytes),
         [0xef, 0xbb, 0xbf, rest @ ..] => utf8(rest),
@@ -39,7 +39,7 @@ pub(crate) fn from_json<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, serde_js
     serde_json::from_slice(bytes).map_err(|error| serde_json::from_slice::<IgnoredAny>(bytes).err().unwrap_or(error))
 }
 
-/// Explains why a JSON file that the lab wrote cannot be imported.
+/// Explains why an exported JSON file cannot be imported again.
 pub(crate) fn json_problem(error: &serde_json::Error) -> String {
     match error.classify() {
         Category::Eof => "it is empty or cut off".to_owned(),

@@ -226,7 +226,8 @@ async fn two_labs_in_one_folder_do_not_disturb_each_other() {
     first.close().await;
     one.close().await;
     check_stores(&second).await;
-    // A starting lab removes the folders of crashed labs. It must keep the folder of `second`, which still runs.
+    // At start-up, a lab removes the folders of crashed labs. It must keep the folder of the arena `second`, which is
+    // still running.
     let third = lab(data.path()).await;
     check_stores(&second).await;
     second.close().await;

@@ -161,7 +161,8 @@ async fn claims_in_postgres(postgres: &mut PgConnection) -> Claims {
 #[test]
 fn claim_statements_do_the_same_in_the_model_and_in_postgres() {
     let took_effect = &Cell::new(0_u64);
-    // Use long series. The test needs enough statements that change a row, and few random ones do.
+    // Generate long sequences of statements. The test needs enough statements that change a row, and few random
+    // statements do.
     check(vec(claim_statements(), 1..120), |arena, series| async move {
         let mut postgres = arena.connect().await;
         sqlx::raw_sql("truncate slot_claims, lock_epochs").execute(&mut postgres).await.unwrap();

@@ -50,12 +50,12 @@ fn examples() -> String {
     code
 }
 
-/// The names that the examples define themselves.
+/// Returns the identifiers that are defined within the guide's code examples.
 fn defined(code: &str) -> BTreeSet<&str> {
     let words: Vec<&str> = words(code).collect();
     let definitions =
         words.windows(2).filter(|pair| ["const", "fn", "let", "mod", "struct", "type"].contains(&pair[0]));
-    // `Restart` is an enum variant, which has no keyword.
+    // Add `Restart` by hand: it is an enum variant, so no keyword precedes its definition.
     definitions.map(|pair| pair[1]).chain(["Restart"]).collect()
 }
 

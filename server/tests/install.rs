@@ -122,7 +122,7 @@ async fn check_program(program: &Path) {
     let cookie = chrome.client.get_named_cookie("aegis_learner").await.unwrap();
     let learner = Learner { lab: &lab, cookie: format!("aegis_learner={}", cookie.value()) };
     complete_first_task(&chrome, &learner).await;
-    // A hydration mismatch is an error in the console, which fails the test here.
+    // `close` fails the test if the browser console has any errors, such as a hydration mismatch.
     chrome.close().await;
 
     let graded = learner.press("/homework/release", &form(&[("do", "grade"), ("text", release::EXERCISE.model)]));

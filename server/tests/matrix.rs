@@ -34,7 +34,7 @@ fn every_cell_has_the_expected_result() {
     }
     let json: Value = serde_json::from_slice(&output.stdout).unwrap();
     let cells = json["cells"].as_array().unwrap();
-    // The exit status "inconclusive" does not rule out wrong or missing matrix cells, so check for both.
+    // An inconclusive exit status can hide matrix cells that are wrong or missing, so check for both.
     assert_eq!(cells.len(), faults::ALL.len() * strategy::ALL.len(), "{}", output_text(&output));
     let differing: Vec<&Value> = cells.iter().filter(|cell| cell["differs"] == true).collect();
     assert!(differing.is_empty(), "{differing:?}");
@@ -92,7 +92,11 @@ async fn stored_result_counts_as_covered_only_with_the_current_script_and_withou
 fn report_ends_with_the_number_of_expected_results() {
     let output = matrix(&["--strategies", "none,pg-lease,pg-lease/replica-clock", "--faults", "two-at-once"]);
     let report = String::from_utf8_lossy(&output.stdout);
-    assert!(report.ends_with("Results as expected: 2 of 2 that have an expectation.\n"), "{}", output_text(&output));
+    assert!(
+        report.ends_with("2 of 2 results were as expected. Cells without an expected result are not counted.\n"),
+        "{}",
+        output_text(&output)
+    );
 }
 
 #[test]

@@ -94,7 +94,7 @@ fn every_broken_mutant_is_caught() {
     }
 }
 
-/// For each variant that improves a strategy, at least one scenario must fail without that variant.
+/// Each variant that improves a strategy must have a scenario that fails when it runs with the plain strategy.
 #[test]
 fn every_helpful_variant_is_needed_by_a_file() {
     let files = files();
@@ -110,7 +110,8 @@ fn every_helpful_variant_is_needed_by_a_file() {
         .map(|(path, name)| Changed { path, strategy: StrategyName { mutant: None, ..name }, parts: Vec::new() })
         .collect();
     for (changed, outcome, report) in run_changed(&without) {
-        // Without its variant, a scenario may wait for an event that never happens, so allow an inconclusive run.
+        // With its strategy variant removed, a scenario may wait for an event that never happens, so allow an
+        // inconclusive run.
         assert!(matches!(&outcome[..], "held" | "failed" | "inconclusive"), "{changed:?}:\n{report:#}");
         if outcome == "failed" {
             let with = read(changed.path).setup.strategy.to_string();

@@ -59,7 +59,7 @@ fn ubuntu_2204_gets_instructions_for_a_newer_redis_and_a_browser() {
     let errors = System::with(&common).error_of("run");
     assert!(errors.contains("Redis 6.2 or newer.") && errors.contains("packages.redis.io"), "{errors}");
 
-    // An outdated Redis is installed, and Chromium is a snap package.
+    // Simulate a system on which Redis is outdated and Chromium is a snap package.
     let snap = "exec /snap/bin/chromium \"$@\"";
     let old = [("redis-server", "echo 'Redis server v=6.0.16 sha=00000000:0'"), ("chromium-browser", snap)];
     let system = System::with(&[&common[..], &old].concat());
@@ -81,8 +81,8 @@ fn system_without_a_package_manager_gets_the_required_version() {
 fn redis_62_is_accepted() {
     let good = [CARGO, POSTGRES, ("initdb", ""), ("cc", ""), ("redis-server", "echo 'Redis server v=6.2.5'")];
     let errors = System::with(&good).error_of("run");
-    // The script must have reached the build. It builds the frontend first, or the server if the frontend is up to
-    // date.
+    // The script must have started a build. Which error shows this depends on what it builds first: the frontend or, if
+    // that is up to date, the server.
     let has_begun = errors.contains("compiler for wasm32") || errors.contains("cargo was called");
     assert!(has_begun && !errors.contains("Redis"), "{errors}");
 }

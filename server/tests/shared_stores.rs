@@ -116,7 +116,7 @@ async fn arena_that_cannot_be_dropped_is_dropped_later() {
         sqlx::query(statement).execute(&mut postgres).await.unwrap();
     };
 
-    // The lab retries dropping the database when it shuts down.
+    // If dropping an arena's database fails, the lab tries again when it shuts down.
     let guest = Lab::open(shared.clone()).await.unwrap();
     let arena = guest.arena(&BTreeMap::new()).await.unwrap();
     let name = arena.postgres_login().database;
@@ -127,7 +127,7 @@ async fn arena_that_cannot_be_dropped_is_dropped_later() {
     guest.close().await;
     assert_eq!(names(&host).await, (vec![], vec![], vec![]));
 
-    // If the retry at shutdown fails too, the next lab drops the database at start-up.
+    // If the lab also fails to drop the database when it retries at shutdown, the next lab drops it at start-up.
     let guest = Lab::open(shared.clone()).await.unwrap();
     let arena = guest.arena(&BTreeMap::new()).await.unwrap();
     let name = arena.postgres_login().database;

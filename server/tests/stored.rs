@@ -88,7 +88,7 @@ async fn data_of_the_first_release_is_complete() {
     assert_eq!(imported.status, 201, "{}", imported.body);
     let id = json(&imported.body)["run"].as_str().unwrap().to_owned();
     let again = json(&learner.page(&format!("/api/runs/{id}/export")));
-    // The first event differs, because it contains the id of the run.
+    // Skip the first event: it contains the run's id, which the import changes.
     assert!(events(&again)[1..] == events(&written)[1..], "events were changed");
 
     drop(served);

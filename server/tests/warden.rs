@@ -55,7 +55,7 @@ async fn a_process_has_pipes_and_reports_its_exit() {
     spawned.pipes.as_mut().unwrap().0.write_all(b"this\n").await.unwrap();
     assert_eq!(read_output(&mut spawned).await, "got this");
     assert_eq!(spawned.process.exited().await, Exit::Status(7));
-    // Signalling a process that has exited must fail, but `kill` must still succeed.
+    // After the process has exited, `signal` must fail, but `kill` must still succeed.
     assert!(matches!(spawned.process.signal(Signal::SIGTERM).await, Err(WardenError::Refused(_))));
     spawned.process.kill().await.unwrap();
     let missing = Spawn { program: "/no/such/program".into(), ..shell(folder.path(), "") };

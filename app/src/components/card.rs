@@ -79,8 +79,8 @@ fn CardView(name: String) -> impl IntoView {
 #[component]
 fn CardHeader(name: String, card: Memo<card::Card>) -> impl IntoView {
     let is_halted = move || matches!(card.read().process, Process::Stopped | Process::Dead);
-    // A collapsed card has room for only one of the two `=`/`≠` signs. Prefer the sign between replica and store if it
-    // shows a disagreement.
+    // A collapsed card has room for only one `=`/`≠` sign. If the replica and the store disagree, show their sign.
+    // Otherwise show the sign that compares the accepted effects with the lock.
     let agreement =
         Memo::new(move |_| card.with(|card| if card.first.is_disagreement() { card.first } else { card.second }));
     view! {

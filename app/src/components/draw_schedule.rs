@@ -145,7 +145,7 @@ mod tests {
             schedule.mark_stale();
             schedule.draw_next(3, 100, 2.0, f64::INFINITY);
             assert_eq!(drawn(schedule), [(1, 7); PARTS]);
-            // Time passes without events.
+            // Advance the time without adding any events.
             schedule.draw_next(3, 200, 120.0, 100.0);
             assert_eq!(drawn(schedule), [(1, 200); PARTS]);
             schedule.draw_next(3, 300, 150.0, 100.0);

@@ -56,7 +56,7 @@ fn end_notice(state: ViewState, why: EndReason) -> Option<AnyView> {
     let latest = format!("/runs/{}/latest", state.id.get_value());
     let (title, detail, next) = match (why, state.owner) {
         (EndReason::Segment, owner) => (
-            "This run reached its event limit and was stored",
+            "This run reached the maximum number of events and was saved",
             "The lab continues as a new run.",
             Some(if owner { "/lab".to_owned() } else { latest }),
         ),

@@ -147,7 +147,7 @@ fn MoveCount(history: MoveHistory) -> impl IntoView {
 fn ElapseLine(#[prop(into)] lease_ms: Signal<u64>, run: Callback<Command>) -> impl IntoView {
     let note = move || {
         let seconds = lease_ms.get() as f64 / 1000.0;
-        format!("Moves all leases {seconds} s closer to their end. Replicas still wait for you to step them.")
+        format!("Brings every lease {seconds} s closer to expiry. The replicas do not move until you step them.")
     };
     view! {
         <div class="step">

@@ -26,8 +26,8 @@ pub struct Text {
     pub contract: Vec<(String, String)>,
     /// The key and title of each grading check, in order.
     pub schedules: Vec<(String, String)>,
-    /// Whether all checks run at once instead of in order. In that case, a failed check says nothing about the ones
-    /// listed before it.
+    /// Whether all checks run at once instead of in order. If so, a failed check does not imply that the checks listed
+    /// before it passed.
     pub together: bool,
     /// The discussion that learners see after passing, as HTML.
     pub discussion: String,

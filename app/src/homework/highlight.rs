@@ -72,7 +72,7 @@ impl Syntax {
         }
     }
 
-    /// The length of the rest of a comment or string, including `closing`.
+    /// Returns the length of a comment or string, from the start of `text` up to and including the delimiter `closing`.
     fn span_length(&self, text: &str, closing: &str) -> usize {
         let is_short_string = !self.is_sql && matches!(closing, "'" | "\"");
         let mut chars = text.char_indices();

@@ -16,7 +16,8 @@ const RETRY_MS: i32 = 2000;
 #[derive(Clone, Copy)]
 pub(super) struct Session {
     pub task: StoredValue<Task>,
-    /// A copy of the editor's text. It is never written back, because that would clear the browser's undo history.
+    /// A copy of the editor's text. It is never written back to the editor, because that would clear the browser's undo
+    /// history.
     pub text: RwSignal<String>,
     /// When the draft was saved, in milliseconds since the Unix epoch. `None` while it has unsaved changes.
     pub saved_ms: RwSignal<Option<i64>>,

@@ -19,7 +19,7 @@ pub struct Passed {
     pub at_ms: i64,
     /// The number of test cases that the submission passed.
     pub schedules: u32,
-    /// The submission's number, as used in `?attempt=`. `None` if the submission is not available for display.
+    /// The submission's number, as used in `?attempt=`. `None` if the submission is too old to be listed on the page.
     pub best: Option<u32>,
     /// The score, where lower is better. Only some exercises have one.
     pub score: Option<u32>,

@@ -91,8 +91,8 @@ fn each_result_is_shown_with_its_own_words() {
     assert!(error.contains("Line 4.") && error.contains("ln mark\">4<"), "{error}");
     let lab = page(Graded::LabFailed { why: "redis-server did not start".to_owned() });
     assert!(lab.contains("The grader had an internal error. The attempt is not counted"), "{lab}");
-    // Each kind of result is named once in the legend. The displayed result is named twice more: in its label and in
-    // the screen reader announcement.
+    // The legend names every kind of result once. The submission's actual result appears twice more: in its label and
+    // in the screen reader announcement.
     for (html, word) in
         [(&passed, "Passed"), (&failed, "Failed"), (&error, "Error in your code"), (&lab, "The lab failed")]
     {

@@ -28,8 +28,8 @@ pub(super) fn main(proved: &CertificateData) -> AnyView {
     let done: usize = steps.iter().map(|step| step.done).sum();
     let passed = proved.homework.passed();
     let says = format!(
-        "You completed {done} of {tasks} tasks of the guided lesson and {passed} of {} exercises of the homework, \
-         as of {} (UTC). A task done in a run is proved by an event in that run's log. The run and the event are \
+        "You completed {done} of {tasks} tasks of the guided lesson and {passed} of {} homework exercises, as of {} \
+         (UTC). If you completed a task in a run, the proof is an event in that run's log. The run and the event are \
          named below the task. Proofs that were imported from a file are not checked.",
         EXERCISES.len(),
         words::date(proved.at_ms)

@@ -57,7 +57,9 @@ fn next_steps(tables: &[(&Text, &LearnerState)]) -> AnyView {
     let open = tables.iter().find_map(|(text, learned)| {
         let scene = text.page.scenes.iter().find(|scene| !learned.is_complete(scene))?;
         let href = format!("/lesson/{}?scene={}", text.page.step, scene.id);
-        Some(view! { <a class="btn" href=href>{format!("Go to an open question in step {}", text.page.step)}</a> })
+        Some(
+            view! { <a class="btn" href=href>{format!("Go to an unanswered question in step {}", text.page.step)}</a> },
+        )
     });
     view! {
         <nav class="acts no-print" aria-label="After the lesson">

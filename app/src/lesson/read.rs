@@ -117,8 +117,8 @@ impl<'a> Reader<'a> {
                 self.fill(Activity::Quiz(questions));
             }
             other => self.problems.push(format!(
-                "there is no embed {other:?}; use scene, activity, prediction, key, task, explain, real, guide, editor \
-                 or quiz"
+                "unknown embed type {other:?}; use scene, activity, prediction, key, task, explain, real, guide, \
+                 editor or quiz"
             )),
         }
     }
@@ -149,9 +149,10 @@ impl<'a> Reader<'a> {
             Some(Check::OwnRuns(_)) => Activity::Editor { example: String::new(), strategies: Vec::new() },
             Some(Check::Quiz(_)) => Activity::Quiz(Vec::new()),
             Some(Check::Log(_)) | None => {
-                return self
-                    .problems
-                    .push(format!("activity {:?} must have the id of a matrix, editor or quiz task", row.id));
+                return self.problems.push(format!(
+                    "the id of activity {:?} must match the id of a matrix, editor or quiz task",
+                    row.id
+                ));
             }
         };
         // Links open in a new tab, so that the task stays on the screen.

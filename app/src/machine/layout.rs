@@ -66,7 +66,7 @@ enum Routing {
     Straight,
     /// The line directly connects two states in the same column.
     Facing,
-    /// The line connects two states of the main path, and runs around the outside of their row.
+    /// The line connects two states of the main path, but detours along the outer side of that path.
     Outer,
     /// The line runs in the gap between the main path's row and the row of the other states.
     Inner,
@@ -201,8 +201,8 @@ fn lanes(graph: &Graph, boxes: &[StateBox], bands: &[Routing]) -> Vec<Lane> {
     for at in 0..lanes.len() {
         let (before, rest) = lanes.split_at_mut(at);
         let lane = &mut rest[0];
-        // Lane lengths are measured between box centres, but a line may attach anywhere on its target box. Add half a
-        // box to the other lane before testing for overlap.
+        // A lane is measured between box centres, but its line may attach anywhere on the target box. So extend the
+        // other lane by half a box at each end before testing for overlap.
         let meets = |other: &&Lane| {
             let reach = LANE_END_GAP + boxes[other.to].length / 2.0;
             other.band == lane.band && other.from - reach < lane.until && lane.from < other.until + reach

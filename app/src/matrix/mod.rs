@@ -116,7 +116,7 @@ pub struct Measured {
 }
 
 impl Measured {
-    /// The point at which the lock stops covering the fault, such as a maximum pause length.
+    /// The limit beyond which the lock no longer withstands the fault, such as a maximum pause length.
     pub fn limit(&self) -> Option<Limit> {
         self.figures.as_ref().and_then(|figures| figures.limit)
     }

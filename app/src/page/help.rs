@@ -100,8 +100,8 @@ fn MarksAndTerms() -> impl IntoView {
     view! {
         <div class="help-m">
             <p class="ink2">
-                "Bars show what a replica believes, blocks show who holds the lock in the store, and diamonds show \
-                 a job’s effects. The circle between two shapes shows whether they agree."
+                "Bars show what a replica believes, blocks show who holds the lock in the store, and diamonds show a \
+                 job’s effects. A circle with =, ≠ or ? shows whether the two sides agree."
             </p>
             <ul class="swatches">{marks}</ul>
             <dl class="terms">{terms.collect_view()}</dl>

@@ -40,7 +40,7 @@ static FIELDS: [Field; 5] = [
     Field {
         name: "lock",
         question: "Which lock do you use, and which code does it protect?",
-        example: "a lease of 60 s in Postgres, around the handler",
+        example: "a 60 s lease in Postgres, held while the handler runs",
         label: "Lock",
     },
     Field {
@@ -115,7 +115,7 @@ fn form(decision: Decision) -> AnyView {
     let copy = move |_| {
         leptos::task::spawn_local(async move {
             let text = decision.read_untracked().paragraph();
-            // Browsers have no clipboard on plain HTTP, except on localhost.
+            // Browsers disable the clipboard API on plain HTTP, except on localhost.
             let write = || wasm_bindgen_futures::JsFuture::from(window().navigator().clipboard().write_text(&text));
             let is_copied = window().is_secure_context() && write().await.is_ok();
             let refused = "The browser blocks access to the clipboard. Select the paragraph and copy it yourself.";

@@ -84,7 +84,7 @@ impl Stage {
                 }
                 self.trouble = Some((event.seq, problem.clone()));
             }
-            // An action that succeeds hides the notice about an earlier, refused one.
+            // After a successful action, hide the notice that an earlier action was refused.
             Kind::StepEnded { problem: None, .. } => {
                 self.trouble.take_if(|(seq, problem)| problem.whose == Blame::Yours && *seq < self.step_seq);
             }
@@ -246,8 +246,8 @@ impl Stage {
             Kind::Entered { attempt: id, lock, epoch } => {
                 let Some(attempt) = self.attempt_mut(id) else { return };
                 attempt.entered_us = Some(at);
-                // Show the task as running now, although the replica reports `Running` only in its next event. A click
-                // on an overlap seeks to this `Entered` event.
+                // Show the task as running now, although the replica reports `Running` only in its next event. This is
+                // needed because clicking an overlap moves the playhead to this `Entered` event.
                 attempt.move_to(TaskState::Running, at);
                 let (schedule, began_us) = (attempt.slot.schedule.clone(), attempt.began_us);
                 let elsewhere = began_us < self.store_us;
@@ -341,8 +341,8 @@ impl Stage {
         self.history.push(SetupPeriod::new(at_us, setup));
     }
 
-    /// Whether the current strategy keeps its locks in `endpoint`. Returns false if `at_us` predates the switch to that
-    /// store.
+    /// Whether the current strategy keeps its locks in `endpoint`. Returns false if the run switched to that store only
+    /// after `at_us`.
     fn is_lock_store(&self, endpoint: Endpoint, at_us: u64) -> bool {
         let at = self.strategy().map(|info| info.lock_at);
         at_us >= self.store_us

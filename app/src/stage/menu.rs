@@ -252,7 +252,7 @@ fn store_entries(stage: &Stage, endpoint: Endpoint) -> Vec<Entry> {
     match endpoint {
         Endpoint::Postgres => postgres_entries(stage, process),
         Endpoint::Redis(_) => node_entries(stage, endpoint, process),
-        // A Redis replica supports only failover and link faults, not process faults.
+        // For a Redis standby, the menu offers only failover and link faults, not process faults.
         Endpoint::RedisReplica(node) => {
             let link = link_entries(stage, &Endpoint::Redis(node).to_string(), endpoint);
             let failover = json!({ "failover": Endpoint::Redis(node).to_string() });

@@ -167,8 +167,8 @@ impl Stage {
         setup_period.map(|setup_period| &setup_period.strategy)
     }
 
-    /// Whether readings of the current lock store apply to `attempt`. They do not if the attempt began before a
-    /// strategy change that moved the locks elsewhere.
+    /// Whether the lock states that the current store reports apply to `attempt`. They do not if the attempt began
+    /// before a strategy change that moved the locks elsewhere.
     pub fn concerns(&self, attempt: &AttemptView) -> bool {
         attempt.began_us >= self.store_us
     }

@@ -32,8 +32,8 @@ pub struct Section {
     pub span: Span,
     /// The periods during which the store did not list this attempt as the holder.
     pub denied: Vec<Span>,
-    /// Whether the attempt began before a strategy change that moved the locks elsewhere. If so, readings of the
-    /// current store do not apply to it.
+    /// Whether the attempt began before a strategy change moved the locks to another store, table or key. If so, the
+    /// current lock readings say nothing about this attempt.
     pub elsewhere: bool,
     /// Whether this critical section uses a user-supplied lock that the lab cannot read from the store.
     pub is_hidden: bool,
@@ -169,8 +169,8 @@ impl Track {
         }
     }
 
-    /// Ends the critical sections and lock waits of a killed replica. Also drops its in-flight effects, unless they
-    /// have yet to reach the sink.
+    /// Ends the critical sections and lock waits of a killed replica. Its in-flight effects are kept only if they have
+    /// not reached the sink yet.
     pub(super) fn end_replica(&mut self, replica: &str, at_us: u64) {
         for section in self.sections.iter_mut().filter(|section| section.attempt.replica == replica) {
             close_section(section, at_us);
@@ -301,8 +301,8 @@ fn close_section(section: &mut Section, at_us: u64) {
 }
 
 fn close_denial(section: &mut Section, at_us: u64) {
-    // Discard store readings taken after the critical section ended. Such a reading can be logged before the end of the
-    // section is.
+    // Discard store readings taken after the critical section ended. The log may list such a reading before the event
+    // that ends the section.
     section.denied.retain(|denied| denied.0 < at_us);
     if let Some(denied) = section.denied.last_mut() {
         denied.1.get_or_insert(at_us);

@@ -203,7 +203,7 @@ impl Wire {
                 Source::Link { .. } => wire.push_link_event(event),
                 _ => {}
             }
-            // Stop if the first event was not a request, or once that request has its reply.
+            // Stop if the first event is not a request. Otherwise, stop as soon as the request's reply is found.
             if wire.rows.front().is_none_or(|row| row.answer.is_some()) {
                 break;
             }

@@ -1,5 +1,5 @@
-//! `assert = { lock = "free" }`, `{ lock = { holder } }`, `{ sql, is }` or `{ redis, node, is }`: compare what the
-//! store answers now with what is expected.
+//! The `assert` action compares a store's current state with an expected value. Its forms are
+//! `assert = { lock = "free" }`, `{ lock = { holder } }`, `{ sql, is }` and `{ redis, node, is }`.
 
 use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
@@ -74,7 +74,7 @@ pub(super) fn read(node: &Node, problems: &mut Problems) -> Option<Action> {
             redis.zip(node).zip(is).map(|((redis, node), is)| Assert::Redis { redis, node, is })
         }
         _ => {
-            let allowed = "one of `lock`, `sql` with `is`, `redis` with `node` and `is`";
+            let allowed = "exactly one of: `lock`; `sql` with `is`; `redis` with `node` and `is`";
             problems.add(&node.span, "`assert` must contain exactly one check", allowed);
             return None;
         }

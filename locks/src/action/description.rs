@@ -7,8 +7,8 @@ use borsh::{BorshDeserialize, BorshSerialize};
 pub struct Description<'a> {
     /// The name in scenario files and in the log.
     pub name: &'static str,
-    /// The entry in a replica's menu, for actions that take only a replica. The page builds the menus of links and
-    /// stores itself, because they depend on the current state.
+    /// The action's entry in a replica's menu. Only set if a replica is the action's only argument. The menus of links
+    /// and stores depend on the current state, so the page builds those itself.
     pub menu: Option<MenuEntry>,
     /// The icon and text that represent the action on the timeline. `None` if the timeline does not show the action.
     pub mark: Option<(MarkKind, String)>,

@@ -12,7 +12,7 @@ use crate::scenario::toml_text::{TomlTable, one_or_more, quoted};
 /// contains the replication link from its primary instead, whatever `replica` says.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 pub struct Links {
-    /// The replicas' names. Empty if `endpoint` lists only replication links.
+    /// The names of the scheduler replicas. Empty if `endpoint` lists only standby stores.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub replica: Vec<String>,
     pub endpoint: Vec<Endpoint>,

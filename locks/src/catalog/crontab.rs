@@ -53,8 +53,12 @@ pub fn read(text: &str, time_zone: &str, existing: &[Schedule]) -> Imported {
     let text = text.trim_start_matches('\u{feff}').replace("\r\n", "\n");
     for (number, line) in (1..).zip(text.split(['\n', '\r'])) {
         if skipped.len() == MAX_SKIPPED {
-            skipped
-                .push((number, format!("the rest of the file was not read, because {MAX_SKIPPED} lines were skipped")));
+            skipped.push((
+                number,
+                format!(
+                    "the rest of the file was not read, because the limit of {MAX_SKIPPED} skipped lines was reached"
+                ),
+            ));
             break;
         }
         skipped.extend(reader.line(line.trim()).err().map(|reason| (number, reason)));

@@ -27,7 +27,7 @@ pub const MAX_SCHEDULES: usize = 20;
 /// and this name.
 pub const MAX_NAME: usize = 30;
 
-/// The names and descriptions of the schedules in a run that defines none.
+/// The name and description of each default schedule. A run uses the defaults if it defines no schedules.
 const DEFAULTS: [(&str, &str); 3] = [
     ("settle-invoices", "settles the invoices that are due"),
     ("dispatch-orders", "hands paid orders to the carrier"),

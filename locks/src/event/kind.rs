@@ -377,8 +377,8 @@ pub enum Kind {
         nth: u32,
     },
 
-    /// The job that the replica took from a queue belongs to another slot than the one that started the attempt. The
-    /// attempt now works on `slot`.
+    /// The replica took a job from a queue, but the job is for a different slot than the one that started the attempt.
+    /// The attempt now works on `slot`.
     SlotTaken {
         attempt: AttemptId,
         slot: Slot,

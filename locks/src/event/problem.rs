@@ -13,7 +13,7 @@ pub enum Blame {
     Lab,
     /// An injected fault caused the problem.
     Fault,
-    /// A homework submission that breaks the exercise's contract.
+    /// The learner's homework submission caused the problem by breaking the exercise's contract.
     Answer,
 }
 

@@ -90,8 +90,8 @@ impl Mistake {
         };
         let mut lines = (1..).zip(answer.lines()).filter(|(number, _)| self.line.is_none_or(|line| line == *number));
         if let Some((number, hint)) = lines.find_map(|(number, line)| Some((number, line.chars().find_map(hint)?))) {
-            // Lua's error message quotes only the first byte of such a character. That byte alone is not valid UTF-8,
-            // so remove that part of the message.
+            // Lua's error message quotes only the first byte of a multi-byte character. That byte is not valid UTF-8 on
+            // its own, so remove the quotation.
             self.message = format!("{}. Line {number} has {hint}", self.message.replace(" near '\u{fffd}'", ""));
         }
         self

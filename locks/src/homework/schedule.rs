@@ -59,7 +59,7 @@ pub const fn learner(replica: Replica) -> Session {
     Session { replica, is_grader: false }
 }
 
-/// Returns the connection on which the grader runs its own statements in the name of `replica`.
+/// The session in which the grader runs its own statements on behalf of `replica`.
 pub const fn grader(replica: Replica) -> Session {
     Session { replica, is_grader: true }
 }

@@ -19,7 +19,7 @@ use crate::log_model::{Attempt, FaultSpan, Faults, Moment, Processes, SettledEff
 
 /// Commands that take a lock.
 const TAKES_LOCK: [&str; 2] = ["acquire", "rescue"];
-/// Commands that extend a grant, or end an expired grant of another attempt.
+/// Commands that extend a grant or set its expiry.
 const CHANGES_GRANT: [&str; 2] = ["renew", "expire"];
 /// Commands that end a grant.
 const ENDS_GRANT: [&str; 3] = ["release", "complete", "rollback"];
@@ -46,8 +46,8 @@ pub(super) struct Command {
 }
 
 impl Command {
-    /// Whether the command can have changed another attempt's grant. It cannot if it carries a token, because the store
-    /// compares the token.
+    /// Whether the command may have changed another attempt's grant. A command that carries an owner token cannot do
+    /// so, because the store checks the token.
     pub fn can_be_foreign(&self) -> bool {
         !self.ends_transaction
             && !self.has_token
@@ -81,7 +81,7 @@ pub(super) struct AttemptFacts {
     /// Whether the latest acquire command timed out, and no later `look` command confirmed the grant.
     pub is_grant_unconfirmed: bool,
     /// Whether the attempt's lock is bound to its own transaction, session or lease, which no other attempt can end.
-    pub is_in_transaction: bool,
+    pub is_session_bound: bool,
     pub has_sent_effect: bool,
     /// Whether the attempt's slot had already been removed from the schedule. A replica with an outdated timer still
     /// starts such an attempt.
@@ -152,13 +152,13 @@ pub(super) struct Facts {
     pub ended: Option<Moment>,
     /// The start of the run as `(monotonic microseconds, wall-clock milliseconds)`.
     began: Option<(u64, i64)>,
-    /// Boxed, so that the map's unused capacity takes little memory.
+    /// The facts about each attempt. They are boxed, so that the map's unused capacity takes little memory.
     pub attempts: BTreeMap<AttemptId, Box<AttemptFacts>>,
     pub processes: Processes,
     pub accepted: Vec<SettledEffect>,
     pub faults: Faults,
-    /// The slots that must get an effect: those that the `fire` action triggered, and due slots for which a job queue
-    /// handed out another slot.
+    /// The slots that must produce an effect. These are the slots that the `fire` action triggered, and each attempt's
+    /// original slot if a job queue gave that attempt a different one.
     pub fired: BTreeMap<Slot, FiredSlot>,
     /// The times at which the user reset the run, in microseconds.
     pub resets_us: Vec<u64>,
@@ -230,11 +230,11 @@ impl Facts {
                 self.attempt_mut(attempt, at).is_effect_settled = true;
             }
             Kind::Sent { attempt: Some(attempt), command, .. } if command.name == "begin" => {
-                self.attempt_mut(attempt, at).is_in_transaction = true;
+                self.attempt_mut(attempt, at).is_session_bound = true;
             }
             Kind::Sent { attempt: Some(attempt), command, .. } => {
                 if command.text.contains("pg_try_advisory_lock") {
-                    self.attempt_mut(attempt, at).is_in_transaction = true;
+                    self.attempt_mut(attempt, at).is_session_bound = true;
                 }
                 if let Some(known) = self.command_mut(attempt, command.command, &command.name, at) {
                     known.sent = Some(at);
@@ -322,8 +322,8 @@ fn took_effect(reply: &Reply) -> bool {
     match reply {
         Reply::Rows { affected, .. } => *affected > 0,
         Reply::Redis(answer) => !matches!(answer, Param::Null | Param::Int(0) | Param::Bool(false)),
-        // For a user-supplied lock, count only releases. Its library may block inside `acquire`, so that command's time
-        // says little about when the lock was granted.
+        // For a user-supplied lock, count only releases. The lock's library may block inside `acquire`, so the
+        // timestamp of `acquire` says little about when the lock was granted.
         Reply::Adapter { line, .. } => crate::strategy::own::protocol::success("release", line) == Some(true),
         Reply::Busy | Reply::Refused { .. } | Reply::NotSent | Reply::Unknown => false,
     }

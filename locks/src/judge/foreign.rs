@@ -1,5 +1,5 @@
-//! Finds foreign releases: a release, renewal or expiry that took effect while another attempt held the lock. Commands
-//! are timed by when the proxy forwarded them, not by when they were sent.
+//! Finds foreign releases: commands that released, renewed or set the expiry of a lock while another attempt held it. A
+//! command's time is when the proxy forwarded it, not when the replica sent it.
 //!
 //! Each store is judged separately, because a command affects only one store. A command from that store's latest holder
 //! is never foreign. Neither is a command with a token, because the store rejects a token that does not match.
@@ -43,8 +43,8 @@ pub(super) fn find(view: &View) -> Vec<Finding> {
 
 fn acquisitions<'a>(view: &View<'a>) -> Acquisitions<'a> {
     let mut acquisitions = Acquisitions::new();
-    // Skip locks that belong to a transaction, because no other session can change them.
-    for (id, attempt) in view.facts.attempts.iter().filter(|(_, attempt)| !attempt.is_in_transaction) {
+    // Skip locks that are bound to a transaction, session or etcd lease, because no other attempt can change them.
+    for (id, attempt) in view.facts.attempts.iter().filter(|(_, attempt)| !attempt.is_session_bound) {
         let attempt = &**attempt;
         let Some(lock) = attempt.lock.as_deref() else { continue };
         let grant = attempt.granted.as_ref().filter(|_| !attempt.is_grant_unconfirmed);

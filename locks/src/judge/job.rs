@@ -19,8 +19,8 @@ impl<'a> Job<'a> {
         }
     }
 
-    /// Whether these two jobs conflict, and so must not run at the same time. Jobs of the same schedule conflict unless
-    /// they are for two different slots.
+    /// Whether two jobs must not run at the same time. That is the case if they have the same schedule, and either both
+    /// are for the same slot or one of them covers all slots.
     pub fn collides(self, other: Job) -> bool {
         let same_slot = self.fire_ms.is_none() || other.fire_ms.is_none() || self.fire_ms == other.fire_ms;
         self.schedule == other.schedule && same_slot

@@ -65,8 +65,8 @@ impl Judge {
 
     /// Returns the verdict for the time since the last set-up change.
     ///
-    /// Attempts that began before `began_us`, the last strategy change, are ignored. So are violations that ended
-    /// before `done_us`, the last guard change.
+    /// Ignores attempts that began before the last strategy change (`began_us`), and violations that ended before the
+    /// last guard change (`done_us`).
     ///
     /// A replica is assumed to be in its critical section until the log says that it left. An overlap therefore counts
     /// as soon as the second replica enters.

@@ -6,7 +6,8 @@ use super::View;
 use crate::ids::{AttemptId, Slot};
 use crate::machine::Outcome;
 
-/// The grace period before a slot counts as missed in a live run. A replica may start this much later than the others.
+/// The grace period before a slot counts as missed in a live run. It allows one replica to start its attempt this much
+/// later than the others.
 const GRACE_US: u64 = 500_000;
 
 /// Each replica's outcomes, ordered by slot and then by attempt.
@@ -30,7 +31,7 @@ pub(super) fn by_replica(view: &View) -> BTreeMap<String, Vec<Outcome>> {
 struct SlotAttempts {
     /// Time of the slot's earliest event.
     began_us: Option<u64>,
-    /// When the last finished attempt ended.
+    /// The latest end time among the finished attempts.
     ended_us: u64,
     total: u32,
     /// The number of attempts that may still produce an effect.
@@ -69,8 +70,8 @@ pub(super) fn slots_without_effect(view: &View) -> (Vec<Slot>, Vec<Slot>) {
         }
     }
     let accepted: BTreeSet<&Slot> = facts.accepted.iter().map(|effect| &effect.slot).collect();
-    // A replica whose clock is ahead starts a slot early. The slot is not missed before it is really due, because the
-    // other replicas may still run it.
+    // A replica whose clock is ahead starts a slot early. Do not count the slot as missed before it is really due,
+    // because the other replicas may still run it.
     let wall_ms = facts.wall_ms().unwrap_or(i64::MAX);
     let is_missed = |slot: &Slot, attempts: &SlotAttempts| {
         let is_over = attempts.total > 0 && attempts.open == 0;
@@ -91,7 +92,7 @@ pub(super) fn slots_without_effect(view: &View) -> (Vec<Slot>, Vec<Slot>) {
         if accepted.contains(slot) || facts.resets_us.iter().any(interrupted) {
             continue;
         }
-        // List slots that may still get an effect even if they began before the judged period.
+        // A slot that may still get an effect is listed as open, even if it began before the judged period.
         if facts.ended.is_none() && !is_missed(slot, &attempts) {
             open.push(slot.clone());
         } else if began_us >= Some(view.began_us) && done_us >= view.done_us {

@@ -14,8 +14,8 @@ use crate::log_model::Moment;
 /// the cap.
 pub(super) const MAX_OVERLAPS: usize = 30_000;
 
-/// A critical section. Its start and end are only known as intervals: it certainly covers `start.until_us` to `end.0`,
-/// and may extend to `end.1`.
+/// A critical section whose exact start and end are uncertain. It lasted at least from `start.until_us` to `end.0`, and
+/// ended no later than `end.1`.
 struct Section<'a> {
     id: &'a AttemptId,
     lock: &'a str,
@@ -26,8 +26,8 @@ struct Section<'a> {
 /// How long a critical section is assumed to last if its end is not logged yet.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum OpenSections {
-    /// The section lasts until the replica's latest event. If the replica is paused or waits at a breakpoint, it lasts
-    /// until the end of the log.
+    /// The critical section lasts until the replica's latest event, or until the end of the log if the replica is
+    /// paused or waiting at a breakpoint.
     UntilLastReport,
     /// The section lasts up to and including the latest time in the log.
     UntilNow,

@@ -52,7 +52,7 @@ fn replaces(
 ) -> bool {
     let at_one_store = grant.nodes.iter().any(|node| later.grant.nodes.contains(node));
     let is_same_lock =
-        effect.lock == later.lock && at_one_store && sender.is_in_transaction == later.attempt.is_in_transaction;
+        effect.lock == later.lock && at_one_store && sender.is_session_bound == later.attempt.is_session_bound;
     match (epoch, later.grant.epoch) {
         (Some(_), Some(_)) if effect.lock == later.lock => false,
         _ => is_same_lock || sender.has_ended(later.grant.at.at_us),

@@ -69,7 +69,8 @@ pub struct Step {
 pub struct Task {
     /// The letter that identifies the task within its lesson step.
     pub id: &'static str,
-    /// The names of the task's subgoals. Each must be proved once. The names are stored with the learner's progress.
+    /// The names of the task's subgoals. The learner must reach each subgoal once. The names are stored with the
+    /// learner's progress.
     pub marks: &'static [&'static str],
     /// The hint ids that [`Task::check`] may return for an unfinished task. The step's Markdown has a text for each
     /// hint that requires action from the learner.
@@ -77,7 +78,7 @@ pub struct Task {
     pub check: Check,
 }
 
-/// How a task is checked, and against what.
+/// A task's check function. The variant determines which data the function receives.
 #[derive(Clone, Copy, Debug)]
 pub enum Check {
     /// Checks the event log of a run that the learner started from this lesson step.
@@ -158,7 +159,7 @@ impl Proof {
 }
 
 impl Evaluation {
-    /// Returns the result for a task with no subgoal reached. `hint` identifies the advice for the learner.
+    /// Returns an evaluation in which no subgoal is reached. `hint` is the id of the hint to show to the learner.
     fn hint(hint: &'static str) -> Evaluation {
         Evaluation { proved: Vec::new(), hint: Some(hint) }
     }

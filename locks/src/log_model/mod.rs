@@ -26,7 +26,7 @@ use crate::event::{Event, Param};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Moment {
     pub seq: u64,
-    /// The time, or the earliest possible time, in microseconds.
+    /// The event's time in microseconds. If the exact time is unknown, this is the earliest possible time.
     pub at_us: u64,
     /// The latest possible time, in microseconds. Equal to `at_us` if the time is known exactly.
     pub until_us: u64,

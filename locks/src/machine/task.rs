@@ -117,13 +117,13 @@ pub const TASK_TRANSITIONS: &[(TaskState, &str, TaskState)] = &[
     (TaskState::Scheduled, "timer fires", TaskState::Due),
     (TaskState::Due, "lock asked for", TaskState::Acquiring),
     (TaskState::Due, "no lock needed", TaskState::Running),
-    (TaskState::Due, "cancelled, or previous slot still runs", TaskState::Skipped),
+    (TaskState::Due, "cancelled, or the previous slot is still running", TaskState::Skipped),
     (TaskState::Acquiring, "granted", TaskState::Running),
-    (TaskState::Acquiring, "busy, no quorum or no answer", TaskState::Skipped),
+    (TaskState::Acquiring, "lock busy, no quorum, or no answer", TaskState::Skipped),
     (TaskState::Running, "left", TaskState::Releasing),
     (TaskState::Releasing, "effect accepted", TaskState::Executed),
     (TaskState::Releasing, "grant expired, no effect", TaskState::Lost),
-    (TaskState::Releasing, "handler failed, effect rejected or unanswered", TaskState::Failed),
+    (TaskState::Releasing, "handler failed, or effect was rejected or unanswered", TaskState::Failed),
 ];
 
 #[cfg(test)]

@@ -148,7 +148,7 @@ impl ModelCommand for ClaimStatement {
         store.epochs.get(lock).copied()
     }
 
-    /// Taking over a dead replica's claim counts as a grant, unless it only marks the slot as `doubtful`.
+    /// Taking over a dead replica's claim counts as a grant, unless the statement only marks the slot as `doubtful`.
     fn lock_change(&self, reply: &Reply) -> LockChange {
         let doubtful = Param::Text(SlotState::Ended(FinalState::Doubtful).name().to_owned());
         match (&self.action, reply) {
@@ -170,7 +170,7 @@ impl ModelCommand for RowLockStatement {
         store.epochs.published.get(lock).copied()
     }
 
-    /// The end of a transaction changes no rows, but releases the lock.
+    /// A commit or rollback counts as a release, although it affects no rows.
     fn lock_change(&self, reply: &Reply) -> LockChange {
         match (&self.action, reply) {
             (RowLockAction::Acquire { .. }, Reply::Rows { affected: 1.., .. }) => LockChange::Granted,

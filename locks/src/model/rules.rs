@@ -1,13 +1,14 @@
 //! A model of the lab with two replicas, their stores, a sink, and the messages in flight. The replicas run a real
 //! strategy and compete for the same slot. The sink uses the real guards.
 //!
-//! Every step may happen late or never, which models three kinds of fault. In a pause, time passes while a replica
-//! takes no step. A crash is an endless pause. A lost message never arrives. [`Bounds::no_pauses`] forbids delayed
-//! steps, so in that mode a crash is a separate step.
+//! Every step may happen late or never, which models pauses, crashes and lost messages. In a pause, time passes while a
+//! replica takes no step. A crash is an endless pause. [`Bounds::no_pauses`] forbids delayed steps, so in that mode a
+//! crash is a separate step.
 //!
-//! Only the Redis nodes that both replicas reach matter for mutual exclusion, so the others are simplified. An
-//! unreachable node refuses every command. A node that only one replica reaches replies at once. This hides no
-//! violation: the shared nodes already cover late replies, and a lost reply only costs the replica a vote.
+//! Only the Redis nodes that both replicas reach matter for mutual exclusion, so the others are simplified: an
+//! unreachable node refuses every command, and a node that only one replica reaches replies at once. The simplification
+//! hides no violation, because late replies are still explored on the shared nodes, and a lost reply only costs the
+//! replica a vote.
 
 use super::command::{LockChange, ModelCommand};
 use super::world::{CLOSE, GUARDS, LOCK, Message, MessageId, NAMES, Position, World};
@@ -67,8 +68,8 @@ impl Bounds {
         Bounds { deaths: 0, fault: Some(fault), ..Bounds::no_pauses() }
     }
 
-    /// Bounds without pauses or late messages. One replica may die, and the other must then take over the lock within
-    /// `takeover_ms`.
+    /// Bounds in which replicas never pause and messages arrive instantly. One replica may die, and the other must then
+    /// take over the lock within `takeover_ms`.
     pub fn no_delays(last_moment: u64, takeover_ms: u64) -> Bounds {
         Bounds { last_moment, takeover_ms, no_delays: true, ..Bounds::no_pauses() }
     }

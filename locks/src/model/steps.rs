@@ -134,7 +134,8 @@ where
             steps.push(Step::Time);
         }
         for (r, replica) in alive() {
-            // A always starts its attempt first, at time 0. Starting with B would only mirror the same states.
+            // Replica A always starts its attempt first, at time 0. The replicas are symmetric, so starting with B
+            // would only add mirror images of the same states.
             if !replica.fired && (r == 0 || world.replicas[0].fired) {
                 steps.push(Step::Fire(r));
             }

@@ -124,7 +124,7 @@ pub struct Observations {
     pub newest_epoch: Option<u64>,
     /// Whether the lock was granted while another grant was valid.
     pub grants_overlapped: bool,
-    /// Whether the lock was granted while the other replica still held more than a quorum of nodes.
+    /// Whether one replica reached a quorum while the other still held the lock on more nodes than a quorum needs.
     pub wide_grants_overlapped: bool,
     /// Whether two replicas were ever in their critical sections at the same time.
     pub sections_overlapped: bool,

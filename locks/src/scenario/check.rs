@@ -1,5 +1,5 @@
-//! Compares a run's expectations with its verdict and its events. Every expectation gives one result. The result of a
-//! failed expectation names the first event that broke it.
+//! Checks a run's verdict and events against the scenario's expectations. Returns one result per expectation. A failed
+//! result names the first event that violated the expectation, if there is one.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -19,7 +19,7 @@ pub struct Checked {
     pub what: String,
     pub expected: String,
     pub observed: String,
-    /// Whether the expectation certainly holds.
+    /// True only if the log proves that the expectation holds.
     pub holds: bool,
     /// True if the log does not show whether the expectation holds.
     #[serde(default)]
@@ -441,8 +441,8 @@ mod tests {
             let (schedule, from, on, to) = (text("s"), text("acquiring"), text("busy"), text("waiting"));
             event(seq, ms, "A", Kind::Strategy { attempt: None, schedule, from, on, to, timer_ms })
         };
-        // All four events have the same timestamp. Two have `timer_ms` values less than 10 ms apart, and one has no
-        // value.
+        // All four events have the same timestamp, but the check groups them by `timer_ms`. Only 50 and 59 are less
+        // than 10 ms apart. One event has no `timer_ms`.
         let events = [moved(1, 0, Some(50)), moved(2, 0, None), moved(3, 0, Some(70)), moved(4, 0, Some(59))];
         let check = |most| {
             let event = EventPattern { kind: "strategy".to_owned(), replica: None, fields: BTreeMap::new() };

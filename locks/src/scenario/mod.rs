@@ -38,7 +38,7 @@ pub const LIMIT_MS: u64 = 5000;
 /// A scenario, read and validated.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Scenario {
-    /// Lower-case letters, digits and `-`, as in a file name.
+    /// The scenario's name. It may contain lower-case letters, digits and `-`, as in a file name.
     pub name: String,
     pub title: String,
     /// Whether the scenario is a recording of a user's actions in the live lab. Such a scenario replays those actions
@@ -142,7 +142,8 @@ pub struct ExpectEvent {
 pub struct AtOnce {
     /// The length of the time window, in milliseconds.
     pub ms: u64,
-    /// The event field to use as the time, in milliseconds. `None` uses the event's timestamp.
+    /// The name of the event field that holds the event's time in milliseconds. If `None`, the event's timestamp is
+    /// used.
     pub by: Option<String>,
     pub count: Bound,
 }

@@ -274,7 +274,7 @@ impl ScriptState {
         for name in &advance.replica {
             match self.status(name) {
                 Some(Status::Paused) => {
-                    self.add_problem(name, format!("`{name}` is paused and cannot pass a gate"), "`resume` it first");
+                    self.add_problem(name, format!("`{name}` is paused, so it cannot advance"), "`resume` it first");
                 }
                 Some(Status::Killed) => self.add_problem(name, format!("`{name}` is killed"), "`start` it first"),
                 Some(Status::Running) if !self.has_slot.contains(name) && self.setup.start_time.is_none() => {
@@ -305,7 +305,7 @@ impl ScriptState {
         }
         if role.is != Role::Idle && self.fired.is_empty() && self.setup.start_time.is_none() {
             let wanted_role = role.is.name();
-            let what = format!("no replica can be a lock {wanted_role} yet, because no slot was fired");
+            let what = format!("no replica can have the role `{wanted_role}` yet, because no slot has been fired");
             self.add_problem("is", what, "`fire` first");
         }
         match self.status(&role.replica) {

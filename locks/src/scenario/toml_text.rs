@@ -60,7 +60,7 @@ fn without_lists_of_one(value: &Value) -> String {
     }
 }
 
-/// Formats a single string as a TOML string, and any other number of strings as a TOML array.
+/// Formats `strings` as a TOML array, or as a plain TOML string if there is exactly one.
 pub(crate) fn one_or_more<S: AsRef<str>>(strings: &[S]) -> String {
     match strings {
         [one] => quoted(one.as_ref()),

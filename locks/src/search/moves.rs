@@ -51,8 +51,8 @@ impl<S: Strategy<Op: ModelCommand>> Moves<'_, S> {
             state.activities.push(Activity::Resumes);
             state.resume(&self.rules, r);
         }
-        // Keep only the first move for each breakpoint name. A scenario could not replay the others, because `advance`
-        // stops at the first match.
+        // If the replica reaches the same breakpoint several times, create a move only for the first time. A scenario
+        // could not replay the later ones, because `advance` stops at the first match.
         let mut seen = Vec::new();
         if is_again || !replica.fired {
             state.has_fired_again |= is_again;
@@ -112,8 +112,8 @@ impl<S: Strategy<Op: ModelCommand>> Moves<'_, S> {
         }
     }
 
-    /// Checks for a lost payment. Some strategies catch up on an unpaid slot later, so for those the next slot is run
-    /// first.
+    /// Checks for a lost payment. Some strategies make up for an unpaid slot later, so for those it first runs the next
+    /// slot and checks that there is still no payment.
     fn proof_of_loss(&self, state: &State<S>) -> Option<Vec<Move>> {
         let replicas = &state.world.replicas;
         if state.payments > 0 || replicas.iter().any(|replica| replica.alive && replica.outcome.is_none()) {

@@ -166,7 +166,7 @@ impl Activity {
             Activity::Waits => "waits",
             Activity::TakesLock => "takes the lock",
             Activity::Works => "does the work",
-            Activity::WorksLong => "works for longer than an unrenewed lock lasts",
+            Activity::WorksLong => "works for longer than the lock lasts without renewal",
             Activity::GivesUp => "stops working (its lock has expired)",
             Activity::Pays => "pays",
             Activity::PaysAgain => "makes a second payment",

@@ -32,7 +32,7 @@ pub(super) struct State<S: Strategy> {
     highest_epoch: Option<u64>,
     /// The uncommitted payment of each replica, if any. The inner `Option` is the payment's epoch.
     uncommitted: [Option<Option<u64>>; 2],
-    /// Whether both replicas were in their critical sections before any payment.
+    /// Whether both replicas were in their critical sections at the same time, before the first payment was made.
     pub had_two_holders: bool,
     /// What happened in the current move. Empty between moves.
     pub activities: Vec<Activity>,

@@ -71,7 +71,8 @@ pub(super) struct CriticalSection {
     /// If set, the side effect is written inside this database session's open transaction.
     within: Option<Session>,
     has_sent_effect: bool,
-    /// When the handler must stop. `None`: the grant does not expire, or the handler is stubborn.
+    /// When the handler must stop. `None` if the grant does not expire, or if the handler ignores deadlines
+    /// (`stubborn`).
     deadline: Option<At>,
     /// The reason for ending the critical section early, if any.
     stop_reason: Option<AttemptEnd>,
@@ -80,7 +81,8 @@ pub(super) struct CriticalSection {
 }
 
 impl CriticalSection {
-    /// Ask the driver to enter the critical section. A `stubborn` handler ignores the deadline once it has started.
+    /// Ask the driver to enter the critical section. If `stubborn` is set, the job's handler keeps working past the
+    /// grant's deadline once it has started.
     pub fn enter<O>(attempt: AttemptId, grant: Grant, stubborn: bool, out: &mut Vec<Output<O>>) -> CriticalSection {
         let Grant { token, epoch, not_after, nodes } = grant;
         out.push(Output::Enter { attempt: attempt.clone(), token, epoch, not_after, nodes });
@@ -195,7 +197,7 @@ impl CriticalSection {
         }
     }
 
-    /// Handle an input of this attempt.
+    /// Handles an input that belongs to this attempt.
     pub fn on<O>(&mut self, now: At, input: &Input, out: &mut Vec<Output<O>>) {
         match (self.state, input) {
             (SectionState::Entering, Input::Entered { .. }) if self.stop_reason.is_some() => self.stop_handler(out),

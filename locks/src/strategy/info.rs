@@ -87,7 +87,7 @@ pub enum LockAt {
     Hidden,
     /// A row of the table `locks`, named after the lock.
     LocksRow,
-    /// A row of the table `slot_claims`. The row has the lock's name.
+    /// A row of the table `slot_claims`, named after the lock.
     SlotRow,
     /// A row of the table `row_locks`, named after the lock and locked by an open transaction.
     RowLock,

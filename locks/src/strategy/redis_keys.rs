@@ -30,7 +30,7 @@ return 0";
 pub(super) const DELETE: &str = "DEL $1";
 /// Like [`SET`], with the lease in whole seconds.
 pub(super) const SET_SECONDS: &str = "SET $1 $2 NX EX $3";
-/// Like [`SET`], but also succeeds if the key already has the same token.
+/// Like [`SET`], but also succeeds if the key already holds the caller's token.
 pub(super) const SET_OR_SAME: &str = "\
 if redis.call('GET', KEYS[1]) == ARGV[1] then
   return redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[2])

@@ -154,8 +154,8 @@ impl Lab {
                 && self.of(name).stop == Stop::Effect
                 && !over(*not_after, self.now)
             {
-                // Hold the effect back and remove its deadline. A real replica checks the deadline only before this
-                // point.
+                // Hold the effect back and remove its deadline, because a real replica does not check the deadline
+                // again after this point.
                 let (attempt, epoch, within) = (attempt.clone(), *epoch, *within);
                 self.of(name).outputs.push_front(Output::Effect { attempt, epoch, not_after: None, within });
                 return;

@@ -26,7 +26,7 @@ use crate::report::Checkable;
 
 const RUNS: u32 = 1000;
 const STEPS: usize = 250;
-/// Makes crashes rare: on average, only one step in `STEPS_PER_CRASH` may be a crash.
+/// Makes crashes rare: each step allows a crash with a probability of 1 in `STEPS_PER_CRASH`.
 const STEPS_PER_CRASH: u16 = 64;
 
 /// The settings that differ from run to run.

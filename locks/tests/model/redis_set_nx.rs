@@ -60,7 +60,7 @@ fn grants_never_overlap_but_sections_do_after_a_pause() {
     check("redis-set-nx", paused(), &[sections_never_overlap, no_stale_effect]);
 }
 
-/// This check needs no pauses, because a network delay alone can make an effect stale.
+/// This check does not pause any replica, because a network delay alone can make an effect stale.
 #[test]
 fn current_epoch_rejects_all_stale_effects() {
     let setup = Setup { guard: vec![Guard::CurrentEpoch], ..setup() };

@@ -63,8 +63,8 @@ fn of_page(events: Vec<&Value>) -> Vec<&Value> {
 }
 
 struct Frames {
-    /// The intervals between consecutive animation frames that were not missed. A missed frame shows as one longer
-    /// interval.
+    /// The intervals between consecutive animation frames. Missed frames are left out, so they show up as longer
+    /// intervals.
     kept: Samples,
     drawn: usize,
     missed: usize,

@@ -94,7 +94,7 @@ pub struct Contention {
     /// Finished lock attempts per second, including those that found the lock busy. `None` for a single contender,
     /// whose pauses between attempts would distort the rate.
     pub attempts_per_second: Option<f64>,
-    /// Median time for acquire and release, of the attempts that got the lock.
+    /// The median time to acquire and release the lock. Only attempts that got the lock count.
     pub median: Duration,
     /// The 99th percentile of the time to acquire and release the lock.
     pub percentile_99: Duration,

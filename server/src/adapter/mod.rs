@@ -52,7 +52,7 @@ pub enum Failure {
     HalfLine(String),
     #[error("answered out of turn, when no request was pending: {0}")]
     OutOfTurn(String),
-    #[error("gave a wrong answer to {op}, or answered out of turn: {line} (expected {expected})")]
+    #[error("gave an invalid answer to {op}, or answered out of turn: {line} (expected {expected})")]
     WrongAnswer { op: &'static str, line: String, expected: String },
 }
 

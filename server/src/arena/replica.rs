@@ -20,7 +20,7 @@ pub struct ReplicaProcess {
     pub stdout: pipe::Receiver,
 }
 
-/// The replica processes of an arena that have not ended.
+/// An arena's replica processes that have not exited yet.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Replicas {
     processes: Arc<Mutex<Vec<Process>>>,

@@ -165,8 +165,8 @@ impl SharedConfig {
                 Err(_) => Err(format!("no answer within {DATABASE_LIMIT:?}")),
             };
             if let Err(error) = dropped {
-                tracing::warn!(%name, %error, "cannot delete a run's data from the shared stores; the next lab will \
-                    try again");
+                tracing::warn!(%name, %error, "cannot delete a run's data from the shared stores; the lab will try \
+                    again at its next start");
                 return false;
             }
             // Ignore errors. If the file remains, the next lab repeats the clean-up, which is harmless.

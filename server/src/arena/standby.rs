@@ -67,8 +67,8 @@ impl Standby {
         self.standby.get_or_try_init(|| self.run(cluster, sockets)).await.map(drop)
     }
 
-    /// Moves the promoted standby's data to the primary's folder. Both servers must be stopped. The old primary's data
-    /// becomes a separate Postgres for the bank. Returns the connection options for that Postgres.
+    /// Moves the promoted standby's data to the primary's folder. Both servers must be stopped. Starts a separate
+    /// Postgres for the bank on the old primary's data, and returns its connection options.
     pub async fn replace(&self, primary: &Store) -> Result<PgConnectOptions, LabError> {
         let standby = self.standby.get().ok_or(LabError::NotRunning)?;
         for (store, cluster) in [(primary, &self.primary), (&standby.store, &standby.cluster)] {

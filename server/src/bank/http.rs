@@ -45,7 +45,7 @@ pub(super) fn router(settler: Arc<Settler>, tasks: TaskTracker) -> Router {
 async fn settle(State(state): State<AppState>, Json(settlement): Json<Settlement>) -> Result<Response, ServiceError> {
     let AppState { settler, tasks, permits } = state;
     let settling = tasks.spawn(async move {
-        // Acquiring fails only if the semaphore is closed, which never happens.
+        // Ignore the error: acquiring a permit fails only if the semaphore is closed, which never happens.
         let _permit = permits.acquire_owned().await;
         settler.settle(&settlement).await
     });

@@ -61,7 +61,8 @@ async fn serve_connection(stream: ClientStream, router: Router, closing: Cancell
     let mut connection = pin!(connection);
     let ended = match closing.run_until_cancelled(&mut connection).await {
         Some(ended) => ended,
-        // The bank is shutting down. Finish the requests that have arrived: the stream yields them, and then EOF.
+        // The bank is shutting down. Keep serving the connection: its stream returns the requests that have already
+        // arrived, followed by EOF.
         None => connection.await,
     };
     if let Err(error) = ended {
@@ -69,8 +70,8 @@ async fn serve_connection(stream: ClientStream, router: Router, closing: Cancell
     }
 }
 
-/// The bank's side of a connection. A disconnected client shows as end of stream, and replies to it are discarded.
-/// During shutdown, the stream ends after the bytes that have already arrived.
+/// The bank's side of a connection. If the client disconnects, reads return EOF and writes are discarded. During
+/// shutdown, reads return the bytes that have already arrived, and then EOF.
 struct ClientStream {
     stream: TcpStream,
     closing: CancellationToken,

@@ -81,8 +81,8 @@ impl Settler {
         };
         let committed = self.commit(connection, id).await;
         let at_us = now_us();
-        // Report the payment before unlocking the epoch's row. The lock cannot change hands until then, so the
-        // payment's timestamp is earlier than that of the next grant.
+        // Report the payment before unlocking the epoch's row. No other replica can acquire the lock while that row is
+        // locked, so the payment's timestamp is earlier than that of the next grant.
         if committed.is_ok() {
             let Settlement { attempt, lock, slot, epoch, .. } = settlement.clone();
             // Ignore a failed send: the receiver may be gone.
@@ -184,7 +184,7 @@ async fn unlock(locked: Option<LockedEpoch<'_>>) {
     if let Some(locked) = locked
         && timeout(GUARD_LIMIT, locked.unlock()).await.is_err()
     {
-        tracing::debug!("the bank timed out releasing its row lock on an epoch; closing the connection instead");
+        tracing::debug!("the bank timed out while unlocking an epoch's row; closing the connection instead");
     }
 }
 

@@ -100,7 +100,7 @@ pub(super) async fn record(
         EffectAnswer::Accepted | EffectAnswer::Unknown => (None, None),
     };
     let epoch = settlement.epoch.map(i64::try_from).transpose().map_err(|_| {
-        // The default is never used, because the conversion cannot fail without an epoch.
+        // This closure only runs if the epoch is `Some`, so the default is never used.
         BankError::Epoch(settlement.epoch.unwrap_or_default())
     })?;
     let nth: i32 = sqlx::query_scalar(

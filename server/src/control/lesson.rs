@@ -137,7 +137,7 @@ impl Control {
 
     /// Returns the learner's predictions and results for matrix cells and strategy comparisons (races).
     ///
-    /// A result counts as "covered" only if it has no time limit and is still current. The callback
+    /// A result counts as "covered" only if it is still current and holds however long the fault lasts. The callback
     /// `is_current(script, strategy, guard, script_hash)` tells whether the scenario is unchanged since the run.
     pub async fn lesson_cells(
         &self,

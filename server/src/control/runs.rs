@@ -122,8 +122,8 @@ impl Control {
         .await?)
     }
 
-    /// Returns the ids of a learner's outdated runs, newest first. A run is outdated if its log checker version is
-    /// lower than `judge`.
+    /// Returns the ids of a learner's outdated runs, newest first. A run is outdated if its verdict was computed by a
+    /// version of the log checker older than `judge`.
     pub async fn outdated_runs(&self, owner: &str, judge: i32) -> Result<Vec<String>, LabError> {
         Ok(sqlx::query_scalar("select id from runs where owner = $1 and judge < $2 order by started_at desc, id")
             .bind(owner)
@@ -132,8 +132,9 @@ impl Control {
             .await?)
     }
 
-    /// Stores a recomputed verdict, and the version of the `judge` that computed it. Pass no verdict if that version
-    /// cannot read the log. The old verdict is then kept, and the run is no longer listed as outdated.
+    /// Stores a recomputed verdict. `judge` is the version of the log checker that computed it. Pass `None` as the
+    /// verdict if that version cannot read the log: the run then keeps its old verdict, but is no longer listed as
+    /// outdated.
     pub async fn judge_run(&self, id: &str, verdict: Option<&Value>, judge: i32) -> Result<(), LabError> {
         let judged =
             sqlx::query("update runs set verdict = coalesce($2, verdict), judge = $3 where id = $1 and judge < $3");

@@ -50,7 +50,8 @@ pub(super) async fn grade(lab: &Lab, text: &str, progress: &Progress) -> Graded 
             title: "your moves from part 1, repeated with the guard `current-epoch` enabled".to_owned(),
             reason: "another reason".to_owned(),
             why: format!(
-                "The guard prevented the stale effect, but for another reason. Your answer `{}` is wrong because {}",
+                "The guard prevented the stale effect, but not for the reason you chose. Your answer `{}` is wrong \
+                 because {}",
                 reason.name, reason.explanation
             ),
             expected: "Your answer names the reason why the bank rejects replica A's payment.".to_owned(),
@@ -114,7 +115,10 @@ fn missed_goal(part: &Part, scenario: &Scenario, finished: Finished) -> Option<G
         Outcome::Failed => {
             let reason = match verdict.most_effects() {
                 0 | 1 => ("one effect", "The job's effect (a payment) was accepted at most once."),
-                _ => ("nothing stale", "The bank accepted two payments for the slot, but neither was stale."),
+                _ => (
+                    "nothing stale",
+                    "The bank accepted two payments for the slot, but neither came from a stale lock holder.",
+                ),
             };
             Some(failed(reason, observed(&verdict)))
         }

@@ -40,8 +40,8 @@ struct Available {
 #[derive(Default)]
 pub struct Model {
     slots: BTreeMap<i64, Slot>,
-    /// Each session's pending statement, with its parameters and the slots that it may claim. The slots are `None` for
-    /// a statement that was paused before picking one. They are then computed when the reply arrives.
+    /// Each session's pending statement, with its parameters and the slots that it may claim. If the statement was
+    /// paused before it picked a slot, the slots are `None` and are computed when its reply arrives.
     pending: BTreeMap<Session, (Vec<Arg>, Option<Available>)>,
     /// Claims in open transactions.
     open: BTreeMap<Session, Vec<Claim>>,

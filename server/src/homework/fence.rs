@@ -82,7 +82,8 @@ impl Model {
         };
         let newest = self.newest.get(lock);
         let is_current = newest.is_some_and(|(newest, _)| newest == epoch);
-        // A write by a replica that is not the holder may be rejected, even if it has the newest epoch.
+        // The learner's statement may reject a write from a replica that is not the holder, even if the write has the
+        // newest epoch.
         let is_holder = newest.is_some_and(|(_, holder)| holder == replica);
         let is = match newest {
             Some((newest, _)) => format!("whose newest epoch is {newest}"),

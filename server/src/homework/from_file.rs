@@ -159,7 +159,8 @@ impl ExerciseSteps<'_> {
         known.map(Some).ok_or_else(|| format!("the exercise has no gate {name}"))
     }
 
-    /// Parses a step's `with` parameters. Their count and types must match the exercise's built-in schedules.
+    /// Parses a step's `with` parameters. Their number and types must match the parameters in the exercise's built-in
+    /// test cases.
     fn args(&self, with: Option<&Value>) -> Result<Vec<Arg>, String> {
         let like = self.all().find_map(|step| match step {
             Step::Submit(_, args) | Step::Send(_, args, _) => Some(args.as_slice()),

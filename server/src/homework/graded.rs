@@ -14,8 +14,8 @@ use super::stop::{Stop, Violation};
 
 /// The time limit for grading one submission across all test schedules. The reference solution needs a few seconds.
 const TOTAL_LIMIT: Duration = Duration::from_secs(90);
-/// If the learner's code ran for at least this share of [`TOTAL_LIMIT`], the timeout is the code's fault. Otherwise the
-/// machine was too busy.
+/// A grading timeout is blamed on the learner's code if that code ran for at least this percentage of [`TOTAL_LIMIT`].
+/// Otherwise it is blamed on a busy machine.
 const SLOW_PERCENT: u64 = 70;
 
 /// A stopwatch for the total running time of the learner's code across all test schedules, in microseconds.
@@ -83,7 +83,7 @@ fn timed_out(ran_us: u64) -> Graded {
     }
     Graded::YourError(Mistake {
         message: format!("your code is too slow: all test schedules together took more than {limit} s"),
-        still_running: Some("your code had not finished all test schedules".to_owned()),
+        still_running: Some("your code, which had not finished all test schedules".to_owned()),
         ..Mistake::default()
     })
 }

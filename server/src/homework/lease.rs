@@ -34,7 +34,7 @@ pub struct Model {
     /// The parameters of each session's pending statement. The flag is true if another replica may have acquired the
     /// same lock while the statement was pending.
     pending: BTreeMap<Session, (Vec<Arg>, bool)>,
-    /// Grants in open transactions.
+    /// The lock grants in each session's uncommitted transaction.
     open: BTreeMap<Session, Vec<Grant>>,
     /// Committed grants that have not appeared in the audit log yet.
     unconfirmed: Vec<Grant>,
@@ -53,7 +53,7 @@ impl SqlJudge for Model {
                 *newest = epoch.max(*newest);
             }
         }
-        // Rewriting a row with the same values is allowed.
+        // Ignore updates that leave a row's values unchanged. They are not violations.
         self.changes.extend(seen.changes.iter().filter(|change| change.old != change.new).cloned());
         match step {
             Step::Begin(by) => _ = self.open.insert(*by, Vec::new()),

@@ -75,8 +75,8 @@ fn failed_check(problems: &[String]) -> Failure {
     }
 }
 
-/// Tests the learner's lock under one injected fault, and returns how many scenarios passed. The count is 1, or 0 if
-/// the fault does not apply to the lock's store.
+/// Tests the learner's lock under one injected fault. Returns the number of passed scenarios: 1, or 0 if the fault does
+/// not apply to the lock's store.
 async fn play(lab: &Lab, lock: &Arc<OwnLock>, fault: &'static faults::Fault, number: u32) -> Result<u32, Box<Graded>> {
     let lab_failed = |why: String| Box::new(Graded::LabFailed { why });
     let cell = Cell { own: Some(lock.clone()), ..Cell::new(fault, lock.strategy(), None) };

@@ -83,7 +83,7 @@ impl Scripts {
     }
 }
 
-/// A call that is paused between two scripts of the submission.
+/// A call of a multi-script submission that is paused after one script and before the next.
 struct Pending {
     /// The scripts' arguments: `KEYS[1]`, followed by the values of `ARGV`.
     args: Vec<Vec<u8>>,
@@ -269,7 +269,7 @@ impl Play<'_> {
         self.checked(answer).await
     }
 
-    /// Distinguishes a crash of the server from other errors.
+    /// Converts a Redis error to `Stop::Crashed` if Redis has exited, and to `Stop::Lab` otherwise.
     async fn checked<T>(&self, answer: redis::RedisResult<T>) -> Result<T, Stop> {
         match answer {
             Ok(answer) => Ok(answer),
@@ -295,8 +295,8 @@ impl Play<'_> {
         all.arg("*");
         let mut keys = Keys::new();
         let mut names = self.query::<Vec<Vec<u8>>>(all).await?;
-        // Also read the keys that have disappeared from `KEYS`. Redis expires keys lazily, and may not count an expiry
-        // until the key is accessed.
+        // Also read previously seen keys that the `KEYS` command no longer lists. Redis expires keys lazily, and may
+        // not count a key in `expired_keys` until it is accessed.
         names.extend(self.keys.keys().filter(|name| !names.contains(name)).cloned().collect::<Vec<_>>());
         if !names.is_empty() {
             let mut read = redis::pipe();

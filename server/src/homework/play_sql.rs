@@ -341,7 +341,7 @@ impl Play<'_> {
 
     /// Returns an internal error if the statement timed out only because the machine was busy.
     fn lab_timeout(&self, error: &ServerError, session: Session, passed: Duration) -> Option<Stop> {
-        // NOWAIT fails immediately, but has the same SQLSTATE as a lock timeout.
+        // Check the message too: a `NOWAIT` failure has the same SQLSTATE as a lock timeout, but is not a timeout.
         let timed_out = TIMED_OUT.contains(&error.code.as_str()) && error.message.contains("timeout");
         let open = self.sessions.get(&session).filter(|_| timed_out)?;
         let why = starvation(open.wire.pid(), open.cpu_time);

@@ -32,7 +32,8 @@ pub(super) async fn grade(lab: &Lab, text: &str, progress: &Progress) -> Graded 
     progress.track("real", "a run on five real nodes", Box::pin(confirm(lab, graded, &answer))).await
 }
 
-/// Tests the answer in a run on real Redis nodes, and adds the outcome to the result of the property checks.
+/// Runs the learner's formulas on real Redis nodes, and adds the outcome to `graded`, the result of the property
+/// checks.
 async fn confirm(lab: &Lab, graded: Graded, answer: &Formulas) -> Graded {
     match graded {
         Graded::Failed(failure) => Graded::Failed(Box::new(with_run(lab, *failure, answer).await)),
@@ -69,8 +70,8 @@ async fn with_run(lab: &Lab, failure: Failure, answer: &Formulas) -> Failure {
     Failure { steps: format!("{}\n{}", commented(&failure.steps), scenario.to_toml()), evidence, at, ..failure }
 }
 
-/// Runs a scenario until it has the expected result. Returns `None` if no try does. A busy machine can spoil a run, for
-/// example by letting a replica read a late reply before its timeout fires.
+/// Runs a scenario, and retries until it has the expected result. Returns `None` if all tries fail. Retries are needed
+/// because a busy machine can spoil a run, for example by letting a replica read a late reply before its timeout fires.
 async fn play(
     lab: &Lab,
     file: &str,
@@ -107,13 +108,15 @@ async fn play(
 /// Runs a scenario in which acquiring the lock takes longer than the lease. Then evaluates the submission with that
 /// run's node votes and elapsed time. Returns a summary for the learner.
 async fn check_against_pause(lab: &Lab, answer: &Formulas) -> Result<String, Box<Failure>> {
-    let not_played = "An extra test on real nodes did not finish. It pauses a replica that is acquiring the lock.";
+    let not_played = "An extra test, which pauses a replica while it acquires the lock on real nodes, did not finish.";
     let Some((scenario, finished)) = play(lab, PAUSED_ASKING, "redlock", MAX_NODE_TIMEOUT_MS, &|_| true).await else {
         return Ok(not_played.to_owned());
     };
     let Some((granted, elapsed_ms)) = first_try(&finished.events) else { return Ok(not_played.to_owned()) };
-    let numbers =
-        format!("{granted} of 5 real nodes granted the lock, but the replica was paused and took {elapsed_ms} ms");
+    let numbers = format!(
+        "{granted} of 5 real nodes granted the lock, but the replica was paused, so acquiring it took \
+            {elapsed_ms} ms"
+    );
     if matches!(answer.holds(granted, LEASE_MS as i64, elapsed_ms), Ok(true)) {
         return Err(Box::new(Failure {
             schedule: "paused".to_owned(),

@@ -9,7 +9,7 @@ use locks::homework::schedule::{Arg, Step, escape};
 #[derive(Default)]
 pub struct Model {
     keys: Keys,
-    /// The key and token of the pending release. The flag becomes true once the release has deleted its own lock.
+    /// The key and token of the pending release, and whether it has already deleted the key that held this token.
     pending: Option<(Vec<u8>, Vec<u8>, bool)>,
 }
 
@@ -72,15 +72,16 @@ impl Model {
         }
     }
 
-    /// Checks that no other lock was changed.
+    /// Checks that the script changed no other lock, and did not overwrite or extend its own.
     fn compare(&mut self, seen: &Observation, key: &[u8], token: &[u8]) -> Result<(), Violation> {
         for (name, (value, expires)) in &self.keys {
             let is_own = name == key && value == token;
             let observed = || self.describe(seen, name);
             let unchanged = format!("{} still holds {}", escape(name), escape(value));
             match seen.keys.get(name) {
-                // The key has expired, so the script must have shortened its lease. Report the rule `lease`, as an
-                // earlier read of the key would have, so that the result does not depend on timing.
+                // The key has expired, so the script must have shortened its lease. Reading the key before it expired
+                // would have reported a `lease` violation. Report the same one here, so that the result does not depend
+                // on timing.
                 None if seen.has_expired => return Err(Violation::new("lease", unchanged, "the key expired")),
                 None => return Err(Violation::new("freed", unchanged, observed())),
                 Some((now, _)) if now != value && is_own => {

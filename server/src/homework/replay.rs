@@ -60,7 +60,7 @@ fn read_schedule(scenario: &Scenario, homework: &scenario::Homework) -> Result<(
     Ok((exercise, Schedule { name: homework.schedule.clone(), title: scenario.title.clone(), steps }))
 }
 
-/// Grades a submission on one test schedule. Also returns the event log if the submission passes.
+/// Grades a submission on one test schedule. Returns the grade and, if the submission passes, the event log.
 async fn grade(
     lab: &Lab,
     exercise: &'static Exercise,

@@ -28,8 +28,8 @@ pub(super) fn time_zone(name: &str) -> String {
     let ends =
         name.strip_prefix("summer time ends in ").and_then(|rest| rest.strip_suffix(" min")?.parse::<i32>().ok());
     let Some(in_min) = ends else { return name.to_owned() };
-    // A POSIX time zone gives the end of daylight saving time in local time. Until then, this zone is one hour ahead of
-    // UTC, so add 60 minutes.
+    // A POSIX time zone specifies the end of daylight saving time in local time. This zone is one hour ahead of UTC
+    // during daylight saving time, so add 60 minutes.
     let end = Utc::now() + chrono::Duration::minutes(i64::from(in_min) + 60);
     let begin = end - chrono::Duration::days(90);
     // The POSIX date format `Jn` is the day of the year, not counting February 29.

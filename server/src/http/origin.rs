@@ -199,7 +199,7 @@ mod tests {
         let [everywhere, loopback] = [IpAddr::from([0, 0, 0, 0]), IpAddr::from([127, 0, 0, 1])];
         assert_eq!(listening_on(loopback), [loopback]);
         let names = AllowedHosts::new(everywhere, &[]);
-        // On a machine without a network, this list is empty.
+        // On a machine without a network, there are no addresses, so this loop checks nothing.
         for address in listening_on(everywhere) {
             assert!(address.is_ipv4() && !address.is_loopback(), "{address} is no use to other machines");
             assert!(names.contains(&format!("{address}:3000")));

@@ -66,7 +66,10 @@ fn too_long(path: &str) -> String {
             format!("This file is larger than {} MB. Choose a run that Aegis exported.", runs::IMPORT_LIMIT >> 20)
         }
         lesson::PROGRESS_PATH => {
-            format!("This file is larger than {} MB. Choose an exported progress file.", lesson::PROGRESS_LIMIT >> 20)
+            format!(
+                "This file is larger than {} MB. Choose a progress file that Aegis exported.",
+                lesson::PROGRESS_LIMIT >> 20
+            )
         }
         _ => format!("The text or file is larger than {} kB. Shorten it.", BODY_LIMIT >> 10),
     }

@@ -19,7 +19,8 @@ fn statements_in_the_text_match_the_matrix() {
                 cell.unwrap_or_else(|| panic!("step {number}: there is no cell {}/{}", claim.strategy, claim.fault));
             let claimed = if claim.covered { Coverage::Covered } else { Coverage::NotCovered };
             assert_eq!(cell.with_guard(guard), claimed, "step {number}: {claim:?}");
-            // Claims in the lesson are yes or no. A result with a time limit must be explained in prose instead.
+            // The lesson's claims can only say "covered" or "not covered". If a fault is covered only up to a time
+            // limit, the lesson must explain that in prose instead.
             assert_eq!(cell.limit(guard), None, "step {number}: {claim:?} leaves out a limit");
             claims += 1;
         }

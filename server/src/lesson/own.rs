@@ -102,7 +102,8 @@ impl Tutor {
 
     async fn run_to_end(&self, learner: &str, run: OwnRun, scenario: Scenario) {
         let stop = self.0.stops().get(learner).cloned().unwrap_or_else(|| self.0.ending.child_token());
-        // The semaphore is never closed. If the run is stopped while it waits here, `run_scenario` returns immediately.
+        // Acquiring cannot fail, because the semaphore is never closed. If the run is stopped while it waits for a
+        // permit, `run_scenario` below returns immediately.
         let _permit = stop.run_until_cancelled(self.0.permits.acquire()).await;
         let tag = format!("{LESSON}/7/own");
         let began = Instant::now();
@@ -139,8 +140,8 @@ impl Tutor {
         self.0.note_own(learner, OwnRun { state, ..run });
     }
 
-    /// Records a run that the learner imported from a file. One lesson task compares such a run from `aegis run` with a
-    /// run of the same scenario on the lesson page.
+    /// Records a run that the learner imported from a file. One lesson task needs this to compare a run exported by
+    /// `aegis run` with a run of the same scenario on the lesson page.
     pub async fn imported(
         &self,
         learner: &str,

@@ -182,7 +182,7 @@ fn check_homework(slug: &str, saved: &SavedExercise) -> Result<(), InvalidFile> 
     {
         return Ok(());
     }
-    Err(InvalidFile(format!("The homework for exercise {slug:?} is damaged. Export the progress again.")))
+    Err(InvalidFile(format!("The saved answers to exercise {slug:?} are invalid. Export the progress again.")))
 }
 
 fn is_run_id(text: &str) -> bool {

@@ -1,6 +1,6 @@
-//! Checks the lesson tasks that are done in the failure matrix, the scenario editor or a quiz. Also stores the proofs
-//! of all tasks: references to the log events at which the learner reached each subgoal. Proofs are stored only when
-//! the learner saves a result, never in the background.
+//! Checks the lesson tasks that the learner solves in the failure matrix, the scenario editor or a quiz. Also stores
+//! the proofs of all tasks. A proof points to the log event at which the learner reached a subgoal. Proofs are stored
+//! only when the learner saves a result, never in the background.
 
 use app::lesson::Text;
 use app::scenes::data::{Activity, Hints, LearnerState};

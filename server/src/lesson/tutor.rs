@@ -67,7 +67,7 @@ pub(super) struct Shared {
     pub(super) costs: Mutex<BTreeMap<String, Cost>>,
     /// Serializes read-modify-write updates of the stored run results.
     pub(super) updating_runs: tokio::sync::Mutex<()>,
-    /// Limits the scenarios that run at the same time.
+    /// Limits how many scenarios run at the same time.
     pub(super) permits: Semaphore,
     /// Cancelled when the server shuts down.
     pub(super) ending: CancellationToken,

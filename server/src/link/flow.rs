@@ -77,7 +77,8 @@ impl Flow {
         rules.may_read() && !self.has_ended && self.bytes_queued < MAX_QUEUED
     }
 
-    /// Whether to poll the socket without reading it. During a partition, this records when the blocked bytes arrived.
+    /// Whether to watch the socket for incoming bytes without reading them. During a partition, this tells the proxy
+    /// when the blocked bytes arrived.
     pub(super) fn should_watch(&self, rules: &Rules) -> bool {
         !rules.may_read() && !self.has_ended && self.waiting_since_us.is_none()
     }

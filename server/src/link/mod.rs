@@ -189,7 +189,7 @@ impl Links {
             of_replica.map(|(_, link)| (link.rules.subscribe(), link.requesting.clone())).collect()
         };
         for (mut rules, mut requesting) in links {
-            // An error means that the proxy was closed, so there is nothing left to wait for.
+            // Ignore errors from `wait_for`. They mean that the proxy was closed, so there is nothing left to wait for.
             tokio::select! {
                 _ = requesting.wait_for(|count| *count == 0) => {}
                 _ = rules.wait_for(|rules| !rules.may_pass(Direction::Request)) => {}

@@ -28,7 +28,7 @@ const CONNECT_LIMIT: Duration = Duration::from_secs(5);
 /// connection open.
 const LAST_REPLY_LIMIT: Duration = Duration::from_secs(2);
 
-/// The sequence numbers that identify a connection, counted from 1.
+/// Identifies a connection by two numbers, each counted from 1.
 #[derive(Clone, Copy)]
 pub(super) struct ConnectionNumber {
     /// The connection's number within its proxy. It seeds the jitter, so delays do not depend on the order in which
@@ -38,7 +38,7 @@ pub(super) struct ConnectionNumber {
     pub(super) overall: u64,
 }
 
-/// Counts its connection as one that may still have requests to forward, until it is dropped.
+/// A guard that counts one connection as possibly having more requests to forward. Dropping it decrements the count.
 pub(super) struct RequestingConnection(Rc<watch::Sender<usize>>);
 
 impl RequestingConnection {
@@ -237,9 +237,9 @@ impl Connection {
         Ok(Step::Wait(wait))
     }
 
-    /// Completes when the proxy should give up the connection: `LAST_REPLY_LIMIT` plus any injected delay after the
-    /// replica has closed its side. If a fault is blocking replies at that time, the timer restarts when the fault
-    /// ends.
+    /// Completes when the proxy should give up the connection. After the replica closes its side, waits for
+    /// `LAST_REPLY_LIMIT` plus any injected delay. If a fault is then blocking replies, the wait restarts when the
+    /// fault ends.
     async fn abandoned(&self, mut rules: watch::Receiver<Rules>) {
         self.replica_closed.notified().await;
         let passes = |rules: &Rules| rules.may_pass(Direction::Reply);
@@ -251,8 +251,8 @@ impl Connection {
         }
     }
 
-    /// Reports a new message if the traffic has changed direction. `at_us` must be read before the bytes are forwarded,
-    /// so that it precedes any reaction to the message.
+    /// Reports the start of a new message if the traffic has changed direction. Take the timestamp `at_us` before
+    /// forwarding the bytes, so that it is earlier than any reaction to the message.
     fn report(&self, direction: Direction, at_us: u64, kept_us: u64) {
         let last = self.conversation.borrow_mut().last.replace(direction);
         if last != Some(direction) && self.decoder.is_none() {

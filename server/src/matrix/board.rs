@@ -409,8 +409,8 @@ fn read_row(lab: &Lab, row: MeasuredRow) -> Result<((String, String, String), Me
     Ok(((row.script, row.strategy, row.guard), measured))
 }
 
-/// Returns the fault's scenario for any strategy that it applies to. Callers only need the lease and work durations,
-/// which are the same for all strategies.
+/// Returns the fault's scenario for the first strategy that the fault applies to. Any strategy will do: callers only
+/// need the lease and work durations, which are the same for all.
 fn any_scenario(fault: &Fault) -> Option<Scenario> {
     strategy::ALL.iter().find_map(|info| fault.script(info)?.ok())
 }

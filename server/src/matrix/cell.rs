@@ -37,7 +37,7 @@ pub struct Cell {
 pub struct Measured {
     pub cell: Cell,
     pub coverage: Coverage,
-    /// Why the result is inconclusive.
+    /// Why the result is inconclusive or not applicable.
     pub why: Option<String>,
     /// The run's measurements. `None` if the fault does not apply to the strategy, so nothing was run.
     pub figures: Option<Figures>,
@@ -88,14 +88,15 @@ pub struct Trial {
 #[derive(Clone, Debug)]
 pub struct TrialResult {
     pub coverage: Coverage,
-    /// Why the result is inconclusive. For a conclusive strategy comparison, a list of the replicas that the faults
-    /// hit.
+    /// Why the result is inconclusive or not applicable. In a strategy comparison, a conclusive result uses this field
+    /// to say which replicas the faults hit.
     pub why: Option<String>,
     pub figures: Figures,
     pub scenario: Scenario,
     /// The complete event log.
     pub events: Vec<Arc<Event>>,
-    /// A second run with a longer fault, which reveals the lock's timeout. Set only if the lock failed in that run.
+    /// A second run in which the fault lasts longer, to measure the lock's timeout. Set only if the lock did not
+    /// withstand the longer fault.
     pub longer_run: Option<Run>,
 }
 

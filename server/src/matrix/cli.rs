@@ -253,7 +253,9 @@ async fn measure(args: Args, selection: Selection, lab: Arc<Lab>, cancel: Cancel
 fn summary(cells: &[Measured]) -> Option<String> {
     let compared = || cells.iter().filter(|measured| measured.figures.is_some() && measured.cell.expected().is_some());
     let (total, good) = (compared().count(), compared().filter(|measured| status_of(measured) == EXIT_OK).count());
-    (total > 0).then(|| format!("Results as expected: {good} of {total} that have an expectation."))
+    (total > 0).then(|| {
+        format!("{good} of {total} results were as expected. Cells without an expected result are not counted.")
+    })
 }
 
 /// Collects the results of the cells as they finish.

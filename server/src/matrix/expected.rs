@@ -42,8 +42,8 @@ impl Expected {
         own.unwrap_or(self.without_guard)
     }
 
-    /// The time limit that applies with `guard`: how long the fault may last, or how long a takeover takes. `None` if
-    /// there is no limit, or if the fault is not covered.
+    /// Returns the expected time limit with `guard`: the longest fault that the lock tolerates, or how long a takeover
+    /// takes. `None` if there is no limit, or if the lock does not tolerate the fault at all.
     pub fn limit(&self, guard: Option<Guard>) -> Option<Limit> {
         let is_removed = guard.is_some_and(|guard| self.no_limit_behind.contains(&guard));
         self.limit.filter(|_| !is_removed && self.with_guard(guard) == Coverage::Covered)
@@ -53,8 +53,8 @@ impl Expected {
 /// One strategy's expected results, keyed by fault name.
 type Column = BTreeMap<String, Expected>;
 
-/// The expected results, keyed by strategy name. An invalid `expected.toml` yields an empty column, which a test
-/// catches.
+/// The expected results, keyed by strategy name. A strategy with an invalid `expected.toml` gets no entries, which
+/// makes a test fail.
 static COLUMNS: LazyLock<BTreeMap<&'static str, Column>> = LazyLock::new(|| {
     strategy::ALL.iter().map(|info| (info.name, toml::from_str(info.expected).unwrap_or_default())).collect()
 });

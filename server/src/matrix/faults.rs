@@ -1,7 +1,7 @@
-//! The faults of the matrix in the order of its rows, each with the scenario script that causes it.
+//! The faults of the failure matrix, in row order. Each has a scenario script that injects it.
 //!
-//! In a script, `@lock` stands for the store that holds the lock. If one script does not fit every kind of store, a
-//! fault has several scripts. A fault without a script for a strategy's store cannot happen to that strategy.
+//! In a script, `@lock` stands for the store that holds the lock. A fault has several scripts if one does not fit every
+//! kind of store. If it has no script for a strategy's store, the fault does not apply to that strategy.
 
 use locks::ids::Endpoint;
 use locks::scenario::{Problem, Scenario};
@@ -96,8 +96,8 @@ impl Fault {
         Some(read(super::own::script(self.name, info).unwrap_or(text), place))
     }
 
-    /// Parses the variant of the script in which the fault lasts longer. This variant measures the timeout of a lock
-    /// that has no lease. Returns `None` if the strategy has a lease or the fault cannot be prolonged.
+    /// Parses the variant of the script in which the fault lasts longer. It measures how long a lock without a lease is
+    /// held before it times out. Returns `None` if the strategy has a lease or the fault cannot be prolonged.
     pub fn longer_script(&self, info: &Info) -> Option<Result<Scenario, Vec<Problem>>> {
         self.longer.filter(|_| has_own_limit(info)).map(|text| read(text, LockLocation::of(info)))
     }

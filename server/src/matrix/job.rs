@@ -117,8 +117,8 @@ pub fn refusal(scenario: &Scenario) -> Option<String> {
     }
     if waits > MAX_MS {
         let why = format!(
-            "This run takes {seconds} s, but a strategy comparison allows at most {max_seconds} s. Start a new run and \
-             do only what you want to compare.",
+            "This run waits for {seconds} s in total, but a strategy comparison allows at most {max_seconds} s. Start \
+             a new run with only the steps that you want to compare.",
             seconds = waits / 1000,
             max_seconds = MAX_MS / 1000
         );

@@ -24,7 +24,7 @@ pub(super) fn report(matrix: &Matrix) -> String {
             .chain(measured.why.clone())
             .chain(cell.timing.note())
             .chain(matrix.explanation(measured));
-        // XML cannot contain control characters, not even escaped ones.
+        // `shortened` also replaces control characters, which XML does not allow even when escaped.
         let lines: Vec<String> = lines.map(|line| escape(&shortened(&line, 2000)).into_owned()).collect();
         let message = if element == "system-out" { String::new() } else { format!(" message=\"{}\"", lines[0]) };
         xml += &format!(

@@ -1,5 +1,5 @@
-//! Measures the timeout of a lock that has no lease, such as Postgres' idle transaction timeout. The timeout is derived
-//! from the event log, and expressed as a multiple of the configured lease duration.
+//! Measures how long a lock without a lease lasts until a timeout frees it, such as Postgres' idle transaction timeout.
+//! The time is read from the event log, and expressed as a multiple of the configured lease duration.
 
 use std::sync::Arc;
 
@@ -27,8 +27,8 @@ pub fn taken_over_after(figures: &Figures, lease_ms: u64) -> Option<Limit> {
     (leases > 1).then_some(Limit::AfterLeases(leases))
 }
 
-/// Converts `ms` to the nearest whole number of leases. Timeouts are configured in whole leases, so the remainder is
-/// only command latency.
+/// Rounds `ms` to the nearest whole number of lease durations. Timeouts are configured as multiples of the lease
+/// duration, so any remainder is just command latency.
 fn leases(ms: u64, lease_ms: u64) -> u64 {
     (ms + lease_ms / 2) / lease_ms.max(1)
 }
@@ -55,7 +55,7 @@ mod tests {
 
     #[test]
     fn limit_is_the_time_between_the_grants_of_two_holders() {
-        // Events arrive out of order.
+        // The events are deliberately out of time order.
         let log = [granted(10_150, "B"), granted(1_100, "A")];
         assert_eq!(held_for(&log, 3000), Some(3));
         assert_eq!(held_for(&log[1..], 3000), None, "no other replica got the lock");

@@ -24,7 +24,10 @@ fn unanswered_effect(events: &[Arc<Event>], disconnected: Option<&str>) -> Optio
         Kind::EffectAnswered { attempt, answer: EffectAnswer::Unknown | EffectAnswer::GuardUnreachable(_), .. }
             if Some(attempt.replica.as_str()) != disconnected =>
         {
-            Some(format!("the write of attempt {attempt} timed out or failed, although no fault affected its receiver"))
+            Some(format!(
+                "the write of attempt {attempt} timed out or failed, although no fault affected the receiver \
+                of the write"
+            ))
         }
         _ => None,
     })

@@ -58,8 +58,8 @@ pub(super) fn adapt(scenario: &mut Scenario) {
     }
 }
 
-/// Whether an adapter failed before the first fault. The other replica may then have had no competition, so the run
-/// says nothing about the fault.
+/// Whether an adapter failed before the first fault. If so, the other replica may have had no competitor for the lock,
+/// and the run does not show how the lock handles the fault.
 pub(super) fn failed_without_fault(events: &[Arc<Event>]) -> bool {
     let mut healthy = events.iter().take_while(|event| !matches!(event.kind, Kind::FaultBegan { .. }));
     healthy.any(|event| matches!(event.kind, Kind::AdapterFailed { .. }))

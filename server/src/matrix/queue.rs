@@ -35,7 +35,7 @@ const MAX_ATTEMPTS: usize = 3;
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Key {
     pub learner: String,
-    /// The name of the fault to test. If the job replays an earlier run, the id of that run.
+    /// The name of the fault to test or, if the job replays an earlier run, the id of that run.
     pub script: String,
     pub strategy: String,
     pub guard: Option<Guard>,

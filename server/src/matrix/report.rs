@@ -23,8 +23,8 @@ pub struct Matrix {
     pub guards: Vec<Option<Guard>>,
     pub cells: Vec<Measured>,
     pub own_locks: Vec<Arc<OwnLock>>,
-    /// The faults given with `--require`. Every user-supplied lock must survive them. If there is no such lock, every
-    /// strategy must.
+    /// The faults given with `--require`. Every user-supplied lock must survive them. If the user supplied no lock, the
+    /// requirement applies to every strategy.
     pub required: Vec<&'static str>,
     /// The URL prefix and suffix that turn a cell's file name into a link to its run.
     pub link: Option<(String, &'static str)>,
@@ -35,8 +35,9 @@ impl Matrix {
         self.required.contains(&measured.cell.fault.name) && (measured.cell.own.is_some() || self.own_locks.is_empty())
     }
 
-    /// Whether this cell fails `--require`: the fault is required, and the lock did not cover it or was not tested. If
-    /// the fault cannot occur in this lock's store, it is enough that another required lock was tested with it.
+    /// Whether this cell fails `--require`: the fault is required, and the lock did not cover it or was not tested with
+    /// it. If the fault cannot occur in this lock's store, the cell passes as long as another required lock was tested
+    /// with that fault.
     pub fn misses_requirement(&self, measured: &Measured) -> bool {
         let mut row = self.cells.iter().filter(|other| other.cell.fault.name == measured.cell.fault.name);
         let applies_to_any = row.any(|other| self.is_required(other) && other.coverage != Coverage::NotApplicable);

@@ -4,10 +4,11 @@ use clap::value_parser;
 use locks::action::{Action, NodeAction};
 use locks::scenario::Scenario;
 
-/// The lease duration in the scripts that test lease expiry. Scripts with a longer lease rely on it never expiring.
+/// The lease duration in the scripts that test lease expiry. Scripts with a longer lease assume that their lease never
+/// expires.
 const SCRIPT_LEASE_MS: u64 = 3000;
 const MAX_MS: u64 = 600_000;
-/// The work must end at least this long before the lease expires, except in the script that tests long work.
+/// The job's duration is capped at the lease minus this margin, except for the fault `work-longer-than-lease`.
 const WORK_MARGIN_MS: u64 = 700;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, clap::Args)]

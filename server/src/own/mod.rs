@@ -72,7 +72,8 @@ pub async fn load_all(lab: &Lab, programs: &BTreeMap<String, Program>) -> Result
     Ok(())
 }
 
-/// Checks an adapter again if its author has edited it.
+/// Returns the current version of a user-supplied lock. Reloads and rechecks its adapter if it was edited since the
+/// last check.
 pub async fn refreshed(lab: &Lab, lock: &Arc<OwnLock>) -> Result<Arc<OwnLock>, OwnError> {
     let lock = find(lab, &lock.strategy()).unwrap_or_else(|| lock.clone());
     if lock.checked_version == version(&lock.program) { Ok(lock) } else { load(lab, &lock.name, &lock.program).await }

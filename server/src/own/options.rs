@@ -107,7 +107,8 @@ pub fn program(words: &[String], folder: &Path) -> Result<Program, String> {
     let (command, args) = words.split_first().ok_or("a lock needs a command, such as 'python3 my_lock.py'")?;
     if command.contains([' ', '=']) && !folder.join(command).exists() {
         return Err(format!(
-            "{command:?} is not a program; write its arguments as separate words, and set variables with `env NAME=value`"
+            "{command:?} is not a program; pass the program and its arguments as separate words, and set environment \
+             variables with `env NAME=value`"
         ));
     }
     let folder = folder.canonicalize().map_err(|error| format!("{}: {error}", folder.display()))?;

@@ -64,8 +64,8 @@ async fn check_in(arena: &Arena, program: &Program) -> Result<Report, Box<dyn st
     let used: BTreeSet<_> =
         messages.filter(|message| message.decoded.is_some()).map(|message| message.endpoint).collect();
     if report.failure.is_none() && !report.profile.info().uses.iter().any(|store| used.contains(store)) {
-        let text = "The adapter sent nothing to the store that it names in \"uses\". Connect to the address from the hello \
-                    request, because faults only affect that address.";
+        let text = "The adapter sent nothing to the store that it names in \"uses\". Connect to the address given in \
+            the hello request, because the lab injects faults only at that address.";
         report.failure = Some(text.to_owned());
     }
     Ok(report)

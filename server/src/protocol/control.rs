@@ -33,8 +33,8 @@ pub enum Control {
     /// Resumes an attempt that waits at a gate (breakpoint). Ignored if the attempt is not waiting.
     Pass {
         attempt: AttemptId,
-        /// The breakpoint to pass, or `None` for the one at which the attempt has waited longest. Ignored if the
-        /// attempt is no longer at that breakpoint.
+        /// The breakpoint to pass, or `None` for the one at which the attempt has waited longest. The message is
+        /// ignored if the attempt is no longer at that breakpoint.
         gate: Option<Gate>,
     },
     /// Replaces the set-up. Attempts in progress keep the old set-up.

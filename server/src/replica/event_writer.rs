@@ -1,8 +1,8 @@
 //! Writes events to standard output, one JSON object per line.
 //!
-//! An event that announces an action, such as sending a command, is written before the action. It then reaches the log
-//! even if the replica is killed. Other events may be buffered for up to [`MAX_DELAY`]. Buffering lets five
-//! simultaneous commands or replies share one `write`.
+//! An event that announces an action, such as sending a command, is written before the action, so it reaches the log
+//! even if the replica is killed. Other events may be buffered for up to [`MAX_DELAY`]. Buffering lets simultaneous
+//! commands or replies, such as those of five Redis nodes, share one `write`.
 
 use std::cell::RefCell;
 use std::fs::File;
@@ -19,7 +19,7 @@ use crate::output;
 /// Pipe writes up to this size (`PIPE_BUF`) are atomic, so a killed replica never leaves half a line.
 const MAX_WRITE: usize = 4096;
 
-/// How long an event may stay buffered if it only reports a past occurrence and announces no action.
+/// How long an event may stay buffered. Events that announce an action are written immediately.
 const MAX_DELAY: Duration = Duration::from_millis(1);
 
 pub(super) struct EventWriter {

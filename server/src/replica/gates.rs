@@ -12,7 +12,8 @@ pub(super) struct Waiting<O> {
     pub(super) gate: Gate,
     /// The deadline at which the attempt resumes automatically.
     pub(super) until: Option<At>,
-    /// The blocked strategy output, followed by the rest of its batch. Empty at the final breakpoint, `done`.
+    /// The strategy output that the breakpoint blocked, and the later outputs of the same batch. Empty at the final
+    /// breakpoint, `done`.
     pub(super) outputs: VecDeque<Output<O>>,
 }
 

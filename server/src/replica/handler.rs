@@ -51,7 +51,7 @@ pub(super) fn start(
 impl RunningHandler {
     /// Asks the handler to stop.
     pub(super) fn stop(&self) {
-        // Sending fails if the handler has already ended.
+        // Ignore a failed send: it means that the handler has already ended.
         let _ = self.signals.send(Signal::Stop);
     }
 

@@ -84,7 +84,7 @@ fn read(lines: &mpsc::UnboundedSender<Control>) {
             .map_err(|error| error.to_string())
             .and_then(|line| serde_json::from_str(&line).map_err(|error| format!("{error}: {line}")));
         match control {
-            // Sending fails only if the process is about to exit.
+            // Ignore a send error, which happens only if the process is about to exit.
             Ok(control) => drop(lines.send(control)),
             Err(error) => {
                 output::error(format_args!("replica: invalid control message on standard input: {error}"));

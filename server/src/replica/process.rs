@@ -90,7 +90,7 @@ struct Process {
     drivers: BTreeMap<String, DriverHandle>,
     /// The drivers that have been replaced, each with the name of its schedule. Each ends after its current attempt.
     retired: Vec<(String, DriverHandle)>,
-    /// Control lines that arrived before the catalog was read for the first time.
+    /// Control messages that arrived before the schedule catalog was first loaded.
     pending_controls: Vec<Control>,
     has_catalog: bool,
     /// Sessions that must be open before the replica reports that it is ready.
@@ -137,8 +137,8 @@ impl Process {
                 self.fire_due_slots(self.wall_ms());
                 let context = self.context.clone();
                 tokio::task::spawn_local(async move {
-                    // Let the drivers log their new attempts first, because the script's next step depends on those
-                    // events.
+                    // Let the drivers log their new attempts before logging `TimeSet`, because the scenario's next step
+                    // depends on those attempts.
                     yield_to_ready_tasks().await;
                     context.emit(Kind::TimeSet { time_ms });
                 });
@@ -192,7 +192,7 @@ impl Process {
         for Slot { schedule, fire_ms } in unlisted {
             let from = DateTime::from_timestamp_millis(fire_ms).unwrap_or_default();
             self.report_problem(format!(
-                "{replica} missed too many slots of {schedule} to list them all. Slots since {since} are not listed",
+                "{replica} missed so many slots of {schedule} that those from {since} onwards are not listed",
                 replica = self.context.name,
                 since = from.format("%Y-%m-%d %H:%M:%S UTC")
             ));

@@ -12,8 +12,8 @@ use locks::setup::{LOCAL_TIME, PROCESS_START, Setup};
 /// How late a timer may fire before its slot counts as missed under the misfire policy `skip`.
 const GRACE_MS: i64 = 1000;
 
-/// How many overdue slots of a schedule are handled after the first one. The limit is needed because a clock can jump
-/// by up to a year.
+/// The maximum number of a schedule's overdue slots to handle at once, not counting the first. Further ones are
+/// skipped, because a clock jump can make a year of slots overdue.
 const MAX_LISTED: usize = 100;
 /// Number of fired slots that are remembered per schedule, so that a clock that is set back does not run them again.
 const MAX_REMEMBERED: usize = 10_000;
@@ -49,13 +49,13 @@ struct BoundSchedule {
 /// Slots whose time has come, ordered by fire time.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Due {
-    /// Slots to run, some of them late.
+    /// The slots to run now, including late ones.
     pub(super) run: Vec<Slot>,
     /// Late slots that run one after the other, under the misfire rule `all`.
     pub(super) backlog: Vec<Slot>,
     /// Missed slots that are not run.
     pub(super) missed: Vec<Slot>,
-    /// The first omitted slot of each schedule that missed more than `MAX_LISTED` slots.
+    /// For each schedule that missed more than `MAX_LISTED` slots: the first slot that is left out of the lists above.
     pub(super) unlisted: Vec<Slot>,
 }
 
@@ -212,7 +212,7 @@ mod tests {
     fn intervals_do_not_depend_on_when_the_process_started() {
         for started in [NOW + 1, NOW + 31_000] {
             let mut timers = bound("@every 45s +15s", "UTC", started);
-            // The next multiple of 45 s since the epoch, plus 15 s.
+            // The timer fires 15 s after each multiple of 45 s since the Unix epoch. `NOW` is one of these times.
             assert_eq!(timers.next_ms(), Some(NOW + 45_000));
             assert_eq!(seconds(&timers.due(NOW + 45_001).run), [45]);
             assert_eq!(timers.next_ms(), Some(NOW + 90_000));

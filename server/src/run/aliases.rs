@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 pub struct Aliases(BTreeMap<String, String>);
 
 impl Aliases {
-    /// The replica that a name of the script refers to.
+    /// Returns the actual name of the replica that the script calls `name`.
     pub fn resolve(&self, name: &str) -> String {
         self.0.get(name).map_or(name, String::as_str).to_owned()
     }
@@ -20,8 +20,8 @@ impl Aliases {
         swapped.map_or(replica, |(name, _)| name).to_owned()
     }
 
-    /// Makes `name` refer to `replica`. The previous name of `replica` then refers to the replica that `name` stood
-    /// for.
+    /// Makes `name` refer to `replica`, by swapping the names of `replica` and the replica that is currently called
+    /// `name`.
     pub fn exchange(&mut self, name: &str, replica: &str) {
         let (before, other) = (self.resolve(name), self.name_of(replica));
         self.0.insert(other, before);

@@ -248,7 +248,7 @@ impl Results<'_> {
 /// Prints and records one run, and returns its exit status. `aegis run` exits with the highest status of all runs.
 fn show(args: &Args, file: &str, finished: Finished) -> u8 {
     let status = match finished.outcome {
-        // Without expectations nothing was proved, so the exit status must not look like success.
+        // A scenario without expectations proves nothing, so do not exit with success.
         Outcome::Held if !finished.scenario.expects_something() => EXIT_INCONCLUSIVE,
         Outcome::Held => EXIT_OK,
         Outcome::Failed => EXIT_MISMATCH,

@@ -68,8 +68,8 @@ pub async fn carry_epochs_over(env: &Environment, setup: &Setup) -> Result<(), A
     Ok(())
 }
 
-/// Simulates the passing of `ms` milliseconds in etcd and ZooKeeper. These stores cannot shorten a lease. So all leases
-/// are revoked if `ms` covers every replica's lease, and otherwise nothing happens.
+/// Simulates the passing of `ms` milliseconds in etcd and ZooKeeper. These stores cannot shorten a lease. So this
+/// revokes all leases if `ms` is at least as long as every replica's lease, and does nothing otherwise.
 pub async fn elapse(env: &Environment, ms: u64) -> Result<(), ActError> {
     let setup = env.state().setup.clone();
     if setup.replicas.iter().any(|name| ms < setup.of_replica(name).lease_ms) {

@@ -12,8 +12,8 @@ use locks::action::Direction;
 use locks::event::{Kind, Reply};
 use locks::ids::{AttemptId, CommandId, Endpoint, SinkName};
 
-/// How long to buffer a network message while waiting for the report of its command. Replicas report events in order,
-/// so any later event from the same replica ends the wait.
+/// How long to buffer a network message until the replica reports the command that the message carries. Replicas report
+/// events in order, so any later event from the same replica ends the wait.
 pub const MATCH_TIMEOUT_US: u64 = 2_000_000;
 
 /// Identifies a named connection from one replica process to a store or to the bank service.
@@ -154,7 +154,8 @@ impl Correlator {
                         connection.latest.clone()
                     }
                     Direction::Request => {
-                        // If no reply has come since the last request, this is another part of that request.
+                        // If no reply has arrived since the previous request, this message is a continuation of that
+                        // request.
                         let more = connection.latest.clone().filter(|_| !connection.answered);
                         let label = more.or_else(|| take_announced(announced, message));
                         let may_come = message.session.as_ref().is_none_or(|key| {
@@ -195,8 +196,8 @@ fn is_announced(session: &str) -> bool {
     session.contains('/')
 }
 
-/// Removes and returns the last command that was reported before the proxy received `message`. Older reports are
-/// dropped: a connection carries one command at a time, so those commands never reached the proxy.
+/// Removes and returns the last command that the replica reported before the proxy received `message`. Also drops all
+/// older reported commands: a connection carries one command at a time, so they never reached the proxy.
 fn take_announced(announced: &mut HashMap<SessionKey, Vec<ReportedCommand>>, message: &LinkMessage) -> Option<Label> {
     let read_us = message.read_us();
     let of_session = announced.get_mut(message.session.as_ref()?)?;

@@ -104,11 +104,11 @@ pub struct MutableState {
     pub fired: BTreeMap<String, Slot>,
     /// The fire time of the newest slot, in Unix milliseconds. Keeps the fire times of new slots unique.
     pub newest_fire_ms: i64,
-    /// For each attempt, the number of the last breakpoint stop that it was told to pass.
+    /// For each attempt, the number of the latest breakpoint hit from which it was told to resume.
     pub passed: BTreeMap<AttemptId, u64>,
     /// Offsets of the replicas' wall clocks in milliseconds. Replicas without an entry use the machine's time.
     pub clocks: BTreeMap<String, i64>,
-    /// The total time that `elapse` actions have added to the clocks with which replicas time their leases.
+    /// The total time by which `elapse` actions have advanced the replicas' lease clocks.
     pub elapsed_ms: u64,
     /// Maps the replica names that the scenario uses to the replicas that currently stand for them.
     pub aliases: Aliases,
@@ -440,7 +440,7 @@ fn began(id: &str, plan: &Plan, setup: &Setup, catalog: &[Schedule]) -> Kind {
     }
 }
 
-/// Returns the Redis node that needs a Redis replica because a strategy in `setup` waits for replication, if any.
+/// Returns the Redis node that needs a standby, or `None` if no strategy in `setup` waits for replication.
 pub fn replicated_node(setup: &Setup) -> Option<u8> {
     let own = setup.replica.values().filter_map(|own| own.strategy.as_ref());
     let wants = |name: &StrategyName| name.mutant.as_deref() == Some(WAITS_FOR_REPLICA);

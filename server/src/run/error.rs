@@ -35,7 +35,7 @@ pub enum ActError {
     NotPaused { name: String },
     /// The replica cannot be stepped, because it is still running its job.
     #[error(
-        "{name} is at work on its job, so it cannot be stepped; the job ends in {} s at most",
+        "{name} is running its job, so it cannot be stepped; the job ends within {} s",
         left.as_millis().div_ceil(1000)
     )]
     AtWork {

@@ -135,7 +135,7 @@ impl Export {
             return Err(ImportError::Log("the first event is not `began`"));
         };
         if !(0..MAX_WALL_MS).contains(wall_ms) {
-            return Err(ImportError::Log("the start time is out of range"));
+            return Err(ImportError::Log("the run's start time is out of range"));
         }
         *run = id;
         // Postgres cannot store the character NUL in text.

@@ -87,7 +87,7 @@ impl Log {
         }
         let seq = events.len() as u64 + 1;
         events.push(Arc::new(Event { seq, at_us, until_us, source, kind }));
-        // Notify while the lock is held, so that readers see the numbers in order.
+        // Notify readers while holding the mutex, so that they see the sequence numbers in order.
         self.newest.send_replace(seq);
         Some(seq)
     }

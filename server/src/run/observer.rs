@@ -62,9 +62,9 @@ pub struct Observer {
     tasks: Mutex<Vec<JoinHandle<()>>>,
 }
 
-/// Asks the reading task to read all known locks.
+/// A request to the observer's background task to read all known locks.
 enum ReadRequest {
-    /// The locks may have changed. Nobody waits for the result.
+    /// The locks may have changed. The caller does not wait for the read.
     Changed,
     /// The caller is notified on this channel once the lock states are in the log.
     Wait(oneshot::Sender<()>),
@@ -280,7 +280,8 @@ async fn read_locks(
                     } else if matches!(lock_at, LockAt::Keys { .. }) {
                         reading.owner = owner::of_key(&reading, before, &state_watch).await;
                         if reading.token.is_some() && reading.owner.is_none() {
-                            // The event that names the token's owner may still arrive, so read the lock again soon.
+                            // The token's owner is unknown, but a replica may still report the token. Read the lock
+                            // again soon.
                             expiry = expiry.into_iter().chain([Instant::now() + owner::EVENT_LIMIT]).min();
                         }
                     }

@@ -13,7 +13,7 @@ use super::error::ActError;
 use super::redis_nodes;
 use crate::stores::{reader, redis_node};
 
-/// How long a statement may take.
+/// The timeout for the statement of a scenario's `sql` action.
 pub const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Records a command and the store's reply in the event log.

@@ -20,8 +20,8 @@ const ACKNOWLEDGE_LIMIT: Duration = Duration::from_millis(100);
 /// How often to poll the initial sync. Redis sends no notification when the sync completes.
 const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
-/// Starts a standby for a Redis node that has none, and waits until the primary reports it as connected. That can take
-/// a second longer than the initial sync, and `WAIT` gets no acknowledgement before then.
+/// Starts a standby for a Redis node that has none, and waits until the primary reports the standby as connected. This
+/// can happen up to a second after the initial sync. Until then, `WAIT` gets no acknowledgement.
 pub async fn ready(env: &Environment, node: u8) -> Result<(), ActError> {
     if env.arena.store(Endpoint::RedisReplica(node)).is_some() {
         return Ok(());
@@ -78,7 +78,7 @@ pub async fn fail_over(env: &Environment, node: u8) -> Result<(), ActError> {
     let begun_us = now_us();
     env.begin_fault(Fault::Failover { node: old }, begun_us, None);
     let was_cut = env.links.rules(&name, new).is_some_and(|rules| rules.cut);
-    // Writes that have not reached the replica by now are lost.
+    // Cut the replication connection. Writes that have not reached the Redis replica by now are lost.
     env.links.cut(&name, new).map_err(ActError::lab)?;
     outsider::redis(env, new, &["REPLICAOF", "NO", "ONE"]).await?;
 
@@ -88,7 +88,8 @@ pub async fn fail_over(env: &Environment, node: u8) -> Result<(), ActError> {
     env.links.reset(old);
     let killed = Fault::Kill { process: ProcessName::Store(old) };
     env.end_faults(|open| *open == killed);
-    // After the swap, `new` is the old primary. Disconnect its clients, so that they reconnect to the promoted node.
+    // The roles are now swapped, so the endpoint `new` refers to the former primary. Disconnect its clients, so that
+    // they reconnect to the promoted node.
     let old_runs = env.stores.check_runs(new).is_ok();
     if old_runs {
         disconnect(env, new).await?;

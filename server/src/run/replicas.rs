@@ -367,7 +367,7 @@ impl Listener {
             text.clear();
             match output.read_until(b'\n', &mut text).await {
                 Ok(_) if text.last() == Some(&b'\n') => {}
-                // The output has ended, perhaps with an incomplete line, because the process was killed.
+                // The output has ended. If the process was killed, its last line may be incomplete.
                 Ok(_) => return,
                 Err(error) => {
                     return self.record_problem(format!("cannot read the output of replica {}: {error}", self.name));

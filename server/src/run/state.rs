@@ -47,8 +47,8 @@ pub struct ReplicaState {
     /// Counts how often this replica has been started. The first process has number 1.
     pub incarnation: u32,
     pub process: Option<ProcessState>,
-    /// How many `ready` events the replica still owes. It sends one after starting, and one after each change of the
-    /// set-up or the schedules.
+    /// How many `ready` events are still expected from the replica. It sends one after starting, and one after each
+    /// change of the set-up or the schedules.
     unready: u32,
     /// The replica's connections, keyed by store and connection name. Includes lost connections that will be reopened.
     pub sessions: BTreeMap<(Endpoint, String), SessionState>,
@@ -237,8 +237,8 @@ impl RunState {
                     Some(at) => replica.fired.remove(at).work_us,
                     None => work_us(&self.setup, name, &replica.catalog, slot),
                 };
-                // Forget this schedule's finished attempts, because a new slot releases them from the breakpoint
-                // `done`.
+                // Forget this schedule's finished attempts. Once a new slot is due, they no longer wait at the
+                // breakpoint `done`.
                 replica.attempts.retain(|_, old| old.outcome.is_none() || old.slot.schedule != slot.schedule);
                 let new = AttemptState {
                     slot: slot.clone(),

@@ -141,8 +141,8 @@ impl RunStore {
         }
     }
 
-    /// Lists the learner's runs, newest first. Outdated verdicts are recomputed first. If that takes too long, the run
-    /// is listed without its counts.
+    /// Lists the learner's runs, newest first. Outdated verdicts are recomputed beforehand. If that takes too long, the
+    /// remaining outdated runs are listed without their violation counts.
     pub async fn list(&self, owner: &str) -> Result<Vec<RunLine>, RunStoreError> {
         let control = self.lab.control().await?;
         let mut runs = control.list_runs(owner, MAX_LISTED).await?;
@@ -153,7 +153,7 @@ impl RunStore {
                     tracing::warn!(%error, "could not recompute the verdicts of stored runs");
                 }
             });
-            // After the timeout the task continues: dropping its handle does not stop it.
+            // If this wait times out, the task keeps running, because dropping its handle does not stop it.
             _ = timeout(JUDGING_LIMIT, judging).await;
             runs = control.list_runs(owner, MAX_LISTED).await?;
         }
@@ -256,7 +256,7 @@ fn to_run_line(run: StoredRun) -> Result<RunLine, RunStoreError> {
     let broken = |error: serde_json::Error| RunStoreError::Broken(error.to_string());
     let verdict: Verdict = serde_json::from_value(run.verdict).map_err(broken)?;
     let of_homework = run.tag.as_ref().is_some_and(|tag| tag.starts_with("homework/"));
-    // A homework run without outcomes has no critical sections, so counts would be meaningless.
+    // Omit the counts for a homework run in which no lock attempt finished. It has no critical sections to count.
     let counted = (judged && (!of_homework || !verdict.outcomes.is_empty())).then(|| RunMetrics {
         overlaps: verdict.overlaps.iter().filter(|finding| finding.certain).count() as u32,
         effects_per_slot: verdict.most_effects(),

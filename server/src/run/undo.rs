@@ -83,8 +83,8 @@ impl StepRunner<'_> {
         Ok(())
     }
 
-    /// Brings the replicas to `position`, the state that they had before one of the learner's actions. If they do not
-    /// get there promptly, the clocks are moved forward by `after`, the time that the learner had waited.
+    /// Brings the replicas to `position`, their state before one of the learner's actions. If they do not get there
+    /// promptly, moves the clocks forward by `after`, which is how long the learner waited in the original run.
     async fn reach(&mut self, position: &Position, after: Duration) -> Result<(), ActError> {
         let began = Instant::now();
         let mut waited = false;

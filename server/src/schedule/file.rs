@@ -50,7 +50,7 @@ fn parse(text: &str, path: &Path) -> Result<Vec<Schedule>, String> {
 fn with_schedules(text: &str, schedules: &[Schedule]) -> Result<String, String> {
     let parse = |text: &str| {
         text.parse::<DocumentMut>().map_err(|error| {
-            format!("it is not strict TOML. Remove curly quotes, no-break spaces and Markdown fences. {error}")
+            format!("it is not valid TOML. Remove curly quotes, no-break spaces and Markdown fences. {error}")
         })
     };
     let mut document = parse(text)?;
@@ -69,7 +69,8 @@ fn with_schedules(text: &str, schedules: &[Schedule]) -> Result<String, String> 
     Ok(format!("{}{document}", header.unwrap_or_default()))
 }
 
-/// Gives `table` the keys and values of `new`. Keys that exist keep their spelling and their comments.
+/// Replaces the entries of `table` with those of `new`. Keys that are in both keep their original capitalization and
+/// comments.
 fn with_values(mut table: Table, new: Table) -> Table {
     table.retain(|key, _| key_in(&new, key).is_some());
     for (key, mut item) in new {
@@ -82,7 +83,7 @@ fn with_values(mut table: Table, new: Table) -> Table {
     table
 }
 
-/// Returns `key` as it is spelled in `table`. Keys may be written with capitals.
+/// Looks up `key` in `table`, ignoring case, and returns the table's spelling of it.
 fn key_in(table: &Table, key: &str) -> Option<String> {
     table.iter().map(|(other, _)| other).find(|other| other.eq_ignore_ascii_case(key)).map(str::to_owned)
 }

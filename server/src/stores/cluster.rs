@@ -23,8 +23,8 @@ pub const DATABASE: &str = "aegis";
 /// Postgres uses this number only in the name of its socket, and opens no TCP port.
 pub const PORT: u16 = 5432;
 
-/// Entries of `pg_hba.conf` for the clusters of runs and of the control plane: roles with few rights log in without a
-/// password, all others need one.
+/// The `pg_hba.conf` entries for a run's Postgres and for the control plane's. Low-privilege roles log in without a
+/// password. All other roles need one.
 pub const LAB_LOGINS: &str = "local all aegis_replica,aegis_reader,aegis_adapter trust
 local all all scram-sha-256
 local replication aegis scram-sha-256";
@@ -173,8 +173,8 @@ impl Cluster {
         let pid_file = self.data.join("postmaster.pid");
         let mut args =
             vec!["-D".to_owned(), self.data.display().to_string(), "-k".to_owned(), self.sockets.display().to_string()];
-        // Disable background processes that the lab does not need. Use command-line arguments, because an existing
-        // control plane cluster keeps its old configuration file.
+        // Disable background processes that the lab does not need. Pass these settings as command-line arguments,
+        // because the configuration file of an existing control plane cluster is never updated.
         args.push("--max_logical_replication_workers=0".to_owned());
         if launcher.postgres.postgres.version >= IO_WORKERS {
             args.push("--io_method=sync".to_owned());

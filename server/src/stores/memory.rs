@@ -16,7 +16,7 @@ pub(crate) fn free(data: &Path) {
     if processes::boot_time().is_none_or(|booted| started < booted) {
         return;
     }
-    // Without `ipcrm` the segment stays until the machine is restarted.
+    // Ignore errors. If `ipcrm` is not installed, the shared memory segment stays until the next reboot.
     let _ = Command::new("ipcrm").args(["-m", &id.to_string()]).stdout(Stdio::null()).stderr(Stdio::null()).status();
 }
 

@@ -62,8 +62,8 @@ pub enum StoreError {
     )]
     NoUser,
     #[error(
-        "the user `{user}` cannot access {folder}: {barrier} denies access to other users. The stores run as \
-         this user, because the lab runs as root. Choose another folder with --data-dir, such as /var/lib/aegis"
+        "the lab runs as root, so the stores run as the user `{user}`. That user cannot access {folder}, because \
+         {barrier} denies access to other users. Choose another folder with --data-dir, such as /var/lib/aegis"
     )]
     Unreachable {
         folder: PathBuf,

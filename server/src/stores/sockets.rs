@@ -57,7 +57,8 @@ impl Drop for Sockets {
 /// The name of the file that records the path of a temporary socket folder.
 const PATH_FILE: &str = "sockets";
 
-/// Removes the temporary socket folder that a crashed lab left behind. Its path is read from a file in `beside`.
+/// Removes the temporary socket folder that a crashed lab left behind. The socket folder's path is read from a file in
+/// the directory `beside`.
 pub(crate) fn remove_left_over(beside: &Path) {
     let Ok(text) = fs::read_to_string(beside.join(PATH_FILE)) else { return };
     let folder = PathBuf::from(text);

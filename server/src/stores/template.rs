@@ -29,9 +29,10 @@ pub static ARENA: Migrator = sqlx::migrate!("../migrations/arena");
 /// `fsync` is off, because the data need not survive a machine crash. `synchronous_commit` is on, because a granted
 /// lock must survive a restart of Postgres. `autovacuum` is off, because the tables are small and short-lived.
 ///
-/// The locks per transaction are lowered to 16 to save memory. Postgres multiplies them by `max_connections`, so the
-/// lock tables are still larger than by default. `max_pred_locks_per_relation` is set explicitly, because its default
-/// would shrink along with them.
+/// `max_locks_per_transaction` and `max_pred_locks_per_transaction` are lowered to 16 to save memory. Postgres
+/// multiplies both by `max_connections`, so the lock tables are still larger than by default.
+/// `max_pred_locks_per_relation` is set explicitly, because its default would shrink with
+/// `max_pred_locks_per_transaction`.
 const SETTINGS: &str = "\
 listen_addresses = ''
 unix_socket_permissions = 0700

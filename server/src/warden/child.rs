@@ -153,8 +153,8 @@ impl Processes {
             }
             Operation::Kill { process } => {
                 if self.managed.contains_key(&process) {
-                    // Ignore the error if the process has already exited. Still delay the reply, because its orphans
-                    // may be alive.
+                    // Ignore the error if the process has already exited. Delay the reply even then, because its
+                    // descendants may still be running.
                     let _ = self.signal(process, Signal::SIGKILL);
                     self.killing.push((request, process));
                     return;

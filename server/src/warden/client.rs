@@ -65,7 +65,8 @@ pub struct Spawn {
 /// Standard input and output of a process.
 #[derive(Debug)]
 pub enum Io {
-    /// Pipes to the caller, registered with the tokio runtime that calls `spawn`.
+    /// Standard input and output are pipes to the caller. They are registered with the tokio runtime that calls
+    /// `spawn`.
     Pipes,
     /// The process gets no standard input. Its standard output goes to the same file as its standard error.
     Nothing,
@@ -358,7 +359,7 @@ impl Process {
     /// Kills the process and its descendants. Returns when all are gone.
     pub async fn kill(&self) -> Result<(), WardenError> {
         match self.warden.request(Operation::Kill { process: self.id }).await {
-            // The process has already been killed together with the supervisor.
+            // The supervisor is gone, and the process was killed with it, so this counts as success.
             Err(WardenError::Gone) if self.exit.borrow().is_some() => Ok(()),
             other => other.map(|_| ()),
         }

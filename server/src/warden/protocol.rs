@@ -156,7 +156,7 @@ impl Sender {
             self.shut();
             return Err(io::Error::new(
                 io::ErrorKind::WriteZero,
-                "the socket to or from the process supervisor is full, because the other side stopped reading",
+                "the socket between the lab and the process supervisor is full, because the receiver stopped reading",
             ));
         }
         Ok(())

@@ -36,8 +36,8 @@ async fn settle(harness: &mut Harness, settlement: &server::protocol::bank::Sett
 #[tokio::test]
 async fn each_guard_catches_other_stale_effects() {
     let mut harness = Harness::open(&[]).await;
-    // Each case lists the active guards, and which guard must reject a stale payment. The first name applies if the
-    // stale payment arrives second, the other if it arrives first.
+    // Each case is (active guards, the guard that rejects a stale payment arriving after the holder's payment, the
+    // guard that rejects one arriving before it).
     let cases: [(&[Guard], Option<Guard>, Option<Guard>); 5] = [
         (&[], ACCEPTED, ACCEPTED),
         (&[MaxSeen], Some(MaxSeen), ACCEPTED),

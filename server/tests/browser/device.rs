@@ -1,4 +1,4 @@
-//! The two ways to use a page: by mouse, or only by keyboard. A test that takes a [`InputDevice`] can run both ways.
+//! The two ways to use a page: by mouse, or only by keyboard. A test that takes an [`InputDevice`] can run both ways.
 
 use fantoccini::actions::{InputSource, KeyAction, KeyActions};
 use fantoccini::elements::{Element, ElementRef};
@@ -114,8 +114,8 @@ impl InputDevice {
         chrome.keys(&text.replace('\n', &ENTER.to_string())).await;
     }
 
-    /// Chooses a file. The file dialog belongs to the operating system, so the keyboard variant only checks that the
-    /// field can be focused.
+    /// Selects a file in a file input. The test cannot operate the system's file dialog, so in keyboard mode it only
+    /// checks that Tab reaches the input, and then sets the path directly.
     pub async fn give_file(self, chrome: &Chrome, input: &str, path: &str) {
         if self == InputDevice::Keyboard {
             chrome.tab_to(input).await;

@@ -47,8 +47,8 @@ async fn visitor_sees_a_collision_then_a_lease_then_a_paused_holder() {
     chrome.save_screenshot("start").await;
     chrome.press("Open the lab").await;
 
-    // Without a lock, several replicas run the same job firing within ten seconds. The timeline, the caption, the
-    // violation counts and the audit table all show this collision.
+    // Without a lock, it takes at most ten seconds until several replicas run the same slot. The timeline, the caption,
+    // the violation counts and the audit table all show this collision.
     chrome.until("three replicas", "return document.querySelectorAll('article.card').length === 3").await;
     chrome
         .until_within(
@@ -71,8 +71,8 @@ async fn visitor_sees_a_collision_then_a_lease_then_a_paused_holder() {
 
     // With a lease in Postgres, each of ten consecutive firings of the job takes effect exactly once.
     chrome.choose("Strategy", "pg-lease").await;
-    // A replica that asks for the lock after its release would run the slot again. Make the work long enough that even
-    // a slow replica asks while the lock is held.
+    // A replica that asks for the lock after the holder has released it would run the slot again. Make the work long
+    // enough that even a slow replica asks while the lock is held.
     let run = chrome.script("return document.querySelector('.run-id').getAttribute('href')").await;
     let actions = format!("/api{}/actions", run.as_str().unwrap());
     chrome.fetched(&actions, "POST", r#"{"set":{"lease_ms":4000,"work_ms":2000}}"#).await;

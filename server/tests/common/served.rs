@@ -30,7 +30,7 @@ impl Served {
         Served::spawn(&mut serve(data.path(), 0), data)
     }
 
-    /// Like [`Served::start`], with your own `aegis serve` command. `data` is removed after the lab has stopped.
+    /// Like [`Served::start`], but runs the given `aegis serve` command. `data` is removed after the lab has stopped.
     pub fn spawn(command: &mut Command, data: tempfile::TempDir) -> Served {
         let mut process = command.stdout(Stdio::piped()).spawn().unwrap();
         let lines = BufReader::new(process.stdout.take().unwrap()).lines();

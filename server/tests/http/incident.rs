@@ -74,7 +74,7 @@ async fn a_double_payment_becomes_a_test_for_the_command_line() {
     lab.until_running(0).await;
 
     let holder = lab.pause_holder(600);
-    // `fire-again` must repeat the paused holder's slot, even after a newer slot was fired.
+    // Fire a newer slot first. `fire-again` must still pick the older slot, on which the paused holder is working.
     let other = if holder == "A" { "B" } else { "A" };
     lab.act(json!({ "fire": { "schedule": SCHEDULE, "to": [other] } }));
     lab.until_running(1).await;

@@ -72,7 +72,7 @@ fn stream_has_no_gaps_and_continues_after_the_last_event() {
     let again = learner.stream_until("?after=0", &format!("Last-Event-ID: {left_at}\r\n"), "effect_settled");
     assert_eq!(seqs(&again)[0], left_at + 1);
     assert_eq!(again[..3], first[first.len() - 3..]);
-    // `Last-Event-ID` must not be greater than the number of the newest event.
+    // The server rejects a `Last-Event-ID` that is greater than the newest event's number.
     let headers = [("Host", &*learner.host), ("Cookie", &learner.cookie), ("Last-Event-ID", "1000000")];
     let refused = lab.ask("GET", &format!("/api/runs/{}/events", learner.run), &headers, "");
     assert_eq!(refused.status, 422, "{}", refused.body);

@@ -13,7 +13,7 @@ use crate::common::until;
 const EVENT_LIMIT: Duration = Duration::from_secs(20);
 /// The timeout for replaying a session under all strategies.
 const RACE_LIMIT: Duration = Duration::from_secs(150);
-/// The test gives up if replica B has not been the first to get the lock after this many tries.
+/// The maximum number of rounds that the test runs while waiting for replica B to get the lock first.
 const MAX_ROUNDS: usize = 60;
 
 /// The maximum number of tries for a strategy comparison. It is retried if any of its runs is inconclusive.

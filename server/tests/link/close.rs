@@ -45,8 +45,8 @@ async fn held_replies_for_a_dead_replica_are_kept_until_the_hold_ends() {
     drop(other);
     peer.expect_end().await;
     other_peer.expect_end().await;
-    // Wait until the proxy without a fault has dropped its half-closed connection. The proxy that holds back replies
-    // must still have its connection open then.
+    // Wait until the fault-free proxy has dropped its half-closed connection. At that point, the proxy that holds back
+    // replies must still keep its own connection open.
     other_peer.wait_until_abandoned().await;
     peer.send(b"held").await;
     harness.links.let_go(A, STORE, Direction::Reply).unwrap();

@@ -149,10 +149,10 @@ impl Harness {
         (client, connection)
     }
 
-    /// Waits until the proxies have seen all bytes sent so far, and so have started to time them.
+    /// Waits until the proxies have read and timestamped all bytes sent so far.
     ///
-    /// It does so by opening two empty connections in turn. All proxies share one thread, which sees the bytes no later
-    /// than the first connection, and handles them before it forwards the second.
+    /// Opens two empty connections, one after the other. All proxies share one thread, which notices the bytes no later
+    /// than it notices the first connection. So it has handled them before it forwards the second connection.
     pub async fn wait_until_noticed(&mut self) {
         for _ in 0..2 {
             self.pair_of(Endpoint::Bank).await;

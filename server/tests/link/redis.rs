@@ -77,8 +77,8 @@ async fn a_held_reply_belongs_to_the_next_command_of_the_session() {
     let mut direct = direct.get_multiplexed_async_connection_with_config(&config).await.unwrap();
     let value: String = redis::cmd("GET").arg("lock").query_async(&mut direct).await.unwrap();
     assert_eq!(value, "token", "the command was executed, only its reply waits");
-    // Make a round trip through another proxy. All proxies share one thread, so afterwards the first proxy is certain
-    // to have received the reply.
+    // Make sure that the first proxy has received the held reply. All proxies share one thread, so a round trip through
+    // another proxy guarantees this.
     let other = redis::Client::open(("127.0.0.1", ports[&Endpoint::Redis(1)])).unwrap();
     let mut other = other.get_multiplexed_async_connection_with_config(&config).await.unwrap();
     redis::cmd("PING").exec_async(&mut other).await.unwrap();

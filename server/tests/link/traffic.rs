@@ -31,8 +31,8 @@ async fn control_calls_during_traffic_take_effect_before_they_return() {
         (rounds, running)
     };
     let (rounds, mut clients) = traffic(STORE, 4);
-    // Also send traffic through a proxy without a fault. Waiting for its round trips gives any leaked bytes time to
-    // arrive.
+    // Also send traffic through a fault-free proxy. The test waits for its round trips, so that any bytes that leak
+    // through the faulty proxy have time to arrive.
     let (undisturbed, its_clients) = traffic(UNDISTURBED, 1);
     clients.extend(its_clients);
 

@@ -29,7 +29,7 @@ def hello(ask):
     url = urlparse(ask["redis"][0])
     address = (url.hostname, url.port)
     assert "AEGIS_TEST_SECRET" not in os.environ
-    # Only replica A of a real run misbehaves, so that the adapter passes the protocol check.
+    # With the flag `later`, the adapter passes the protocol check, and misbehaves only as replica A of a real run.
     if "later" in flags and "A.1/" not in ask["postgres"]:
         flags.clear()
     return {"ok": True, "lock": "<b>test lock</b>", "uses": ["redis-1"], "keys": ["my:{lock}"]}

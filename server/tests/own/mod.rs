@@ -11,7 +11,7 @@ use tempfile::TempDir;
 
 use crate::common;
 
-/// A data folder that is also the working directory, and contains `lock.py`.
+/// A temporary folder that contains `lock.py`. Commands use it as both their data folder and their working directory.
 struct Folder(TempDir);
 
 impl Folder {

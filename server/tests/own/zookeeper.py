@@ -1,4 +1,5 @@
-# A lock on ZooKeeper without a client library: one ephemeral node. It sends no pings, so its session is a lease.
+# A lock on ZooKeeper without a client library: one ephemeral node. The adapter sends no pings, so its session expires
+# like a lease.
 import json
 import socket
 import struct

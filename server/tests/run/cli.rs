@@ -124,7 +124,8 @@ async fn after_a_signal_it_reports_finished_runs_and_leaves_no_process_or_folder
             std::fs::write(&file, text).unwrap();
             file
         });
-        // Restore the default handling of SIGHUP, because the child would inherit an ignored SIGHUP from the test.
+        // Reset SIGHUP to its default action. If the test process ignores SIGHUP, the child would otherwise ignore it
+        // too.
         let mut command = Command::new("env");
         command.arg("--default-signal=HUP").arg(aegis());
         command.args(["run", "--jobs", "1", "--data-dir"]).arg(data.path()).args(files);

@@ -25,7 +25,8 @@ fn sessions(lab: &Arc<Lab>, limits: Limits) -> (Sessions, RunStore) {
     (Sessions::new(lab.clone(), run_store.clone(), limits), run_store)
 }
 
-/// A set-up without cron timers and with a short handler. Lease and store timeout suit a busy machine.
+/// A set-up without cron timers and with a short job. The lease and the store timeout are long enough for a busy
+/// machine.
 fn quiet() -> Setup {
     Setup { cron: false, work_ms: 50, lease_ms: 60_000, store_timeout_ms: 20_000, ..Setup::live() }
 }

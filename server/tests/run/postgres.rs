@@ -1,4 +1,5 @@
-//! Faults of Postgres while a replica holds a lock: committed data stays, and replicas open new sessions.
+//! Tests Postgres faults that occur while a replica holds a lock. Committed data must survive, and replicas must
+//! reconnect.
 
 use locks::event::{Fault, Kind, ProcessName, ProcessState};
 use locks::ids::Endpoint;

@@ -63,8 +63,8 @@ async fn an_attempt_can_be_stepped_to_its_end_after_a_change() {
         assert_held(&finished);
         let at_done = |kind: &Kind| matches!(kind, Kind::GateReached { gate: Gate::Done, .. });
         assert_eq!(count(&finished.events, at_done), 2, "{change}");
-        // The first attempt waits at the breakpoint `done`. The next slot must release it before the second attempt
-        // finishes.
+        // The first attempt waits at the breakpoint `done`. When the next slot fires, that attempt must resume before
+        // the second one finishes.
         let passed = times(&finished, |kind| matches!(kind, Kind::GatePassed { gate: Gate::Done, .. }));
         let ended = times(&finished, |kind| matches!(kind, Kind::Finished { .. }));
         assert!(passed.first().is_some_and(|passed| *passed < ended[1]), "{change}: {passed:?} {ended:?}");

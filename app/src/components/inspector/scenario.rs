@@ -29,7 +29,7 @@ pub(super) fn Scenario() -> impl IntoView {
         });
     });
     let export = format!("/api/runs/{}/export", state.id.get_value());
-    // Comparing strategies replays the scenario. For a live run, only its owner may do that.
+    // A strategy comparison replays the run's scenario. While the run is live, only its owner may start one.
     let can_race = state.owner || state.stream.get_untracked() == Stream::None;
     let race = move || {
         steps.track();

@@ -69,7 +69,7 @@ fn ask(body: String, answers: Answers) {
     leptos::task::spawn_local(async move {
         for harm in Harm::ALL {
             let answer = http::json("POST", &format!("/api/search/{}", harm.name()), Body::Json(&body)).await;
-            // A change of the set-up disposes of the `answers` signal. In that case, stop searching.
+            // Stop searching if the `answers` signal has been disposed, which happens when the set-up changes.
             if answers.try_update(|answers| answers.push(answer)).is_none() {
                 break;
             }
@@ -138,7 +138,8 @@ fn report(harm: Harm, SearchReport { summary, moves, real_run, .. }: SearchRepor
     let Some(RealRun { id, confirms, verdict }) = real_run else {
         return view! { <p>{summary}" This does not prove safety. See the search's limits below."</p> }.into_any();
     };
-    let result = if confirms { "Confirmed on real stores. " } else { "The real run did not confirm the model. " };
+    let result =
+        if confirms { "Confirmed on real stores. " } else { "The real run did not confirm the model's result. " };
     let link = id.map(|id| {
         let label = format!("Open the real run for “{violation}” in a new tab", violation = harm.title());
         view! { <a class="btn btn-s" href=format!("/runs/{id}") target="_blank" aria-label=label>"Open the real run"</a> }

@@ -111,7 +111,7 @@ pub(super) fn ResultLegend() -> impl IntoView {
         (ResultKind::Failed, "Your answer failed a test case. You see its steps, and the expected and actual results."),
         (
             ResultKind::YourError,
-            "Your answer could not be run. You see the error message, and the line if it is known.",
+            "Your answer could not be run. The result shows the error message and, if known, the line number.",
         ),
         (
             ResultKind::LabFailed,

@@ -64,7 +64,7 @@ fn ColumnHeading(state: MatrixState, column: usize, strategy: String) -> impl In
 }
 
 fn group_heading(row: &Row) -> AnyView {
-    // Span only two columns, because narrow screens hide the rest.
+    // The heading spans only two columns, because narrow screens hide the other columns.
     view! {
         <tr class="grp">
             <th colspan="2" scope="rowgroup">{row.group.clone()}</th>

@@ -38,7 +38,7 @@ pub(super) fn timelines(runs: [ComparedRun; 2]) -> Vec<AnyView> {
 }
 
 fn scale(stage: &Stage, end_us: u64, px_per_s: f64) -> Scale {
-    // Start at time 0 to leave room for the padding before the first activity.
+    // Start the axis at time 0. A later start would cut off the padding before the first activity.
     Scale::new(&busy(stage, &shown_schedules(stage), end_us), 0, end_us, px_per_s, MAX_GAP)
 }
 

@@ -13,7 +13,7 @@ use crate::stage::view::words;
 
 #[component]
 pub(super) fn RunTable(list: RunList) -> impl IntoView {
-    // Selecting a third run deselects the oldest selection.
+    // At most two runs can be selected. Selecting a third deselects the one that was selected first.
     let mut click_order: Vec<String> = Vec::new();
     let keep_two = move |event: Event| {
         click_order.push(event_target_value(&event));

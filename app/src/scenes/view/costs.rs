@@ -25,13 +25,13 @@ const COLUMNS: [Column; 3] = [
     },
     Column {
         name: "Commands",
-        description: "store commands when two replicas race",
+        description: "number of store commands when two replicas race",
         value: |cost| cost.commands,
         format: |count| count.to_string(),
     },
     Column {
         name: "Takeover",
-        description: "time to get a crashed holder’s lock",
+        description: "time to get the lock after its holder crashes",
         value: |cost| cost.takeover_ms,
         format: |ms| format!("{} ms", words::grouped(ms)),
     },

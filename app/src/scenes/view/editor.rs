@@ -78,7 +78,7 @@ fn outcome(own: Option<OwnRun>) -> AnyView {
             view! { <p class="muted">"The verdict of your run will appear here."</p> }.into_any()
         }
         Some((strategy, OwnState::Runs)) => view! {
-            <p>{format!("Your scenario runs under {strategy}. It may take three minutes at most.")}</p>
+            <p>{format!("Your scenario is running with the strategy {strategy}. The time limit is three minutes.")}</p>
             <button class="btn" name="clear" formnovalidate>"Stop the run"</button>
         }
         .into_any(),

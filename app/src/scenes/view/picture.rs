@@ -10,7 +10,7 @@ use crate::stage::view::{hue, words};
 
 /// The legend's entries, as (first lesson step that uses the symbol, swimlane, CSS classes, meaning).
 const LEGEND: [(u8, &str, &str, &str); 10] = [
-    (2, "A", "asks a from", "A ring and dots: A asks for the lock."),
+    (2, "A", "asks a from", "A ring with a dotted line: A asks for the lock."),
     (
         1,
         "A",

@@ -114,7 +114,7 @@ pub fn caption(stage: &Stage, schedule: &str, now_us: u64) -> Caption {
         }
         if !holds && let Some(why) = denied(stage, &inside, now_us) {
             let lock_or_epoch = attempt.epoch().map_or_else(|| "the lock".to_owned(), |epoch| format!("epoch {epoch}"));
-            return plain(format!("{name} believes that it holds {lock_or_epoch}; the store denies it."), why);
+            return plain(format!("{name} believes that it holds {lock_or_epoch}, but the store disagrees."), why);
         }
         let busy: Vec<&str> = attempts
             .iter()
@@ -151,7 +151,8 @@ pub fn caption(stage: &Stage, schedule: &str, now_us: u64) -> Caption {
     {
         let why = match lock.expires_us {
             Some(expires_us) => format!("Others can take over in {}.", words::ms(expires_us.saturating_sub(now_us))),
-            None => "The store reports no expiry, so others must wait until it frees the lock.".to_owned(),
+            None => "The store reports no expiry time, so other replicas must wait until the store frees the lock."
+                .to_owned(),
         };
         return plain(
             format!("{holder} is dead, but the store still lists it as the holder.", holder = owner.replica),
@@ -163,8 +164,8 @@ pub fn caption(stage: &Stage, schedule: &str, now_us: u64) -> Caption {
         (Some(_), Some(_)) if is_past(&settled) => {
             let times = words::times(settled.len());
             let why = format!(
-                "No slot of {schedule} was due since the change of strategy or guard. The last slot, {slot_words}, was \
-                 settled {times}."
+                "No slot of {schedule} has been due since the strategy or guard was changed. The last slot, \
+                 {slot_words}, was settled {times}."
             );
             plain("Nobody is inside.", why)
         }
@@ -190,9 +191,9 @@ pub fn caption(stage: &Stage, schedule: &str, now_us: u64) -> Caption {
         }
         (Some(slot), None) => {
             let lost = attempts.iter().any(|(_, attempt, _)| attempt.outcome == Some(Outcome::Lost));
-            // A slot without an effect is not always missed, because a replica with a slow clock may still start it.
-            // Use the verdict's list of missed slots instead. That list starts at the last strategy change, so treat an
-            // older slot as over once no attempt works on it.
+            // A slot without an effect is not necessarily missed, because a replica with a slow clock may still start
+            // it. So rely on the verdict's list of missed slots. That list omits slots from before the last strategy
+            // change. Such a slot counts as over once no attempt is working on it.
             let latest = attempts.iter().filter(|(_, own, _)| own.slot == *slot).map(|(_, own, _)| own.began_us).max();
             let began_before = latest.is_some_and(|began_us| began_us < stage.strategy_us);
             let is_over =
@@ -218,7 +219,7 @@ fn begun_under(stage: &Stage, inside: &[&(&str, &AttemptView, Process)]) -> Opti
     inside.iter().find_map(|(name, attempt, _)| {
         let old_strategy = stage.begun_under(attempt)?;
         let current_strategy = &stage.setup.strategy;
-        Some(format!("{name} began under {old_strategy}, so {current_strategy} cannot keep {name} out of the job."))
+        Some(format!("{name} began under {old_strategy}, so the {current_strategy} lock cannot exclude {name}."))
     })
 }
 
@@ -231,7 +232,10 @@ fn two_locks(stage: &Stage, names: &[&str]) -> Option<String> {
     let each: Vec<String> = names.iter().zip(&by).map(|(name, strategy)| format!("{name} by {strategy}")).collect();
     let each: Vec<&str> = each.iter().map(String::as_str).collect();
     let strategies = listed(&each);
-    Some(format!("The replicas lock by different strategies ({strategies}). Their locks do not exclude each other."))
+    Some(format!(
+        "The replicas acquire their locks by different strategies ({strategies}), so the locks do not \
+        exclude each other."
+    ))
 }
 
 /// Returns an explanation if a replica is in its critical section but, according to the store, does not hold the lock.
@@ -241,7 +245,8 @@ fn denied(stage: &Stage, inside: &[&(&str, &AttemptView, Process)], now_us: u64)
         if !stage.concerns(attempt) || lock.is_held_by(&attempt.id) || !attempt.had_grant_at(lock.read_us) {
             return None;
         }
-        let stopped = if *process == Process::Stopped { ", and it cannot notice while it is stopped" } else { "" };
+        let stopped =
+            if *process == Process::Stopped { ", and the replica cannot notice while it is stopped" } else { "" };
         let before = lock.before.as_ref().filter(|before| before.owner.as_ref() == Some(&attempt.id));
         Some(match before {
             Some(before) if before.end == HoldEnd::Expired => {

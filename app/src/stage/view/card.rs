@@ -23,7 +23,7 @@ const IN_TRANSIT_US: u64 = 100_000;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RowAgreement {
     Equal,
-    /// Agreement is unknown, because no read of the store applies to this attempt.
+    /// It is unknown whether the rows agree, because no read of the store applies to this attempt.
     Open,
     /// The two rows disagree, but no safety rule is violated.
     Differs,
@@ -96,7 +96,8 @@ pub fn card(stage: &Stage, name: &str, schedule: &str, now_us: u64) -> Card {
     let none = Replica::default();
     let replica = stage.replicas.get(name).unwrap_or(&none);
     let attempt = replica.attempts.get(schedule);
-    // A queue may have handed this replica an older slot than the latest one.
+    // With a job queue, this replica may be working on an older slot. If so, show that slot's lock instead of the
+    // latest one.
     let is_queue = stage.strategy().is_some_and(|info| matches!(info.lock_at, LockAt::Queue | LockAt::JobRow));
     let taken = attempt.filter(|attempt| is_queue && believes_to_hold(replica, attempt));
     let lock = stage.locks.get(&taken.map_or_else(|| stage.lock_of(schedule), |attempt| attempt.lock.clone()));

@@ -7,8 +7,8 @@ use super::{listed, words};
 use crate::stage::Stage;
 
 /// Tooltip of the "overlaps" counter.
-const OVERLAPS: &str =
-    "Pairs of replicas that were in the critical section at once. A replica is inside until its exit is logged";
+const OVERLAPS: &str = "Pairs of replicas that were in the critical section at the same time. A replica counts as inside until its exit \
+     is logged";
 
 /// Tooltip of the "takeover" time.
 pub const TAKEOVER: &str = "Time from the latest fault that hit a lock holder until another replica got the lock";
@@ -42,8 +42,8 @@ pub fn whole_figures(stage: &Stage) -> Vec<Figure> {
     figures_of(stage, &stage.whole_verdict(), 0)
 }
 
-/// Builds the verdict's counters. Each counter links to the event that proves its latest violation. Links never point
-/// before `first_seq`, where counting began.
+/// Builds the verdict's counters. Each counter links to the event that proves its latest violation. Counting began at
+/// event `first_seq`, so no link points to an earlier event.
 fn figures_of(stage: &Stage, verdict: &Verdict, first_seq: u64) -> Vec<Figure> {
     let count = |found: &[Finding]| found.iter().filter(|found| found.certain).count() as u64;
     let figure = |n: u64, one: &'static str, many: &'static str, allowed: u64, event: Option<u64>| Figure {
@@ -54,8 +54,8 @@ fn figures_of(stage: &Stage, verdict: &Verdict, first_seq: u64) -> Vec<Figure> {
         event: event.filter(|_| n > allowed).map(|seq| seq.max(first_seq)),
     };
     let found = |one, many, found: &[Finding]| {
-        // Pick the proof with the highest sequence number. Timestamps are not usable here, because events can reach the
-        // log late.
+        // Link to the violation's event with the highest sequence number. Do not compare timestamps, because events can
+        // reach the log out of order.
         let proofs = found.iter().filter(|found| found.certain).flat_map(|found| &found.events);
         figure(count(found), one, many, 0, proofs.max().copied())
     };

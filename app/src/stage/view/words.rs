@@ -138,14 +138,14 @@ pub fn change(change: &SetupChange) -> String {
 pub fn date(wall_ms: i64) -> String {
     // Convert days since 1970-01-01 to a Gregorian date, with Howard Hinnant's `civil_from_days` algorithm.
     let days = wall_ms.div_euclid(86_400_000) + 719_468;
-    let setup_period = days.div_euclid(146_097);
+    let era = days.div_euclid(146_097);
     let day_of_era = days.rem_euclid(146_097);
     let year_of_era = (day_of_era - day_of_era / 1460 + day_of_era / 36_524 - day_of_era / 146_096) / 365;
     let day_of_year = day_of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
     let shifted = (5 * day_of_year + 2) / 153;
     let day = day_of_year - (153 * shifted + 2) / 5 + 1;
     let month = if shifted < 10 { shifted + 3 } else { shifted - 9 };
-    let year = setup_period * 400 + year_of_era + i64::from(month <= 2);
+    let year = era * 400 + year_of_era + i64::from(month <= 2);
     format!("{year}-{month:02}-{day:02} {}", clock(wall_ms - wall_ms.rem_euclid(1000)))
 }
 

@@ -134,7 +134,7 @@ fn read_moves(node: &Node, problems: &mut Problems) -> Vec<SubmittedMove> {
     if items.is_empty() || items.len() > MAX_MOVES {
         problems.add(
             &node.span,
-            format!("`moves` has {} entries, which is too few or too many", items.len()),
+            format!("`moves` has too few or too many entries: {}", items.len()),
             format!("1 to {MAX_MOVES}"),
         );
     }

@@ -15,8 +15,8 @@ pub fn reason(broken: &BrokenRule) -> Reason {
         (_, "several") => ("claimed several", "One statement claimed more than one slot."),
         (_, "waited") => (
             "waited",
-            "A's claim is not committed yet, and B waits for it instead of taking the next slot. This way all replicas \
-             queue behind the slowest one.",
+            "A's claim is not committed yet, and B waits for that commit instead of taking the next slot. As a \
+             result, all replicas queue behind the slowest one.",
         ),
         ("11", "twice") => (
             "claimed twice",
@@ -33,7 +33,7 @@ pub fn reason(broken: &BrokenRule) -> Reason {
         ("13", "unclaimed") => (
             "free slot not claimed",
             "Another replica has locked most slots, but the last ones are free. A statement that looks only at the \
-             first few rows misses them. Skip every locked row, however many there are.",
+             first few rows misses the free slots. Skip every locked row, however many there are.",
         ),
         (_, "not due") => ("not due", "The statement claimed a slot that is not due yet."),
         (_, "order") => (

@@ -78,7 +78,7 @@ fn analyze() -> Step {
 
 pub fn schedules() -> Vec<Schedule> {
     let three = || insert_slots(&[(3, -30, "due"), (2, -20, "due"), (1, -10, "due")]);
-    // B claims while A's transaction is open. Then A's transaction ends with `end`, and C claims.
+    // B claims a slot while A's transaction is open. The step `end` then ends A's transaction, and C claims a slot.
     let while_a_is_open = |end: Step| {
         vec![
             three(),
@@ -115,7 +115,7 @@ pub fn schedules() -> Vec<Schedule> {
                 submit("B", 2),
             ],
         ),
-        Schedule::new("3", "A's claim is not committed when B claims", while_a_is_open(Step::Commit(learner("A")))),
+        Schedule::new("3", "B claims a slot before A commits its claim", while_a_is_open(Step::Commit(learner("A")))),
         Schedule::new(
             "4",
             "A's claim is rolled back, and C gets A's slot",

@@ -7,12 +7,12 @@ create table slot (
     token      text,
     constraint gate_write check (gate.pass())
 );
--- The gate `look`, at which a statement has read a slot. Only some schedules enable row security, because it changes query
--- plans, which other schedules test.
+-- This policy implements the gate `look`, which pauses a statement after it has read a slot. Only some schedules enable
+-- row security, because it changes the query plans that other schedules test.
 create policy looked on slot to hw_learner using (gate.pass()) with check (true);
 create trigger noted after update or delete on slot
     for each row execute function audit.note();
 grant select on slot to hw_learner;
 grant update (state, claimed_by, token) on slot to hw_learner;
--- In some schedules the grader locks many slots, as another replica.
+-- In some schedules, the grader acts as another replica and locks many slots.
 grant select, update on slot to hw_grader;

@@ -17,7 +17,8 @@ pub const EXERCISE: Exercise = Exercise {
     model: include_str!("model.sql"),
     text: include_str!("text.md"),
     hints: [
-        "The ledger shows only holders that have written. Where can you see a newer holder that has not written yet?",
+        "The ledger shows only the holders that have already written to it. Where can you see a newer holder that has \
+         not written yet?",
         "The write's epoch must equal the epoch in the lock's row. Also consider that another replica may take the \
          lock over between your check and your commit.",
         "insert ... select ... from lock where name = $1 and epoch = $3 for share: the row stays locked until commit.",

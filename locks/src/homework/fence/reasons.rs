@@ -18,7 +18,7 @@ pub fn reason(broken: &BrokenRule) -> Reason {
         ),
         ("8", "accepted") => (
             "accepted an epoch that was never granted",
-            "The write carries an epoch that is larger than the lock's newest. It was never granted to any replica.",
+            "The write's epoch is larger than the lock's newest epoch, so it was never granted to any replica.",
         ),
         ("9", "accepted") => (
             "accepted for a lock nobody took",
@@ -37,7 +37,7 @@ pub fn reason(broken: &BrokenRule) -> Reason {
         ("11", "accepted") => (
             "compared before it waited",
             "B's takeover was committed while your statement waited for the lock's row. An epoch read before that \
-             wait, or in another sub-select, is outdated. Compare the epoch in the select that locks the row.",
+             wait, or in another sub-select, is outdated. Compare the epoch in the same SELECT that locks the row.",
         ),
         (_, "accepted") => (
             "stale accepted",

@@ -17,8 +17,8 @@ create table ledger (
 create trigger noted after insert or update or delete on ledger
     for each row execute function audit.note();
 grant select on lock, ledger to hw_learner;
--- FOR SHARE needs the right to update one column.
+-- FOR SHARE requires the UPDATE privilege on at least one column.
 grant update (touched_at) on lock to hw_learner;
 grant insert on ledger to hw_learner;
--- The grader takes locks over.
+-- The grader updates `lock` to simulate a takeover by another replica.
 grant select, update on lock to hw_grader;

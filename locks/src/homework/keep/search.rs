@@ -114,8 +114,9 @@ fn trace_to<S: Node>(from: &HashMap<S, Option<(S, Move)>>, to: S) -> Trace {
     trace
 }
 
-/// A state of a fault-free run: the store replies within a tick, nobody deletes the row, and B does not interfere.
-/// Within a tick, A handles its deadline first. If both a reply and a timeout are due, A handles the reply.
+/// A state of a fault-free run: the store replies within a tick, nobody deletes the lock's row, and replica B does not
+/// interfere. Within a tick, replica A handles its deadline first. If both a reply and a timeout are due, A handles the
+/// reply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 struct FaultFree {
     state: State,

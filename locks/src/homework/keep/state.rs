@@ -66,13 +66,13 @@ pub enum Timer {
 pub enum Move {
     /// One tick passes.
     Tick,
-    /// A's call reaches the store, which answers.
+    /// A's request reaches the store, and the store produces this reply.
     Reaches(StoreReply),
     /// A renewal reaches the store after A has stopped waiting for the reply.
     ReachesLate,
     /// Replica A receives the store's reply.
     Reads(StoreReply),
-    /// A's deadline has passed when the grant arrives, so A does not enter the critical section.
+    /// The grant arrives after A's deadline has passed, so A does not enter the critical section.
     ReadsTooLate,
     /// One of A's timers expires.
     Due(Timer),
@@ -194,7 +194,8 @@ impl State {
         }
     }
 
-    /// The store's reply if A's call arrives now. The store grants a free lock, and extends only A's unexpired lease.
+    /// Returns the store's reply if A's request arrives now. An acquisition succeeds if the lock is free. A renewal
+    /// succeeds only if A's lease has not expired.
     fn answer(&self) -> StoreReply {
         match self.row {
             Row::Empty => StoreReply::Ok,

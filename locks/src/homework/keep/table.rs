@@ -8,7 +8,7 @@ use crate::scenario::read::problems::Problems;
 /// A lock holder's reaction to a timer or to a reply from the store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Target {
-    /// The replica ignores the reply. For a timer, this means that the timer is not set at all.
+    /// The replica ignores the store's reply. If this reaction is chosen for a timer, the timer is never set.
     Ignore,
     /// The replica stays in the critical section, and waits until the next renewal is due.
     Holding,
@@ -30,7 +30,7 @@ impl Target {
     ];
 }
 
-/// The time from which the holder counts its lease.
+/// The moment at which the holder assumes that its lease started.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Base {
     /// The lease counts from when the holder sent its request.
@@ -57,7 +57,7 @@ pub struct Table {
     pub ok: Target,
     /// The reaction in `Renewing` when the store updated zero rows, because the holder has lost the lock.
     pub zero: Target,
-    /// The reaction in `Renewing` when the call has failed.
+    /// The reaction in `Renewing` when the renewal fails with an error.
     pub error: Target,
     /// The reaction in `Renewing` when the renewal times out.
     pub timed_out: Target,

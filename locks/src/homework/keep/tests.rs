@@ -41,7 +41,7 @@ fn failed(text: &str) -> (String, usize) {
 fn right_answers_always_pass_with_the_same_result() {
     let right = [
         model(&[]),
-        // A stops after every failed renewal.
+        // A stops as soon as a renewal fails.
         model(&[("Renewing.error", "\"Stopped\""), ("Renewing.timeout", "\"Stopped\"")]),
         // After a failed renewal, A sends the next one immediately.
         model(&[("Renewing.error", "\"Renewing\""), ("Renewing.timeout", "\"Renewing\"")]),

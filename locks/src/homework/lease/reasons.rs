@@ -56,8 +56,8 @@ pub fn reason(broken: &BrokenRule) -> Reason {
         ),
         ("16", "taken") => (
             "both hold",
-            "B saw an expired lease, but A took it before B locked the row, so both hold it. Check the expiry in the \
-             part of your statement that locks the row.",
+            "B saw an expired lease, but A took it over before B locked the row, so both hold the lease. Check the \
+             expiry in the part of your statement that locks the row.",
         ),
         ("2b" | "15", "no row" | "expired") => (
             "another lock decided",
@@ -75,6 +75,6 @@ pub fn reason(broken: &BrokenRule) -> Reason {
             "no row yet",
             "The lock was never taken before, so there is no row to update. The statement must insert it.",
         ),
-        _ => ("expired never taken", "The lease had expired, and the statement did not take it."),
+        _ => ("expired never taken", "The lease had expired, but your statement did not grant it to the caller."),
     }
 }

@@ -58,7 +58,7 @@ pub fn schedules() -> Vec<Schedule> {
         ),
         Schedule::new(
             "3",
-            "A takes over two leases with epoch 7, which expired 1 s ago and 1 ms ago",
+            "A takes over two expired leases with epoch 7: one expired 1 s ago, the other 1 ms ago",
             vec![
                 align_to_tenth(),
                 insert_lease("settle", 7, -1000),
@@ -84,7 +84,7 @@ pub fn schedules() -> Vec<Schedule> {
         ),
         Schedule::new(
             "7",
-            "A takes a lease long after its transaction began",
+            "A acquires a lease long after A's transaction began",
             vec![Step::Begin(learner("A")), Step::Wait(150), take("A", 1, 100), Step::Commit(learner("A"))],
         ),
         Schedule::new(
@@ -121,7 +121,12 @@ pub fn schedules() -> Vec<Schedule> {
     };
     let (commit, rollback) = (Step::Commit(learner("A")), Step::Rollback(learner("A")));
     all.extend([
-        during_take("11-1", "A takes a new lock, and B asks for it before A commits", None, commit.clone()),
+        during_take(
+            "11-1",
+            "A takes a lock that has no row yet, and B asks for it before A commits",
+            None,
+            commit.clone(),
+        ),
         during_take("11-2", "A takes a new lock, B asks for it, and A rolls back", None, rollback.clone()),
         during_take(
             "12-1",
@@ -131,13 +136,13 @@ pub fn schedules() -> Vec<Schedule> {
         ),
         during_take(
             "12-2",
-            "A takes over an expired lease, B asks for it, and A rolls back",
+            "A takes over an expired lease, B tries to acquire it, and A rolls back",
             Some(insert_lease("settle", 7, -1000)),
             rollback,
         ),
         Schedule::new(
             "13",
-            "A's lease expires before A commits, while B waits",
+            "B waits for A's transaction, and A's lease expires before A commits",
             vec![
                 insert_lease("settle", 7, -1000),
                 Step::Begin(learner("A")),

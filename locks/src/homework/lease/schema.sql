@@ -5,10 +5,11 @@ create table lease (
     epoch      bigint not null,
     expires_at timestamptz not null
 );
--- The gate `look`, at which a statement has read a lease. Only one schedule enables row security.
+-- This policy implements the gate `look`, which pauses a statement after it has read a lease. It applies only in the
+-- one test schedule that enables row-level security.
 create policy looked on lease to hw_learner using (gate.pass()) with check (true);
 create trigger noted after insert or update or delete on lease
     for each row execute function audit.note();
 grant select, insert on lease to hw_learner;
--- Only some columns: with the right to update the whole table, learners could also lock it.
+-- Grant UPDATE only on some columns, because a table-level UPDATE privilege would also let learners lock the table.
 grant update (holder, token, epoch, expires_at) on lease to hw_learner;

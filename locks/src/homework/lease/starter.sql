@@ -1,5 +1,7 @@
--- $1 name text, $2 holder text, $3 token text, $4 lease in ms bigint, $5 your replica's clock timestamptz
--- Granted: one row token, epoch. Busy: no row, and nothing changed.
+-- $1: the lock's name (text). $2: the holder (text). $3: the token (text).
+-- $4: the lease in ms (bigint). $5: your replica's clock (timestamptz).
+-- If you get the lease, return one row with token and epoch.
+-- If it is held, return no row and change nothing.
 insert into lease (name, holder, token, epoch, expires_at)
 values ($1, $2, $3, 1, $5 + $4 * interval '1 ms')
 on conflict (name) do update

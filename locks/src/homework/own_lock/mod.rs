@@ -12,7 +12,8 @@ pub const EXERCISE: Exercise = Exercise {
     model: include_str!("model.py"),
     text: include_str!("text.md"),
     hints: [
-        "The store ends the lease by itself. How does a holder that cannot reach the store find out?",
+        "The lease expires in the store by itself. If the holder cannot reach the store, how does it know that its \
+         lease has expired?",
         "A pause can delay a reply for any length of time. What is the earliest time at which the lease can have \
          begun?",
         "Read the clock before each acquire and renew command. In your reply, set valid_until_ms to that time plus \

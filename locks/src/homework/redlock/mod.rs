@@ -24,8 +24,8 @@ pub const EXERCISE: Exercise = Exercise {
         "Think of an even number of nodes: can two disjoint sets both be a quorum?",
         "The lease counts from just before the first request to a Redis node. Subtract the time that has elapsed since \
          then.",
-        "A node whose clock runs fast ends a lease early: subtract one percent of the whole lease, and a little for \
-         rounding.",
+        "A node whose clock runs fast expires the lease early. Subtract one percent of the whole lease for clock \
+         drift, and a small margin for rounding.",
     ],
 };
 

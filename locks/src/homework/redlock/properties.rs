@@ -25,7 +25,7 @@ const REQUIRED_FORMULAS: &[RequiredFormula] = &[
 
 const NODES: std::ops::RangeInclusive<i64> = 3..=9;
 const MAX_LEASE_MS: i64 = 60_000;
-/// The lease that the learner's node timeout and retry jitter are checked against.
+/// The lease duration that is assumed when checking the learner's node timeout and retry jitter.
 const LEASE_MS: i64 = 1500;
 /// After waiting for a dead node, the replica must have at least this much of [`LEASE_MS`] left for the job.
 const WORK_MS: i64 = 1150;
@@ -187,7 +187,10 @@ fn quorums_overlap(answer: &Formulas, checked: &mut u32) -> Checked {
                     format!(
                         "Any two quorums of the {n} nodes must overlap, so that only one replica can hold the lock."
                     ),
-                    format!("A has {granted} of the nodes and B has {granted} others, and both count as a quorum."),
+                    format!(
+                        "A holds the lock on {granted} of the nodes and B on {granted} others, and both sets \
+                        count as a quorum."
+                    ),
                 )));
             }
         }
@@ -212,8 +215,8 @@ fn majority_suffices(answer: &Formulas, checked: &mut u32) -> Checked {
                         "The replica must get the lock: {granted} of {n} nodes are a majority, so no other replica can \
                          have a majority."
                     ),
-                    "The replica does not get the lock. If the remaining nodes were dead, no replica could ever get \
-                     the lock."
+                    "The replica does not get the lock. If the nodes that did not grant it were dead, no replica \
+                     could ever get the lock."
                         .to_owned(),
                 )));
             }

@@ -19,8 +19,8 @@ pub const EXERCISE: Exercise = Exercise {
     text: include_str!("text.md"),
     hints: [
         "Your lease may have run out while you worked. Whose token does the key hold then?",
-        "Compare what the key holds with your token, and do it in the same script that deletes: nothing can come \
-         between two commands of one script.",
+        "Compare the key's value with your token in the same script that deletes the key: no other command can run in \
+         the middle of a script.",
         "If GET of the key equals ARGV[1], return the result of DEL; otherwise return 0.",
     ],
 };

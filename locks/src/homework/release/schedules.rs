@@ -79,7 +79,7 @@ pub fn schedules(scripts: usize) -> Vec<Schedule> {
         both("7", "one token is a suffix of the other", b"b7f3", b"7f3"),
         both("8", "tokens that differ in case", b"ab", b"AB"),
         both("8-2", "tokens that differ in a punctuation mark", b"a-1", b"a_1"),
-        both("9", "two tokens spell the same number differently, as 1e2 and 100", b"1e2", b"100"),
+        both("9", "tokens that spell the same number differently, such as 1e2 and 100", b"1e2", b"100"),
         Schedule::new(
             "10",
             "A releases its lock while B holds a different lock",
@@ -110,7 +110,7 @@ pub fn schedules(scripts: usize) -> Vec<Schedule> {
         all.push(Schedule::new(format!("11-{}", number + 1), "a token of any bytes", steps.concat()));
     }
     all.extend([
-        both("12", "a replica releases with the token of its older grant", b"replica-A:1", b"replica-A:2"),
+        both("12", "a replica releases the lock with the token of its earlier grant", b"replica-A:1", b"replica-A:2"),
         Schedule::new(
             "12-2",
             "a lock without expiry",
@@ -127,7 +127,7 @@ pub fn schedules(scripts: usize) -> Vec<Schedule> {
     all
 }
 
-/// Random acquisitions, releases and expiries of three locks, with similar tokens.
+/// Generates a test case that randomly acquires, releases and expires three locks. The tokens are deliberately similar.
 fn random_series(seed: u64) -> Schedule {
     const KEYS: [&str; 3] = ["lock:settle", "lock:dispatch", "lock:digest"];
     const TOKENS: [&[u8]; 8] = [b"7f3a", b"7f3a9c", b"7F3A", b"100", b"1e2", b"a.c", b"abc", b"replica-A:1"];

@@ -47,8 +47,8 @@ fn reason(broken: &BrokenRule) -> Reason {
         ),
         (_, "created") => (
             "created a key",
-            "A renewal must not create a key. After a lease has ended, another replica may have taken the lock, done \
-             the work and released the lock.",
+            "A renewal must not create a missing key. The lease has already ended, so another replica may have taken \
+             the lock, done the work and released the lock in the meantime.",
         ),
         (_, "lost") => ("lost its own lock", "After a renewal, the key must still hold the caller's token."),
         (_, "shortened") => (

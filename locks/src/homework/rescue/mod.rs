@@ -55,8 +55,8 @@ fn reason(broken: &BrokenRule) -> Reason {
         ),
         ("8", "alive" | "unclaimed") => (
             "checked before it locked",
-            "The worker changed its row after your statement had read it. Postgres rechecks a changed row only against \
-             the conditions of the select that locks it, so put all conditions in that select.",
+            "The worker changed its row after your statement had read it. When a row has changed, Postgres rechecks \
+             only the conditions of the SELECT that locks the row. Put all conditions in that SELECT.",
         ),
         (_, "alive") => (
             "rescued live work",
@@ -65,7 +65,8 @@ fn reason(broken: &BrokenRule) -> Reason {
         ),
         (_, "unclaimed") => (
             "rescued a slot without a claim",
-            "Only claimed slots can be rescued. A finished slot has an old heartbeat, too, and must not run again.",
+            "Your statement may requeue only claimed slots. A finished slot also has an old heartbeat, but it must \
+             not run again.",
         ),
         (_, "missed") => (
             "dead claim left",

@@ -188,7 +188,8 @@ fn fault_without_a_takeover_has_no_time() {
     assert_eq!(log.verdict().takeover_ms, [None]);
 }
 
-/// A commit affects no rows, but releases a row lock. It cannot release another session's lock.
+/// A commit releases the session's row lock, although it reports zero changed rows. It cannot release another session's
+/// lock.
 #[test]
 fn commit_releases_the_row_lock() {
     let mut log = Log::default();
@@ -199,7 +200,8 @@ fn commit_releases_the_row_lock() {
     assert_eq!(log.verdict().foreign_releases, []);
 }
 
-/// A replica that misses the quorum releases its keys and retries. That release must not end the grant from the retry.
+/// A replica that fails to reach a quorum releases its keys and retries. The judge must not treat that earlier release
+/// as the end of the grant that the retry obtains.
 #[test]
 fn release_of_an_earlier_try_does_not_end_the_grant() {
     let mut log = Log::default();

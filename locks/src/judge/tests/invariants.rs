@@ -16,8 +16,9 @@ struct Try {
     entered: bool,
 }
 
-/// Simulates three replicas that compete for one Redis key. Each number in `steps` encodes one step. 0 to 2 advance a
-/// replica, and 3 wipes the node. 4 to 6 advance a replica, but make it abandon the acquisition.
+/// Simulates three replicas that compete for one Redis key. Each number in `steps` encodes one step. The values 0 to 2
+/// advance replica A, B or C, and 3 deletes the key. The values 4 to 6 also advance A, B or C, but make it abandon the
+/// acquisition.
 #[derive(Default)]
 struct Play {
     log: Log,

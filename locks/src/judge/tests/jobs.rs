@@ -5,7 +5,8 @@ use super::*;
 const SLOT_1: &str = "s@1";
 const SLOT_2: &str = "s@2";
 
-/// A is in its critical section from 10 to 30 under one lock, and B from 20 to 40 under another.
+/// Returns the overlaps found if A is in its critical section from 10 to 30 ms under lock `a`, and B from 20 to 40 ms
+/// under lock `b`.
 fn overlaps(a: &str, b: &str) -> Vec<String> {
     let mut log = Log::default();
     log.entered(10, "A.1.1").of_lock(a).entered(20, "B.1.1").of_lock(b);
@@ -89,7 +90,8 @@ fn takeover_counts_grants_of_every_lock_of_the_job() {
 
 #[test]
 fn release_at_one_store_is_not_foreign_at_another() {
-    // A releases its Postgres lock without an owner check. This cannot affect a lock of the same name in Redis.
+    // A releases its Postgres lock without an owner check. That affects B's lock of the same name if B holds it in
+    // Postgres, but not if B holds it in Redis.
     for (store, foreign) in [(Endpoint::Redis(1), 0), (Endpoint::Postgres, 1)] {
         let mut log = Log::default();
         log.granted(10, "A.1.1", Some(1), Some(900)).granted(20, "B.1.1", None, Some(900)).at(store);
@@ -100,7 +102,8 @@ fn release_at_one_store_is_not_foreign_at_another() {
 
 #[test]
 fn row_lock_cannot_be_released_by_another_session() {
-    // Both locks are in Postgres and have the same name, but only B's transaction can release B's row lock.
+    // A's lease and B's row lock are both in Postgres and have the same name. A's release is not a foreign release,
+    // because only B's transaction can release the row lock.
     let mut log = Log::default();
     log.granted(10, "A.1.1", Some(1), Some(900));
     log.command("begin", "B.1.1", [18, 19], Some(18), 0).granted(20, "B.1.1", None, None);

@@ -150,7 +150,7 @@ impl Actors {
                     replica.was_told_free = false;
                     "takes the lock"
                 }
-                // A replica that was told that the lock is taken keeps that status text while it retries.
+                // Once a replica has been told that the lock is taken, its status text stays `TAKEN` while it retries.
                 "acquire" if !replica.is_inside && replica.status_text != TAKEN => {
                     replica.is_asking = true;
                     ASKS
@@ -211,7 +211,7 @@ impl Actors {
         let highlight = match status_text {
             NO_ANSWER => "timed out",
             NO_ANSWER_FROM_BANK => "its payment timed out",
-            STOPS_WAITING => "its lease ended while it waited",
+            STOPS_WAITING => "its lease ended before the bank answered",
             RELEASES_IN_CASE => "sent a release, just in case",
             FINDS_LOCK_LOST => "its release answered 0: no change",
             _ => return,

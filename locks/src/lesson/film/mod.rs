@@ -195,8 +195,8 @@ impl Film {
     }
 }
 
-/// Whether two animation frames show the same replica states, but different network faults or Redis keys. One scenario
-/// action can cause several such changes in a row. The animation merges them into one frame.
+/// Whether two consecutive frames should be merged: they show the same replica states, but different network faults or
+/// Redis keys. A single scenario action can cause several such changes in a row.
 fn is_part_of_action(before: &Frame, after: &Frame) -> bool {
     let has_changed_key = before
         .nodes()

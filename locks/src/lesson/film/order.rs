@@ -17,8 +17,8 @@ pub(super) fn in_order<'a>(events: impl IntoIterator<Item = &'a Event>) -> Vec<(
     let time = |event: &Event| event.until_us.filter(|_| is_reading(event)).unwrap_or(event.at_us);
     let mut timed: Vec<(u64, &Event)> = events.into_iter().map(|event| (time(event), event)).collect();
     timed.sort_by_key(|(at_us, event)| (*at_us, event.seq));
-    // Iterate backwards, and remember the display time of the following observation for each store and event kind.
-    // Clamping to that time keeps the observations in order.
+    // Iterate backwards, so that no observation is displayed later than the next one of the same store and event kind.
+    // The map holds the display time of that next observation.
     let mut next_reading_us = BTreeMap::new();
     for index in (0..timed.len()).rev() {
         let (at_us, event) = timed[index];
@@ -66,8 +66,8 @@ fn is_reading(event: &Event) -> bool {
     matches!(event.kind, Kind::StoreSays { .. } | Kind::Key { .. })
 }
 
-/// Finds the reply that told a replica about the grant or release that the observer reports in `reading`. `recent`
-/// yields the events before `reading`, newest first.
+/// `reading` is the observer's report of a grant or release. Finds the reply that told a replica about that same
+/// change. `recent` yields the events before `reading`, newest first.
 fn reply_for_reading<'a>(reading: &Event, mut recent: impl Iterator<Item = &'a Event>) -> Option<&'a Event> {
     match (&reading.kind, &reading.source) {
         (Kind::StoreSays { state: LockState::Held, owner: Some(owner), .. }, _) => {

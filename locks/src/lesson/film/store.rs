@@ -13,13 +13,13 @@ use crate::strategy::{self, LockAt};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StoreLane {
-    /// The replicas that hold a lock. More than one only if each slot has a lock of its own.
+    /// The replicas that hold a lock. There can be several only if the strategy uses a separate lock for each slot.
     pub holders: Vec<String>,
     /// The Redis nodes of a lock that needs a majority. Empty for other locks.
     pub nodes: Vec<Node>,
     /// Whether the last lease ran out, and nobody has taken the lock since.
     pub is_expired: bool,
-    /// Whether the store keeps the claim of a finished slot, marked as done.
+    /// Whether the store contains a claim that marks a slot as done.
     pub has_done_claim: bool,
     pub status_text: String,
 }
@@ -129,8 +129,8 @@ impl StoreState {
         }
     }
 
-    /// Returns the other replica whose lock would be freed if `replica` released now. Always `None` unless the lock is
-    /// a lease in a single store that covers the whole job.
+    /// Returns the lock's holder if it is not `replica`. A late release by `replica` could free that holder's lock.
+    /// Always `None` for quorum locks, slot claims and locks without a lease.
     pub(super) fn other_holder(&self, replica: &str) -> Option<String> {
         let applies = self.has_lease && !self.is_quorum() && !self.is_claim();
         self.lane().filter(|_| applies)?.holders.pop().filter(|holder| holder != replica)

@@ -52,7 +52,7 @@ pub struct AttemptRecord {
     pub incarnation: u32,
     /// The replica's set-up when the attempt began.
     pub setup: Setup,
-    /// When the slot became due on this replica, which starts the attempt.
+    /// When the slot became due on this replica. The attempt starts at this moment.
     pub due: Moment,
     /// The states that the attempt went through, in order, each with the time of the transition.
     pub path: Vec<(TaskState, Moment)>,
@@ -99,10 +99,10 @@ pub struct Record {
     /// The sequence number of the latest event.
     pub seq: u64,
     pub ended: bool,
-    /// The latest time at which an overlap of critical sections may have begun. Later events confirm it or rule it out.
+    /// When a replica last entered its critical section while another seemed to be inside. Cleared once later events
+    /// confirm or rule out the overlap.
     possible_overlap: Option<Moment>,
-    /// For each overlap, the sequence number of the event that confirmed it. The key is the sequence number of the
-    /// overlap's last event.
+    /// Maps the last event of each overlap to the event that confirmed the overlap. Both are given as sequence numbers.
     certain_since: BTreeMap<u64, u64>,
     /// The highest event timestamp so far, in microseconds.
     now_us: u64,

@@ -93,8 +93,8 @@ impl Record {
         let has_tried = |replica: &str, incarnation: u32| {
             attempts.iter().any(|attempt| attempt.replica == replica && attempt.incarnation == incarnation)
         };
-        // With timers, any ready replica may still start an attempt. If the scenario fired the slot, all attempts have
-        // already started.
+        // If timers fire the slots, any ready replica may still start an attempt. If a scenario step fired the slot,
+        // all attempts have already started.
         let is_any_missing = self.setup.cron
             && self.processes.iter().any(|(replica, incarnation, process)| {
                 was_ready(process, first.due) && process.gone.is_none() && !has_tried(replica, incarnation)
@@ -136,8 +136,8 @@ impl Record {
     }
 }
 
-/// Whether the process was ready for a slot that became due at `due`. A process that became ready within
-/// [`MAX_DELAY_US`] before `due` does not count, because it may have missed the slot.
+/// Whether the process was ready to run a slot that became due at `due`. It must have been ready for more than
+/// [`MAX_DELAY_US`] by then, or it may have missed the slot.
 fn was_ready(process: &Process, due: Moment) -> bool {
     let ready = process.ready.is_some_and(|ready| ready.at_us.saturating_add(MAX_DELAY_US) < due.at_us);
     ready && process.gone.is_none_or(|gone| gone.at_us > due.at_us)

@@ -18,7 +18,7 @@ const CELLS: &[&str] =
 
 pub(super) const STEP: Step = Step {
     number: 2,
-    summary: "Protect the scheduler's tick, the job's handler or its payment: what can still go wrong?",
+    summary: "You can protect the scheduler's tick, the job's handler or its payment. What can still go wrong with each?",
     text: include_str!("text.md"),
     stages: &[("m1", include_str!("m1.toml")), ("m2", include_str!("m2.toml")), ("m3", include_str!("m3.toml"))],
     tasks: TASKS,
@@ -83,7 +83,8 @@ fn finished_moves(record: &Record) -> Result<(&str, &Setup), &'static str> {
     Ok((record.stage().split('@').next().unwrap_or_default(), setup))
 }
 
-/// Completes the subgoal for this run. Subgoals are named after the protection and the scenario, as in `tick-m1`.
+/// Completes the subgoal that matches this run. A subgoal's name combines what the set-up protects with the scenario's
+/// name, as in `tick-m1`.
 fn boundary_cell(record: &Record) -> Evaluation {
     let (moves, setup) = match finished_moves(record) {
         Ok(finished) => finished,

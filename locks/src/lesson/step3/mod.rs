@@ -15,7 +15,7 @@ const STRATEGY: &str = "redis-set-nx";
 
 pub(super) const STEP: Step = Step {
     number: 3,
-    summary: "Step two replicas by hand until both are in the critical section, without any fault.",
+    summary: "Advance two replicas step by step until both are in the critical section, without injecting any fault.",
     text: include_str!("text.md"),
     stages: &[
         ("look-alone", include_str!("look-alone.toml")),

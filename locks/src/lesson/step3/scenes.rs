@@ -15,7 +15,7 @@ pub(super) const SCENES: &[Scene] = &[
     Scene { is_by_hand: true, result: scene::entries_and_payments, ..Scene::new("atomic", &["c"]) },
 ];
 
-/// Whether one replica holds the lock while the other still believes that it is free.
+/// Whether one replica holds the lock while the other still believes that the lock is free.
 fn second_take_is_next(frame: &Frame) -> bool {
     frame.replicas.iter().any(|replica| replica.is_about_to_pay && frame.is_holder(&replica.name))
         && frame.replicas.iter().any(|replica| replica.was_told_free)

@@ -35,11 +35,11 @@ fn timed_out_but_granted(frame: &Frame) -> bool {
 
 /// Summarizes whether one of A's requests timed out, and whether that request succeeded anyway.
 fn answers(film: &Film, record: &Record) -> RunResult {
-    let first_reported = |status_text: &str| {
+    let with_status = |status_text: &str| {
         film.frames.iter().find(|frame| frame.replica("A").is_some_and(|a| a.status_text == status_text))
     };
     let held = |frame: &Frame| frame.store.as_ref().is_some_and(|store| !store.holders.is_empty());
-    let note = match (first_reported(film::NO_ANSWER), first_reported(film::NO_ANSWER_FROM_BANK)) {
+    let note = match (with_status(film::NO_ANSWER), with_status(film::NO_ANSWER_FROM_BANK)) {
         (Some(frame), _) if held(frame) => "A got no reply, but had the lock",
         (Some(_), _) if film.frames.iter().any(held) => "A got no reply, and got the lock later",
         (None, Some(frame)) if frame.bank.paid_by("A").next().is_some() => "A got no reply, but had paid",
@@ -120,8 +120,8 @@ fn lost_reply(record: &Record) -> Evaluation {
     let timed_out_us = command.answered.as_ref().map_or(0, |(_, at)| at.at_us);
     let passed = command.passed.filter(|at| at.at_us < timed_out_us);
     let held = passed.and_then(|passed| {
-        let first_reported = record.lock_readings.iter().filter(|reading| reading.at.at_us >= passed.at_us);
-        first_reported
+        let later_readings = record.lock_readings.iter().filter(|reading| reading.at.at_us >= passed.at_us);
+        later_readings
             .filter(|reading| reading.owner.as_ref().is_some_and(|owner| owner.replica == "A"))
             .map(|reading| reading.at)
             .next()

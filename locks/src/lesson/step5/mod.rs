@@ -87,8 +87,8 @@ fn proof_of_pause(record: &Record, pause: &Span) -> Result<Proof, &'static str> 
     let newer = |attempt: &&AttemptRecord| {
         attempt.replica != "A" && attempt.granted.as_ref().is_some_and(|grant| within(grant.at.at_us))
     };
-    // The `Expired` state can be too brief to be logged, so use it only to choose a hint. A grant to another replica
-    // already proves that the lease expired.
+    // A lock may be `Expired` too briefly for that state to be logged, so use `expired` only to choose a hint. A grant
+    // to another replica already proves that the lease expired.
     let hint = if expired.is_some() { "not-granted" } else { "not-expired" };
     let other = record.attempts.values().find(newer).ok_or(hint)?;
     let paused = |attempt: &&AttemptRecord| attempt.replica == "A" && attempt.slot == other.slot;

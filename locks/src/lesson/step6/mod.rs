@@ -51,7 +51,7 @@ const TASKS: &[Task] = &[
     },
 ];
 
-/// Checks that the learner measured three faults, each under at least [`MIN_RESULTS`] strategies.
+/// Checks that the learner ran three faults of the matrix, each against at least [`MIN_RESULTS`] strategies.
 fn races(cells: &[Cell]) -> Evaluation {
     let mut scripts: Vec<&str> = cells.iter().map(|cell| cell.script.as_str()).collect();
     scripts.sort_unstable();
@@ -121,8 +121,8 @@ fn pause_past_lease(record: &Record) -> Evaluation {
         |span: &&Span| matches!(&span.what, Fault::Pause { process: ProcessName::Replica(name) } if name == "A");
     let Some(pause) = record.faults.iter().find(paused) else { return Evaluation::hint("not-paused") };
     let Some(ended) = pause.ended else { return Evaluation::hint("under-way") };
-    // The lease starts at A's lock request, shortly before the pause, so measure from there. Even a pause that is
-    // shorter than the lease can outlast it.
+    // Measure from A's lock request, because the lease starts there, shortly before the pause. The lease can therefore
+    // expire even during a pause that is shorter than the lease.
     let requests = a.commands("acquire").filter_map(|command| command.sent).map(|at| at.at_us);
     let asked = requests.filter(|asked| *asked < pause.began.at_us).max();
     if ended.at_us < asked.unwrap_or(pause.began.at_us) + a.setup.lease_ms * 1000 {

@@ -114,7 +114,7 @@ fn takeovers(record: &Record) -> Evaluation {
     }
     let kills = record.faults.iter().filter(|span| matches!(&span.what, Fault::Kill { .. })).count();
     let verdict = record.verdict();
-    // Network delays do not count as takeovers, so every takeover in the verdict follows a kill.
+    // The scenario adds its delay before any replica holds the lock, so every takeover follows a kill.
     let taken: Vec<u64> = verdict.takeover_ms.iter().flatten().copied().collect();
     if kills < MIN_TAKEOVERS {
         return Evaluation::hint("too-few");

@@ -68,7 +68,7 @@ fn stale_effect_first(record: &Record) -> Evaluation {
     let (Some(_), Some((_, end)), Some(slot)) = (a.finished, b.finished, &a.slot) else {
         return Evaluation::hint("under-way");
     };
-    // A's payment must reach the bank first, but only after B got the lock.
+    // The task requires that A's payment reaches the bank before B's, but after B got the lock.
     let first = record.settled.iter().filter(|settled| settled.slot == *slot).min_by_key(|settled| settled.at.at_us);
     let granted = b.granted.as_ref().map_or(u64::MAX, |grant| grant.at.at_us);
     let is_stale_first = first.is_some_and(|settled| settled.attempt.replica == "A" && settled.at.at_us > granted);

@@ -1,5 +1,5 @@
-//! The event kinds and field names that event patterns may use. Without this check, a misspelt field would match no
-//! event, and an expectation with `max = 0` would always pass.
+//! The event kinds and field names that event patterns may use. Patterns are checked against this list. Otherwise a
+//! misspelt field would match no event, and an expectation with `max = 0` would always pass.
 
 /// Every kind of [`crate::event::Kind`] and its fields.
 pub(super) const KINDS: &[(&str, &[&str])] = &[

@@ -179,8 +179,8 @@ fn steps<'n>(nodes: &'n [Node], problems: &mut Problems) -> Vec<(Step, &'n Node)
         .collect()
 }
 
-/// Simulates the steps in order, and reports each one that is impossible after the earlier ones. `steps` contains only
-/// the `nodes` that were parsed successfully.
+/// Simulates the steps in order, and reports each one that is impossible after the earlier ones. `nodes` has the syntax
+/// nodes of all steps, and `steps` has only those that parsed successfully.
 fn check_script(setup: &Setup, nodes: &[Node], steps: &[(Step, &Node)], problems: &mut Problems) -> ScriptState {
     let mut script = ScriptState::new(setup);
     let mut steps = steps.iter().peekable();

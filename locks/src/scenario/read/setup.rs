@@ -14,8 +14,8 @@ const SINKS: &[(&str, SinkName)] = &[("bank", SinkName::Bank), ("ledger", SinkNa
 const CLOCKS: &[(&str, Clock)] = &[("store", Clock::Store), ("replica", Clock::Replica)];
 const ISOLATIONS: &[(&str, &str)] =
     &[("read committed", "read committed"), ("repeatable read", "repeatable read"), ("serializable", "serializable")];
-/// The store commands that the `gated` setting may list. Listing a command enables its breakpoint. For `release`, which
-/// has one by default, it also enables breakpoints on retries.
+/// The store commands that the `gated` setting may list. Listing a command enables its breakpoint. `release` has a
+/// breakpoint by default, and listing it makes its retries stop there too.
 const OPTIONAL_GATES: [&str; 9] = ["renew", "release", "mint", "look", "ensure", "begin", "rollback", "reap", "wait"];
 /// Values of the `mutant` setting (deliberate defects) that are reserved but not implemented yet.
 const RESERVED_MUTANTS: [&str; 1] = ["session/pooled"];

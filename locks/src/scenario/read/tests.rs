@@ -36,7 +36,7 @@ fn examples() -> Vec<&'static str> {
     FORMAT.split("```toml\n").skip(1).filter_map(|rest| rest.split("```").next()).collect()
 }
 
-/// The rows of the manual's table with this header.
+/// Finds the table with this header in the manual, and returns its rows.
 fn table(header: &str) -> Vec<&'static str> {
     let lines = FORMAT.lines().skip_while(|line| *line != header).skip(2);
     let rows: Vec<&str> = lines.take_while(|line| line.starts_with('|')).collect();
@@ -298,7 +298,7 @@ fn impossible_steps_are_refused() {
         allowed: `A`, `B`
     "#);
     assert_snapshot!(steps(&["pause = \"A\"", advance, "resume = \"A\"", advance]), @r#"
-    bad.toml:10:23: `A` is paused and cannot pass a gate
+    bad.toml:10:23: `A` is paused, so it cannot advance
         allowed: `resume` it first
     "#);
     assert_snapshot!(steps(&["resume = \"A\""]), @r#"bad.toml:8:10: `A` is not paused"#);

@@ -9,26 +9,28 @@ const SINGLE: [char; 6] = ['‘', '’', '‚', '‛', '′', '＇'];
 
 /// Corrects quotes, spaces and booleans, but never inside strings and comments.
 pub(super) fn normalize(text: &str) -> String {
-    let mut normalize = Normalizer { out: String::with_capacity(text.len()), rest: text, header: false };
-    while let Some(next) = normalize.rest.chars().next() {
+    let mut normalizer = Normalizer { out: String::with_capacity(text.len()), rest: text, header: false };
+    while let Some(next) = normalizer.rest.chars().next() {
         match next {
-            '#' => normalize.copy(line(normalize.rest).len()),
+            '#' => normalizer.copy(line(normalizer.rest).len()),
             // Remove the code fence around an example that was copied from a page or a chat.
-            '`' if normalize.rest.starts_with("```") => line(normalize.rest).chars().for_each(|c| normalize.blank(c)),
-            '"' | '\'' => normalize.string(next),
-            _ if DOUBLE.contains(&next) => normalize.curly('"', &DOUBLE),
-            _ if SINGLE.contains(&next) => normalize.curly('\'', &SINGLE),
-            _ if next.is_ascii_alphanumeric() || next == '_' || next == '-' => normalize.word(),
-            _ if is_hidden(next) => normalize.blank(next),
-            '[' => {
-                let line = normalize.out.rsplit('\n').next().unwrap_or_default();
-                normalize.header = line.trim_start_matches([' ', '\t', '[']).is_empty();
-                normalize.copy(1);
+            '`' if normalizer.rest.starts_with("```") => {
+                line(normalizer.rest).chars().for_each(|c| normalizer.blank(c))
             }
-            _ => normalize.copy(next.len_utf8()),
+            '"' | '\'' => normalizer.string(next),
+            _ if DOUBLE.contains(&next) => normalizer.curly('"', &DOUBLE),
+            _ if SINGLE.contains(&next) => normalizer.curly('\'', &SINGLE),
+            _ if next.is_ascii_alphanumeric() || next == '_' || next == '-' => normalizer.word(),
+            _ if is_hidden(next) => normalizer.blank(next),
+            '[' => {
+                let line = normalizer.out.rsplit('\n').next().unwrap_or_default();
+                normalizer.header = line.trim_start_matches([' ', '\t', '[']).is_empty();
+                normalizer.copy(1);
+            }
+            _ => normalizer.copy(next.len_utf8()),
         }
     }
-    normalize.out
+    normalizer.out
 }
 
 /// Whether `c` is invisible, or is Unicode whitespace that TOML rejects.

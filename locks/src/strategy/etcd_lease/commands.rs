@@ -21,7 +21,7 @@ pub enum EtcdAction {
     DeleteAll,
 }
 
-/// Derives an etcd lease id from a token: its FNV-1a hash, cut to 63 bits. Choosing the id itself lets the replica
+/// Derives an etcd lease id from a token: its FNV-1a hash, cut to 63 bits. Because the replica chooses the id, it can
 /// revoke the lease even if etcd's reply is lost.
 fn lease_id(token: &Token) -> u64 {
     token

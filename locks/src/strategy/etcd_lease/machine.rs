@@ -13,7 +13,7 @@ pub struct EtcdRecipe {
     mutant: Option<&'static str>,
     host: String,
     lease_ms: u64,
-    /// When the lease was requested, or last renewed while waiting for the lock.
+    /// When the lease was requested, or when it was last renewed while the replica waited for the lock.
     renewed: At,
     /// The etcd revision at which this attempt's key was created.
     revision: i64,

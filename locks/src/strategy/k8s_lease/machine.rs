@@ -132,8 +132,8 @@ impl Recipe for ElectionRecipe {
         match self.observe(action, reply, now) {
             _ if !self.is_leader() => Renewal::Lost,
             Some(true) => Renewal::Renewed,
-            // This replica is still the leader, so retry. The conflict must come from its own earlier renewal, which
-            // timed out but was applied.
+            // This replica is still the leader, so retry. Any write conflict must come from the replica's own earlier
+            // renewal, which timed out but was applied.
             Some(false) | None => Renewal::TryAgain,
         }
     }

@@ -74,10 +74,10 @@ pub const INFO: Info = Info {
     transitions: transitions!(
         "it is the leader",
         "another replica leads",
-        ("acquiring", "not the leader, no answer, or cancelled", "idle"),
+        ("acquiring", "not the leader, no answer, or attempt cancelled", "idle"),
         ("waiting", "cancelled", "idle"),
-        ("publishing", "epoch not published in time, or cancelled", "idle"),
-        ("entering", "grant expired, or cancelled", "idle"),
+        ("publishing", "publishing the epoch failed, or attempt cancelled", "idle"),
+        ("entering", "grant expired, or attempt cancelled", "idle"),
         ("leaving", "left, and keeps the Lease", "idle"),
         ("leaving", "left while a renewal is pending", "releasing"),
         ("leaving", "left before the sink answered", "settling")

@@ -79,8 +79,8 @@ pub(super) struct LeaseAttempt {
     pub overtaken: u16,
     /// The epoch (fencing token) taken from the Postgres sequence for the current `acquire`.
     pub minted: Option<u64>,
-    /// The lock's epoch in `lock_epochs` when `minted` was taken. It is the expected value of the later
-    /// compare-and-set.
+    /// The epoch that `lock_epochs` held for this lock when `minted` was generated. The compare-and-set that publishes
+    /// `minted` expects this value.
     pub published: Option<u64>,
     /// The attempt sends no `acquire` after this time.
     pub give_up_at: At,

@@ -52,7 +52,8 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
         }
     }
 
-    /// Moves `lease_end` later if any store may have renewed the lease. The release is retried until `lease_end`.
+    /// Extends `lease_end` if any store may have renewed the lease, because the release must be retried until the lease
+    /// ends.
     pub(super) fn extend_lease_end(&self, attempt: &mut LeaseAttempt, sent: At, may_be_renewed: bool) {
         if may_be_renewed {
             attempt.lease_end = attempt.lease_end.max(sent.plus(self.settings.lease_ms));

@@ -15,8 +15,8 @@ use crate::strategy::{Epochs, Info, Input, Output, Reply, Session, SessionSpec, 
 
 /// The Postgres connection that generates and stores epochs (fencing tokens).
 const EPOCHS: Session = Session("epochs");
-/// How often an attempt retries after another replica published a newer epoch. These retries ignore the acquire
-/// timeout.
+/// The maximum number of times that an attempt retries because another replica published a newer epoch. These retries
+/// ignore the acquire timeout.
 const MAX_OVERTAKEN: u16 = 3;
 const OVERTAKEN: AttemptEnd = (Outcome::Skipped, "overtaken by a newer epoch");
 

@@ -8,7 +8,7 @@ use crate::ids::{At, CommandId};
 pub(super) struct QuorumCall<T> {
     unanswered: Vec<(CommandId, usize)>,
     answers: Vec<(usize, T)>,
-    /// The earliest send time among the commands that have a reply.
+    /// The earliest time at which any of the answered commands was sent.
     sent: Option<At>,
 }
 

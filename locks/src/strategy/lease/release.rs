@@ -10,8 +10,8 @@ use crate::ids::At;
 use crate::strategy::Input;
 use crate::strategy::critical_section::{AttemptEnd, end_after_answer};
 
-/// How often a release is sent at most, once too few stores hold the lock to form a quorum. The lock is then
-/// effectively free.
+/// The maximum number of release attempts once the lock is effectively free, that is, once too few stores still hold it
+/// to form a quorum.
 const MAX_TRIES: u16 = 3;
 
 impl<L: LeaseStrategy> LeaseMachine<L> {

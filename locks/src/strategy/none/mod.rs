@@ -28,7 +28,7 @@ pub const INFO: Info = Info {
         ("stopping", "handler stopped", "leaving"),
         ("effecting", "effect sent", "effect sent"),
         ("effecting", "cancelled", "leaving"),
-        ("effect sent", "answered, or cancelled", "leaving"),
+        ("effect sent", "answered, or attempt cancelled", "leaving"),
         ("leaving", "left", "idle"),
         ("leaving", "left before the sink answered", "settling"),
         ("settling", "effect answered", "idle"),

@@ -80,7 +80,7 @@ enum Phase {
     Publishing,
     Inside(CriticalSection),
     Releasing,
-    /// The lock needs no more requests. The attempt finishes as soon as its outcome is known.
+    /// No more requests need to be sent to the adapter. The attempt finishes as soon as its outcome is known.
     Settling,
 }
 
@@ -223,8 +223,8 @@ impl OwnLock {
         }
         (attempt.grant.epoch, attempt.grant.not_after) = (answer.fence, valid_until);
         if valid_until.is_some_and(|deadline| deadline <= now) {
-            // Do not log the expired grant with `Enter`. The judge would mistake it for a grant that is newer than the
-            // current holder's.
+            // The grant has already expired, so skip the attempt without emitting `Enter`. Otherwise the judge would
+            // take this grant for a newer one than the current holder's.
             attempt.end.get_or_insert((Outcome::Skipped, "grant expired before entering"));
         }
         attempt.lease_ms = answer.lease_ms.unwrap_or(self.lease_ms);

@@ -31,7 +31,8 @@ pub fn request(template: &str, params: &[Param]) -> String {
 /// An adapter's answer to any request.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct AdapterReply {
-    /// The value of `ok`, `granted`, `held` or `released`. `None` after an error, or if the adapter does not know.
+    /// The value of the reply's `ok`, `granted`, `held` or `released` field. `None` after an error, or if the adapter
+    /// does not know the outcome.
     pub success: Option<bool>,
     pub is_error: bool,
     pub is_unsupported: bool,

@@ -20,8 +20,8 @@ const KEEPS_CONNECTION: &str = "keeps-connection";
 const LOCK_IN_WHERE: &str = "lock-in-where";
 const SHORT_KEY: &str = "short-key";
 
-/// Tries to take the lock, and returns a row on success. The idle timeout is set only on success, or Postgres would
-/// close the connections of waiting replicas between slots.
+/// Tries to take the lock, and returns a row on success. Sets the idle timeout only if it gets the lock. Otherwise
+/// Postgres would close the connections of waiting replicas between slots.
 const ACQUIRE: &str = "\
 select set_config('idle_session_timeout', $2::text, false)
  where pg_try_advisory_lock(hashtextextended($1::text, 0))";

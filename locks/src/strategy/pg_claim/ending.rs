@@ -22,8 +22,8 @@ pub(super) struct ClaimEnding {
     /// The attempt's outcome. `None` if it depends on whether the effect is accepted.
     end: Option<AttemptEnd>,
     command: PendingCommand,
-    /// Whether `command` is left over from the critical section. The claim can be closed only after that command's
-    /// reply.
+    /// Whether `command` was sent during the critical section and is still pending. The replica must wait for its reply
+    /// before closing the claim.
     waits_for_section: bool,
     /// Whether the reply to `complete` was lost. The replica must then read the slot's row to learn the result.
     needs_lookup: bool,

@@ -35,7 +35,7 @@ pub struct PgClaim {
 /// The state of the current command on the Postgres connection, which runs one command at a time.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) enum PendingCommand {
-    /// Nothing was sent, and nothing is scheduled.
+    /// No command is in flight or scheduled.
     Idle,
     /// The next command is due at this time.
     Scheduled(At),
@@ -52,8 +52,8 @@ pub(super) enum Phase {
         is_second_look: bool,
     },
     Claiming(CommandId),
-    /// The claim statement timed out, so the replica reads the row to see whether it succeeded. `claimed` is when the
-    /// statement was sent.
+    /// The claim statement timed out, so the replica reads the row to see whether the claim succeeded. `claimed` is
+    /// when the claim statement was sent.
     LookingUp {
         claimed: At,
         command: PendingCommand,
@@ -204,8 +204,8 @@ impl PgClaim {
                 self.on_claimed(attempt, now, *sent, reply, out)
             }
             (Phase::Waiting { until, is_second_look }, Input::Tick) if now >= *until => {
-                // Do not mark the second read of an overdue heartbeat as a retry. Retries skip their breakpoint, and
-                // this read must stop there.
+                // Reading the slot again to confirm an overdue heartbeat does not count as a retry. Retries skip their
+                // breakpoint, but this read must stop at its breakpoint.
                 let is_retry = !is_second_look;
                 self.look(attempt, is_retry, out);
                 None
@@ -321,7 +321,8 @@ impl PgClaim {
         }
     }
 
-    /// The answer to the claim was lost. The slot's row shows whether the claim succeeded.
+    /// Handles input after the reply to a claim was lost. The attempt reads the slot's row to learn whether the claim
+    /// succeeded.
     fn on_looking_up(
         &mut self,
         attempt: &mut ClaimAttempt,

@@ -39,7 +39,7 @@ pub enum ClaimAction {
     /// instead.
     Rescue {
         by: Claimer,
-        /// The row version that `Look` read, which must be unchanged.
+        /// The row version that `Look` read. The takeover succeeds only if the row still has this version.
         version: u64,
     },
     /// Send a heartbeat.

@@ -45,9 +45,9 @@ macro_rules! acquire {
 
 /// Extends the lease, unless it has expired. Another replica may take an expired lock at any time.
 ///
-/// The statement may block on a transaction that leaves the row unchanged. Postgres then uses the time from before the
-/// wait, so the lease ends early. This is safe, because the holder measures its lease from an even earlier time: when
-/// it sent the statement.
+/// The statement may have to wait for another transaction's row lock. If that transaction leaves the row unchanged,
+/// Postgres computes the expiry from the time before the wait, so the lease ends early. This is safe, because the
+/// holder measures its lease from an even earlier time: when it sent the statement.
 macro_rules! renew {
     (now: $now:literal, lease: $lease:literal, mine: $mine:literal) => {
         concat!(

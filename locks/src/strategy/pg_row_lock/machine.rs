@@ -329,8 +329,8 @@ impl PgRowLock {
         None
     }
 
-    /// Sends a statement. If it times out, the connection is closed and the statement is not resent. It is marked as a
-    /// retry only when the whole acquisition is retried.
+    /// Sends a statement. If it times out, the connection is closed and the statement is not resent. So the `retry`
+    /// flag is set only when the whole acquisition is retried.
     pub(super) fn send(&mut self, attempt: &RowLockAttempt, action: RowLockAction, out: &mut Outputs) -> CommandId {
         self.commands = self.commands.wrapping_add(1);
         let command = CommandId(self.commands);

@@ -14,8 +14,8 @@ pub(super) const ACQUIRE: &str = "select name from row_locks where name = $1::te
 #[cfg(feature = "strategies")]
 pub(super) const ACQUIRE_WAITING: &str = "select name from row_locks where name = $1::text for update";
 
-/// Confirms that the transaction is still open after waiting for the row lock. This also restarts the idle timeout at a
-/// known time, since the replica cannot know when it got the lock.
+/// Sent after waiting for the row lock, to confirm that the transaction is still open. The replica cannot know exactly
+/// when it got the lock, so this statement also restarts the idle timeout at a known time.
 pub(super) const CONFIRM: &str = "select name from row_locks where name = $1::text";
 
 pub(super) const COMMIT: &str = "commit";

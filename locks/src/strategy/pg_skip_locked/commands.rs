@@ -116,8 +116,8 @@ impl Action for JobAction {
         }
     }
 
-    /// On a new connection, `acquire` would run outside the transaction and autocommit. That would mark the slot as
-    /// done although it never ran.
+    /// On a new connection, `acquire` would run outside the transaction and be committed at once. That would mark the
+    /// slot as done although its job never ran.
     fn needs_same_connection(&self) -> bool {
         !matches!(self, Self::Ensure | Self::Begin { .. })
     }

@@ -58,8 +58,8 @@ pub const INFO: Info = Info {
         Mutant {
             name: LIMIT_IN_SUBQUERY,
             text: "The update selects its row with IN (subquery) instead of = (subquery). This variant forces a query \
-                   plan that repeats the LIMIT 1 subquery for each row: all due slots are marked as done, but only one \
-                   runs.",
+                plan that repeats the LIMIT 1 subquery for each row: all due slots are marked as done, but the job \
+                runs for only one of them.",
             broken: true,
             commands: &[("acquire", ACQUIRE_IN)],
         },

@@ -253,7 +253,7 @@ impl<R: Recipe> RecipeMachine<R> {
         since.plus(self.recipe.valid_ms()).minus(self.settings.margin_ms)
     }
 
-    /// Counts a retry, and returns when it is due.
+    /// Increments the attempt's retry count, and returns when the next retry is due.
     pub(super) fn retry_at(&self, attempt: &mut RecipeAttempt, now: At, backoff: bool) -> At {
         let pause_ms = self.settings.pause_ms(attempt.tries, Some(attempt.jitter), backoff);
         attempt.tries = attempt.tries.saturating_add(1);

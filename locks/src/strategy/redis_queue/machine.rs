@@ -67,7 +67,7 @@ impl Recipe for QueueRecipe {
             (QueueAction::Reap { .. }, _) => Next::Send(self.acquire(answer.remaining_wait_ms)),
             (_, Param::Text(slot)) => match slot.parse() {
                 Ok(slot) => Next::Granted { since: self.alive_since, epoch: None, slot: Some(slot) },
-                Err(_) => Next::Failed("the queue's entry is not a slot"),
+                Err(_) => Next::Failed("the queue entry is not a valid slot id"),
             },
             _ => Next::Busy("the queue is empty"),
         }

@@ -108,8 +108,8 @@ pub const INFO: Info = Info {
         },
         Mutant {
             name: BRPOP,
-            text: "The worker pops the slot instead of moving it to its own list: if the worker dies, the slot is \
-                   lost, and its deduplication key prevents it from being queued again.",
+            text: "The worker pops the slot instead of moving it to the worker's own list. If the worker dies, the \
+                slot is lost, and the remaining deduplication key prevents the slot from being queued again.",
             broken: true,
             commands: &[("acquire", POP)],
         },

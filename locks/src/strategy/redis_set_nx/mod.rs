@@ -58,8 +58,8 @@ pub const INFO: Info = Info {
         ),
         broken(
             LOOK_THEN_TAKE,
-            "One command checks whether the key exists, and a second one sets it without checking: a replica that \
-             checks in between also gets the lock.",
+            "One command checks whether the key exists, and a second one sets it unconditionally: another replica \
+             that checks between the two commands also gets the lock.",
             &[("look", redis_keys::LOOK), ("acquire", redis_keys::OVERWRITE)],
         ),
         broken(
@@ -96,7 +96,11 @@ pub const INFO: Info = Info {
              lock has expired.",
             &[],
         ),
-        broken(ANY_POLICY, "The lock is stored on a node that may evict keys: the node evicts the lock.", &[]),
+        broken(
+            ANY_POLICY,
+            "The lock is stored on a node that may evict keys, so it can disappear while a replica still holds it.",
+            &[],
+        ),
         broken(NO_JITTER, "All waiting replicas retry at the same moment: a thundering herd.", &[]),
         broken(LEADS_ON, "The holder ignores failed renewals and does not stop at its deadline.", &[]),
         broken(
@@ -106,8 +110,8 @@ pub const INFO: Info = Info {
         ),
         broken(
             TWO_KEYS,
-            "The release script also writes a second key to wake waiting replicas: a cluster refuses the script, and \
-             the lock stays taken until it expires.",
+            "The release script also writes a second key to wake waiting replicas: Redis Cluster refuses the script \
+             because the keys are in different hash slots, and the lock stays taken until it expires.",
             &[("release", redis_keys::DELETE_OWN_AND_SIGNAL)],
         ),
     ],

@@ -36,7 +36,7 @@ impl LeaseStrategy for RedlockCommands {
     }
 
     fn settings(&self, setup: &Setup) -> LeaseSettings {
-        // Clocks may drift by one percent of the lease, and nodes round expiries to milliseconds.
+        // Allow for clock drift of 1% of the lease, plus 2 ms because nodes round expiry times to milliseconds.
         let drift_ms = setup.lease_ms / 100 + 2;
         let quorum = if self.is(ALL_NODES_NEEDED) { NODES.len() } else { usize::from(QUORUM) };
         LeaseSettings {

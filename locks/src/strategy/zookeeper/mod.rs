@@ -71,7 +71,7 @@ pub const INFO: Info = Info {
     epochs: Epochs::Own,
     lock_at: LockAt::ZooKeeperQueue,
     uses: &[Endpoint::ZooKeeper],
-    transitions: transitions!(lease, "own node has the lowest number", "watch the preceding node"),
+    transitions: transitions!(lease, "this replica's node has the lowest sequence number", "watch the preceding node"),
     commands: &[
         ("begin", CONNECT),
         ("ensure", ENSURE),

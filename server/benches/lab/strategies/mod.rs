@@ -161,9 +161,9 @@ struct Race<'a> {
     strategy: &'static str,
     replicas: Vec<Replica>,
     bare: Vec<Bare>,
-    /// The commands of the first attempt. They also create the rows that later attempts reuse.
+    /// The commands of the first attempt, including those that create the rows that later attempts reuse.
     first: Recorded,
-    /// The commands of the second attempt, which baseline clients replay once the lock's rows exist.
+    /// The commands of the second attempt. Baseline clients replay them once the lock's rows exist.
     recorded: Recorded,
     fire_ms: i64,
 }

@@ -20,8 +20,8 @@ use crate::Failure;
 
 /// How long the replica may take to write its next event.
 const EVENT_TIMEOUT: Duration = Duration::from_secs(10);
-/// How long to wait before reading the events of a single contender. Its attempt is over well before then, so reading
-/// cannot slow it down.
+/// The delay before reading a replica's events when it has no competitors. The replica finishes its attempt well within
+/// this time, so reading cannot slow it down.
 const READ_DELAY: Duration = Duration::from_millis(8);
 
 pub(crate) struct Replica {

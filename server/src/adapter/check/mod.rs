@@ -109,12 +109,12 @@ impl Report {
         if holds { self.passed.push(passed.to_owned()) } else { self.problems.push(mistake) }
     }
 
-    /// Reads the lock's Redis key, as named by the adapter. If the key has no string value, reports a problem and
-    /// ignores the key from then on.
+    /// Reads the Redis key in which the adapter says it stores the lock. If the key has no string value, reports a
+    /// problem and ignores the key from then on.
     async fn stored_token(&mut self, addresses: &Addresses) -> Option<String> {
         let key = self.profile.key_of(LOCK)?;
         let mut token = None;
-        // A quorum lock may answer before its command has reached every node.
+        // Read every node, because a quorum lock may report success before its key is set on all of them.
         for node in 1..=Endpoint::REDIS_NODES {
             let mut connection =
                 redis::Client::open(addresses.redis_url(node)).ok()?.get_multiplexed_async_connection().await.ok()?;
@@ -247,7 +247,8 @@ fn profile(client: &Client) -> Result<Profile, String> {
         store => matches!(store, Some(Endpoint::Postgres | Endpoint::ZooKeeper)),
     };
     if !is_supported {
-        let text = "\"uses\" must list the lock's store: \"postgres\", \"zookeeper\", \"redis-1\", or \"redis-1\" to \"redis-5\".";
+        let text = "\"uses\" must list the lock's store: \"postgres\", \"zookeeper\", \"redis-1\" alone, or all five \
+            of \"redis-1\" to \"redis-5\".";
         return Err(client.mistake(text, expected("hello").1));
     }
     let title = shortened(hello["lock"].as_str().unwrap_or("unnamed lock"), 80);

@@ -70,7 +70,7 @@ const OPTIONS: &str = "-c statement_timeout=2s -c lock_timeout=1500ms -c idle_in
 /// For each process of the cluster: 512 MB of memory, and files of at most 64 MB.
 const LIMITS: ResourceLimits = ResourceLimits { memory_kb: Some(512 * 1024), file_blocks: Some(128 * 1024) };
 
-/// The time limit of the grader's statements.
+/// The timeout for opening the grader's own connection, and for terminating a session's backend.
 const QUERY_LIMIT: Duration = Duration::from_secs(5);
 /// How long the cluster may take to shut down.
 const QUIT_LIMIT: Duration = Duration::from_secs(1);
@@ -184,7 +184,7 @@ impl Sandbox {
         PostgresSession::open(&self.cluster.socket(), LEARNER, DATABASE, OPTIONS).await
     }
 
-    /// Opens a session with the grader's role, which simulates a competing scheduler replica.
+    /// Opens a session with the grader's database role. The grader uses it to simulate a competing scheduler replica.
     pub async fn grader(&self) -> Result<PostgresSession, String> {
         PostgresSession::open(&self.cluster.socket(), GRADER, DATABASE, OPTIONS).await
     }

@@ -46,7 +46,7 @@ pub fn commands() -> String {
     format!("{}; from Redis 7 on {}", names.join(", "), RIGHT_SINCE_7[1..].to_uppercase())
 }
 
-/// Limits the size of a response. Redis before 7 takes these values only as separate arguments.
+/// Limits the size of a response. Redis versions before 7 accept these values only as separate arguments.
 const OUTPUT_LIMIT: [&str; 5] = ["--client-output-buffer-limit", "normal", "1mb", "1mb", "0"];
 
 /// Limits Redis to 400 MB of memory. File size needs no limit, because this Redis writes no files.
@@ -190,7 +190,7 @@ impl Sandbox {
     /// Kills the server, even while it runs a script.
     pub async fn kill(&self) {
         if let Err(error) = self.process.kill().await {
-            tracing::warn!(%error, "the Redis of a sandbox could not be killed");
+            tracing::warn!(%error, "cannot kill the sandbox's Redis server");
         }
     }
 
@@ -233,7 +233,7 @@ async fn end(process: Process, folder: Folder) {
     if let Err(error) = process.kill().await
         && process.exit().is_none()
     {
-        tracing::warn!(%error, "the Redis of a sandbox could not be killed");
+        tracing::warn!(%error, "cannot kill the sandbox's Redis server");
     }
     drop(folder);
 }

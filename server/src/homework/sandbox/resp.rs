@@ -8,7 +8,8 @@ use std::path::Path;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::UnixStream;
 
-/// The maximum size of a response. This is only a backstop, because Redis closes the connection at 1 MB.
+/// The maximum size of a response. This limit is only a safeguard: Redis itself closes the connection when a reply
+/// exceeds 1 MB.
 const MAX_BYTES: usize = 2 << 20;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -76,7 +77,8 @@ enum Parsed {
     Invalid,
 }
 
-/// Parses the response at the beginning of the bytes. Elements of lists are only counted, so nesting costs no memory.
+/// Parses the first response in `bytes`. List elements are counted but not stored, so deeply nested lists use no extra
+/// memory.
 fn parse(bytes: &[u8]) -> Parsed {
     let (mut at, mut missing, mut first) = (0, 1u64, None);
     while missing > 0 {

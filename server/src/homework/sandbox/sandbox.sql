@@ -9,7 +9,8 @@ grant connect on database attempt to hw_learner, hw_grader;
 revoke all on schema public from public;
 grant usage on schema public to hw_learner, hw_grader;
 
--- DO and CREATE FUNCTION need a language. Without one, learners cannot run code of their own.
+-- DO and CREATE FUNCTION need the right to use a language. Revoke it, so that learners cannot run procedural code or
+-- define functions.
 revoke usage on language plpgsql, sql from public;
 
 -- Revoke functions that wait, reach other sessions or files, change limits, or run statements. Random functions are revoked,
@@ -33,7 +34,8 @@ begin
 end
 $$;
 
--- The changes of all statements. The grader reads the log after each step, so it knows what was committed in which step.
+-- A log of the rows that statements change. The grader reads it after each step, so it knows which step committed which
+-- change.
 create schema audit;
 create table audit.change (
     seq  bigint generated always as identity primary key,
@@ -55,8 +57,8 @@ begin
 end
 $$;
 
--- The gate. A backend that is listed in gate.closed waits between reading and writing, until the grader releases the
--- advisory lock with the backend's pid.
+-- The gate pauses a statement between its read and its write. A backend that is listed in gate.closed waits there until
+-- the grader releases the advisory lock whose key is that backend's pid.
 create schema gate;
 create table gate.closed (pid integer primary key);
 

@@ -192,7 +192,7 @@ impl PostgresSession {
         self.stream.write_all(bytes).await.ok()
     }
 
-    /// Reads some bytes. `None` at the end of the stream.
+    /// Appends incoming bytes to the buffer. Returns `None` at the end of the stream or on an error.
     async fn read(&mut self) -> Option<()> {
         let read = self.stream.read_buf(&mut self.bytes).await.unwrap_or(0);
         (read > 0).then_some(())

@@ -122,8 +122,8 @@ impl<S: Strategy> Driver<S> {
                     break;
                 }
             }
-            // Flush now, because the commands are sent as soon as this task awaits. Events about replies may stay
-            // buffered.
+            // If commands are about to be sent, flush their events now: the commands go out as soon as this task
+            // awaits. Events about replies may stay buffered.
             if std::mem::take(&mut self.has_sent)
                 || self.context.flush_deadline().is_some_and(|until| until <= Instant::now())
             {
@@ -279,7 +279,7 @@ impl<S: Strategy> Driver<S> {
             Some(Output::Send { command, op, .. }) => {
                 let not_sent = |command| Input::Reply { command, sent: now(), reply: Reply::NotSent };
                 self.inputs.push_back(not_sent(command));
-                // Commands that were sent together share one breakpoint, so report them all as not sent.
+                // The commands of one batch share a breakpoint, so report the rest of the batch as not sent too.
                 let name = op.wire().name;
                 let shares_gate = |output: &mut Output<S::Op>| outputs::command_name(output) == Some(name);
                 while let Some(Output::Send { command, .. }) = waiting.outputs.pop_front_if(shares_gate) {

@@ -36,8 +36,8 @@ fn has_passed(not_after: Option<At>) -> bool {
 impl<S: Strategy> Driver<S> {
     /// Performs outputs in order, until one must wait at a breakpoint.
     ///
-    /// `passed` names the command that has just passed its breakpoint. Directly following commands with that name do
-    /// not wait again, so that Redlock sends its five commands together.
+    /// `passed` is the name of the command that has just passed its breakpoint. Consecutive commands with the same name
+    /// skip the breakpoint, so that Redlock sends its five commands together.
     pub(super) fn perform(&mut self, mut outputs: VecDeque<Output<S::Op>>, mut passed: Option<&'static str>) {
         while let Some(output) = outputs.pop_front() {
             match self.decide(&output, passed) {
@@ -123,8 +123,8 @@ impl<S: Strategy> Driver<S> {
                 }
                 (attempt, Gate::Enter, false, None)
             }
-            // This is the last check of the lease before the effect is sent. It is not repeated after the breakpoint
-            // `effect`.
+            // This is the last lease check before the effect is sent. The lease is not checked again when the attempt
+            // resumes from the `effect` breakpoint.
             Output::Effect { attempt, not_after, .. } if has_passed(*not_after) => {
                 return OutputAction::Reject(Input::EffectRefused { attempt: attempt.clone() });
             }

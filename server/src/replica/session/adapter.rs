@@ -19,7 +19,7 @@ struct Request {
     answer: Box<dyn FnOnce(Reply)>,
 }
 
-/// Dropping the session ends the adapter.
+/// A session with an adapter process. Dropping the session ends that process.
 pub(in crate::replica) struct AdapterSession(mpsc::UnboundedSender<Request>);
 
 impl AdapterSession {

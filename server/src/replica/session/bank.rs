@@ -1,4 +1,4 @@
-//! The session on the bank: HTTP/1.1 over one pinned connection.
+//! A replica's session with the bank. It sends all requests over a single HTTP/1.1 connection.
 
 use std::rc::Rc;
 use std::time::Duration;

@@ -19,7 +19,7 @@ pub(in crate::replica) enum Coordinator {
         name: String,
         prefix: String,
     },
-    /// This client connects when a command needs it, and keeps ZooKeeper's session across connections.
+    /// The ZooKeeper client connects on demand, and keeps its ZooKeeper session when it reconnects.
     ZooKeeper(Box<Mutex<ZooKeeper>>),
 }
 

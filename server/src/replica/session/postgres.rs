@@ -164,7 +164,8 @@ fn reply_from_error(error: sqlx::Error) -> Result<Reply, String> {
     let code = refusal.code().unwrap_or_default();
     match &*code {
         "40001" | "40P01" | "55P03" => Ok(Reply::Busy),
-        // The backend is ending, or it did not receive the whole message. The connection is gone.
+        // Treat these errors as a lost connection: the Postgres backend is terminating, or it did not receive the whole
+        // message.
         gone if gone.starts_with("08") || gone.starts_with("57P") || gone == "25P03" => {
             Err(refusal.message().to_owned())
         }

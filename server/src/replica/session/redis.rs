@@ -145,7 +145,7 @@ impl Client for Redis {
             Language::Adapter => return Ok(Reply::NotSent),
             Language::LuaByHash => false,
         };
-        // A script that was not preloaded gets an empty hash, so Redis replies with `NOSCRIPT`.
+        // If the script was not preloaded, send an empty hash, which makes Redis reply with `NOSCRIPT`.
         let hash = self.scripts.iter().find(|(known, _)| *known == text).map_or("", |(_, hash)| hash);
         let answer = reply(conn.redis.send_packed_command(&script("EVALSHA", hash, &params, keys)).await);
         match answer {

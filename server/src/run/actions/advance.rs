@@ -18,8 +18,8 @@ use crate::run::environment::Environment;
 use crate::run::error::ActError;
 use crate::run::state::{AttemptState, ReplicaState, RunState};
 
-/// The time allowed for a replica to reach its next breakpoint. Running a handler or waiting for a lock may take
-/// longer.
+/// How long to wait for a replica's next breakpoint before checking whether its handler can finish in time. The wait
+/// then continues until the step's deadline.
 const TIME_TO_GATE: Duration = Duration::from_millis(300);
 
 pub(super) async fn run(env: &Environment, advance: &Advance) -> Result<(), ActError> {
@@ -137,7 +137,7 @@ fn running_replica<'a>(state: &'a RunState, name: &str) -> Option<Result<&'a Rep
     Some(if replica.runs() { Ok(replica) } else { Err(ActError::NotRunning { name: name.to_owned() }) })
 }
 
-/// Whether the replica has an unfinished attempt, or a slot that it has not started.
+/// Whether the replica has an unfinished attempt, or a fired slot for which it has not started an attempt yet.
 fn has_next(env: &Environment, name: &str) -> bool {
     env.state_watch.look(|state| state.replicas.get(name).is_some_and(ReplicaState::has_next))
 }
@@ -170,8 +170,8 @@ fn is_waiting_at(state: &RunState, name: &str, number: u64) -> bool {
     replica.attempts.values().any(|attempt| attempt.at.iter().any(|(_, other)| *other == number))
 }
 
-/// Fails if the attempt lost its lock on the way to the breakpoint `enter` or `effect`. Any other early end of the
-/// attempt is accepted.
+/// Fails if the attempt lost its lock on the way to the breakpoint `enter` or `effect`. An attempt that ends early for
+/// any other reason is not an error.
 fn check_end(name: &str, until: &Gate, outcome: Outcome) -> Result<(), ActError> {
     if outcome == Outcome::Lost && matches!(until, Gate::Enter | Gate::Effect) {
         return Err(ActError::Inconclusive(format!("{name} lost its lock before it reached gate {until}")));
@@ -200,7 +200,7 @@ fn activity(env: &Environment, replica: &str) -> Option<String> {
         let is_own = matches!(&event.source, Source::Replica { name, .. } if name == replica);
         Some(match &event.kind {
             Kind::SlotFired { to, .. } if to.iter().any(|name| name == replica) => {
-                "it has not started the fired slot".to_owned()
+                "a slot was fired for it, but it has not started an attempt".to_owned()
             }
             _ if !is_own => return None,
             Kind::Sent { attempt: Some(_), command, .. } => {

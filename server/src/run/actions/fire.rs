@@ -42,7 +42,7 @@ fn new_slot(env: &Environment, fire: &Fire) -> Result<Slot, ActError> {
         return Err(ActError::NoSchedule { name: fire.schedule.clone(), known_names: existing });
     }
     let next = (chrono::Utc::now().timestamp_millis() + 1).max(state.newest_fire_ms + 1);
-    // Timers fire on whole seconds, so avoid those to keep the slot unique.
+    // Avoid whole seconds: timers fire at those times, so this slot could be identical to a timer's slot.
     state.newest_fire_ms = if next % 1_000 == 0 { next + 1 } else { next };
     let slot = Slot { schedule: fire.schedule.clone(), fire_ms: state.newest_fire_ms };
     state.fired.insert(fire.schedule.clone(), slot.clone());

@@ -64,7 +64,7 @@ pub async fn step(env: &Environment, step: u32, action: &Action) -> Result<(), A
     result
 }
 
-/// Starts a standby for each store whose replication connection is selected by `links`, unless one is already running.
+/// Starts the standby of each replication link in `links`, unless that standby is already running.
 async fn start_pairs(env: &Environment, links: &Links) -> Result<(), ActError> {
     if links.endpoint.contains(&Endpoint::PostgresReplica) {
         postgres_pair::ready(env).await?;

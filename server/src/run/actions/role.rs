@@ -39,8 +39,8 @@ pub(super) async fn run(env: &Environment, step: &RoleStep) -> Result<(), ActErr
     }
 }
 
-/// Finds a replica with the role that `step` asks for. Prefers `own`, the replica that already has the step's alias,
-/// and then the replica that got the lock most recently.
+/// Finds a replica with the role that `step` asks for. The first choice is `own`, which already has the step's alias.
+/// The second choice is the replica that got the lock most recently.
 ///
 /// A replica with an active fault keeps its alias, because a later step needs that alias to end the fault.
 fn find_replica(env: &Environment, roles: &Roles, step: &RoleStep, own: &str) -> Option<String> {

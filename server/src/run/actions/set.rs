@@ -35,7 +35,7 @@ pub(super) async fn run(env: &Environment, change: &SetupChange) -> Result<(), A
     if change.strategy.is_some() || change.guard.is_some() {
         coordinators::carry_epochs_over(env, &setup).await?;
     }
-    // Actions run one at a time, so nothing else has changed the set-up since it was read.
+    // Overwriting the set-up is safe: actions run one at a time, so nothing else has changed it since it was read.
     env.state().setup = setup.clone();
     env.recorder.note(Kind::Set { change: change.clone(), setup: Box::new(setup.clone()) });
     if change.guard.is_some() {

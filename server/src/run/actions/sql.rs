@@ -55,7 +55,8 @@ async fn query(env: &Environment, statement: &str) -> sqlx::Result<Value> {
     Ok(if rows.is_empty() { format!("{affected} rows").into() } else { rows.into() })
 }
 
-/// A row as JSON. Statements without parameters return every value as text.
+/// Converts a row to JSON. All non-null values are strings, because Postgres uses its text format for unprepared
+/// statements.
 fn values(row: &PgRow) -> Value {
     let value = |at: usize| {
         let raw: Option<PgValueRef<'_>> = row.try_get_raw(at).ok().filter(|raw: &PgValueRef<'_>| !raw.is_null());

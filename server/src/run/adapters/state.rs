@@ -66,7 +66,7 @@ impl AdapterState {
         self.hanging.contains(replica)
     }
 
-    /// The latest attempt at `lock` by the replica that sent `token` to the store.
+    /// Finds the replica that sent `token` to the store, and returns its latest attempt to acquire `lock`.
     pub fn owner(&self, lock: &str, token: &str) -> Option<&AttemptId> {
         let replica = self.senders.get(token.split_whitespace().max_by_key(|word| word.len())?)?;
         self.latest.get(&(replica.clone(), lock.to_owned()))

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 const LABS_PER_CORE: usize = 4;
-/// The memory to allow per learner, in bytes: enough for one lab session and one lesson session.
+/// The memory budget per learner, in bytes: enough for one lab session and one lesson session.
 const BYTES_PER_LAB: u64 = 384 << 20;
 
 #[derive(Clone, Copy, Debug)]

@@ -83,7 +83,7 @@ impl Sessions {
         self.0.initial_setup.clone()
     }
 
-    /// Stores the sessions that a crash of the server interrupted. Call this once, before any session is opened.
+    /// Saves the runs of the sessions that a server crash interrupted. Call this once, before any session is opened.
     pub async fn recover(&self) {
         let interrupted = match journal::read_interrupted(&self.0.folder) {
             Ok(interrupted) => interrupted,
@@ -92,7 +92,9 @@ impl Sessions {
         for run in interrupted {
             match self.0.run_store.save(Some(&run.owner), &run.events).await {
                 Ok(_) => run.discard(),
-                Err(error) => tracing::error!(%error, "an interrupted run could not be stored; it is kept on disk"),
+                Err(error) => {
+                    tracing::error!(%error, "an interrupted run could not be stored; its journal is kept on disk")
+                }
             }
         }
     }
@@ -196,7 +198,8 @@ impl Sessions {
         Ok(live)
     }
 
-    /// Finds the learner's open session for the kind of page `to`, such as `lesson`. `None` selects the lab page.
+    /// Finds the learner's open session whose tag has the prefix `to`, such as `lesson`. `None` finds the session of
+    /// the lab page, which has no tag.
     pub fn find(&self, owner: &str, to: Option<&str>) -> Option<Arc<LiveSession>> {
         let its =
             |live: &&Arc<LiveSession>| live.owner() == owner && live.tag().map(tag_prefix) == to && !live.is_over();
@@ -208,7 +211,7 @@ impl Sessions {
         self.0.suspended().remove(owner).map(|(id, _)| id)
     }
 
-    /// Finds the live session that had an earlier log segment with the run id `id`.
+    /// Finds the live session that continues run `id`, which is one of the session's earlier log segments.
     pub fn continuing(&self, id: &str) -> Option<Arc<LiveSession>> {
         self.0.open().iter().find(|live| live.continues(id)).cloned()
     }
@@ -230,8 +233,8 @@ impl Sessions {
     }
 }
 
-/// Reserves a place within the session limit while a learner's lab session is starting. Dropping this value ends the
-/// reservation.
+/// Makes a learner's lab session count toward the session limit while it is still starting. Dropping this value ends
+/// the reservation.
 struct Reservation {
     sessions: Sessions,
     owner: String,
@@ -278,7 +281,7 @@ impl Shared {
     async fn store(&self, owner: &str, log: &Log, journal: Option<Journal>) {
         match self.run_store.save(Some(owner), &log.after(0)).await {
             Ok(_) => drop(journal.map(Journal::discard)),
-            Err(error) => tracing::error!(%error, "a run could not be stored; it is kept on disk"),
+            Err(error) => tracing::error!(%error, "a run could not be saved to the database; its journal file is kept"),
         }
     }
 }

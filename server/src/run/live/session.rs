@@ -173,8 +173,8 @@ impl LiveSession {
         }
     }
 
-    /// Executes an action. For an action of a script, `script` is the `undo_count` at which the script began. The
-    /// action is refused if the learner has used undo since then.
+    /// Executes an action. If the action is part of a script, `script` holds the `undo_count` from when that script
+    /// began, and the action is refused if the learner has used undo since then.
     async fn act_in_script(&self, action: Action, script: Option<u32>) -> Result<u32, ActError> {
         let mut history = self.history.lock().await;
         if self.is_over() || script.is_some_and(|undo_count| undo_count != history.undo_count) {
@@ -269,7 +269,7 @@ impl LiveSession {
         self.end(EndReason::Closed).await;
     }
 
-    /// Like [`LiveSession::close`], but the owner's next lab starts with this lab's set-up.
+    /// Like [`LiveSession::close`], but remembers the set-up, so that the owner's next lab session starts with it.
     pub async fn suspend(&self) {
         if let Some(shared) = self.shared.upgrade().filter(|_| self.tag.is_none()) {
             let setup = self.setup();

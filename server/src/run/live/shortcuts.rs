@@ -17,7 +17,8 @@ use crate::run::state::{AttemptState, RunState};
 const MAX_PAUSE_S: u64 = 600;
 /// How long to wait for a replica to enter or leave its critical section.
 const HOLDER_LIMIT: Duration = Duration::from_secs(3);
-/// Pause a holder only if it has this much work left. Otherwise it could finish before the pause takes effect.
+/// The minimum remaining work time of a holder that is to be paused. With less, it could finish before the pause takes
+/// effect.
 const MIN_WORK_LEFT_US: u64 = 50_000;
 const MAX_TRIES: usize = 2;
 

@@ -55,7 +55,7 @@ struct CachedKey {
 
 /// The result of reading the lock keys from one Redis node.
 enum NodeReply {
-    /// Holds the connection, the start time of the read, and the value and TTL of each key.
+    /// The node answered. Contains the connection, the start time of the read, and the value and TTL of each key.
     Values(MultiplexedConnection, Instant, Vec<(Option<String>, i64)>),
     /// The node did not answer in time.
     Silent,
@@ -187,8 +187,8 @@ impl Reader {
             Some(token) => {
                 let mut ends: Vec<Option<Instant>> =
                     valid.iter().filter(|seen| seen.token == *token).map(|seen| seen.expires).collect();
-                // Sort the keys by expiry, latest first. The lock expires with the key at position `quorum`, because
-                // too few keys remain after that.
+                // Sort the keys by expiry, latest first. The lock expires when the `quorum`-th key does, because fewer
+                // than `quorum` keys then remain.
                 ends.sort_by_key(|end| std::cmp::Reverse(end.map_or((1, now), |end| (0, end))));
                 (LockState::Held, ends.get(usize::from(quorum) - 1).copied().flatten())
             }

@@ -18,8 +18,8 @@ pub(super) fn of_own_lock(reading: &Reading, before: Option<&Reading>, state_wat
     })
 }
 
-/// Returns the owner of a built-in strategy's Redis key. `before` is the previous reading of the same lock. If the
-/// token is new, waits up to [`EVENT_LIMIT`] for the log to name the attempt that sent it.
+/// Returns the owner of a built-in strategy's Redis key. `before` is the previous reading of the same lock. If the key
+/// holds a new token, waits up to [`EVENT_LIMIT`] for the event that shows which attempt sent that token.
 pub(super) async fn of_key(reading: &Reading, before: Option<&Reading>, state_watch: &StateWatch) -> Option<String> {
     let token = reading.token.as_ref()?;
     match before.filter(|before| before.token == reading.token) {

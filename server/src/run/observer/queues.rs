@@ -59,8 +59,8 @@ struct Holder {
     ends_us: Option<i64>,
     /// When the observer first saw that the holder's etcd key or ZooKeeper node was gone.
     gone_us: Option<u64>,
-    /// The revision of a Kubernetes Lease, and when the observer first saw it, in microseconds on the replicas' lease
-    /// clock.
+    /// The revision of a Kubernetes Lease, and the time at which the observer first saw that revision. The time is in
+    /// microseconds on the replicas' lease clock.
     seen: (i64, i64),
 }
 
@@ -102,7 +102,7 @@ impl Reader {
         let before_us = now_us();
         let schedules: BTreeSet<&str> = known.iter().map(|lock| Job::of_lock(lock).schedule).collect();
         for schedule in schedules {
-            // Try twice, because the open connection is dead if the store has restarted.
+            // Retry once, because the existing connection is dead if the store has restarted.
             let waiting = match self.read_schedule(lock_at, at, schedule, watch).await {
                 Ok(waiting) => waiting,
                 Err(_) => self.read_schedule(lock_at, at, schedule, watch).await?,

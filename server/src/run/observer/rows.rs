@@ -14,7 +14,8 @@ use serde_json::Value;
 
 use crate::clock;
 
-/// An event to record: (timestamp, latest possible timestamp if the exact time is unknown, source, kind).
+/// An event to record, as (timestamp, latest possible timestamp, source, kind). The second field is set only if the
+/// exact time is unknown.
 pub(super) type NewEvent = (u64, Option<u64>, Source, Kind);
 
 #[derive(Deserialize)]

@@ -17,8 +17,8 @@ const GENEROUS_TIMEOUT_MS: u64 = 2000;
 /// For a lease longer than this, the scenario skips time with `elapse` instead of waiting.
 const MAX_AWAITED_LEASE_MS: u64 = 5000;
 
-/// Extends the acquire timeout of each replica that takes over a Kubernetes Lease. Such a replica must first watch the
-/// Lease for a full lease duration. In the original run, it had done so before the incident began.
+/// Extends the acquire timeout of each replica that takes over a Kubernetes Lease, because it must first watch the
+/// Lease for a full lease duration. In the original run, this wait happened before the incident began.
 pub(super) fn extend_candidate_timeouts(incident: &mut Incident) {
     for attempt in incident.attempts.iter().filter(|attempt| attempt.times.granted.is_some()).skip(1) {
         let own = incident.setup.of_replica(&attempt.id.replica);
@@ -43,8 +43,8 @@ pub(super) fn setup(incident: &Incident) -> Setup {
         setup.store_timeout_ms = setup.store_timeout_ms.max(GENEROUS_TIMEOUT_MS);
         setup.node_timeout_ms = setup.node_timeout_ms.max(GENEROUS_TIMEOUT_MS);
     }
-    // If a fault interrupted the job, make the job longer, so that the replayed fault hits it too. A job has no
-    // breakpoint at which it could wait.
+    // If a fault interrupted the job, make the job longer, so that it is still running when the fault is replayed.
+    // There is no breakpoint inside a job that could hold it until then.
     for name in setup.replicas.clone() {
         let mut entered =
             attempts.iter().filter(|attempt| attempt.id.replica == name && attempt.times.entered.is_some()).peekable();
@@ -97,8 +97,8 @@ fn advances(incident: &Incident, attempt: &IncidentAttempt) -> Vec<(u64, Action)
     let lost_at = times.finished.filter(|_| got_lock.is_none());
     let winner_at = lost_at.map_or(0, |at| after_the_winner(incident, at));
     let asked = times.asked.filter(|at| has_move(*at, got_lock.or(times.finished))).map(|at| at.max(winner_at));
-    // The sink may have logged the effect after the replica left its critical section. Use the earlier time then,
-    // unless an action happened in between.
+    // The sink may have logged the effect after the replica left its critical section. In that case, use the time at
+    // which the replica left, unless an action affected the attempt in between.
     let settled = times
         .effect_settled
         .map(|at| times.left.filter(|left| !has_move(*left, Some(at))).map_or(at, |left| at.min(left)));
@@ -129,7 +129,8 @@ fn after_the_winner(incident: &Incident, finished: u64) -> u64 {
     rivals.filter_map(|other| other.times.granted).map(|at| at + 1).fold(0, u64::max)
 }
 
-/// The step that lets an attempt's lease expire. `None` if the attempt released the lock in time.
+/// Returns the scenario step that lets an attempt's lease expire, with the time of the expiry. `None` if the attempt
+/// released the lock in time.
 fn expiry(incident: &Incident, attempt: &IncidentAttempt) -> Option<(u64, Action)> {
     let at = attempt.times.trusted_until?;
     let is_running = attempt.times.finished.is_none_or(|finished| finished > at);

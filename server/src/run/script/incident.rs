@@ -99,7 +99,7 @@ pub(super) fn find(events: &[Arc<Event>], schedule: &str) -> Option<Incident> {
     let main = main_attempt(&all, &moves, &verdict)?;
     let attempts = involved(main, &all);
     let start = attempts.first()?.times.due;
-    // If an attempt never continued after an action such as a kill, it ends at the time of that action.
+    // If an action such as a kill stopped an attempt for good, use the time of that action as the attempt's end.
     let stopped_at =
         |attempt: &IncidentAttempt| moves.iter().find(|one| one.at >= attempt.times.last && one.disturbs(attempt));
     let end = attempts.iter().map(|attempt| stopped_at(attempt).map_or(attempt.times.last, |one| one.at)).max()?;
@@ -161,15 +161,16 @@ fn involved(main: &IncidentAttempt, all: &[IncidentAttempt]) -> Vec<IncidentAtte
                 main.times.finished.is_none_or(|_| at < main.times.last) && other.times.last > main.times.due
             })
     };
-    // If `main`'s slot had fewer than two lock holders, also look for another attempt that held the lock while `main`
-    // was running.
+    // If fewer than two attempts held the lock for `main`'s slot, also look for another attempt that held the lock
+    // while `main` was running.
     let rival = all.iter().find(|other| is_concurrent(other));
     let rival = rival.filter(|_| holders < 2);
     // If several attempts held the lock, keep only these holders and `main`.
     if holders > 1 || rival.is_some() {
         attempts.retain(|attempt| attempt.id == main.id || got_lock(attempt).is_some());
     }
-    // Omit attempts that began after a newer slot was fired, because a scenario cannot fire the older slot again.
+    // If the rival works on a newer slot, omit the attempts that began after the rival. A scenario cannot go back and
+    // fire their older slot.
     if let Some(rival) = rival {
         attempts.retain(|attempt| rival.times.due < main.times.due || attempt.times.due < rival.times.due);
         attempts.push(rival.clone());
@@ -255,7 +256,7 @@ fn moves(events: &[Arc<Event>]) -> Vec<IncidentAction> {
                 }
             }
             (Kind::StepEnded { .. }, Some(index)) => {
-                // Use the end of the step as the time of a pause or kill, because the replica keeps running until the
+                // Record a pause or kill at the time when its step ended, because the replica keeps running until the
                 // signal arrives.
                 if matches!(moves[index].action, Action::Pause(_) | Action::Kill(_)) {
                     moves[index].at = event.at_us;

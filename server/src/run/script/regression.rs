@@ -33,8 +33,8 @@ pub enum RegressionError {
     #[error("This schedule has not run with the current strategy and guard. Fire a slot, and wait until it ends.")]
     NoIncident,
     #[error(
-        "The lab could not repeat this incident: {0}. You can still copy all steps, without expectations, from the \
-         Scenario tab."
+        "The lab could not reproduce this incident: {0}. You can still copy the run's steps from the Scenario tab, \
+         but without an `[expect]` table."
     )]
     NotRepeated(String),
 }

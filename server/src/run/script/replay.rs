@@ -17,8 +17,8 @@ use locks::role::{Role, Roles};
 use locks::scenario::LIMIT_MS;
 use locks::setup::{Gated, Setup, SetupChange};
 
-/// The shortest gap between two actions for which a replay inserts a wait. Shorter gaps are covered by the time that an
-/// action takes.
+/// A replay inserts a wait between two actions only if they were at least this far apart. Shorter gaps need no wait,
+/// because executing an action takes time anyway.
 const GAP_US: u64 = 20_000;
 /// A safety margin added to each generated wait, because the replay may be slower than the original run.
 const SLACK_US: u64 = 50_000;
@@ -76,8 +76,8 @@ fn timers<'a>(events: &[&'a Event]) -> BTreeMap<&'a Slot, BTreeSet<String>> {
         {
             timers.entry(slot).or_default().insert(attempt.replica.clone());
         }
-        // A scenario can only repeat the latest slot. If the log repeats an older one, omit the slots that timers fired
-        // in between.
+        // A scenario can fire a slot again only if it is the latest slot. So if the log fires an older slot again, omit
+        // the newer slots that timers fired in between.
         if let Kind::SlotFired { slot, .. } = &event.kind
             && (!fired.insert(slot) || timers.contains_key(slot))
         {
@@ -150,7 +150,8 @@ impl Writer<'_> {
             other => other.clone(),
         };
         let roles: Vec<RoleStep> = action.victims().iter().filter_map(|name| self.role(name)).collect();
-        // A `role` step blocks until some replica holds or awaits the lock, so it needs no timed wait before it.
+        // A `role` step that looks for a holder or a waiter blocks until there is one, so no timed wait is needed
+        // before that step.
         self.wait_until(at_us, roles.iter().any(|casting| casting.is != Role::Idle));
         self.steps.extend(roles.into_iter().map(Action::Role));
         self.steps.push(action);
@@ -193,7 +194,7 @@ impl Writer<'_> {
         let over_us = over.map(|(_, over_us)| over_us);
         let from_us = over_us.unwrap_or(since_us);
         let wait_us = match self.setup.gated {
-            // The replica only needs time to reach its next breakpoint, so a short wait is enough.
+            // After an `advance` without `until`, give the replica a moment to reach its next breakpoint.
             Gated::Yes(_) if self.settles => SETTLE_US.min(at_us - since_us),
             Gated::Yes(_) => 0,
             Gated::No if role_is_awaited || self.moved_us <= from_us => 0,
@@ -236,8 +237,8 @@ impl Writer<'_> {
             }
         }
         let until = match (passed, reached) {
-            // Emit nothing if the replica did not move. Leaving the breakpoint `done` does not count, because the next
-            // `advance` does that anyway.
+            // Emit no step if the replica did not move, or if it only left the breakpoint `done`. The next `advance`
+            // leaves `done` anyway.
             (None, _) | (Some(Gate::Done), None) => return,
             // Advance without a target breakpoint, because the breakpoints before `acquire` differ between strategies.
             (_, None) | (Some(Gate::Done), _) => None,

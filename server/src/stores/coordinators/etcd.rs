@@ -24,7 +24,8 @@ const MAX_REPLY_BYTES: usize = 1 << 20;
 /// gRPC status codes.
 const NOT_FOUND: i64 = 5;
 const FAILED_PRECONDITION: i64 = 9;
-/// The gRPC codes after which etcd may still execute the request: unknown, deadline exceeded and unavailable.
+/// The gRPC status codes that leave a request's outcome open, because etcd may still execute it: `UNKNOWN`,
+/// `DEADLINE_EXCEEDED` and `UNAVAILABLE`.
 const UNDECIDED: [i64; 3] = [2, 4, 14];
 
 /// An etcd client with a single connection. Dropping the client closes the socket immediately.

@@ -13,7 +13,7 @@ const DEBIAN_JAR: &str = "/usr/share/java/zookeeper.jar";
 const NO_ETCD: &str =
     "etcd 3.4 or newer was not found. Install it: sudo apt-get install etcd-server, or brew install etcd";
 const NO_ZOOKEEPER: &str = "ZooKeeper or Java was not found. Install both: sudo apt-get install zookeeper, or brew \
-                            install zookeeper. For a release that you have unpacked, set ZOOKEEPER_HOME";
+    install zookeeper. If you unpacked a ZooKeeper release yourself, set ZOOKEEPER_HOME to its folder";
 
 #[derive(Clone, Debug)]
 pub enum Installed {

@@ -130,7 +130,8 @@ impl Server {
             format!("--listen-peer-urls=unix://{PEER_SOCKET}"),
             format!("--initial-advertise-peer-urls=unix://{PEER_SOCKET}"),
             format!("--initial-cluster=default=unix://{PEER_SOCKET}"),
-            // Shorten the election timeout. With the default, a lease lasts at least 2 s and starting etcd takes 1 s.
+            // Shorten the election timeout. With the default, etcd grants no lease shorter than 2 s and takes 1 s to
+            // start.
             "--heartbeat-interval=20".to_owned(),
             "--election-timeout=100".to_owned(),
             "--auto-compaction-retention=5m".to_owned(),

@@ -97,7 +97,8 @@ impl ZooKeeper {
         let socket = TcpStream::connect((self.address.0.as_str(), self.address.1)).await?;
         socket.set_nodelay(true)?;
         let mut stream = FramedRead::new(socket, LengthDelimitedCodec::new());
-        // The protocol's version and the last transaction seen are both 0.
+        // The request starts with the protocol version and the id of the last transaction that the client saw. Both are
+        // 0.
         let mut request = vec![0; 12];
         request.put_i32(session.timeout_ms);
         request.put_i64(session.id);

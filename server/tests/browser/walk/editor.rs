@@ -33,7 +33,7 @@ pub async fn command_line(one: &Learner) {
     let console = one.console().await;
     assert!(console.iter().all(|line| line.contains("status of 422")), "{console:?}");
     one.give_file("input[type=file]", recorded.to_str().unwrap()).await;
-    // The temporary folder must exist until the browser has uploaded the file.
+    // Wait for the upload to finish before returning, because returning deletes the temporary folder.
     one.sees(".dock [name=finish]").await;
 }
 

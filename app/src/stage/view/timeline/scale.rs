@@ -13,7 +13,8 @@ const PADDING_AFTER: f64 = 92.0;
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Segment {
     pub from_us: u64,
-    /// The segment's end time. Times after the last segment are extrapolated from it.
+    /// The segment's end time. Positions of times after the last segment are extrapolated, unless that segment is a
+    /// gap.
     pub to_us: u64,
     /// The x position of the segment's start, in pixels.
     pub x: f64,
@@ -41,8 +42,8 @@ impl Scale {
         let mut starts: BTreeMap<u64, u64> = BTreeMap::new();
         for (from, to) in busy {
             let from = from.saturating_sub(before).max(origin_us);
-            // An ongoing period ends at the page's current time, which may lag behind the period's start. Clamp it to
-            // the start.
+            // An ongoing period ends at the page's current time, which may be earlier than the period's start. Make
+            // sure that the end is not before the start.
             let to = to.saturating_add(after).max(from);
             let end = starts.entry(from).or_default();
             *end = (*end).max(to);

@@ -11,7 +11,7 @@ const THREE_CARDS: i32 = 700;
 const FOUR_CARDS: i32 = 930;
 /// Below this width, the map uses the layout for narrow screens.
 const NARROW: i32 = 560;
-/// Gaps between groups of stores, and between Redis nodes. Narrow screens use half of them.
+/// The gap between groups of stores, and the gap between Redis nodes. Both are halved on narrow screens.
 const GAPS: (i32, i32) = (12, 4);
 
 /// A rectangle.
@@ -114,8 +114,8 @@ impl Geometry {
         x += unit(other) + wide;
         stores.push((Endpoint::Bank, Area { x, y, w: width - x, h }));
         let mut height = y + h;
-        // etcd and ZooKeeper each take the space of two Redis nodes. If those nodes are in use, place the box below
-        // them.
+        // The boxes of etcd and ZooKeeper each take the place of two Redis nodes. If those nodes are in use, the box
+        // goes below them instead.
         for (store, first) in [(Endpoint::Etcd, 2), (Endpoint::ZooKeeper, 4)] {
             if !is_used(stage, store) {
                 continue;

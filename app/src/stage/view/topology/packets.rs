@@ -98,11 +98,11 @@ fn is_stale(view: &MapView<'_>, packet: &Packet) -> bool {
 pub fn svg(view: &MapView<'_>) -> String {
     let mut out = String::new();
     let mut space = links::space(view);
-    let mut run_status: Vec<(&Packet, PacketPosition)> =
+    let mut in_flight: Vec<(&Packet, PacketPosition)> =
         view.stage.topology.packets.iter().filter_map(|packet| Some((packet, placed(view, packet)?))).collect();
     // Lay out waiting messages first, then the others from newest to oldest.
-    run_status.sort_by_key(|(packet, place)| (place.waits_us.is_none(), Reverse(packet.sent_us)));
-    for (packet, place) in run_status {
+    in_flight.sort_by_key(|(packet, place)| (place.waits_us.is_none(), Reverse(packet.sent_us)));
+    for (packet, place) in in_flight {
         draw(view, packet, place, &mut space, &mut out);
     }
     out

@@ -32,7 +32,7 @@ pub(super) enum ChaosStep {
 
 /// How many faults may be in force at the same time.
 const MAX_OPEN: usize = 2;
-/// The maximum number of breakpoints that replicas pass in a row, before the next fault is drawn.
+/// The maximum number of times that a replica is resumed from a breakpoint before the next fault is chosen.
 const MAX_MOVES: u64 = 4;
 /// The longest random wait in the sequence.
 const MAX_WAIT_MS: u64 = 40;

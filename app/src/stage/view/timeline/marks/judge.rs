@@ -73,7 +73,8 @@ impl MarkWriter<'_> {
     fn label(&mut self, placed: &PlacedOverlap, (taken_to, free_to): (f64, f64)) -> Option<f64> {
         let PlacedOverlap { overlap, from, to, open } = placed;
         let (from, to, open, w) = (*from, *to, *open, to - from);
-        // An ongoing overlap is labelled at its start. Omit the duration, which would force a redraw on every frame.
+        // Put the label of an ongoing overlap at the overlap's start. Omit the duration, because updating it would
+        // force a redraw on every frame.
         let text = if open { format!("{} inside", overlap.replicas.len()) } else { self.duration_text(overlap) };
         let chip = text_width(&text) + 28.0;
         let left = from - chip - 4.0;
