@@ -82,8 +82,7 @@ fn duplicate_from_before_a_change_is_not_reported() {
     let (stage, caption) = caption_of(&log);
     assert_eq!(caption.chip, None, "{caption:?}");
     assert!(
-        caption.why.contains("No slot of settle-invoices was due since the change")
-            && caption.why.contains("settled twice"),
+        caption.why.contains("No slot of settle-invoices has been due since") && caption.why.contains("settled twice"),
         "{caption:?}"
     );
     assert!(figures(&stage).iter().all(|figure| !figure.harm));

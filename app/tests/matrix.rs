@@ -5,7 +5,7 @@
 use std::sync::Arc;
 
 use app::matrix::{
-    Cell, CellName, Expected, MatrixPage, MatrixQuery, Measured, OpenedCell, Prediction, Race, Row, RunStatus, Score,
+    Cell, CellName, Expected, MatrixPage, MatrixQuery, Measured, OpenedCell, PendingRun, Prediction, Race, Row, Score,
 };
 use app::picture::strip::{RaceScale, strip};
 use app::picture::timeline::{FinishedRun, active_period};
@@ -26,7 +26,7 @@ fn runs() -> Vec<Arc<FinishedRun>> {
 }
 
 fn cell(strategy: &str) -> Cell {
-    Cell { strategy: strategy.to_owned(), applies: true, prediction: None, measured: None, run_status: None }
+    Cell { strategy: strategy.to_owned(), applies: true, prediction: None, measured: None, pending_run: None }
 }
 
 fn measured(coverage: Coverage) -> Option<Measured> {
@@ -48,7 +48,7 @@ fn cells() -> Vec<Cell> {
         Cell { prediction: prediction(true), measured: measured(Coverage::NotCovered), ..cell("pg-row-lock") },
         Cell { prediction: prediction(false), measured: measured(Coverage::NotCovered), ..cell("redis-set-nx") },
         Cell { prediction: prediction(false), measured: measured(Coverage::Inconclusive), ..cell("redlock") },
-        Cell { run_status: Some(RunStatus::Runs), ..cell("k8s-lease") },
+        Cell { pending_run: Some(PendingRun::Runs), ..cell("k8s-lease") },
     ]
 }
 
@@ -162,7 +162,7 @@ fn browser_can_read_the_data_of_the_page() {
 
 #[test]
 fn race_of_a_stored_run_counts_in_addition_to_the_table() {
-    let waiting = Cell { run_status: Some(RunStatus::Waits), ..cell("none") };
+    let waiting = Cell { pending_run: Some(PendingRun::Waits), ..cell("none") };
     let race = Race::new("c51e".repeat(8), "run c51e".to_owned(), String::new(), &[(waiting, None)]);
     assert!(render(MatrixPage { race, ..matrix(cells()) }).contains("1 running, 1 waiting"));
 }

@@ -29,7 +29,7 @@ fn three_replicas_inside_are_drawn_as_one_overlap() {
     let stage = Stage::of(&collision().events);
     let overlap_periods = overlap_periods(&stage, &settle_only());
     assert_eq!(overlap_periods.len(), 4);
-    assert!(overlap_periods.iter().all(|clash| clash.replicas == ["A", "B", "C"]));
+    assert!(overlap_periods.iter().all(|overlap| overlap.replicas == ["A", "B", "C"]));
     assert_eq!(overlap_periods[3].until_us, None, "the last overlap has not ended");
 }
 
@@ -198,7 +198,7 @@ fn tick_labels_do_not_cover_gaps() {
     let background = background(&stage, &scale, &lanes, (0.0, scale.x(stage.at_us)));
     let places =
         background.split("class=\"ax\"").filter_map(|before| before.rsplit_once("<text x=\"")?.1.split('"').next());
-    let gaps: Vec<_> = scale.segments.iter().filter(|piece| piece.gap).collect();
+    let gaps: Vec<_> = scale.segments.iter().filter(|segment| segment.gap).collect();
     assert!(!gaps.is_empty());
     for x in places.map(|x| x.parse::<f64>().unwrap()) {
         assert!(gaps.iter().all(|gap| x + 18.0 < gap.x || x - 18.0 > gap.x_to), "a label at {x} lies on a gap");

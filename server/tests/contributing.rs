@@ -74,8 +74,8 @@ fn examples_import_names_from_the_right_modules() {
     let imports = code.lines().filter_map(|line| line.strip_prefix("use ")?.rsplit_once("::"));
     for (path, names) in imports {
         let module = path.rsplit("::").next().unwrap();
-        // What `super` refers to depends on the example's folder.
-        if module != "super" {
+        // What `super` refers to depends on the example's folder, and a glob import has no names to check.
+        if module != "super" && names != "*;" {
             let content = modules.get(module).unwrap_or_else(|| panic!("CONTRIBUTING.md: there is no module {path}"));
             let missing: Vec<&str> = words(names).filter(|name| !content.contains(*name)).collect();
             assert!(missing.is_empty(), "CONTRIBUTING.md: the module {path} does not have {missing:?}");

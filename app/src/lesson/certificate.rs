@@ -22,17 +22,17 @@ pub struct CertificateData {
     pub at_ms: i64,
 }
 
-pub(super) fn main(proved: &CertificateData) -> AnyView {
-    let steps = proved.progress.progress();
+pub(super) fn main(data: &CertificateData) -> AnyView {
+    let steps = data.progress.steps();
     let tasks: usize = steps.iter().map(|step| step.tasks).sum();
     let done: usize = steps.iter().map(|step| step.done).sum();
-    let passed = proved.homework.passed();
+    let passed = data.homework.passed();
     let says = format!(
         "You completed {done} of {tasks} tasks of the guided lesson and {passed} of {} homework exercises, as of {} \
          (UTC). If you completed a task in a run, the proof is an event in that run's log. The run and the event are \
          named below the task. Proofs that were imported from a file are not checked.",
         EXERCISES.len(),
-        words::date(proved.at_ms)
+        words::date(data.at_ms)
     );
     let nothing = || view! { <p>"Nothing yet."</p> <p><a class="btn btn-main" href="/lesson">"To the lesson"</a></p> };
     view! {
@@ -40,8 +40,8 @@ pub(super) fn main(proved: &CertificateData) -> AnyView {
             <h1>"What was proved"</h1>
             <p class="ink2">{says}</p>
             {(done + passed == 0).then(nothing)}
-            {STEPS.iter().map(|step| tasks_of(step, proved)).collect_view()}
-            {homework(&proved.homework)}
+            {STEPS.iter().map(|step| tasks_of(step, data)).collect_view()}
+            {homework(&data.homework)}
             <p class="muted">"The verdict “No violation” applies only to the runs named here."</p>
         </main>
     }
@@ -54,12 +54,12 @@ fn section(title: String, items: impl Iterator<Item = AnyView>) -> Option<AnyVie
     (!items.is_empty()).then(|| view! { <section><h2>{title}</h2> <ul>{items}</ul></section> }.into_any())
 }
 
-fn tasks_of(step: &Step, proved: &CertificateData) -> Option<AnyView> {
-    let done = step.tasks.iter().filter(|task| proved.progress.is_done(step.number, task));
+fn tasks_of(step: &Step, data: &CertificateData) -> Option<AnyView> {
+    let done = step.tasks.iter().filter(|task| data.progress.is_done(step.number, task));
     let items = done.filter_map(|task| {
         let text = Lesson::step(step.number)?.task(task.id)?;
         let proofs = task.marks.iter().filter_map(|mark| {
-            let source = evidence(proved, proved.progress.proof(step.number, task.id, mark)?, task.check);
+            let source = evidence(data, data.progress.proof(step.number, task.id, mark)?, task.check);
             let mark = text.marks.get(*mark).map(|html| view! { ": " <span inner_html=html.clone()></span> });
             Some(view! { <p class="ev num">{source} {mark}</p> })
         });
@@ -84,14 +84,14 @@ fn homework(homework_progress: &HomeworkProgress) -> Option<AnyView> {
     section("Homework".to_owned(), items)
 }
 
-fn evidence(proved: &CertificateData, ProofAt { run, event }: &ProofAt, check: Check) -> AnyView {
+fn evidence(data: &CertificateData, ProofAt { run, event }: &ProofAt, check: Check) -> AnyView {
     let id = view! { <code>{run.clone()}</code> };
     match (event, check) {
         (0, Check::Log(_)) => "completed, but the id of the run was not saved".into_any(),
         (0, Check::Matrix(_)) => "predicted or measured on the failure matrix".into_any(),
         (0, Check::OwnRuns(_)) => "by running your own scenario".into_any(),
         (0, Check::Quiz(_)) => "answered in the quiz".into_any(),
-        _ if proved.here.contains(run) => {
+        _ if data.here.contains(run) => {
             view! { "run " <a href=format!("/runs/{run}?at={event}")>{id}</a> {format!(", event #{event}")} }.into_any()
         }
         _ => view! { "run " {id} {format!(", event #{event}; not on this server")} }.into_any(),

@@ -32,7 +32,7 @@ impl LessonProgress {
         task.marks.iter().all(|mark| self.proof(step, task.id, mark).is_some())
     }
 
-    pub fn progress(&self) -> Vec<StepProgress> {
+    pub fn steps(&self) -> Vec<StepProgress> {
         let steps = STEPS.iter().map(|step| StepProgress {
             number: step.number,
             title: step.title().to_owned(),

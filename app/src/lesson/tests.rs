@@ -162,7 +162,7 @@ fn an_invalid_text_is_reported() {
     assert_eq!(problems("A [[slot]]."), Vec::<String>::new());
     for (body, says) in [
         ("A [[slat]].", "glossary"),
-        (":::picture x\n:::", "no embed"),
+        (":::picture x\n:::", "unknown embed"),
         ("[covered](matrix:pg-lease)", "a claim must be"),
         ("[maybe](matrix:pg-lease/pause)", "a claim must be"),
         ("a <b>b</b>", "raw HTML"),

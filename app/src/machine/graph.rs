@@ -69,7 +69,7 @@ impl Graph {
     }
 
     pub fn columns(&self) -> usize {
-        self.grid_positions.iter().map(|spot| spot.column + 1).max().unwrap_or(0)
+        self.grid_positions.iter().map(|grid_position| grid_position.column + 1).max().unwrap_or(0)
     }
 }
 
@@ -97,11 +97,11 @@ fn grid_positions(edges: &[Edge], states: usize) -> Vec<GridPosition> {
         taken.push(column);
         columns[state] = Some(column);
     }
-    let spot = |(state, column): (usize, Option<usize>)| GridPosition {
+    let grid_position = |(state, column): (usize, Option<usize>)| GridPosition {
         column: column.unwrap_or(0),
         spine: spine.contains(&state),
     };
-    columns.into_iter().enumerate().map(spot).collect()
+    columns.into_iter().enumerate().map(grid_position).collect()
 }
 
 /// A depth-first search for the longest path. Ties go to the path with the fewest backward transitions, then to table

@@ -72,7 +72,7 @@ enum Routing {
     Inner,
 }
 
-fn band(from: GridPosition, to: GridPosition) -> Routing {
+fn routing(from: GridPosition, to: GridPosition) -> Routing {
     match (from.spine && to.spine, from.column, to.column) {
         (true, from, to) if to == from + 1 => Routing::Straight,
         (true, ..) => Routing::Outer,
@@ -83,7 +83,7 @@ fn band(from: GridPosition, to: GridPosition) -> Routing {
 
 /// A routing track that is shared by transitions with the same target state.
 struct Lane {
-    band: Routing,
+    routing: Routing,
     to: usize,
     from: f64,
     until: f64,
@@ -107,23 +107,24 @@ impl Layout {
     /// perpendicular to the main path, and is the same for all boxes.
     pub fn new(graph: &Graph, length: impl Fn(usize) -> f64, breadth: f64) -> Layout {
         let boxes = boxes(graph, length, breadth);
-        let bands: Vec<Routing> =
-            graph.edges.iter().map(|e| band(graph.grid_positions[e.from], graph.grid_positions[e.to])).collect();
-        let lanes = lanes(graph, &boxes, &bands);
-        let depth = |band: Routing| {
-            let levels = lanes.iter().filter(|lane| lane.band == band).map(|lane| lane.level + 1).max().unwrap_or(0);
+        let routings: Vec<Routing> =
+            graph.edges.iter().map(|e| routing(graph.grid_positions[e.from], graph.grid_positions[e.to])).collect();
+        let lanes = lanes(graph, &boxes, &routings);
+        let depth = |routing: Routing| {
+            let levels =
+                lanes.iter().filter(|lane| lane.routing == routing).map(|lane| lane.level + 1).max().unwrap_or(0);
             if levels == 0 { 0.0 } else { LANE_MARGIN + (levels - 1) as f64 * LANE_SPACING }
         };
         let spine = MARGIN + depth(Routing::Outer);
-        let is_two = graph.grid_positions.iter().any(|spot| !spot.spine);
+        let is_two = graph.grid_positions.iter().any(|grid_position| !grid_position.spine);
         let beside = spine + breadth + depth(Routing::Inner) + LANE_MARGIN;
         let place = |(state, one): (usize, &StateBox)| StateBox {
             across: if graph.grid_positions[state].spine { spine } else { beside },
             ..*one
         };
         let boxes: Vec<StateBox> = boxes.iter().enumerate().map(place).collect();
-        let ports = ports(graph, &boxes, &bands, &lanes);
-        let lane_at = |lane: &Lane| match lane.band {
+        let ports = ports(graph, &boxes, &routings, &lanes);
+        let lane_at = |lane: &Lane| match lane.routing {
             Routing::Outer => spine - LANE_MARGIN - lane.level as f64 * LANE_SPACING,
             _ => spine + breadth + LANE_MARGIN + lane.level as f64 * LANE_SPACING,
         };
@@ -132,14 +133,14 @@ impl Layout {
             ports.iter().find(own).map_or(boxes[state].middle(), |(_, along)| *along)
         };
         // Returns the position, perpendicular to the main path, of the box edge where a transition's line attaches.
-        let side = |state: usize, band: Routing| {
+        let side = |state: usize, routing: Routing| {
             let one = boxes[state];
-            let far = graph.grid_positions[state].spine && band != Routing::Outer;
+            let far = graph.grid_positions[state].spine && routing != Routing::Outer;
             if far { one.across + one.breadth } else { one.across }
         };
-        let routes = graph.edges.iter().zip(&bands).map(|(edge, band)| {
+        let routes = graph.edges.iter().zip(&routings).map(|(edge, routing)| {
             let (from, to) = (boxes[edge.from], boxes[edge.to]);
-            match band {
+            match routing {
                 Routing::Straight => {
                     let across = from.across + breadth / 2.0;
                     vec![(from.along + from.length, across), (to.along, across)]
@@ -150,11 +151,11 @@ impl Layout {
                     vec![(along, side(edge.from, Routing::Inner)), (along, side(edge.to, Routing::Inner))]
                 }
                 _ => {
-                    let is_its = |lane: &Lane| lane.band == *band && lane.to == edge.to;
+                    let is_its = |lane: &Lane| lane.routing == *routing && lane.to == edge.to;
                     let at = lanes.iter().position(is_its).unwrap_or(0);
                     let level = lanes.get(at).map_or(0.0, lane_at);
                     let (a, b) = (port(edge.from, at, false), port(edge.to, at, true));
-                    vec![(a, side(edge.from, *band)), (a, level), (b, level), (b, side(edge.to, *band))]
+                    vec![(a, side(edge.from, *routing)), (a, level), (b, level), (b, side(edge.to, *routing))]
                 }
             }
         });
@@ -167,8 +168,8 @@ impl Layout {
 
 fn boxes(graph: &Graph, length: impl Fn(usize) -> f64, breadth: f64) -> Vec<StateBox> {
     let mut widest = vec![0.0_f64; graph.columns()];
-    for (state, spot) in graph.grid_positions.iter().enumerate() {
-        widest[spot.column] = widest[spot.column].max(length(state));
+    for (state, grid_position) in graph.grid_positions.iter().enumerate() {
+        widest[grid_position.column] = widest[grid_position.column].max(length(state));
     }
     let mut starts = Vec::with_capacity(widest.len());
     let mut along = MARGIN;
@@ -176,25 +177,30 @@ fn boxes(graph: &Graph, length: impl Fn(usize) -> f64, breadth: f64) -> Vec<Stat
         starts.push(along);
         along += width + COLUMN_GAP;
     }
-    let place = |(state, spot): (usize, &GridPosition)| {
+    let place = |(state, grid_position): (usize, &GridPosition)| {
         let length = length(state);
-        StateBox { along: starts[spot.column] + (widest[spot.column] - length) / 2.0, across: 0.0, length, breadth }
+        StateBox {
+            along: starts[grid_position.column] + (widest[grid_position.column] - length) / 2.0,
+            across: 0.0,
+            length,
+            breadth,
+        }
     };
     graph.grid_positions.iter().enumerate().map(place).collect()
 }
 
 /// Builds the routing lanes for transition lines. Shorter lanes are placed first, each as close to the state boxes as
 /// possible without overlapping another lane.
-fn lanes(graph: &Graph, boxes: &[StateBox], bands: &[Routing]) -> Vec<Lane> {
+fn lanes(graph: &Graph, boxes: &[StateBox], routings: &[Routing]) -> Vec<Lane> {
     let mut lanes: Vec<Lane> = Vec::new();
-    for (edge, band) in graph.edges.iter().zip(bands) {
-        if !matches!(band, Routing::Outer | Routing::Inner) {
+    for (edge, routing) in graph.edges.iter().zip(routings) {
+        if !matches!(routing, Routing::Outer | Routing::Inner) {
             continue;
         }
         let (a, b) = (boxes[edge.from].middle(), boxes[edge.to].middle());
-        match lanes.iter_mut().find(|lane| lane.band == *band && lane.to == edge.to) {
+        match lanes.iter_mut().find(|lane| lane.routing == *routing && lane.to == edge.to) {
             Some(lane) => (lane.from, lane.until) = (lane.from.min(a).min(b), lane.until.max(a).max(b)),
-            None => lanes.push(Lane { band: *band, to: edge.to, from: a.min(b), until: a.max(b), level: 0 }),
+            None => lanes.push(Lane { routing: *routing, to: edge.to, from: a.min(b), until: a.max(b), level: 0 }),
         }
     }
     lanes.sort_by(|a, b| (a.until - a.from).total_cmp(&(b.until - b.from)));
@@ -205,7 +211,7 @@ fn lanes(graph: &Graph, boxes: &[StateBox], bands: &[Routing]) -> Vec<Lane> {
         // other lane by half a box at each end before testing for overlap.
         let meets = |other: &&Lane| {
             let reach = LANE_END_GAP + boxes[other.to].length / 2.0;
-            other.band == lane.band && other.from - reach < lane.until && lane.from < other.until + reach
+            other.routing == lane.routing && other.from - reach < lane.until && lane.from < other.until + reach
         };
         let taken: Vec<usize> = before.iter().filter(meets).map(|other| other.level).collect();
         lane.level = (0..=taken.len()).find(|level| !taken.contains(level)).unwrap_or(taken.len());
@@ -215,10 +221,10 @@ fn lanes(graph: &Graph, boxes: &[StateBox], bands: &[Routing]) -> Vec<Lane> {
 
 /// Places the ports, where lines attach to state boxes. On each box edge, ports of backward lines come before ports of
 /// forward lines. Within each group, they are ordered so that their lines do not cross.
-fn ports(graph: &Graph, boxes: &[StateBox], bands: &[Routing], lanes: &[Lane]) -> Vec<(Port, f64)> {
+fn ports(graph: &Graph, boxes: &[StateBox], routings: &[Routing], lanes: &[Lane]) -> Vec<(Port, f64)> {
     let mut ports: Vec<Port> = Vec::new();
-    for (edge, band) in graph.edges.iter().zip(bands) {
-        let Some(lane) = lanes.iter().position(|lane| lane.band == *band && lane.to == edge.to) else { continue };
+    for (edge, routing) in graph.edges.iter().zip(routings) {
+        let Some(lane) = lanes.iter().position(|lane| lane.routing == *routing && lane.to == edge.to) else { continue };
         let mut add = |state: usize, other: usize, enters: bool| {
             if ports.iter().any(|port| (port.state, port.lane, port.enters) == (state, lane, enters)) {
                 return;
@@ -228,17 +234,17 @@ fn ports(graph: &Graph, boxes: &[StateBox], bands: &[Routing], lanes: &[Lane]) -
             // The farther a lane is from the box, the nearer its port is to the box's centre. This keeps the lines of
             // different lanes from crossing.
             let towards = if is_forward { 1.0 / level } else { -1.0 / level };
-            let outer = *band == Routing::Outer;
+            let outer = *routing == Routing::Outer;
             ports.push(Port { state, outer, lane, enters, towards });
         };
         add(edge.from, edge.to, false);
         add(edge.to, edge.from, true);
     }
     let is_facing = |state: usize| {
-        let of = |(edge, band): (&super::graph::Edge, &Routing)| {
-            *band == Routing::Facing && (edge.from == state || edge.to == state)
+        let of = |(edge, routing): (&super::graph::Edge, &Routing)| {
+            *routing == Routing::Facing && (edge.from == state || edge.to == state)
         };
-        graph.edges.iter().zip(bands).any(of)
+        graph.edges.iter().zip(routings).any(of)
     };
     let mut placed = Vec::with_capacity(ports.len());
     for (state, one) in boxes.iter().enumerate() {

@@ -3,7 +3,7 @@
 use locks::matrix::{Coverage, Limit};
 use serde::{Deserialize, Serialize};
 
-use super::{Cell, Measured, Prediction, Row, RunStatus};
+use super::{Cell, Measured, PendingRun, Prediction, Row};
 use crate::page::agreement::Agreement;
 
 pub(super) const NOT_APPLICABLE: &str = "this fault does not apply to this strategy";
@@ -17,7 +17,7 @@ pub enum CellState<'a> {
     Unpredicted,
     /// The learner has made a prediction, but the cell has not been run yet.
     Predicted(Prediction),
-    RunStatus(RunStatus),
+    Pending(PendingRun),
     Measured(&'a Measured),
 }
 
@@ -37,9 +37,9 @@ pub(super) fn coverage_text(coverage: Coverage, limit: Option<Limit>) -> String 
 
 impl Cell {
     pub fn state(&self) -> CellState<'_> {
-        match (self.applies, self.run_status, &self.measured, self.prediction) {
+        match (self.applies, self.pending_run, &self.measured, self.prediction) {
             (false, ..) => CellState::NotApplicable,
-            (_, Some(run_status), ..) => CellState::RunStatus(run_status),
+            (_, Some(pending_run), ..) => CellState::Pending(pending_run),
             (_, _, Some(measured), _) => CellState::Measured(measured),
             (.., Some(prediction)) => CellState::Predicted(prediction),
             _ => CellState::Unpredicted,
@@ -66,7 +66,7 @@ impl Cell {
         match self.state() {
             CellState::Unpredicted | CellState::Predicted(_) => true,
             CellState::Measured(measured) => measured.outdated || measured.coverage == Coverage::Inconclusive,
-            CellState::NotApplicable | CellState::RunStatus(_) => false,
+            CellState::NotApplicable | CellState::Pending(_) => false,
         }
     }
 }
@@ -140,7 +140,7 @@ mod tests {
     use super::*;
 
     fn cell() -> Cell {
-        Cell { strategy: "redlock".to_owned(), applies: true, prediction: None, measured: None, run_status: None }
+        Cell { strategy: "redlock".to_owned(), applies: true, prediction: None, measured: None, pending_run: None }
     }
 
     fn prediction(covered: bool) -> Option<Prediction> {
@@ -157,8 +157,8 @@ mod tests {
         let predicted = Cell { prediction: prediction(true), ..cell() };
         assert!(matches!(predicted.state(), CellState::Predicted(Prediction { covered: true, .. })));
         let running =
-            Cell { run_status: Some(RunStatus::Runs), measured: measured(Coverage::Covered), ..predicted.clone() };
-        assert_eq!(running.state(), CellState::RunStatus(RunStatus::Runs), "a new run hides the old result");
+            Cell { pending_run: Some(PendingRun::Runs), measured: measured(Coverage::Covered), ..predicted.clone() };
+        assert_eq!(running.state(), CellState::Pending(PendingRun::Runs), "a new run hides the old result");
         let shown = Cell { measured: measured(Coverage::Covered), ..predicted };
         assert!(matches!(shown.state(), CellState::Measured(_)));
         let not_applicable = Cell { applies: false, ..shown };

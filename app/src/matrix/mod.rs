@@ -53,12 +53,12 @@ impl MatrixPage {
     }
 
     /// Returns the status of every queued or active run, in both the matrix and the strategy comparison.
-    fn unfinished_runs(&self) -> impl Iterator<Item = RunStatus> {
+    fn unfinished_runs(&self) -> impl Iterator<Item = PendingRun> {
         // If the strategies are compared on a fault from the matrix, the comparison shares the runs of that matrix row.
         // Do not count those runs twice.
         let is_row = self.rows.iter().any(|row| row.fault == self.race.script);
         let race = self.race.lines.iter().filter(move |_| !is_row).map(|line| &line.cell);
-        self.cells().chain(race).filter_map(|cell| cell.run_status)
+        self.cells().chain(race).filter_map(|cell| cell.pending_run)
     }
 
     /// The strategy to display on narrow screens, which fit only one column. Defaults to the first strategy other than
@@ -90,7 +90,7 @@ pub struct Cell {
     /// The latest result.
     pub measured: Option<Measured>,
     /// Whether a run for this matrix cell is queued or in progress. `None` if there is no such run.
-    pub run_status: Option<RunStatus>,
+    pub pending_run: Option<PendingRun>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -129,7 +129,7 @@ impl Measured {
 
 /// The state of an unfinished run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum RunStatus {
+pub enum PendingRun {
     /// The run is queued.
     Waits,
     Runs,

@@ -7,7 +7,7 @@ use locks::matrix::{Coverage, Figures};
 use locks::strategy::{self, LockAt};
 
 use super::cell::NOT_APPLICABLE;
-use super::{Cell, CellState, Measured, Race, RaceLine, RacePictures, RaceVerdict, RunStatus};
+use super::{Cell, CellState, Measured, PendingRun, Race, RaceLine, RacePictures, RaceVerdict};
 use crate::picture::strip::{RaceScale, lane_names, strip};
 use crate::picture::timeline::FinishedRun;
 use crate::stage::Stage;
@@ -31,8 +31,8 @@ fn line(cell: &Cell, run: Option<&FinishedRun>, scales: [RaceScale; 2]) -> RaceL
     let reason = match cell.state() {
         CellState::Measured(result) => return measured_line(cell, result, run, scales),
         CellState::NotApplicable => NOT_APPLICABLE,
-        CellState::RunStatus(RunStatus::Runs) => "runs …",
-        CellState::RunStatus(RunStatus::Waits) => "waits for its turn",
+        CellState::Pending(PendingRun::Runs) => "runs …",
+        CellState::Pending(PendingRun::Waits) => "waits for its turn",
         CellState::Unpredicted | CellState::Predicted(_) => "not run yet",
     };
     let notes = vec![lock_location(&cell.strategy)];

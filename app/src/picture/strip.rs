@@ -78,7 +78,7 @@ pub fn strip(run: &FinishedRun, scale: RaceScale, has_text: bool, label: &str) -
         shapes: vec![Shape::path(grid.concat(), "axl")],
     };
     painter.overlaps();
-    painter.stops();
+    painter.downtimes();
     painter.waits();
     painter.sections();
     painter.holds();
@@ -131,8 +131,8 @@ impl Painter<'_> {
         }
     }
 
-    fn stops(&mut self) {
-        for stop in &self.stage.track.stops {
+    fn downtimes(&mut self) {
+        for stop in &self.stage.track.downtimes {
             let Some((top, height)) = self.bar(&stop.replica) else { continue };
             let (from, to) = self.x_range(stop.span);
             let area = [from, top + height + self.lane_height / 12.0, to - from, (self.lane_height / 5.0).min(5.0)];

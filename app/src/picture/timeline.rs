@@ -103,7 +103,7 @@ pub fn active_period(stage: &Stage) -> (u64, u64) {
 /// Removes the process exits after the run's last activity. They belong to the normal shutdown and are not faults.
 pub fn without_shutdown(mut stage: Stage) -> Stage {
     let (_, end) = active_period(&stage);
-    stage.track.stops.retain(|stop| stop.span.0 <= end);
+    stage.track.downtimes.retain(|stop| stop.span.0 <= end);
     stage
 }
 

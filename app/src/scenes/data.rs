@@ -135,7 +135,7 @@ pub struct Hints {
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StoredResult {
-    /// The id of the run that the hints apply to.
+    /// The id of the run that produced the result.
     pub run: String,
     pub result: RunResult,
 }

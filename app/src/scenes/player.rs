@@ -31,7 +31,7 @@ pub(super) fn start(state: SceneState) {
             state.refresh();
         }
         // Suspend playback while the tab is hidden, because a result counts only once the learner has seen it.
-        let is_playing = matches!(state.moment(), Phase::Watch | Phase::Step) && !document().hidden();
+        let is_playing = matches!(state.phase(), Phase::Watch | Phase::Step) && !document().hidden();
         if !is_playing && state.is_skipping.get() {
             state.is_skipping.set(false);
         }
@@ -56,7 +56,7 @@ fn poll_ms(state: SceneState) -> Option<f64> {
 
 /// Returns how long to show the current frame. A caption adds reading time only on its first appearance in the run.
 fn frame_ms(state: SceneState) -> f64 {
-    if state.is_skipping.get() || state.moment() == Phase::Step {
+    if state.is_skipping.get() || state.phase() == Phase::Step {
         return 0.0;
     }
     let learned = state.learned.read();

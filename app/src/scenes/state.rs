@@ -122,7 +122,7 @@ impl SceneState {
         self.page(|page| page.scenes.iter().all(|scene| self.learned.read().is_complete(scene)))
     }
 
-    pub(crate) fn moment(self) -> Phase {
+    pub(crate) fn phase(self) -> Phase {
         let learned = self.learned.read();
         let Some(run) = &learned.run else {
             return self.scene(|scene| match scene.activity {

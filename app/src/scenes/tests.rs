@@ -70,20 +70,20 @@ fn state(is_by_hand: bool) -> SceneState {
 fn question_and_result_wait_until_the_picture_has_reached_them() {
     Owner::new().with(|| {
         let state = state(false);
-        assert_eq!(state.moment(), Phase::Predict);
+        assert_eq!(state.phase(), Phase::Predict);
         state.show(learned(4, RunStatus::Stopped));
-        assert_eq!((state.at.get(), state.moment()), (0, Phase::Watch));
+        assert_eq!((state.at.get(), state.phase()), (0, Phase::Watch));
         state.at.set(3);
-        assert_eq!(state.moment(), Phase::Stop);
+        assert_eq!(state.phase(), Phase::Stop);
 
         let mut ended = learned(6, RunStatus::Ended);
         state.show(ended.clone());
-        assert_eq!((state.at.get(), state.moment()), (3, Phase::Watch));
+        assert_eq!((state.at.get(), state.phase()), (3, Phase::Watch));
         state.at.set(5);
-        assert_eq!(state.moment(), Phase::Watch, "the server has not stored the result yet");
+        assert_eq!(state.phase(), Phase::Watch, "the server has not stored the result yet");
         ended.results.insert("both".to_owned(), StoredResult { run: "r".to_owned(), result: RunResult::default() });
         state.show(ended);
-        assert_eq!(state.moment(), Phase::Keep);
+        assert_eq!(state.phase(), Phase::Keep);
     });
 }
 
@@ -95,7 +95,7 @@ fn picture_follows_a_move_that_is_taken_back() {
         state.show(waiting(5));
         state.at.set(4);
         state.show(waiting(3));
-        assert_eq!((state.at.get(), state.moment()), (2, Phase::Step));
+        assert_eq!((state.at.get(), state.phase()), (2, Phase::Step));
     });
 }
 

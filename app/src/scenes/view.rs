@@ -118,7 +118,7 @@ fn stage(state: SceneState) -> AnyView {
 /// hand.
 fn announcement(state: SceneState) -> String {
     let caption = || state.frame(|frame| frame.caption.clone());
-    let text = match state.moment() {
+    let text = match state.phase() {
         Phase::Watch if state.is_paused.get() => caption(),
         Phase::Step => caption(),
         Phase::Stop => Some("Playback is paused for a question.".to_owned()),

@@ -128,8 +128,7 @@ impl Stage {
         }
     }
 
-    /// Records that a slot became due or was fired. If it is the newest slot of its cron schedule, it is also added to
-    /// the timeline.
+    /// If `slot` is the newest of its cron schedule, stores it as the latest and adds it to the timeline.
     fn note_slot(&mut self, event: &Event, slot: &Slot) {
         let latest = self.slots.get(&slot.schedule);
         if latest.is_none_or(|latest| latest.fire_ms < slot.fire_ms) {

@@ -65,7 +65,8 @@ pub enum EntryKind {
     Action(Value),
     /// Opens a submenu.
     Submenu(Vec<Entry>),
-    /// A disabled entry, for an action that this run cannot perform. For example, a failover needs a Redis replica.
+    /// A disabled entry. Either the lab does not manage the store's process, or the run has no Redis standby to fail
+    /// over to.
     Unavailable,
 }
 

@@ -125,7 +125,7 @@ impl Stage {
 
     /// Picks the event at which the page of a finished run opens: the first violation, or else the first critical
     /// section. For an overlap, this is the last event before the overlap ends. Returns `None` to open at the end of
-    /// the run.
+    /// the run, for example if the only violation is a missed slot.
     pub fn opening<'a>(&self, events: impl IntoIterator<Item = &'a Event>) -> Option<u64> {
         let verdict = self.whole_verdict();
         let certain = |found: &&Finding| found.certain;

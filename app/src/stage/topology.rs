@@ -180,7 +180,7 @@ impl Topology {
             }
             Kind::Process { process: ProcessName::Replica(name), state: ProcessState::Gone, .. } => {
                 // Drop the delivered requests of a dead replica, because it will never read the replies. Keep requests
-                // that are still in transit.
+                // that are still in transit, because they may yet arrive.
                 self.packets.retain(|packet| packet.replica != *name || packet.passed_us.is_none());
             }
             Kind::FaultBegan { what, .. } => self.push_fault(what, true, at),

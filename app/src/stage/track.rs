@@ -133,7 +133,7 @@ pub struct Track {
     pub waits: Vec<Wait>,
     pub effects: Vec<Effect>,
     pub flights: Vec<InFlightEffect>,
-    pub stops: Vec<Downtime>,
+    pub downtimes: Vec<Downtime>,
     pub causes: Vec<Cause>,
 }
 
@@ -185,7 +185,7 @@ impl Track {
     pub(super) fn end_all(&mut self, at_us: u64) {
         self.sections.iter_mut().for_each(|section| close_section(section, at_us));
         self.waits.iter_mut().for_each(|wait| _ = wait.span.1.get_or_insert(at_us));
-        self.stops.iter_mut().for_each(|stop| _ = stop.span.1.get_or_insert(at_us));
+        self.downtimes.iter_mut().for_each(|stop| _ = stop.span.1.get_or_insert(at_us));
     }
 
     pub(super) fn begin_wait(&mut self, id: &AttemptId, schedule: String, at_us: u64) {
@@ -217,11 +217,11 @@ impl Track {
     }
 
     pub(super) fn begin_stop(&mut self, replica: &str, at_us: u64, dead: bool) {
-        push(&mut self.stops, Downtime { replica: replica.to_owned(), span: (at_us, None), dead });
+        push(&mut self.downtimes, Downtime { replica: replica.to_owned(), span: (at_us, None), dead });
     }
 
     pub(super) fn end_stop(&mut self, replica: &str, at_us: u64) {
-        for stop in self.stops.iter_mut().filter(|stop| stop.replica == replica) {
+        for stop in self.downtimes.iter_mut().filter(|stop| stop.replica == replica) {
             stop.span.1.get_or_insert(at_us);
         }
     }

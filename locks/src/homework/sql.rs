@@ -42,7 +42,7 @@ pub fn install_look_gate(table: &str) -> Step {
 }
 
 /// Waits until the clock is just past a multiple of 100 ms, in the first half of a second. Statements that round
-/// timestamps then behave the same in every run.
+/// timestamps to seconds or tenths of a second then behave the same in every run.
 pub fn align_to_tenth() -> Step {
     const SQL: &str = "select pg_sleep((case when at < 0.1 then 0.102 when at < 0.2 then 0.202 when at < 0.3 then \
                        0.302 else 1.102 end - at)::float8) from (select mod(extract(second from \

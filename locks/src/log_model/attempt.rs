@@ -54,8 +54,8 @@ impl Attempt {
         }
     }
 
-    /// Updates the attempt from one of its events. The slot and the lock are read from any event that has them, because
-    /// a log segment may begin in the middle of an attempt.
+    /// Updates the attempt from one of its events. A log segment may begin after the attempt's `SlotDue` event, so the
+    /// slot and the lock are also read from some later events.
     pub fn apply(&mut self, kind: &Kind, at: Moment) {
         match kind {
             Kind::SlotDue { slot, lock, .. } | Kind::SlotTaken { slot, lock, .. } => {

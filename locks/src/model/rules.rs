@@ -91,7 +91,7 @@ pub enum NodeFault {
 pub struct Rules<'a, S> {
     /// The initial state machine of each replica.
     pub strategies: &'a [S; 2],
-    /// Only the lease and handler settings are used.
+    /// The run's settings. The rules read only those for the lease and the handler.
     pub setup: &'a Setup,
     pub bounds: &'a Bounds,
 }

@@ -132,8 +132,8 @@ pub struct Observations {
     pub entered_without_lock: bool,
     /// Whether a release or renewal changed another replica's grant.
     pub foreign_change: bool,
-    /// Set if a replica waits for a lock whose holder has crashed. Contains the waiting replica and the time of the
-    /// crash.
+    /// Set if one replica crashed while the other was waiting for the lock. Contains the waiting replica and the time
+    /// of the crash.
     pub awaits_lock_of_dead: Option<(usize, At)>,
 }
 

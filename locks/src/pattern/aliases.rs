@@ -70,7 +70,7 @@ const LABELS: &[(&str, &str)] = &[
     ("claim lost, refused or not sent, or slot's outcome unknown", "claim failed, or the slot must not run again"),
     (
         "sink answered, idle limit, connection lost, or cancelled",
-        "reply received, lock not trusted, or attempt cancelled",
+        "effect answered, lock may be lost, or attempt cancelled",
     ),
     ("idle limit reached or cancelled, and session lost", "did not enter, and the connection is lost"),
     ("left before Postgres answered the effect's statement", "left before Postgres confirmed the write"),

@@ -16,7 +16,7 @@ use crate::strategy::{Strategy, dispatch_model};
 
 #[derive(Clone, Debug)]
 pub struct SearchResult {
-    pub way: Option<Counterexample>,
+    pub counterexample: Option<Counterexample>,
     /// The number of different states that were checked.
     pub states: usize,
     /// The search depth that was completed. No counterexample has this many moves or fewer.
@@ -52,8 +52,8 @@ impl ModelVisitor for Search<'_> {
             let mut shortest: Option<(usize, Vec<Move>)> = None;
             for (path, before) in std::mem::take(&mut level) {
                 if must_stop(seen.len()) {
-                    let way = shortest.map(|(_, path)| Counterexample::new(scope, harm, &path));
-                    return SearchResult { way, states: seen.len(), safe_moves, was_stopped: true };
+                    let counterexample = shortest.map(|(_, path)| Counterexample::new(scope, harm, &path));
+                    return SearchResult { counterexample, states: seen.len(), safe_moves, was_stopped: true };
                 }
                 for (next, mut state) in moves.after(&before) {
                     // Clear the recorded observations before hashing. They do not affect later moves, but would make
@@ -74,14 +74,14 @@ impl ModelVisitor for Search<'_> {
             }
             if let Some((_, path)) = shortest {
                 return SearchResult {
-                    way: Some(Counterexample::new(scope, harm, &path)),
+                    counterexample: Some(Counterexample::new(scope, harm, &path)),
                     states: seen.len(),
                     safe_moves,
                     was_stopped: false,
                 };
             }
         }
-        SearchResult { way: None, states: seen.len(), safe_moves: MAX_MOVES, was_stopped: false }
+        SearchResult { counterexample: None, states: seen.len(), safe_moves: MAX_MOVES, was_stopped: false }
     }
 }
 
@@ -89,7 +89,7 @@ impl SearchResult {
     /// Summarizes the result for the user. The result holds for the model only, not for real stores.
     pub fn summary(&self) -> String {
         let SearchResult { states, safe_moves, .. } = self;
-        match (&self.way, self.was_stopped) {
+        match (&self.counterexample, self.was_stopped) {
             (Some(_), _) => "The shortest way in the model:".to_owned(),
             (None, false) => format!(
                 "The model checker could not cause this failure in up to {safe_moves} moves ({states} states \

@@ -9,14 +9,14 @@ fn setup(strategy: &str, guard: &[Guard], sink: SinkName) -> Setup {
     Setup { strategy: strategy.into(), guard: guard.to_vec(), sink, ..Setup::live() }
 }
 
-fn way(setup: &Setup, harm: Harm) -> Option<Counterexample> {
-    search(&Scope::of(setup).unwrap(), harm, &|_| false).unwrap().way
+fn counterexample(setup: &Setup, harm: Harm) -> Option<Counterexample> {
+    search(&Scope::of(setup).unwrap(), harm, &|_| false).unwrap().counterexample
 }
 
 #[test]
 fn a_paused_holder_is_the_shortest_path_to_two_holders() {
     assert_eq!(
-        way(&setup("pg-lease", &[], Bank), Harm::TwoHolders).unwrap().moves,
+        counterexample(&setup("pg-lease", &[], Bank), Harm::TwoHolders).unwrap().moves,
         [
             "A gets the slot, takes the lock, does the work and is about to pay.",
             "A is paused for 3 s, longer than the lease.",
@@ -45,7 +45,8 @@ fn strategy_variant_guard_and_sink_decide_which_harm_is_possible() {
         (setup("pg-skip-locked/reads-before-lock", &[], Ledger), [3, 0, 0]),
         (setup("k8s-lease", &[], Bank), [4, 5, 3]),
     ] {
-        let moves = Harm::ALL.map(|harm| way(&setup, harm).map(|way| way.moves).unwrap_or_default());
+        let moves = Harm::ALL
+            .map(|harm| counterexample(&setup, harm).map(|counterexample| counterexample.moves).unwrap_or_default());
         assert_eq!(
             moves.each_ref().map(Vec::len),
             expected,
@@ -61,8 +62,10 @@ fn strategy_variant_guard_and_sink_decide_which_harm_is_possible() {
 fn work_longer_than_the_lease_is_lost_without_a_fault_unless_the_lease_is_renewed() {
     let long = Setup { lease_ms: 20_000, work_ms: 60_000, ..setup("pg-lease", &[], Bank) };
     assert!(Scope::of(&long).unwrap().describe().concat().contains("lease 3000 ms, work 6000 ms"));
-    assert!(way(&long, Harm::Lost).unwrap().moves.iter().all(|text| text.contains("stops working")));
-    assert!(way(&Setup { renew: true, ..long }, Harm::Lost).unwrap().moves.contains(&"A crashes.".to_owned()));
+    assert!(counterexample(&long, Harm::Lost).unwrap().moves.iter().all(|text| text.contains("stops working")));
+    assert!(
+        counterexample(&Setup { renew: true, ..long }, Harm::Lost).unwrap().moves.contains(&"A crashes.".to_owned())
+    );
 }
 
 #[test]
@@ -70,9 +73,9 @@ fn every_strategy_and_variant_has_a_counterexample_that_is_a_valid_scenario() {
     for info in strategy::ALL {
         let variants = info.mutants.iter().map(|mutant| format!("{}/{}", info.name, mutant.name));
         for name in variants.chain([info.name.to_owned()]) {
-            let ways = Harm::ALL.map(|harm| way(&setup(&name, &[], Bank), harm));
+            let ways = Harm::ALL.map(|harm| counterexample(&setup(&name, &[], Bank), harm));
             assert!(ways.iter().any(Option::is_some), "{name}");
-            for text in ways.into_iter().flatten().map(|way| way.scenario.to_toml()) {
+            for text in ways.into_iter().flatten().map(|counterexample| counterexample.scenario.to_toml()) {
                 Scenario::parse(&text).expect(&text);
             }
         }
@@ -90,8 +93,10 @@ fn a_stopped_search_claims_only_the_depth_that_it_finished() {
 fn extreme_times_give_a_valid_scenario() {
     for (lease_ms, work_ms) in [(51, 0), (51, u64::MAX), (u64::MAX, 0), (u64::MAX, u64::MAX)] {
         for name in ["pg-lease", "pg-advisory"] {
-            let text =
-                way(&Setup { lease_ms, work_ms, ..setup(name, &[], Bank) }, Harm::Lost).unwrap().scenario.to_toml();
+            let text = counterexample(&Setup { lease_ms, work_ms, ..setup(name, &[], Bank) }, Harm::Lost)
+                .unwrap()
+                .scenario
+                .to_toml();
             Scenario::parse(&text).expect(&text);
         }
     }

@@ -211,7 +211,7 @@ pub enum Output<O> {
         /// ignores deadlines.
         not_after: Option<At>,
         /// The database session in whose open transaction the effect must be written. Applies only to the `ledger`
-        /// sink. If that session has lost its connection, nothing is written.
+        /// sink. Nothing is written if that session has lost its connection since its last command.
         within: Option<Session>,
     },
     /// Leave the critical section. Answered by `Left`. The driver drops the attempt's commands that are still held at a

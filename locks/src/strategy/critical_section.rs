@@ -1,9 +1,9 @@
 //! The critical section of one attempt: enter, work, send the side effect, leave. All strategies share this code. It
 //! knows nothing about locks or stores: each strategy sends its own commands.
 //!
-//! The handler is stopped when the grant's deadline passes. There is one exception: the deadline is not checked while
-//! the attempt waits at the breakpoint `effect`. That breakpoint simulates a process pause after the last check, which
-//! no code can prevent.
+//! The handler is stopped when the grant's deadline passes, unless the handler is `stubborn`. The deadline is not
+//! checked while the attempt waits at the breakpoint `effect`. That breakpoint simulates a process pause after the last
+//! check, which no code can prevent.
 
 use super::{EffectAnswer, Input, Output, Session, WorkEnd};
 use crate::ids::{At, AttemptId, Endpoint, Token};
@@ -125,8 +125,8 @@ impl CriticalSection {
         }
     }
 
-    /// Returns `None` until the attempt has left the critical section. After that, returns `Some(None)` until the side
-    /// effect is answered, and then `Some(Some(outcome))`.
+    /// Returns `None` until the attempt has left the critical section, and then `Some(outcome)`. `outcome` is `None` if
+    /// the attempt left before its side effect was answered.
     pub fn exit(&self) -> Option<Option<AttemptEnd>> {
         (self.state == SectionState::Outside).then_some(self.end)
     }

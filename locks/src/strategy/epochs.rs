@@ -1,12 +1,14 @@
 //! Epochs (fencing tokens) for strategies whose store cannot generate them.
 //!
-//! Before each lock request, the replica "mints" an epoch from a Postgres sequence. After the grant, it "publishes" the
-//! epoch in the table `lock_epochs`. Replicas may get the lock in a different order than they minted. A replica that
-//! finds a higher epoch already published has been "overtaken".
+//! The replica "mints" an epoch from a Postgres sequence. After the grant, it "publishes" the epoch in the table
+//! `lock_epochs`. Replicas may publish in a different order than they minted. A replica that finds a higher epoch
+//! already published has been "overtaken".
 //!
-//! With a lease, a delayed `publish` may arrive long after the release. Lease strategies therefore publish by
-//! compare-and-set, against the epoch that they read when minting. Locks that are bound to a transaction need no such
-//! check, because their `publish` cannot outlive the lock.
+//! `LeaseMachine` and `pg-row-lock` mint before they request the lock. Recipes mint after the grant, and then confirm
+//! that they still hold the lock.
+//!
+//! A delayed `publish` may arrive long after the release. `LeaseMachine` therefore publishes by compare-and-set,
+//! against the epoch that it read when minting. The other strategies only require the new epoch to be higher.
 
 /// Takes the next epoch from the sequence.
 pub(super) const MINT: &str = "select nextval('lock_epochs_minted')";

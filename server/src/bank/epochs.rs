@@ -1,6 +1,6 @@
 //! Reads a lock's current epoch (fencing token) from the lock database, for the bank's `current-epoch` check. The row
-//! stays locked until the bank has committed. Otherwise the lock could change hands between the check and the commit,
-//! and the bank would accept a payment from the former holder.
+//! stays locked until the bank has committed. Otherwise a new holder could store its epoch between the check and the
+//! commit, and the bank would accept a payment from the former holder.
 
 use locks::ids::LockName;
 use sqlx::postgres::PgConnectOptions;

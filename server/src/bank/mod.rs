@@ -43,7 +43,7 @@ const CLOSE_LIMIT: Duration = Duration::from_secs(10);
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Settled {
     /// The time of the commit, in microseconds of the machine's monotonic clock. With the `current-epoch` guard, the
-    /// lock is guaranteed not to have changed hands between the check and this time.
+    /// lock's epoch cannot have changed between the check and this time.
     pub at_us: u64,
     pub attempt: AttemptId,
     pub lock: LockName,

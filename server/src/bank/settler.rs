@@ -81,8 +81,8 @@ impl Settler {
         };
         let committed = self.commit(connection, id).await;
         let at_us = now_us();
-        // Report the payment before unlocking the epoch's row. No other replica can acquire the lock while that row is
-        // locked, so the payment's timestamp is earlier than that of the next grant.
+        // Report the payment before unlocking the epoch's row. The next holder cannot store its epoch until then, so
+        // the payment's timestamp is earlier than that of the next `granted` event.
         if committed.is_ok() {
             let Settlement { attempt, lock, slot, epoch, .. } = settlement.clone();
             // Ignore a failed send: the receiver may be gone.

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use locks::event::{EffectAnswer, Event, Kind};
 use locks::guard::Guard;
-use locks::homework::break_it::moves::{PARTS, Part, Submission};
+use locks::homework::break_it::moves::{BreakAnswer, PARTS, Part};
 use locks::homework::{Failure, Graded, Mistake};
 use locks::judge::Verdict;
 use locks::scenario::Scenario;
@@ -17,7 +17,7 @@ use crate::run::runner::{Finished, Outcome, run};
 /// Grades all three parts of the exercise. Parts 1 and 2 are run as scenarios. Part 3 asks why a guard would prevent
 /// the failure in part 1, so that scenario is run again with the guard.
 pub(super) async fn grade(lab: &Lab, text: &str, progress: &Progress) -> Graded {
-    let answer = match Submission::read(text) {
+    let answer = match BreakAnswer::read(text) {
         Ok(answer) => answer,
         Err(mistake) => return Graded::YourError(mistake),
     };
@@ -70,7 +70,7 @@ pub(super) async fn grade(lab: &Lab, text: &str, progress: &Progress) -> Graded 
 }
 
 /// Runs the scenarios for parts 1 and 2 of the exercise concurrently.
-async fn play_both(lab: &Lab, answer: &Submission, progress: &Progress) -> [Finished; 2] {
+async fn play_both(lab: &Lab, answer: &BreakAnswer, progress: &Progress) -> [Finished; 2] {
     let part = |index: usize| play(lab, &answer.parts[index].0, PARTS[index].name, progress);
     let (first, second) = tokio::join!(part(0), part(1));
     [first, second]
@@ -82,7 +82,7 @@ async fn play(lab: &Lab, scenario: &Scenario, part: &str, progress: &Progress) -
 }
 
 /// Returns the learner's scenario from part 1, with the fencing check `current-epoch` enabled.
-fn with_guard(answer: &Submission) -> Scenario {
+fn with_guard(answer: &BreakAnswer) -> Scenario {
     let mut scenario = answer.parts[0].0.clone();
     scenario.name = "homework-break-part3".to_owned();
     scenario.title = "Break it: part 1 again, with the guard current-epoch enabled".to_owned();

@@ -175,7 +175,8 @@ fn broken_limit(story: &Story, finished: &Finished) -> Option<Violation> {
     }
     if story.needs_concurrent_slots && !verdict.missed_slots.is_empty() {
         let expected = "Three replicas work in parallel and finish all 60 slots within 2 s.";
-        let observed = "B could not start the next slot while A was working. Without parallelism, 60 slots of 50 ms take at \
+        let observed = "B could not start the next slot while A was working. Without parallelism, \
+            60 slots of 50 ms take at \
              least 3 s.";
         return violation(
             "too slow",

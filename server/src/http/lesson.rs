@@ -89,7 +89,7 @@ impl From<TutorError> for ApiError {
 
 async fn agenda(State(app): State<App>, learner: Learner) -> Response {
     match app.tutor.lesson_progress(&learner.0).await {
-        Ok(lesson_progress) => show(Page::Lesson(LessonPage::Agenda(lesson_progress.progress()))),
+        Ok(lesson_progress) => show(Page::Lesson(LessonPage::Agenda(lesson_progress.steps()))),
         Err(error) => problem(ApiError::lab(error)),
     }
 }

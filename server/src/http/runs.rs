@@ -30,7 +30,8 @@ use crate::text;
 
 /// The maximum number of events in one response.
 const PAGE: usize = 5_000;
-/// The maximum size of an imported file, in bytes. Every export fits, because a log has at most 50,000 events.
+/// The maximum size of an imported file, in bytes. Exports of live sessions fit, because a session starts a new log
+/// after about 50,000 events.
 pub(super) const IMPORT_LIMIT: usize = 64 * 1024 * 1024;
 pub(super) const IMPORT_PATH: &str = "/api/runs/import";
 

@@ -76,7 +76,7 @@ async fn search_and_play(
     let searching = tokio::task::spawn_blocking(move || search(&scope, harm, &must_stop));
     let searched = searching.await.map_err(ApiError::lab)?.map_err(invalid)?;
     let report = SearchReport { summary: searched.summary(), moves: Vec::new(), scope: described, real_run: None };
-    let Some(way) = searched.way else { return Ok(report) };
+    let Some(way) = searched.counterexample else { return Ok(report) };
     let run = counterexample::play(&app.lab, &way.scenario, harm, cancel).await;
     let (confirms, verdict) = counterexample::verdict(&run, harm);
     let id = if run.events.is_empty() { None } else { Some(app.run_store.save(Some(&learner.0), &run.events).await?) };

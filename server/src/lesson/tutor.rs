@@ -123,7 +123,7 @@ impl Tutor {
         let done =
             step.tasks.iter().filter(|task| lesson_progress.is_done(step.number, task)).map(|task| task.id.to_owned());
         Ok(LearnerState {
-            steps: lesson_progress.progress(),
+            steps: lesson_progress.steps(),
             answers: answers.collect(),
             results,
             done: done.collect(),
@@ -137,7 +137,7 @@ impl Tutor {
             tables.insert(step.number, self.table(learner, step).await?);
         }
         let decision = self.stored(learner, progress::DECISION_KEY).await?;
-        let steps = self.lesson_progress(learner).await?.progress();
+        let steps = self.lesson_progress(learner).await?.steps();
         Ok(Guide { decision, steps, tables, at_ms: Utc::now().timestamp_millis() })
     }
 

@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use app::matrix::place::guard_name;
 use app::matrix::{
-    Cell, CellName, Expected, MatrixPage, MatrixQuery, Measured, OpenedCell, Prediction, Race, Row, RunStatus, Score,
+    Cell, CellName, Expected, MatrixPage, MatrixQuery, Measured, OpenedCell, PendingRun, Prediction, Race, Row, Score,
 };
 use app::picture::timeline::FinishedRun;
 use app::stage::view::words;
@@ -72,7 +72,7 @@ pub struct Board {
 struct LearnerData {
     predictions: BTreeMap<(String, String, String), Prediction>,
     measured: BTreeMap<(String, String, String), Measured>,
-    run_status: BTreeMap<Key, RunStatus>,
+    pending_run: BTreeMap<Key, PendingRun>,
     learner: String,
     columns: Vec<(String, Info)>,
 }
@@ -87,7 +87,7 @@ impl LearnerData {
             applies,
             prediction: self.predictions.get(&key).copied(),
             measured: self.measured.get(&key).cloned(),
-            run_status: self.run_status.get(&job).copied(),
+            pending_run: self.pending_run.get(&job).copied(),
         }
     }
 
@@ -234,7 +234,7 @@ impl Board {
     async fn learner_data(&self, learner: &str) -> Result<LearnerData, LabError> {
         let control = self.lab.control().await?;
         // Read the jobs before the results: a job that ends in between is then shown as running, not as missing.
-        let run_status = self.queue.run_status(learner);
+        let pending_run = self.queue.pending_run(learner);
         let predictions = control.predictions(learner).await?.into_iter().map(|row| {
             let prediction = Prediction { covered: row.covered, at_ms: row.said_at.timestamp_millis() };
             ((row.fault, row.strategy, row.guard), prediction)
@@ -247,7 +247,7 @@ impl Board {
         Ok(LearnerData {
             predictions: predictions.collect(),
             measured,
-            run_status,
+            pending_run,
             learner: learner.to_owned(),
             columns: self.columns(),
         })
@@ -359,9 +359,9 @@ impl Board {
                 json!({
                     "cell": CellName::new(&cell.strategy, &row.fault).to_string(),
                     "predicted": cell.prediction.map(|prediction| prediction.covered),
-                    "under_way": cell.run_status.map(|each| match each {
-                        RunStatus::Waits => "waits",
-                        RunStatus::Runs => "runs",
+                    "under_way": cell.pending_run.map(|each| match each {
+                        PendingRun::Waits => "waits",
+                        PendingRun::Runs => "runs",
                     }),
                     "measured": measured.map(|measured| measured.coverage),
                     "limit": measured.and_then(Measured::limit),

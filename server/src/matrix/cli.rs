@@ -249,7 +249,7 @@ async fn measure(args: Args, selection: Selection, lab: Arc<Lab>, cancel: Cancel
     status
 }
 
-/// Counts the cells whose result was as expected. Returns `None` if no cell has an expected result.
+/// Counts the measured cells whose result was as expected. Returns `None` if no measured cell has an expected result.
 fn summary(cells: &[Measured]) -> Option<String> {
     let compared = || cells.iter().filter(|measured| measured.figures.is_some() && measured.cell.expected().is_some());
     let (total, good) = (compared().count(), compared().filter(|measured| status_of(measured) == EXIT_OK).count());

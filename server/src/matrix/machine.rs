@@ -12,7 +12,7 @@ use locks::matrix::Figures;
 /// deliberately cuts off from the receiver. Timeouts of that replica's writes are ignored.
 pub fn too_busy(events: &[Arc<Event>], figures: &Figures, disconnected: Option<&str>) -> Option<String> {
     unanswered_effect(events, disconnected).or_else(|| {
-        // A timed-out store command matters only if it caused a slot to be missed.
+        // A timed-out store command matters only if a slot was missed. If every slot ran, the timeout did no harm.
         (figures.missed_slots > 0).then(|| unanswered_command(events)).flatten()
     })
 }

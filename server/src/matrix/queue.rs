@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::num::NonZeroUsize;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use app::matrix::RunStatus;
+use app::matrix::PendingRun;
 use app::matrix::place::guard_name;
 use locks::guard::Guard;
 use locks::matrix::Coverage;
@@ -58,7 +58,7 @@ pub enum StartError {
 }
 
 struct Pending {
-    run_status: RunStatus,
+    pending_run: PendingRun,
     cancel: CancellationToken,
 }
 
@@ -112,7 +112,7 @@ impl MatrixQueue {
         let count = new_jobs.len();
         for (key, job) in new_jobs {
             let cancel = shared.closing.child_token();
-            pending.insert(key.clone(), Pending { run_status: RunStatus::Waits, cancel: cancel.clone() });
+            pending.insert(key.clone(), Pending { pending_run: PendingRun::Waits, cancel: cancel.clone() });
             shared.tasks.spawn(shared.clone().run_job(key, job, cancel));
         }
         drop(pending);
@@ -128,10 +128,10 @@ impl MatrixQueue {
     }
 
     /// The waiting and running jobs of a learner.
-    pub fn run_status(&self, learner: &str) -> BTreeMap<Key, RunStatus> {
+    pub fn pending_run(&self, learner: &str) -> BTreeMap<Key, PendingRun> {
         let pending = self.0.pending();
         let own = pending.iter().filter(|(key, _)| key.learner == learner);
-        own.map(|(key, pending)| (key.clone(), pending.run_status)).collect()
+        own.map(|(key, pending)| (key.clone(), pending.pending_run)).collect()
     }
 
     /// Notifies whenever a job is added, starts or ends.
@@ -163,7 +163,7 @@ impl Shared {
         let permits = cancel.run_until_cancelled(self.permits.clone().acquire_many_owned(needed)).await;
         if permits.is_some() {
             if let Some(pending) = self.pending().get_mut(&key) {
-                pending.run_status = RunStatus::Runs;
+                pending.pending_run = PendingRun::Runs;
             }
             self.changed();
             if let Err(error) = self.measure(&key, &job, &cancel).await {

@@ -79,21 +79,21 @@ impl Traffic {
     }
 
     fn record(&self, due: Vec<LabelledMessage>) {
-        for (to_link_message, label) in due {
+        for (message, label) in due {
             let (command, name, attempt) = match label {
                 Some(label) => (label.command, Some(label.name), label.attempt),
                 None => (None, None, None),
             };
             let kind = Kind::LinkPassed {
-                session: to_link_message.session.map(|key| key.session),
+                session: message.session.map(|key| key.session),
                 command,
                 name,
                 attempt,
-                direction: to_link_message.direction,
-                kept_us: to_link_message.kept_us,
+                direction: message.direction,
+                kept_us: message.kept_us,
             };
-            let source = Source::Link { replica: to_link_message.replica, endpoint: to_link_message.endpoint };
-            self.recorder.record(to_link_message.at_us, None, source, kind);
+            let source = Source::Link { replica: message.replica, endpoint: message.endpoint };
+            self.recorder.record(message.at_us, None, source, kind);
         }
     }
 

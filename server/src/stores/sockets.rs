@@ -18,7 +18,8 @@ pub struct Sockets {
 }
 
 impl Sockets {
-    /// Chooses a folder for sockets. Uses `beside` if its path is short enough, and a new temporary folder otherwise.
+    /// Chooses a folder for sockets: `beside` if its path is short enough, and a new temporary folder otherwise.
+    /// `beside` must exist and be private.
     pub fn for_folder(beside: &Path, user: Option<&User>) -> Result<Sockets, StoreError> {
         Sockets::in_either(beside, &std::env::temp_dir(), user)
     }

@@ -87,7 +87,7 @@ fn wrong_invalid_and_right_answers_are_graded_and_stored() {
     assert!(learner.page("/homework").contains("passed, 3 attempts"));
     let certificate = learner.page("/lesson/certificate").replace("<!>", "");
     assert!(
-        certificate.contains(&format!("1 of {} exercises", EXERCISES.len()))
+        certificate.contains(&format!("1 of {} homework exercises", EXERCISES.len()))
             && certificate.contains("Keep it, or let go"),
         "{certificate}"
     );

@@ -250,7 +250,7 @@ async fn own_scenario_can_be_stopped() {
         learner.press("/lesson/7", &format!("run=own&strategy=pg-lease&script={coded}")).status
     };
     assert_eq!(run("{ lock = \"expired\", limit_ms = 86400000 }"), 303);
-    assert!(learner.page("/lesson/7?scene=a").contains("Your scenario runs under pg-lease"));
+    assert!(learner.page("/lesson/7?scene=a").contains("Your scenario is running with the strategy pg-lease"));
     assert_eq!(learner.press("/lesson/7", "run=own&strategy=pg-lease&script=").status, 303);
     until("the run is over", TASK_LIMIT, || {
         learner.page("/lesson/7?scene=a").contains("Under pg-lease: stopped by you")

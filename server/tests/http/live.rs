@@ -243,7 +243,7 @@ fn errors_of_the_framework_are_problem_details() {
         ("POST", actions, Some(json), "{", 400, "address and body"),
         ("POST", actions, None, "{}", 415, "application/json"),
         ("POST", actions, Some(json), long.as_str(), 413, "64 kB"),
-        ("POST", "/api/lesson/progress", Some(json), huge.as_str(), 413, "16 MB. Choose an exported progress file"),
+        ("POST", "/api/lesson/progress", Some(json), huge.as_str(), 413, "16 MB. Choose a progress file"),
         ("DELETE", "/api/runs", None, "", 405, "Allow"),
         ("GET", "/api/nothing", None, "", 404, "/api/runs"),
         ("GET", "/api/runs/0/log?after=x", None, "", 400, "address and body"),

@@ -149,7 +149,7 @@ impl Harness {
         (client, connection)
     }
 
-    /// Waits until the proxies have read and timestamped all bytes sent so far.
+    /// Waits until the proxies have noticed all bytes sent so far, and so have started to measure their delay.
     ///
     /// Opens two empty connections, one after the other. All proxies share one thread, which notices the bytes no later
     /// than it notices the first connection. So it has handled them before it forwards the second connection.

@@ -106,10 +106,10 @@ fn StateLink(seq: u64, replica: String, name: String, tab: RwSignal<Tab>) -> imp
 /// A command with syntax highlighting, followed by the values of its parameters.
 #[component]
 fn CommandCell(text: String, params: String) -> impl IntoView {
-    let pieces = sql::pieces(&text).into_iter().map(|(piece, text)| match piece {
+    let tokens = sql::tokens(&text).into_iter().map(|(kind, text)| match kind {
         TokenKind::Plain => text.into_any(),
         marked => view! { <span class=marked.class()>{text}</span> }.into_any(),
     });
     let params = (!params.is_empty()).then(|| view! { <span class="p">{format!(" -- {params}")}</span> });
-    view! { <td class="cmd">{pieces.collect_view()}{params}</td> }.into_any()
+    view! { <td class="cmd">{tokens.collect_view()}{params}</td> }.into_any()
 }

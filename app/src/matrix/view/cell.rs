@@ -8,7 +8,7 @@ use locks::matrix::Coverage;
 use crate::components::icons::Icon;
 use crate::matrix::cell::{NOT_APPLICABLE, coverage_text};
 use crate::matrix::state::MatrixState;
-use crate::matrix::{Cell, CellName, CellState, Measured, RunStatus, focus};
+use crate::matrix::{Cell, CellName, CellState, Measured, PendingRun, focus};
 use crate::page::agreement::{Agreement, AgreementSign};
 
 #[component]
@@ -65,7 +65,7 @@ fn handle_key(state: MatrixState, position: (usize, usize), event: &KeyboardEven
 fn css_class(cell: &Cell) -> &'static str {
     match cell.state() {
         CellState::NotApplicable => "na",
-        CellState::Unpredicted | CellState::Predicted(_) | CellState::RunStatus(_) => "un",
+        CellState::Unpredicted | CellState::Predicted(_) | CellState::Pending(_) => "un",
         CellState::Measured(result) if result.outdated => "inc",
         CellState::Measured(result) => match result.coverage {
             Coverage::Covered => "ok",
@@ -87,11 +87,11 @@ fn content(state: MatrixState, cell: &Cell, name: &CellName, label: &str) -> Any
         }
         .into_any(),
         CellState::Predicted(prediction) => change_or_run(name, label, prediction.covered),
-        CellState::RunStatus(run_status) => view! {
+        CellState::Pending(pending_run) => view! {
             <span class="mx-b" id=name.id() tabindex="-1">
                 {prediction_sign(cell)}
                 <AgreementSign agreement=Agreement::Open />
-                <span class="go">{if run_status == RunStatus::Runs { "runs …" } else { "waits" }}</span>
+                <span class="go">{if pending_run == PendingRun::Runs { "runs …" } else { "waits" }}</span>
             </span>
         }
         .into_any(),

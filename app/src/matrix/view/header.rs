@@ -8,7 +8,7 @@ use super::choice_link;
 use super::menu::LinkMenu;
 use crate::matrix::place::guard_name;
 use crate::matrix::state::MatrixState;
-use crate::matrix::{RunStatus, Score};
+use crate::matrix::{PendingRun, Score};
 
 pub(super) const MAIN_BUTTON_ID: &str = "main-button";
 
@@ -73,7 +73,7 @@ fn ExportMenu(state: MatrixState) -> impl IntoView {
 #[component]
 fn MainButton(state: MatrixState) -> impl IntoView {
     let count = |kind| state.select(move |page| page.unfinished_runs().filter(|run| *run == kind).count());
-    let (running, waiting) = (count(RunStatus::Runs), count(RunStatus::Waits));
+    let (running, waiting) = (count(PendingRun::Runs), count(PendingRun::Waits));
     let remaining = state.select(|page| page.cells().filter(|cell| cell.needs_run()).count());
     let is_busy = Memo::new(move |_| running.get() + waiting.get() > 0);
     let progress = move || format!("{} running, {} waiting", running.get(), waiting.get());

@@ -8,7 +8,7 @@ use super::cell::{PredictButtons, coverage_icon, prediction_icon, prediction_tex
 use crate::components::icons::Icon;
 use crate::matrix::cell::coverage_text;
 use crate::matrix::state::MatrixState;
-use crate::matrix::{Cell, CellState, Expected, Measured, OpenedCell, RunStatus};
+use crate::matrix::{Cell, CellState, Expected, Measured, OpenedCell, PendingRun};
 use crate::page::agreement::{Agreement, AgreementSign};
 use crate::page::short_id;
 use crate::picture::Timeline;
@@ -60,8 +60,8 @@ fn measured_fact(cell: &Cell) -> AnyView {
         CellState::Measured(result) => {
             result.run.as_ref().map_or_else(String::new, |id| format!("run {}", short_id(id)))
         }
-        CellState::RunStatus(RunStatus::Runs) => "still running".to_owned(),
-        CellState::RunStatus(RunStatus::Waits) => "waits for other runs".to_owned(),
+        CellState::Pending(PendingRun::Runs) => "still running".to_owned(),
+        CellState::Pending(PendingRun::Waits) => "waits for other runs".to_owned(),
         _ => "not yet".to_owned(),
     };
     let value = cell.shown_result().map(|result| coverage_value(result.coverage, result.limit()));

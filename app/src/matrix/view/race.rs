@@ -74,7 +74,7 @@ fn RaceButton(state: MatrixState, script: Memo<String>) -> impl IntoView {
         state.select(move |page| page.race.lines.iter().filter(|line| matches(&line.cell)).count())
     };
     let (all, remaining) = (count(|cell| cell.applies), count(Cell::needs_run));
-    let unfinished = count(|cell| cell.run_status.is_some());
+    let unfinished = count(|cell| cell.pending_run.is_some());
     let content = move || {
         let (all, unfinished) = (all.get(), unfinished.get());
         if unfinished > 0 {

@@ -44,7 +44,8 @@ fn group(list: RunList, name: Option<&'static str>) -> AnyView {
     });
     let count = Memo::new(move |_| runs.read().iter().filter(|run| filter::matches(run, &list.filter.read())).count());
     let is_empty = move || count.get() == 0;
-    // Leptos rerenders a row only when its key changes, so the key includes every field that can change.
+    // Leptos rerenders a row only when its key changes. To keep rows up to date, the key includes the event count,
+    // `judged` and the title.
     let key = |run: &RunLine| (run.id.clone(), run.events, run.judged, run.title.clone());
     let table = view! {
         <div class="panel scroll-x" tabindex="0" role="group" aria-label=name.unwrap_or("Stored runs") hidden=is_empty>

@@ -18,9 +18,9 @@ use crate::stage::Stage;
 use crate::stage::view::caption::{Caption, caption};
 use crate::stage::view::words;
 
-/// The picture's width on wide screens, in pixels. `NARROW` is the width on phones.
-const WIDE_WIDTH: f64 = 478.0;
-const NARROW: f64 = 300.0;
+/// The picture's width on wide screens, in pixels. `PHONE_WIDTH` is the width on phones.
+const DESKTOP_WIDTH: f64 = 478.0;
+const PHONE_WIDTH: f64 = 300.0;
 /// The minimum duration of a caption. Briefer captions are dropped, because nobody could read them.
 const READABLE_US: u64 = 50_000;
 
@@ -48,8 +48,8 @@ pub(super) static REPLAY: LazyLock<Option<Replay>> = LazyLock::new(|| {
         title: format!("Strategy {}", run.stage.setup.strategy),
         date: words::date(run.stage.wall_ms),
         duration_ms: (end_us - begin_us) as f64 / 1000.0,
-        wide: run.timeline(WIDE_WIDTH, run.stage.title.clone()),
-        narrow: run.timeline(NARROW, run.stage.title.clone()),
+        wide: run.timeline(DESKTOP_WIDTH, run.stage.title.clone()),
+        narrow: run.timeline(PHONE_WIDTH, run.stage.title.clone()),
         captions: captions(&recorded.events).into_iter().map(timed).collect(),
     })
 });

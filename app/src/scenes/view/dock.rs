@@ -15,7 +15,7 @@ const OFFLINE: &str = "The lab does not answer. Is it still running? This page c
 pub(super) fn Dock() -> impl IntoView {
     let state = scene_state();
     let dock = NodeRef::<html::Section>::new();
-    let shown = Memo::new(move |_| (state.moment(), state.learned.read().scene.clone(), state.run_id()));
+    let shown = Memo::new(move |_| (state.phase(), state.learned.read().scene.clone(), state.run_id()));
     // Move the focus to the new question or result, unless a popover (glossary term or explanation) is open.
     Effect::new(move |before: Option<()>| {
         shown.track();
@@ -46,7 +46,7 @@ pub(super) fn Dock() -> impl IntoView {
 }
 
 fn content(state: SceneState) -> AnyView {
-    match state.moment() {
+    match state.phase() {
         Phase::Predict => questions::predict(state),
         Phase::Watch => (watch(state), manual_progress(state)).into_any(),
         Phase::Step => (stepping::step(state), manual_progress(state)).into_any(),
@@ -66,7 +66,7 @@ fn on_key(state: SceneState, event: &web_sys::KeyboardEvent) {
     if is_used || is_on("select, textarea, dialog, [popover]") || (event.key() == " " && is_on("a, button, summary")) {
         return;
     }
-    match (state.moment(), event.key().as_str()) {
+    match (state.phase(), event.key().as_str()) {
         (Phase::Watch, " ") => state.is_paused.update(|paused| *paused = !*paused),
         (Phase::Watch, "ArrowLeft") => move_by(state, -1),
         (Phase::Watch, "ArrowRight") => move_by(state, 1),

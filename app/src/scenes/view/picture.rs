@@ -61,7 +61,7 @@ pub(super) fn picture(state: SceneState) -> AnyView {
 }
 
 fn chip(state: SceneState) -> AnyView {
-    let (class, text) = match (state.moment(), state.frame(|frame| words::short(frame.at_us))) {
+    let (class, text) = match (state.phase(), state.frame(|frame| words::short(frame.at_us))) {
         (_, None) => ("chip", "Nothing runs yet".to_owned()),
         (Phase::Step, _) if state.is_busy.get() => ("chip chip-solid", "Running your step …".to_owned()),
         (Phase::Step, _) => ("chip", "Waits for you".to_owned()),
@@ -69,8 +69,7 @@ fn chip(state: SceneState) -> AnyView {
         (Phase::Keep | Phase::Retry, Some(time)) => ("chip", format!("Over after {time}")),
         (_, Some(time)) => ("chip", time),
     };
-    let pace =
-        (state.moment() == Phase::Watch).then(|| view! { <span class="hide-s">" · shown event by event"</span> });
+    let pace = (state.phase() == Phase::Watch).then(|| view! { <span class="hide-s">" · shown event by event"</span> });
     view! { <span class=class><span>{text} {pace}</span></span> }.into_any()
 }
 
@@ -84,7 +83,7 @@ fn lanes_view(state: SceneState) -> AnyView {
     let columns = lanes::columns(shown.len());
     let pauses = if is_by_hand { Vec::new() } else { lanes::pauses(shown) };
     let pauses = pauses.into_iter().map(|label| LaneSymbol { label, ..LaneSymbol::default() }).collect();
-    let moment = state.moment();
+    let moment = state.phase();
     let lines = lanes::lanes(shown, detail).into_iter().map(|lane| {
         let class = match moment {
             Phase::Stop if lane.id == look => "lane look",

@@ -74,8 +74,7 @@ fn answers(scene: &SceneData, learned: &LearnerState) -> String {
 fn cell(state: SceneState, scene: &str, run: RunData) -> AnyView {
     let (scene, stage) = (scene.to_owned(), StoredValue::new(run.stage));
     let result = Memo::new(move |_| Some(state.learned.read().results.get(&stage.get_value())?.result.clone()));
-    let moment =
-        Memo::new(move |_| state.cell().filter(|cell| cell.stage == stage.get_value()).map(|_| state.moment()));
+    let moment = Memo::new(move |_| state.cell().filter(|cell| cell.stage == stage.get_value()).map(|_| state.phase()));
     let content = move || match (result.get(), moment.get()) {
         (Some(result), _) => result_view(result),
         (None, Some(Phase::Stop)) => view! { <b>"stopped"</b> }.into_any(),

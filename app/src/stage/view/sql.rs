@@ -34,11 +34,11 @@ fn is_keyword(word: &str) -> bool {
 }
 
 /// Split a command into tokens. White space is collapsed, so that the command fits on one line.
-pub fn pieces(text: &str) -> Vec<(TokenKind, String)> {
+pub fn tokens(text: &str) -> Vec<(TokenKind, String)> {
     let mut out: Vec<(TokenKind, String)> = Vec::new();
-    let mut push = |piece: TokenKind, text: String| match out.last_mut() {
-        Some((last, so_far)) if *last == piece => so_far.push_str(&text),
-        _ => out.push((piece, text)),
+    let mut push = |kind: TokenKind, text: String| match out.last_mut() {
+        Some((last, so_far)) if *last == kind => so_far.push_str(&text),
+        _ => out.push((kind, text)),
     };
     let mut rest = text.trim();
     while let Some(c) = rest.chars().next() {
@@ -51,13 +51,13 @@ pub fn pieces(text: &str) -> Vec<(TokenKind, String)> {
             c => c.len_utf8(),
         };
         let (word, after) = rest.split_at(taken);
-        let piece = match c {
+        let kind = match c {
             '\'' | '"' => TokenKind::Text,
             c if c.is_ascii_digit() || c == '$' => TokenKind::Number,
             _ if is_keyword(word) => TokenKind::Keyword,
             _ => TokenKind::Plain,
         };
-        push(piece, if c.is_whitespace() { " ".to_owned() } else { word.to_owned() });
+        push(kind, if c.is_whitespace() { " ".to_owned() } else { word.to_owned() });
         rest = after;
     }
     out
@@ -70,16 +70,16 @@ mod tests {
     #[test]
     fn tokens_have_their_kind_and_keep_the_whole_text() {
         let text = "update locks\n   set epoch = epoch + 1 where name = $1 and token = 'it''s'";
-        let pieces = pieces(text);
-        assert_eq!(pieces[0], (TokenKind::Keyword, "update".to_owned()));
-        assert!(pieces.contains(&(TokenKind::Number, "$1".to_owned())));
-        assert!(pieces.iter().any(|(piece, text)| *piece == TokenKind::Text && text.contains("it")));
-        let whole: String = pieces.into_iter().map(|(_, text)| text).collect();
+        let tokens = tokens(text);
+        assert_eq!(tokens[0], (TokenKind::Keyword, "update".to_owned()));
+        assert!(tokens.contains(&(TokenKind::Number, "$1".to_owned())));
+        assert!(tokens.iter().any(|(kind, text)| *kind == TokenKind::Text && text.contains("it")));
+        let whole: String = tokens.into_iter().map(|(_, text)| text).collect();
         assert_eq!(whole, "update locks set epoch = epoch + 1 where name = $1 and token = 'it''s'");
     }
 
     #[test]
     fn unclosed_quote_ends_at_the_end_of_the_text() {
-        assert_eq!(pieces("a 'b").last(), Some(&(TokenKind::Text, "'b".to_owned())));
+        assert_eq!(tokens("a 'b").last(), Some(&(TokenKind::Text, "'b".to_owned())));
     }
 }

@@ -65,7 +65,7 @@ pub struct Reason {
 }
 
 #[derive(Clone, Debug)]
-pub struct Submission {
+pub struct BreakAnswer {
     /// For each entry of [`PARTS`], the scenario built from the learner's moves, and the number of those moves.
     pub parts: Vec<(Scenario, usize)>,
     /// The multiple-choice answer that the learner picked in part 3 of the exercise.
@@ -78,9 +78,9 @@ struct SubmittedMove {
     span: std::ops::Range<usize>,
 }
 
-impl Submission {
+impl BreakAnswer {
     /// Parses the learner's submission. Returns the first error if it is invalid.
-    pub fn read(text: &str) -> Result<Submission, Mistake> {
+    pub fn read(text: &str) -> Result<BreakAnswer, Mistake> {
         let mut problems = Problems::default();
         let root = Node::of_toml(text, &mut problems);
         let read = if problems.is_empty() { answer(&root, &mut problems) } else { None };
@@ -93,7 +93,7 @@ impl Submission {
     }
 }
 
-fn answer(root: &Node, problems: &mut Problems) -> Option<Submission> {
+fn answer(root: &Node, problems: &mut Problems) -> Option<BreakAnswer> {
     let mut top = Table::of(root, "the file", problems)?;
     let mut parts = Vec::new();
     for part in &PARTS {
@@ -111,7 +111,7 @@ fn answer(root: &Node, problems: &mut Problems) -> Option<Submission> {
         because
     });
     top.done(problems);
-    (parts.len() == PARTS.len()).then_some(Submission { parts, because: because? })
+    (parts.len() == PARTS.len()).then_some(BreakAnswer { parts, because: because? })
 }
 
 fn reason(node: &Node, problems: &mut Problems) -> Option<Reason> {

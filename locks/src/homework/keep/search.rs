@@ -52,10 +52,11 @@ pub fn search(table: &Table) -> Outcome {
         Outcome::Passed(states) => states,
         violated => return violated,
     };
-    let violation = |calm: &FaultFree| (calm.state.a == Phase::Stopped).then_some(Violation::NeedlessRelease);
+    let violation =
+        |fault_free: &FaultFree| (fault_free.state.a == Phase::Stopped).then_some(Violation::NeedlessRelease);
     let start = FaultFree { state: State::start(), is_answered: false };
-    let next = |calm: &FaultFree| match calm.state.now < MAX_FAULT_FREE_TICK {
-        true => calm.moves(table),
+    let next = |fault_free: &FaultFree| match fault_free.state.now < MAX_FAULT_FREE_TICK {
+        true => fault_free.moves(table),
         false => Vec::new(),
     };
     match breadth_first(start, next, violation) {
@@ -127,27 +128,27 @@ struct FaultFree {
 impl FaultFree {
     fn moves(&self, table: &Table) -> Vec<(Move, FaultFree)> {
         let state = self.state;
-        let calm = |state| FaultFree { state, is_answered: false };
+        let fault_free = |state| FaultFree { state, is_answered: false };
         let due = state.due(table);
         if due.contains(&Timer::Deadline) {
-            return vec![(Move::Due(Timer::Deadline), calm(state.after_timer(Timer::Deadline, table)))];
+            return vec![(Move::Due(Timer::Deadline), fault_free(state.after_timer(Timer::Deadline, table)))];
         }
         // The reply was already delayed by one tick, so A must read it now.
         if self.is_answered {
-            return state.read(table).into_iter().map(|(by, state)| (by, calm(state))).collect();
+            return state.read(table).into_iter().map(|(by, state)| (by, fault_free(state))).collect();
         }
         match state.call {
-            Call::Asked => vec![(Move::Reaches(StoreReply::Ok), calm(state.reached(StoreReply::Ok)))],
+            Call::Asked => vec![(Move::Reaches(StoreReply::Ok), fault_free(state.reached(StoreReply::Ok)))],
             Call::Answered(_) => {
                 let tick = State { now: state.now + 1, ..state };
                 let mut moves: Vec<(Move, FaultFree)> =
-                    state.read(table).into_iter().map(|(by, state)| (by, calm(state))).collect();
+                    state.read(table).into_iter().map(|(by, state)| (by, fault_free(state))).collect();
                 moves.push((Move::Tick, FaultFree { state: tick, is_answered: true }));
                 moves
             }
             Call::None => match due.first() {
-                Some(timer) => vec![(Move::Due(*timer), calm(state.after_timer(*timer, table)))],
-                None => vec![(Move::Tick, calm(State { now: state.now + 1, ..state }))],
+                Some(timer) => vec![(Move::Due(*timer), fault_free(state.after_timer(*timer, table)))],
+                None => vec![(Move::Tick, fault_free(State { now: state.now + 1, ..state }))],
             },
         }
     }

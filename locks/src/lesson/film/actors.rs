@@ -266,7 +266,7 @@ fn idle(name: &str) -> ReplicaLane {
     ReplicaLane { name: name.to_owned(), status_text: "has nothing to do".to_owned(), ..ReplicaLane::default() }
 }
 
-/// Replaces "lock" with "claim" in a text. The lesson uses "claim" for a lock on a single slot.
+/// Rewords a replica's status to say "claim" instead of "lock". The lesson uses "claim" for a lock on a single slot.
 fn with_claim_wording(replica: ReplicaLane) -> ReplicaLane {
     let status_text = match replica.status_text.as_str() {
         LOOKS => "checks whether the slot is claimed",

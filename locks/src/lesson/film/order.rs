@@ -45,7 +45,8 @@ pub(super) fn in_order<'a>(events: impl IntoIterator<Item = &'a Event>) -> Vec<(
 /// The caller shows the decision right after that event. A replica whose lease has expired releases the lock without
 /// waiting for the bank, and would otherwise seem to pay after its release.
 ///
-/// Returns `None` if the order matters: the payment was delayed, or something else changed between the two events.
+/// Returns `None` if the order matters: the payment was delayed, or the state of another replica, the lock or a fault
+/// changed between the two events.
 fn undisturbed_send(timed: &[(u64, &Event)]) -> Option<usize> {
     let ((settled_us, settled), before) = timed.split_last()?;
     let Kind::EffectSettled { attempt, .. } = &settled.kind else { return None };

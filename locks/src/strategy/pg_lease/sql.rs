@@ -5,8 +5,8 @@
 /// transaction, it sees that transaction's changes afterwards.
 ///
 /// The update reads the clock again, because the times in `excluded` were computed before blocking. The insert cannot
-/// do that, so time spent blocked shortens its lease. This is safe: the holder measures its lease from when it sent the
-/// statement, which is even earlier.
+/// do that. So if it blocks on a concurrent insert that rolls back, its lease is shortened by the wait. This is safe:
+/// the holder measures its lease from when it sent the statement, which is even earlier.
 macro_rules! acquire {
     (now: $now:literal, or: $or:literal) => {
         concat!(

@@ -23,7 +23,8 @@ pub(super) use definition::{LOCK, found, int, lock_session, nothing, text, took_
 pub use machine::RecipeMachine;
 
 /// Builds a strategy's transition table. `granted` and `busy` are the labels of the transitions for a granted and a
-/// busy lock. An optional first argument, `session` or `lease`, adds the transitions for losing that kind of lock.
+/// busy lock. An optional first argument adds the transitions of a lock that is bound to a connection (`session`) or
+/// that expires (`lease`).
 macro_rules! transitions {
     (session, $granted:literal, $busy:literal) => {
         $crate::strategy::recipe::transitions!(

@@ -233,7 +233,7 @@ pub(super) async fn homework_progress(app: &App, learner: &Learner) -> Result<Ho
 
 fn to_progress(rows: Vec<Row>) -> HomeworkProgress {
     let number = |of: i64| u32::try_from(of).unwrap_or_default();
-    let stand = |row: Row| {
+    let exercise_progress = |row: Row| {
         let passed = row.passed_at.map(|at| Passed {
             at_ms: at.timestamp_millis(),
             schedules: row.schedules.map_or(0, i64::from).try_into().unwrap_or_default(),
@@ -241,10 +241,10 @@ fn to_progress(rows: Vec<Row>) -> HomeworkProgress {
             best: row.best.filter(|best| best + i64::from(MAX_ATTEMPTS) > row.submissions).map(number),
             score: row.score.and_then(|score| u32::try_from(score).ok()),
         });
-        let stand = ExerciseProgress { attempts: number(row.attempts), passed };
-        (row.exercise, stand)
+        let exercise_progress = ExerciseProgress { attempts: number(row.attempts), passed };
+        (row.exercise, exercise_progress)
     };
-    HomeworkProgress { exercises: rows.into_iter().map(stand).collect() }
+    HomeworkProgress { exercises: rows.into_iter().map(exercise_progress).collect() }
 }
 
 /// Loads an exercise page with the learner's draft and latest submission.

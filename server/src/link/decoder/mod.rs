@@ -24,7 +24,7 @@ pub struct Decoded {
     /// The sequence number of the request on its connection. A reply has the same number as its request.
     pub nth: u64,
     pub text: String,
-    /// Whether a `hold` fault holds back this request or its reply.
+    /// Whether a `hold` fault starts to block the connection at this request, by holding back the request or its reply.
     pub is_held: bool,
 }
 

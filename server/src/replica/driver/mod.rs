@@ -279,7 +279,7 @@ impl<S: Strategy> Driver<S> {
             Some(Output::Send { command, op, .. }) => {
                 let not_sent = |command| Input::Reply { command, sent: now(), reply: Reply::NotSent };
                 self.inputs.push_back(not_sent(command));
-                // The commands of one batch share a breakpoint, so report the rest of the batch as not sent too.
+                // Consecutive commands with the same name share one breakpoint, so report them all as not sent.
                 let name = op.wire().name;
                 let shares_gate = |output: &mut Output<S::Op>| outputs::command_name(output) == Some(name);
                 while let Some(Output::Send { command, .. }) = waiting.outputs.pop_front_if(shares_gate) {

@@ -19,7 +19,7 @@ pub(super) fn call(effect: &Effect, guards: &[Guard]) -> Call {
         Param::Text(effect.slot.schedule.clone()),
         Param::Time(effect.slot.fire_ms.saturating_mul(1000)),
         Param::Text(effect.attempt.replica.clone()),
-        // Epochs count lock acquisitions, so they always fit into a `bigint`.
+        // Epochs always fit into a `bigint`: stores count them up from zero, and adapters must stay below 2^63.
         effect.epoch.map_or(Param::Null, |epoch| Param::Int(i64::try_from(epoch).unwrap_or(i64::MAX))),
         Param::Text(guards.join(",")),
     ];

@@ -42,7 +42,7 @@ pub(super) async fn run(env: &Environment, step: &RoleStep) -> Result<(), ActErr
 /// Finds a replica with the role that `step` asks for. The first choice is `own`, which already has the step's alias.
 /// The second choice is the replica that got the lock most recently.
 ///
-/// A replica with an active fault keeps its alias, because a later step needs that alias to end the fault.
+/// A replica with an active fault never gains or loses an alias, because a later step needs its alias to end the fault.
 fn find_replica(env: &Environment, roles: &Roles, step: &RoleStep, own: &str) -> Option<String> {
     let schedule = step.schedule.as_deref();
     let has_role = |name: &str| roles.role(name, schedule) == step.is;

@@ -114,8 +114,8 @@ impl Sessions {
         self.open_lab(owner, setup, false).await
     }
 
-    /// Closes the learner's lab session, if any, and opens a new one. The learner keeps their place and does not have
-    /// to queue.
+    /// Closes the learner's lab session, if any, and opens a new one. No waiting learner can take the freed place in
+    /// between.
     pub async fn replace(&self, owner: &str, setup: Setup) -> Result<Arc<LiveSession>, OpenError> {
         self.open_lab(owner, setup, true).await
     }

@@ -1,5 +1,6 @@
-//! One-click faults for lab sessions. The server picks the replica and the moment, because a critical section is too
-//! short to hit with a click. Each such fault is logged as a series of ordinary actions.
+//! One-click faults for lab sessions that are not in step-by-step mode. The server picks the replica and the moment,
+//! because a critical section is too short to hit with a click. Each such fault is logged as a series of ordinary
+//! actions.
 
 use std::sync::Arc;
 use std::time::Duration;

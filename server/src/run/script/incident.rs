@@ -128,7 +128,7 @@ fn current_attempts(events: &[Arc<Event>], moves: &[IncidentAction]) -> Option<V
 }
 
 /// Picks the attempt to reproduce. In order of preference: one with a duplicate effect, one with another violation, one
-/// that a fault hit. Ties go to the latest attempt.
+/// that a fault hit, one that got the lock but failed, any that got the lock. Ties go to the latest attempt.
 fn main_attempt<'a>(
     all: &'a [IncidentAttempt],
     moves: &[IncidentAction],

@@ -85,7 +85,8 @@ fn Buttons(
     let send = move |verb: &str| change_catalog(state, json!({ verb: name.get_value() }), error, || ());
     let toggle = move || if schedule.get().is_some_and(|schedule| schedule.paused) { "Resume" } else { "Pause" };
     let label = move |verb: &str| format!("{verb} {}", name.get_value());
-    // Deleting must be confirmed with a second click. Escape or a loss of focus cancels it.
+    // Deleting must be confirmed with a second click. A double click does not count. Escape or a loss of focus cancels
+    // the deletion.
     let is_confirming = RwSignal::new(false);
     let delete_text = move || if is_confirming.get() { "Really delete" } else { "Delete" };
     let cancel = move || _ = is_confirming.try_set(false);

@@ -58,7 +58,7 @@ pub fn table(stage: &Stage, shown: &ShownSchedules, now_us: u64, max: usize) -> 
             add(name, Some(name), *denied, shown.prefix(&section.schedule) + "inside, store denies", false);
         }
     }
-    for stop in &stage.track.stops {
+    for stop in &stage.track.downtimes {
         let what = if stop.dead { "dead" } else { "stopped" };
         add(&stop.replica, Some(&stop.replica), stop.span, what.to_owned(), false);
     }

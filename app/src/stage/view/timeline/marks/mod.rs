@@ -62,7 +62,7 @@ pub fn marks(
     writer.causes();
     writer.overlap_periods();
     writer.sections();
-    writer.stops();
+    writer.downtimes();
     writer.waits();
     writer.unanswered();
     writer.holds();

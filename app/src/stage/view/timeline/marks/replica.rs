@@ -46,9 +46,9 @@ impl MarkWriter<'_> {
         }
     }
 
-    pub(super) fn stops(&mut self) {
+    pub(super) fn downtimes(&mut self) {
         let stage = self.stage;
-        for stop in &stage.track.stops {
+        for stop in &stage.track.downtimes {
             let Some((from, to, open)) = self.visible_span(stop.span) else { continue };
             let Some(lane) = self.lanes.of(&stop.replica) else { continue };
             let y = lane + self.lanes.replica_height - 12.0;
@@ -107,8 +107,8 @@ impl MarkWriter<'_> {
                         text_width(&text) * 0.92 + 6.0
                     );
                 }
-                // The label does not fit on the line, so draw it after the line's end. Skip it if the replica got the
-                // lock, because the critical section's bar starts there.
+                // If the label does not fit on the line, draw it after the line's end. Do that only if the wait ended
+                // without the lock, because otherwise the critical section's bar takes that space.
                 let granted = stage.track.sections.iter().any(|section| section.attempt == wait.attempt);
                 if wide || (wait.span.1.is_some() && !granted) {
                     _ = write!(svg, r#"<text x="{x:.1}" y="{:.1}" class="t t-s t-halo">{text}</text>"#, y + 4.0);
