@@ -23,7 +23,7 @@ pub(super) fn Guards() -> impl IntoView {
             <header class="panel-h">
                 <h2>{title}</h2>
                 <span class="grow"></span>
-                <span class="src">{move || guard_panel.read().as_ref().map(|guard_panel| guard_panel.note.clone())}</span>
+                <span class="src">{move || guard_panel.read().as_ref().map(|panel| panel.note.clone())}</span>
             </header>
             <dl class="ladder">{guards.map(|guard| view! { <GuardLine guard_panel guard /> }).collect_view()}</dl>
         </section>

@@ -13,7 +13,9 @@ pub(super) fn Witnesses(card: Memo<Card>) -> impl IntoView {
     view! {
         <div class="truth">
             <WitnessLine witness=witness(|card| &card.believes)>"believes"</WitnessLine>
-            <WitnessLine witness=witness(|card| &card.store) agreement=agreement(|card| card.first)>" store says"</WitnessLine>
+            <WitnessLine witness=witness(|card| &card.store) agreement=agreement(|card| card.first)>
+                " store says"
+            </WitnessLine>
             <WitnessLine witness=witness(|card| &card.sink) agreement=agreement(|card| card.second)>
                 {move || format!(" {} took", card.read().sink_name)}
             </WitnessLine>

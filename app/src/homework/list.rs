@@ -27,7 +27,9 @@ pub(crate) fn main(progress: &HomeworkProgress) -> AnyView {
                 <a class="btn" href="/lesson/certificate">"What you proved"</a>
                 <span class="muted num">{format!("{} of {} passed", progress.passed(), EXERCISES.len())}</span>
             </p>
-            <ol class="agenda-l">{EXERCISES.iter().map(|exercise| row(exercise, &progress.of(exercise))).collect_view()}</ol>
+            <ol class="agenda-l">
+                {EXERCISES.iter().map(|exercise| row(exercise, &progress.of(exercise))).collect_view()}
+            </ol>
             <p class="ink2">"To continue in another browser, export your homework and lesson progress as one file."</p>
             {PROGRESS.render(())}
         </main>
@@ -43,7 +45,10 @@ fn row(exercise: &Exercise, exercise_progress: &ExerciseProgress) -> AnyView {
                 <h2><a href=format!("/homework/{}", exercise.slug)>{exercise.title}</a></h2>
                 <p class="ink2">{Text::of(exercise.slug).map(|text| text.plain.as_str())}</p>
             </div>
-            <span class="hw-s num"><span>{status(exercise_progress)}</span><span class="muted">{written_in(exercise.language)}</span></span>
+            <span class="hw-s num">
+                <span>{status(exercise_progress)}</span>
+                <span class="muted">{written_in(exercise.language)}</span>
+            </span>
         </li>
     }
     .into_any()

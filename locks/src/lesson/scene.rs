@@ -64,7 +64,7 @@ pub struct RunResult {
     pub is_harm: bool,
 }
 
-/// Summarizes a run by how often its slots were paid.
+/// Summarizes a run by the number of payments per slot, such as "paid twice" or "one slot missed".
 pub fn payments(film: &Film, _: &Record) -> RunResult {
     let Some(last) = film.frames.last() else { return RunResult::default() };
     let missed = last.slots.iter().filter(|slot| !last.bank.has_paid(slot)).count();

@@ -56,7 +56,7 @@ pub trait Strategy: Clone + Eq + Hash + Debug + Send + 'static {
 
 /// A store command. It provides the text to send, and can simulate itself on a model of the store.
 pub trait Op: Clone + Eq + Hash + Debug + Send + 'static {
-    /// The model of the store that tests and the model checker run the command on. The driver does not use it.
+    /// How the command acts on a simulated store. Used by tests and by the model checker, but not by the driver.
     type Store: Clone + Eq + Hash + Debug + Default;
     fn wire(&self) -> Wire;
     /// Run the command on the model. `store_now` is the time of the store's clock.

@@ -173,7 +173,7 @@ async fn replaced(permit: Option<&StreamPermit>) {
 impl Drop for StreamPermit {
     fn drop(&mut self) {
         self.gauge.dec();
-        // Remove this stream from its browser's list, unless it was already evicted.
+        // Cancel this stream's token, then remove all cancelled tokens from its browser's list.
         self.replaced.cancel();
         let mut all = self.streams.0.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(own) = all.get_mut(&self.learner) {

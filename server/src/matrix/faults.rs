@@ -20,7 +20,7 @@ pub enum LockLocation {
     /// A quorum of five Redis nodes.
     Quorum,
     Etcd,
-    /// A Lease object in etcd, which its leader keeps between slots.
+    /// A Lease object in etcd. One replica keeps the lease from one slot to the next.
     Leader,
     ZooKeeper,
 }

@@ -139,7 +139,7 @@ impl Context {
     /// The replica's wall clock, in microseconds since the Unix epoch.
     pub(super) fn wall_us(&self) -> i64 {
         let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-        // The conversion to `i64` will not overflow for another 290,000 years.
+        // The fallback is unreachable in practice: an `i64` holds 290,000 years of microseconds.
         i64::try_from(since.as_micros()).unwrap_or(i64::MAX).saturating_add(self.shift_ms.get().saturating_mul(1000))
     }
 

@@ -64,7 +64,7 @@ pub struct Observer {
 
 /// A request to the observer's background task to read all known locks.
 enum ReadRequest {
-    /// The locks may have changed. The caller does not wait for the read.
+    /// Read the locks, because they may have changed. The caller does not wait for the result.
     Changed,
     /// The caller is notified on this channel once the lock states are in the log.
     Wait(oneshot::Sender<()>),

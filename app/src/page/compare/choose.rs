@@ -25,7 +25,10 @@ pub(crate) fn page(first: &ComparedRun, stored: &[RunLine]) -> AnyView {
     view! {
         <main id="main" class="plain">
             <h1>"Compare with which run?"</h1>
-            <p>"The first run is " {run_link(first)} ", " <code>{setup_period::listed(&first.stage.history)}</code> "."</p>
+            <p>
+                "The first run is " {run_link(first)} ", "
+                <code>{setup_period::listed(&first.stage.history)}</code> "."
+            </p>
             {list}
         </main>
     }

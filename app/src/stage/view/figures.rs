@@ -7,8 +7,8 @@ use super::{listed, words};
 use crate::stage::Stage;
 
 /// Tooltip of the "overlaps" counter.
-const OVERLAPS: &str = "Pairs of replicas that were in the critical section at the same time. A replica counts as inside until its exit \
-     is logged";
+const OVERLAPS: &str = "Pairs of replicas that were in the critical section at the same time. A replica counts as \
+     inside until its exit is logged";
 
 /// Tooltip of the "takeover" time.
 pub const TAKEOVER: &str = "Time from the latest fault that hit a lock holder until another replica got the lock";

@@ -5,7 +5,7 @@ use crate::homework::Mistake;
 use crate::scenario::read::node::{Node, Table as Entries, Value};
 use crate::scenario::read::problems::Problems;
 
-/// A lock holder's reaction to a timer or to a reply from the store.
+/// The state that a lock holder enters after a timer fires or the store replies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Target {
     /// The replica ignores the store's reply. If this reaction is chosen for a timer, the timer is never set.

@@ -18,7 +18,7 @@ const CELLS: &[&str] =
 
 pub(super) const STEP: Step = Step {
     number: 2,
-    summary: "You can protect the scheduler's tick, the job's handler or its payment. What can still go wrong with each?",
+    summary: "You can protect the scheduler's tick, the job's handler or its payment. What can still go wrong?",
     text: include_str!("text.md"),
     stages: &[("m1", include_str!("m1.toml")), ("m2", include_str!("m2.toml")), ("m3", include_str!("m3.toml"))],
     tasks: TASKS,

@@ -115,7 +115,7 @@ fn both_enter(record: &Record) -> Evaluation {
     })
 }
 
-/// Whether all `attempts` used `strategy`. If there are no attempts, checks the current set-up instead.
+/// Whether all `attempts` used `strategy`. If there are no attempts, whether `strategy` is currently selected.
 fn all_used(record: &Record, attempts: &[&AttemptRecord], strategy: &str) -> bool {
     record.setup_of(attempts.iter().copied()).is_some_and(|setup| setup.strategy.to_string() == strategy)
 }

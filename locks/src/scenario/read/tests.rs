@@ -126,7 +126,7 @@ fn wrong_keys_and_values_name_what_is_allowed() {
         allowed: `true`, `false`
     "#);
     assert_snapshot!(script("guard = [\"max-seen\", \"none\"]", &[FIRE]), @r#"
-    bad.toml:4:22: `guard`: "none" cannot be combined with guards
+    bad.toml:4:22: `guard`: "none" must be the only value in the list
         allowed: `max-seen`, `current-epoch`, `unique-slot`
     "#);
     assert_snapshot!(script("guard = \"current-epoc\"", &[FIRE]), @r#"

@@ -228,7 +228,7 @@ pub(crate) fn guards(node: &Node, problems: &mut Problems) -> Option<Vec<Guard>>
         {
             problems.add(
                 &item.span,
-                "`guard`: \"none\" cannot be combined with guards",
+                "`guard`: \"none\" must be the only value in the list",
                 list(NAMES[1..].iter().copied()),
             );
             return None;

@@ -237,8 +237,8 @@ impl Writer<'_> {
             }
         }
         let until = match (passed, reached) {
-            // Emit no step if the replica did not move, or if it only left the breakpoint `done`. The next `advance`
-            // leaves `done` anyway.
+            // Emit no step if the replica did not move, or if it only moved past the breakpoint `done`. The next
+            // `advance` moves past `done` anyway.
             (None, _) | (Some(Gate::Done), None) => return,
             // Advance without a target breakpoint, because the breakpoints before `acquire` differ between strategies.
             (_, None) | (Some(Gate::Done), _) => None,
