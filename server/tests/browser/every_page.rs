@@ -9,6 +9,11 @@ const BROKEN_CELLS: &str = "return [...document.querySelectorAll('td, th')]
     .filter(cell => !['table-cell', 'none'].includes(getComputedStyle(cell).display))
     .map(cell => cell.className || cell.textContent.slice(0, 20)).join(', ')";
 
+/// A script that lists the tables that are wider than their container, by the start of their text.
+const CLIPPED_TABLES: &str = "return [...document.querySelectorAll('table')]
+    .filter(table => table.offsetWidth > table.parentElement.offsetWidth)
+    .map(table => table.textContent.slice(0, 40)).join(', ')";
+
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the page, a browser and axe-core: scripts/test runs it"]
 async fn every_page_fits_the_screen_and_is_accessible() {
@@ -22,6 +27,11 @@ async fn every_page_fits_the_screen_and_is_accessible() {
         let broken = chrome.script(BROKEN_CELLS).await;
         if broken != "" {
             wrong.push(format!("{}: not laid out as table cells: {broken}", place.name));
+        }
+        // The lesson's tables must fit a wide screen. Others, such as the matrix, scroll by design.
+        let clipped = chrome.script(CLIPPED_TABLES).await;
+        if clipped != "" && place.path.starts_with("/lesson") {
+            wrong.push(format!("{}: tables are cut off at 1440: {clipped}", place.name));
         }
         for width in [1440, 1024, 768, 390] {
             chrome.resize(width, if width < 500 { 844 } else { 900 }).await;

@@ -25,13 +25,13 @@ const COLUMNS: [Column; 3] = [
     },
     Column {
         name: "Commands",
-        description: "number of store commands when two replicas race",
+        description: "store commands sent when two replicas race",
         value: |cost| cost.commands,
         format: |count| count.to_string(),
     },
     Column {
         name: "Takeover",
-        description: "time to get the lock after its holder crashes",
+        description: "time to get the lock after a crash",
         value: |cost| cost.takeover_ms,
         format: |ms| format!("{} ms", words::grouped(ms)),
     },
