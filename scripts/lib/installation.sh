@@ -18,7 +18,7 @@ snapshot_git() {
 }
 
 # Cargo assumes that sources in its git checkouts never change, and would reuse the lab's crates from an older commit.
-# Deleting their fingerprints makes cargo compile them again, both for the program and for the page.
+# Delete cargo's fingerprint files of these crates to force a rebuild of both the server and the wasm bundle.
 invalidate_own_crates() {
     [ -d "$INSTALLATION/target" ] || return 0
     find "$INSTALLATION/target" -regextype posix-extended \

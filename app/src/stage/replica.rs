@@ -143,8 +143,9 @@ impl AttemptView {
         }
     }
 
-    /// Whether this attempt had been granted the lock when the store was read at `read_us`. An earlier read cannot
-    /// contradict the grant. If the strategy has no lock, entering the critical section counts as the grant.
+    /// Whether this attempt had been granted the lock when the store was read at `read_us`. If not, the read is too
+    /// old to show that the attempt has lost the lock. If the strategy has no lock, entering the critical section
+    /// counts as the grant.
     pub fn had_grant_at(&self, read_us: u64) -> bool {
         let granted_us = self.grant.as_ref().map(|grant| grant.at_us);
         read_us >= granted_us.or(self.entered_us).unwrap_or(self.since_us)
