@@ -4,7 +4,7 @@
 //!
 //! | layer, from the bottom | modules |
 //! |---|---|
-//! | basics | `clock`, `output`, `text`, `protocol` |
+//! | basics | `clock`, `output`, `text`, `protocol`, `migrations` |
 //! | processes and stores | `warden`, `bank`, `stores`, `error` |
 //! | replicas and their surroundings | `adapter`, `replica`, `link`, `address`, `arena` |
 //! | the lab of one process | `data_dir`, `control`, `lab`, `own` |
@@ -29,6 +29,7 @@ pub mod lab;
 pub mod lesson;
 pub mod link;
 pub mod matrix;
+pub mod migrations;
 #[cfg(test)]
 mod module_cycles;
 pub mod output;

@@ -2,6 +2,7 @@
 //! guards check. Reading that state locks the slot's row and then the lock's row, which serializes payments for the
 //! same slot.
 
+use std::sync::LazyLock;
 use std::time::Duration;
 
 use locks::event::EffectAnswer;
@@ -15,7 +16,7 @@ use tokio::time::timeout;
 use super::BankError;
 use crate::protocol::bank::{Settlement, SettlementRecord};
 
-pub static MIGRATIONS: Migrator = sqlx::migrate!("../migrations/bank");
+pub static MIGRATIONS: LazyLock<Migrator> = LazyLock::new(|| crate::migrations::embedded("bank"));
 
 const PREPARE_LIMIT: Duration = Duration::from_secs(20);
 

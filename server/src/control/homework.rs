@@ -4,18 +4,19 @@
 use chrono::{DateTime, Utc};
 use locks::homework::Graded;
 use serde_json::Value;
-use sqlx::FromRow;
 
 use super::Control;
 use crate::error::LabError;
 
 /// The last saved draft of an exercise.
-#[derive(Clone, Debug, PartialEq, Eq, FromRow)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Draft {
     pub exercise: String,
     pub text: String,
     pub saved_at: DateTime<Utc>,
 }
+
+from_row!(Draft: exercise, text, saved_at);
 
 #[derive(Clone, Debug, PartialEq)]
 pub struct Submission {
@@ -29,7 +30,7 @@ pub struct Submission {
 }
 
 /// A learner's progress with one exercise.
-#[derive(Clone, Debug, PartialEq, Eq, FromRow)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ExerciseSummary {
     pub exercise: String,
     pub submissions: i64,
@@ -46,7 +47,8 @@ pub struct ExerciseSummary {
     pub passed_at: Option<DateTime<Utc>>,
 }
 
-#[derive(FromRow)]
+from_row!(ExerciseSummary: exercise, submissions, attempts, best, schedules, score, passed_at);
+
 struct SubmissionRow {
     id: i64,
     exercise: String,
@@ -55,6 +57,8 @@ struct SubmissionRow {
     run: Option<String>,
     submitted_at: DateTime<Utc>,
 }
+
+from_row!(SubmissionRow: id, exercise, text, graded, run, submitted_at);
 
 const TOUCH_LEARNER: &str = "insert into learners (id) values ($1) on conflict (id) do update set seen_at = now()";
 

@@ -5,16 +5,16 @@ use locks::lesson::Cell;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use sqlx::Postgres;
 use sqlx::postgres::PgArguments;
 use sqlx::query::Query;
-use sqlx::{FromRow, Postgres};
 
 use super::Control;
 use super::homework_file::{self, SavedHomework};
 use crate::error::LabError;
 
 /// A learner's answer to a question.
-#[derive(Clone, Debug, PartialEq, Eq, FromRow, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct AnswerRow {
     /// The question's id, prefixed with its lesson step, such as `1/p1`.
@@ -26,8 +26,10 @@ pub struct AnswerRow {
     pub said_at: DateTime<Utc>,
 }
 
+from_row!(AnswerRow: question, answer, late, said_at);
+
 /// Evidence that a run reached one goal of a lesson task. A task is done when all its goals are reached.
-#[derive(Clone, Debug, PartialEq, Eq, FromRow, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ProofRow {
     /// The id of the goal that was reached: `<lesson step>/<task>/<goal>`.
@@ -37,6 +39,8 @@ pub struct ProofRow {
     pub event: i64,
     pub proved_at: DateTime<Utc>,
 }
+
+from_row!(ProofRow: mark, run, event, proved_at);
 
 const TOUCH_LEARNER: &str = "insert into learners (id) values ($1) on conflict (id) do update set seen_at = now()";
 

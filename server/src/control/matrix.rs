@@ -2,13 +2,12 @@
 
 use chrono::{DateTime, Utc};
 use serde_json::Value;
-use sqlx::FromRow;
 
 use super::Control;
 use crate::error::LabError;
 
 /// A learner's prediction for one cell of the failure matrix.
-#[derive(Clone, Debug, PartialEq, Eq, FromRow)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Prediction {
     pub fault: String,
     pub strategy: String,
@@ -19,8 +18,10 @@ pub struct Prediction {
     pub said_at: DateTime<Utc>,
 }
 
+from_row!(Prediction: fault, strategy, guard, covered, said_at);
+
 /// The measured result of one lock strategy, either in the failure matrix or in a comparison of strategies.
-#[derive(Clone, Debug, PartialEq, FromRow)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct MeasuredRow {
     /// What the strategy was tested against: a fault's name for a matrix cell, or a run's id for a strategy comparison.
     pub script: String,
@@ -38,6 +39,8 @@ pub struct MeasuredRow {
     /// A hash of the scenario that was run, used to detect outdated results. `None` in rows from older versions.
     pub script_hash: Option<String>,
 }
+
+from_row!(MeasuredRow: script, strategy, guard, coverage, why, figures, run, script_hash);
 
 impl Control {
     /// Store a prediction, replacing the previous one. Returns false and changes nothing if the learner has already

@@ -11,6 +11,17 @@
 //! | [`matrix`] | predictions and measured cells |
 //! | [`runs`] | finished runs and their logs |
 
+/// Implements `FromRow` for a struct: reads each field from the column of the same name.
+macro_rules! from_row {
+    ($name:ident: $($field:ident),+) => {
+        impl sqlx::FromRow<'_, sqlx::postgres::PgRow> for $name {
+            fn from_row(row: &sqlx::postgres::PgRow) -> sqlx::Result<Self> {
+                Ok(Self { $($field: sqlx::Row::try_get(row, stringify!($field))?),+ })
+            }
+        }
+    };
+}
+
 mod cluster;
 pub mod homework;
 pub mod homework_file;
@@ -19,6 +30,7 @@ pub mod lesson;
 pub mod matrix;
 pub mod runs;
 
+use std::sync::LazyLock;
 use std::time::Duration;
 
 use sqlx::migrate::Migrator;
@@ -32,7 +44,7 @@ use crate::address;
 use crate::error::LabError;
 use cluster::Embedded;
 
-static MIGRATIONS: Migrator = sqlx::migrate!("../migrations/control");
+static MIGRATIONS: LazyLock<Migrator> = LazyLock::new(|| crate::migrations::embedded("control"));
 
 const ACQUIRE_LIMIT: Duration = Duration::from_secs(5);
 /// Connections are closed after this time without use, because each one is a Postgres process.

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use chrono::{DateTime, Utc};
 use serde_json::Value;
-use sqlx::FromRow;
 
 use super::Control;
 use crate::error::LabError;
@@ -13,7 +12,7 @@ use crate::error::LabError;
 const PART_BYTES: usize = 1 << 20;
 
 /// A finished run without its event log.
-#[derive(Clone, Debug, PartialEq, FromRow)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct StoredRun {
     /// 128 random bits, hexadecimal.
     pub id: String,
@@ -43,6 +42,11 @@ pub struct StoredRun {
     /// The scenario as TOML.
     pub scenario: String,
 }
+
+from_row!(
+    StoredRun: id, owner, name, title, tag, script, strategy, started_at, ended_at, reason, verdict, judge,
+    setup, events, scenario
+);
 
 impl Control {
     /// Save a run with its log, which has one JSON object per line. Saving the same run again changes nothing.

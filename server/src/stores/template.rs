@@ -7,7 +7,7 @@ use std::fs::{self, File};
 use std::io;
 use std::os::unix::fs::chown;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
@@ -22,7 +22,7 @@ use crate::bank;
 use crate::warden::User;
 
 /// The schema of the database that a run's replicas use.
-pub static ARENA: Migrator = sqlx::migrate!("../migrations/arena");
+pub static ARENA: LazyLock<Migrator> = LazyLock::new(|| crate::migrations::embedded("arena"));
 
 /// Settings of a run's Postgres.
 ///
