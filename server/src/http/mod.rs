@@ -36,6 +36,7 @@ mod headers;
 mod homework;
 mod learner;
 mod lesson;
+mod listen;
 mod live;
 mod matrix;
 mod metrics;

@@ -9,15 +9,13 @@ use std::process::ExitCode;
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum_server::Handle;
-use axum_server::accept::NoDelayAcceptor;
 use clap::Args as ClapArgs;
 use locks::setup::Setup;
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 
 use super::problem::Causes;
-use super::{App, homework, metrics, origin, router, sse};
+use super::{App, homework, listen, metrics, origin, router, sse};
 use crate::error::LabError;
 use crate::lab::{Lab, LabConfig};
 use crate::lesson::Tutor;
@@ -29,9 +27,6 @@ use crate::run::store::RunStore;
 use crate::schedule::file::CatalogFile;
 use crate::shutdown::Shutdown;
 use crate::site::Site;
-
-/// How long a client may take to send the headers of a request.
-const HEADER_LIMIT: Duration = Duration::from_secs(10);
 
 /// How long open requests may continue after the shutdown has begun.
 const DRAIN_LIMIT: Duration = Duration::from_secs(5);
@@ -179,20 +174,13 @@ async fn serve_lab(
         }
     }
 
-    let service = router(app).into_make_service_with_connect_info::<SocketAddr>();
-    let handle = Handle::new();
-    // Set TCP_NODELAY. Otherwise the kernel delays small events until the client has acknowledged the previous one.
-    let server = axum_server::from_tcp(listener.into_std()?)?.acceptor(NoDelayAcceptor::new()).handle(handle.clone());
-    let mut server = server.http1_only().first_request_timeout(HEADER_LIMIT);
-    server.http_builder().http1().header_read_timeout(HEADER_LIMIT);
     let ended = async {
         shutdown.cancelled().await;
-        handle.graceful_shutdown(None);
         tokio::time::sleep(DRAIN_LIMIT).await;
         tracing::warn!("requests were still open after {DRAIN_LIMIT:?}");
     };
     tokio::select! {
-        served = server.serve(service) => served?,
+        () = listen::serve(listener, router(app), shutdown) => {}
         () = lab.warden_died() => return Err(LabError::WardenGone.into()),
         () = ended => {}
     }
