@@ -4,7 +4,7 @@
 //!
 //! | layer, from the bottom | modules |
 //! |---|---|
-//! | basics | `clock`, `output`, `text`, `protocol`, `migrations` |
+//! | basics | `clock`, `output`, `text`, `protocol`, `wire`, `migrations` |
 //! | processes and stores | `warden`, `bank`, `stores`, `error` |
 //! | replicas and their surroundings | `adapter`, `replica`, `link`, `address`, `arena` |
 //! | the lab of one process | `data_dir`, `control`, `lab`, `own` |
@@ -43,3 +43,4 @@ pub mod site;
 pub mod stores;
 mod text;
 pub mod warden;
+pub mod wire;

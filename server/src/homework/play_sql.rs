@@ -18,9 +18,10 @@ use tokio::time::{Instant, timeout};
 use super::cpu_time::{CpuTime, grader_delay, starvation};
 use super::evidence::{Evidence, GRADER, truncated};
 use super::sandbox::postgres::Sandbox;
-use super::sandbox::wire::{PostgresSession, Response, ServerError};
+use super::sandbox::wire::{PostgresSession, Response};
 use super::sql_values::{line_and_column, logged_reply, time_zone, typed_param};
 use super::stop::{Stop, Violation};
+use crate::wire::postgres::ServerError;
 
 /// The grader's own timeout for a statement. Postgres usually cancels the statement earlier, after
 /// [`STATEMENT_LIMIT_MS`].

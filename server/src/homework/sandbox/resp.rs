@@ -8,6 +8,9 @@ use std::path::Path;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::UnixStream;
 
+use crate::wire::redis::{Item, value};
+use crate::wire::{Cursor, Unreadable, text};
+
 /// The maximum size of a response. This limit is only a safeguard: Redis itself closes the connection when a reply
 /// exceeds 1 MB.
 const MAX_BYTES: usize = 2 << 20;
@@ -39,19 +42,14 @@ impl Resp {
 
     /// Sends a command and reads its response.
     pub async fn request(&mut self, command: &[&[u8]]) -> Response {
-        let mut text = format!("*{}\r\n", command.len()).into_bytes();
-        for part in command {
-            text.extend(format!("${}\r\n", part.len()).bytes());
-            text.extend(*part);
-            text.extend(b"\r\n");
-        }
-        if self.stream.write_all(&text).await.is_err() {
+        if self.stream.write_all(&redis::Cmd::new().arg(command).get_packed_command()).await.is_err() {
             return Response::Closed;
         }
         loop {
-            match parse(&self.bytes) {
-                Parsed::Complete(response, length) => {
-                    self.bytes.drain(..length);
+            let mut input = Cursor(&self.bytes);
+            match parse(&mut input) {
+                Ok(response) => {
+                    self.bytes = input.0.to_vec();
                     // Only one command was sent, so any further bytes are a protocol error.
                     return if self.bytes.is_empty() {
                         response
@@ -59,9 +57,9 @@ impl Resp {
                         Response::Other("more than one answer".to_owned())
                     };
                 }
-                Parsed::Invalid => return Response::Other("invalid protocol".to_owned()),
-                Parsed::Incomplete if self.bytes.len() > MAX_BYTES => return Response::TooLong,
-                Parsed::Incomplete => {}
+                Err(Unreadable::Invalid) => return Response::Other("invalid protocol".to_owned()),
+                Err(Unreadable::Incomplete) if self.bytes.len() > MAX_BYTES => return Response::TooLong,
+                Err(Unreadable::Incomplete) => {}
             }
             if !matches!(self.stream.read_buf(&mut self.bytes).await, Ok(1..)) {
                 return Response::Closed;
@@ -70,81 +68,43 @@ impl Resp {
     }
 }
 
-enum Parsed {
-    /// The response and its length in bytes.
-    Complete(Response, usize),
-    Incomplete,
-    Invalid,
-}
-
-/// Parses the first response in `bytes`. List elements are counted but not stored, so deeply nested lists use no extra
-/// memory.
-fn parse(bytes: &[u8]) -> Parsed {
-    let (mut at, mut missing, mut first) = (0, 1u64, None);
-    while missing > 0 {
-        let Some(end) = bytes[at..].windows(2).position(|two| two == b"\r\n") else { return Parsed::Incomplete };
-        let line = &bytes[at..at + end];
-        at += end + 2;
-        missing -= 1;
-        let Some((&kind, rest)) = line.split_first() else { return Parsed::Invalid };
-        let number = std::str::from_utf8(rest).ok().and_then(|text| text.parse::<i64>().ok());
-        let text = || String::from_utf8_lossy(rest).into_owned();
-        let response = match (kind, number) {
-            (b':', Some(number)) => Response::Int(number),
-            (b'+', _) => Response::Text(rest.to_vec()),
-            (b'-', _) => Response::Error(text()),
-            (b'$' | b'*', Some(-1)) | (b'_', _) => Response::Nil,
-            (b'$', Some(length @ 0..)) => {
-                let length = usize::try_from(length).unwrap_or(usize::MAX).min(usize::MAX / 2);
-                let Some(value) = bytes.get(at..at + length) else { return Parsed::Incomplete };
-                if bytes.len() < at + length + 2 {
-                    return Parsed::Incomplete;
-                }
-                at += length + 2;
-                Response::Text(value.to_vec())
-            }
-            (b'*' | b'~', Some(length @ 0..)) => {
-                missing = missing.saturating_add(length.unsigned_abs());
-                Response::Other(format!("a list of {length}"))
-            }
-            (b'%', Some(length @ 0..)) => {
-                missing = missing.saturating_add(length.unsigned_abs().saturating_mul(2));
-                Response::Other(format!("a map of {length}"))
-            }
-            (b',' | b'#' | b'(', _) => Response::Other(text()),
-            _ => return Parsed::Invalid,
-        };
-        first.get_or_insert(response);
-    }
-    first.map_or(Parsed::Invalid, |response| Parsed::Complete(response, at))
+/// Parses the first response in `input`.
+fn parse(input: &mut Cursor) -> Result<Response, Unreadable> {
+    let mut first = None;
+    value(input, |item| _ = first.get_or_insert(item))?;
+    Ok(match first.ok_or(Unreadable::Invalid)? {
+        Item::Int(number) => Response::Int(number),
+        Item::Nil => Response::Nil,
+        Item::Text(bytes) => Response::Text(bytes.to_vec()),
+        Item::Error(bytes) => Response::Error(text(bytes)),
+        Item::Other(bytes) => Response::Other(text(bytes)),
+        Item::List(length) => Response::Other(format!("a list of {length}")),
+        Item::Map(length) => Response::Other(format!("a map of {length}")),
+    })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn parsed(bytes: &[u8]) -> Option<Response> {
-        match parse(bytes) {
-            Parsed::Complete(response, length) => (length == bytes.len()).then_some(response),
-            Parsed::Incomplete => None,
-            Parsed::Invalid => Some(Response::Closed),
-        }
+    fn parsed(bytes: &[u8]) -> Result<Response, Unreadable> {
+        parse(&mut Cursor(bytes))
     }
 
     #[test]
     fn parses_responses_of_every_kind() {
-        assert_eq!(parsed(b":1\r\n"), Some(Response::Int(1)));
-        assert_eq!(parsed(b"$-1\r\n"), Some(Response::Nil));
-        assert_eq!(parsed(b"$3\r\na\r\n\r\n"), Some(Response::Text(b"a\r\n".to_vec())));
-        assert_eq!(parsed(b"-ERR no\r\n"), Some(Response::Error("ERR no".to_owned())));
-        assert_eq!(parsed(b"*2\r\n:1\r\n$1\r\nx\r\n"), Some(Response::Other("a list of 2".to_owned())));
-        assert_eq!(parsed(b"$3\r\nab"), None);
-        assert_eq!(parsed(b"x\r\n"), Some(Response::Closed));
+        assert_eq!(parsed(b":1\r\n"), Ok(Response::Int(1)));
+        assert_eq!(parsed(b"$-1\r\n"), Ok(Response::Nil));
+        assert_eq!(parsed(b"$3\r\na\r\n\r\n"), Ok(Response::Text(b"a\r\n".to_vec())));
+        assert_eq!(parsed(b"-ERR no\r\n"), Ok(Response::Error("ERR no".to_owned())));
+        assert_eq!(parsed(b"*2\r\n:1\r\n$1\r\nx\r\n"), Ok(Response::Other("a list of 2".to_owned())));
+        assert_eq!(parsed(b"$3\r\nab"), Err(Unreadable::Incomplete));
+        assert_eq!(parsed(b"x\r\n"), Err(Unreadable::Invalid));
     }
 
     #[test]
     fn deeply_nested_lists_are_parsed() {
         let deep = [b"*1\r\n".repeat(100_000), b":1\r\n".to_vec()].concat();
-        assert_eq!(parsed(&deep), Some(Response::Other("a list of 1".to_owned())));
+        assert_eq!(parsed(&deep), Ok(Response::Other("a list of 1".to_owned())));
     }
 }

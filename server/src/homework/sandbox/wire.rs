@@ -11,6 +11,9 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::UnixStream;
 use tokio::time::timeout;
 
+use crate::wire::postgres::{self, ServerError, encode, server_error};
+use crate::wire::{Cursor, Unreadable, text};
+
 /// The maximum size of a response.
 const MAX_BYTES: usize = 1 << 20;
 /// The maximum number of rows kept from a response. A correct submission returns at most one row.
@@ -32,15 +35,6 @@ pub const TEXT: u32 = 25;
 pub const BIGINT: u32 = 20;
 /// The object id of type `timestamptz`.
 pub const TIMESTAMPTZ: u32 = 1184;
-
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct ServerError {
-    /// The SQLSTATE.
-    pub code: String,
-    pub message: String,
-    /// The 1-based character position of the error in the statement.
-    pub position: Option<usize>,
-}
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Response {
@@ -70,33 +64,21 @@ pub struct PostgresSession {
     is_closed: bool,
 }
 
-/// A message from the server.
-struct Message {
-    tag: u8,
-    body: Vec<u8>,
-}
-
 impl PostgresSession {
     /// Opens a session. `options` holds start-up settings in the format of `PGOPTIONS`.
     pub async fn open(socket: &Path, user: &str, database: &str, options: &str) -> Result<PostgresSession, String> {
         let opened = async {
             let stream = UnixStream::connect(socket).await.map_err(|error| error.to_string())?;
             let mut wire = PostgresSession { stream, bytes: Vec::new(), pid: 0, status: b'I', is_closed: false };
-            let mut body = 196_608u32.to_be_bytes().to_vec();
-            for (key, value) in [("user", user), ("database", database), ("options", options), ("application_name", "")]
-            {
-                body.extend(key.bytes().chain([0]).chain(value.bytes()).chain([0]));
-            }
-            body.push(0);
-            let length = (body.len() as u32 + 4).to_be_bytes();
-            wire.write(&[&length[..], &body].concat()).await.ok_or("Postgres closed the connection")?;
+            let settings = [("user", user), ("database", database), ("options", options), ("application_name", "")];
+            wire.write(&postgres::encode_startup(&settings)).await.ok_or("Postgres closed the connection")?;
             loop {
-                let message = wire.message(MAX_BYTES).await.map_err(|response| format!("{response:?}"))?;
-                match (message.tag, message.body.as_slice()) {
+                let (tag, body) = wire.message(MAX_BYTES).await.map_err(|response| format!("{response:?}"))?;
+                match (tag, body.as_slice()) {
                     (b'R', [0, 0, 0, 0, ..]) | (b'S' | b'N', _) => {}
-                    (b'K', body) => wire.pid = body.get(..4).map_or(0, number),
+                    (b'K', body) => wire.pid = Cursor(body).int(4).map_or(0, |pid| pid as u32),
                     (b'Z', _) => return Ok(wire),
-                    (b'E', body) => return Err(server_error(body).message),
+                    (b'E', body) => return Err(server_error(Cursor(body)).message),
                     (tag, _) => return Err(format!("Postgres sent an unexpected message {:?}", char::from(tag))),
                 }
             }
@@ -130,11 +112,11 @@ impl PostgresSession {
         }
         bind.extend([0, 0]);
         let all = [
-            message(b'P', &parse),
-            message(b'B', &bind),
-            message(b'D', b"P\0"),
-            message(b'E', &[0, 0, 0, 0, 0]),
-            message(b'S', &[]),
+            encode(b'P', &parse),
+            encode(b'B', &bind),
+            encode(b'D', b"P\0"),
+            encode(b'E', &[0, 0, 0, 0, 0]),
+            encode(b'S', &[]),
         ];
         // Ignore write errors: `response` reports a closed connection.
         let _ = self.write(&all.concat()).await;
@@ -142,7 +124,7 @@ impl PostgresSession {
 
     /// Sends a statement without parameters.
     pub async fn send_plain(&mut self, sql: &str) {
-        let _ = self.write(&message(b'Q', &[sql.as_bytes(), &[0]].concat())).await;
+        let _ = self.write(&encode(b'Q', &[sql.as_bytes(), &[0]].concat())).await;
     }
 
     /// Waits until the response has arrived or the session is closed. Cancel safe: no received bytes are lost.
@@ -158,23 +140,24 @@ impl PostgresSession {
     pub async fn response(&mut self) -> Response {
         let (mut rows, mut tag, mut error, mut read) = (Vec::new(), String::new(), None, 0);
         loop {
-            let message = match self.message(MAX_BYTES.saturating_sub(read)).await {
+            let (kind, body) = match self.message(MAX_BYTES.saturating_sub(read)).await {
                 Ok(message) => message,
                 // If Postgres sent an error before closing the session, return that error as the cause.
                 Err(Response::Closed) => return error.map_or(Response::Closed, Response::Error),
                 Err(response) => return response,
             };
-            read += message.body.len() + 5;
-            match message.tag {
-                b'D' if rows.len() < MAX_ROWS => match row(&message.body) {
-                    Some(row) => rows.push(row),
-                    None => return self.close(Response::Closed),
+            read += body.len() + 5;
+            let mut body = Cursor(&body);
+            match kind {
+                b'D' if rows.len() < MAX_ROWS => match postgres::values(&mut body) {
+                    Ok(row) => rows.push(row.into_iter().map(|value| value.map(text)).collect()),
+                    Err(_) => return self.close(Response::Closed),
                 },
-                b'C' => tag = text(&message.body),
-                b'E' => error = error.or(Some(server_error(&message.body))),
+                b'C' => tag = body.string().unwrap_or_default(),
+                b'E' => error = error.or(Some(server_error(body))),
                 b'G' | b'H' | b'W' => return self.close(Response::Copy),
                 b'Z' => {
-                    self.status = message.body.first().copied().unwrap_or(b'I');
+                    self.status = body.0.first().copied().unwrap_or(b'I');
                     return error.map_or(Response::Rows { rows, tag }, Response::Error);
                 }
                 _ => {}
@@ -203,83 +186,34 @@ impl PostgresSession {
         if self.bytes.len() > MAX_BYTES {
             return true;
         }
-        let mut rest = self.bytes.as_slice();
-        while let Some((&tag, after)) = rest.split_first() {
-            if matches!(tag, b'Z' | b'G' | b'H' | b'W') {
-                return true;
+        let mut input = Cursor(&self.bytes);
+        loop {
+            match postgres::message(&mut input, MAX_BYTES) {
+                Ok((b'Z' | b'G' | b'H' | b'W', _)) | Err(Unreadable::Invalid) => return true,
+                Ok(_) => {}
+                Err(Unreadable::Incomplete) => return false,
             }
-            let Some(length) = after.get(..4).map(|length| number(length) as usize) else { return false };
-            let Some(next) = after.get(length..) else { return length > MAX_BYTES };
-            rest = next;
         }
-        false
     }
 
-    async fn message(&mut self, max_bytes: usize) -> Result<Message, Response> {
+    /// Reads a message from the server, and returns its tag and body.
+    async fn message(&mut self, max_bytes: usize) -> Result<(u8, Vec<u8>), Response> {
         loop {
-            if let Some(length) = self.bytes.get(1..5) {
-                let length = number(length) as usize;
-                if length < 4 || length > max_bytes {
-                    return Err(self.close(Response::TooLong));
+            let mut input = Cursor(&self.bytes);
+            match postgres::message(&mut input, max_bytes) {
+                Ok((tag, body)) => {
+                    let message = (tag, body.0.to_vec());
+                    self.bytes.drain(..self.bytes.len() - input.0.len());
+                    return Ok(message);
                 }
-                if self.bytes.len() > length {
-                    let body = self.bytes[5..=length].to_vec();
-                    let tag = self.bytes[0];
-                    self.bytes.drain(..=length);
-                    return Ok(Message { tag, body });
-                }
+                Err(Unreadable::Invalid) => return Err(self.close(Response::TooLong)),
+                Err(Unreadable::Incomplete) => {}
             }
             if self.is_closed || self.read().await.is_none() {
                 return Err(self.close(Response::Closed));
             }
         }
     }
-}
-
-fn message(tag: u8, body: &[u8]) -> Vec<u8> {
-    let length = (body.len() as u32 + 4).to_be_bytes();
-    [&[tag], &length[..], body].concat()
-}
-
-fn number(bytes: &[u8]) -> u32 {
-    bytes.iter().fold(0, |number, byte| number << 8 | u32::from(*byte))
-}
-
-fn text(bytes: &[u8]) -> String {
-    String::from_utf8_lossy(bytes.strip_suffix(&[0]).unwrap_or(bytes)).into_owned()
-}
-
-/// Parses the body of a `DataRow` message.
-fn row(mut body: &[u8]) -> Option<Vec<Option<String>>> {
-    let count = number(body.get(..2)?);
-    body = body.get(2..)?;
-    let mut values = Vec::new();
-    for _ in 0..count {
-        let length = number(body.get(..4)?);
-        body = body.get(4..)?;
-        if length == u32::MAX {
-            values.push(None);
-            continue;
-        }
-        values.push(Some(text(body.get(..length as usize)?)));
-        body = body.get(length as usize..)?;
-    }
-    Some(values)
-}
-
-fn server_error(body: &[u8]) -> ServerError {
-    let mut error = ServerError::default();
-    for field in body.split(|byte| *byte == 0) {
-        let Some((&code, value)) = field.split_first() else { continue };
-        let value = String::from_utf8_lossy(value).into_owned();
-        match code {
-            b'C' => error.code = value,
-            b'M' => error.message = value,
-            b'P' => error.position = value.parse().ok(),
-            _ => {}
-        }
-    }
-    error
 }
 
 #[cfg(test)]
@@ -300,20 +234,20 @@ mod tests {
 
     #[tokio::test]
     async fn reads_the_rows_of_a_response() {
-        let row = message(b'D', &[&[0, 2, 0, 0, 0, 1][..], b"x", &[255, 255, 255, 255]].concat());
-        let bytes = [row, message(b'C', b"SELECT 1\0"), message(b'Z', b"T")].concat();
+        let row = encode(b'D', &[&[0, 2, 0, 0, 0, 1][..], b"x", &[255, 255, 255, 255]].concat());
+        let bytes = [row, encode(b'C', b"SELECT 1\0"), encode(b'Z', b"T")].concat();
         let rows = vec![vec![Some("x".to_owned()), None]];
         assert_eq!(response_to(&bytes).await, Response::Rows { rows, tag: "SELECT 1".to_owned() });
     }
 
     #[tokio::test]
     async fn copy_and_oversized_responses_close_the_session() {
-        assert_eq!(response_to(&message(b'G', &[0, 0, 0])).await, Response::Copy);
+        assert_eq!(response_to(&encode(b'G', &[0, 0, 0])).await, Response::Copy);
         assert_eq!(response_to(&[b'D', 0x7f, 0, 0, 0, 1]).await, Response::TooLong);
         assert_eq!(response_to(b"D").await, Response::Closed);
-        let many = message(b'D', &[0; 1000]).repeat(2000);
+        let many = encode(b'D', &[0; 1000]).repeat(2000);
         assert_eq!(response_to(&many).await, Response::TooLong);
-        let words = message(b'E', b"SFATAL\0C57P01\0Mterminated\0P7\0\0");
+        let words = encode(b'E', b"SFATAL\0C57P01\0Mterminated\0P7\0\0");
         let error = ServerError { code: "57P01".to_owned(), message: "terminated".to_owned(), position: Some(7) };
         assert_eq!(response_to(&words).await, Response::Error(error));
     }

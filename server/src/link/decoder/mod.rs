@@ -14,6 +14,7 @@ use locks::action::Direction;
 use locks::ids::Endpoint;
 
 use crate::text::shortened;
+use crate::wire::{Cursor, Unreadable};
 
 /// The decoder stops decoding a connection after a message of more than this many bytes.
 const MAX_MESSAGE: usize = 256 << 10;
@@ -26,33 +27,6 @@ pub struct Decoded {
     pub text: String,
     /// Whether a `hold` fault starts to block the connection at this request, by holding back the request or its reply.
     pub is_held: bool,
-}
-
-#[derive(Clone, Copy, Debug)]
-enum Unreadable {
-    Incomplete,
-    Invalid,
-}
-
-/// The unread part of a buffer.
-struct Cursor<'a>(&'a [u8]);
-
-impl<'a> Cursor<'a> {
-    fn bytes(&mut self, count: usize) -> Result<&'a [u8], Unreadable> {
-        self.0.split_off(..count).ok_or(Unreadable::Incomplete)
-    }
-
-    /// Reads a big-endian signed integer of `size` bytes.
-    fn int(&mut self, size: usize) -> Result<i64, Unreadable> {
-        let bytes = self.bytes(size)?;
-        Ok(bytes.iter().skip(1).fold(i64::from(bytes[0].cast_signed()), |sum, byte| sum << 8 | i64::from(*byte)))
-    }
-
-    /// Reads text up to the byte `end`, and skips that byte.
-    fn until(&mut self, end: u8) -> Result<String, Unreadable> {
-        let length = self.0.iter().position(|byte| *byte == end).ok_or(Unreadable::Incomplete)?;
-        Ok(String::from_utf8_lossy(&self.bytes(length + 1)?[..length]).trim().to_owned())
-    }
 }
 
 struct Request {

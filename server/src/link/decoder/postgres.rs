@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 
 use super::{Cursor, Protocol, Request, Unreadable, one_line};
+use crate::wire::postgres;
 
 /// The most statements that the decoder remembers. This bounds memory if a client never closes its statements or never
 /// sends `Sync`.
@@ -23,17 +24,17 @@ pub(super) struct Postgres {
 impl Protocol for Postgres {
     fn request(&mut self, input: &mut Cursor) -> Result<Option<Request>, Unreadable> {
         if !self.has_started {
-            self.has_started = body(input)?.int(2)? == 3;
+            self.has_started = postgres::startup(input)?.is_some();
             self.asked_for_encryption = !self.has_started;
             return Ok(self.has_started.then(|| Request { text: "(connect)".to_owned(), may_write: false }));
         }
-        let (kind, mut body) = (input.bytes(1)?[0], body(input)?);
+        let (kind, mut body) = postgres::message(input, usize::MAX)?;
         match kind {
             _ if self.prepared.len() + self.statements.len() > MAX_STATEMENTS => return Err(Unreadable::Invalid),
-            b'Q' => self.statements.push(one_line(&body.until(0)?)),
-            b'P' => _ = self.prepared.insert(body.until(0)?, one_line(&body.until(0)?)),
+            b'Q' => self.statements.push(one_line(&body.string()?)),
+            b'P' => _ = self.prepared.insert(body.string()?, one_line(&body.string()?)),
             b'B' => {
-                let (_portal, name) = (body.until(0)?, body.until(0)?);
+                let (_portal, name) = (body.string()?, body.string()?);
                 let formats = usize::try_from(body.int(2)?).unwrap_or_default();
                 body.bytes(2 * formats)?;
                 let sql = self.prepared.get(&name).cloned().unwrap_or_default();
@@ -50,18 +51,16 @@ impl Protocol for Postgres {
     }
 
     fn reply(&mut self, input: &mut Cursor) -> Result<Option<String>, Unreadable> {
-        let kind = input.bytes(1)?[0];
-        if std::mem::take(&mut self.asked_for_encryption) {
+        if self.asked_for_encryption {
+            input.bytes(1)?;
+            self.asked_for_encryption = false;
             return Ok(None);
         }
-        let mut body = body(input)?;
+        let (kind, mut body) = postgres::message(input, usize::MAX)?;
         match kind {
             b'D' if self.result.is_none() => self.result = Some(values(&mut body)?).filter(|row| !row.is_empty()),
-            b'C' if self.result.is_none() => self.result = Some(body.until(0)?),
-            b'E' => {
-                let mut fields = std::iter::from_fn(|| body.until(0).ok());
-                self.result = fields.find_map(|field| Some(format!("error: {}", field.strip_prefix('M')?)));
-            }
+            b'C' if self.result.is_none() => self.result = Some(body.string()?),
+            b'E' => self.result = Some(format!("error: {}", postgres::server_error(body).message.trim_end())),
             b'Z' => return Ok(Some(self.result.take().unwrap_or_else(|| "ready".to_owned()))),
             _ => {}
         }
@@ -69,17 +68,11 @@ impl Protocol for Postgres {
     }
 }
 
-/// Reads a length-prefixed message and returns its body. The length includes its own four bytes.
-fn body<'a>(input: &mut Cursor<'a>) -> Result<Cursor<'a>, Unreadable> {
-    let length = usize::try_from(input.int(4)? - 4).map_err(|_| Unreadable::Invalid)?;
-    input.bytes(length).map(Cursor)
-}
-
 /// Reads parameters or columns. Their types are unknown, so short binary values are shown as integers.
 fn values(body: &mut Cursor) -> Result<String, Unreadable> {
     let mut values = Vec::new();
-    for _ in 0..body.int(2)? {
-        let bytes = usize::try_from(body.int(4)?).map_or(Ok(&b"null"[..]), |length| body.bytes(length))?;
+    for value in postgres::values(body)? {
+        let bytes = value.unwrap_or(b"null");
         values.push(match str::from_utf8(bytes) {
             Ok(text) if !text.contains(char::is_control) => one_line(text),
             _ if bytes.len() <= 8 => Cursor(bytes).int(bytes.len())?.to_string(),

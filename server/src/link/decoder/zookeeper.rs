@@ -15,7 +15,7 @@ pub(super) struct ZooKeeper {
 
 impl Protocol for ZooKeeper {
     fn request(&mut self, input: &mut Cursor) -> Result<Option<Request>, Unreadable> {
-        let mut body = Cursor(sized(input)?);
+        let mut body = Cursor(input.sized()?);
         if !std::mem::replace(&mut self.has_request, true) {
             return Ok(Some(Request { text: "(connect)".to_owned(), may_write: false }));
         }
@@ -31,12 +31,12 @@ impl Protocol for ZooKeeper {
             (_, -11) => ("closeSession", true),
             _ => ("(other)", false),
         };
-        let path = sized(&mut body).ok().filter(|path| path.starts_with(b"/")).unwrap_or_default();
+        let path = body.sized().ok().filter(|path| path.starts_with(b"/")).unwrap_or_default();
         Ok(Some(Request { text: one_line(&format!("{name} {}", String::from_utf8_lossy(path))), may_write }))
     }
 
     fn reply(&mut self, input: &mut Cursor) -> Result<Option<String>, Unreadable> {
-        let mut body = Cursor(sized(input)?);
+        let mut body = Cursor(input.sized()?);
         if !std::mem::replace(&mut self.has_reply, true) {
             return Ok(Some("connected".to_owned()));
         }
@@ -49,12 +49,6 @@ impl Protocol for ZooKeeper {
             code => format!("error {code}"),
         }))
     }
-}
-
-/// Reads a length, and then that many bytes.
-fn sized<'a>(input: &mut Cursor<'a>) -> Result<&'a [u8], Unreadable> {
-    let length = usize::try_from(input.int(4)?).map_err(|_| Unreadable::Invalid)?;
-    input.bytes(length)
 }
 
 /// Reads an integer from a complete message. No more bytes will come, so a short message is invalid.
