@@ -19,6 +19,7 @@
 //! | `root` | renders an interactive part of a page with its data, and hydrates it |
 //! | `components` | the components of the stage |
 //! | [`html`] | writes markup as a string, for pictures that are redrawn at frame rate |
+//! | `highlight` | syntax highlighting of code and commands |
 //! | [`client`] | requests, event streams and animation; browser only |
 //!
 //! # How to build a page
@@ -40,6 +41,7 @@ mod components;
 pub mod data;
 #[cfg(feature = "ssr")]
 mod document;
+mod highlight;
 pub mod homework;
 pub mod html;
 #[cfg(feature = "ssr")]

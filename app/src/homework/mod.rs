@@ -10,13 +10,12 @@
 //! | [`data`] | what the page of an exercise shows |
 //! | `view` | the components of that page |
 //! | `session` | that page's state in the browser, and its requests |
-//! | `highlight`, `indent` | the editor's text functions |
+//! | `indent` | the editor's text functions |
 //! | [`replay`] | the steps, commands and rows of a failed schedule |
 
 #[cfg(feature = "ssr")]
 pub mod content;
 pub mod data;
-pub(crate) mod highlight;
 mod indent;
 #[cfg(feature = "ssr")]
 pub(crate) mod list;

@@ -6,9 +6,9 @@ use super::Tab;
 use crate::components::badge::Badge;
 use crate::components::event_link::EventLink;
 use crate::components::view_state::{Part, view_state, view_state_of};
-use crate::homework::{highlight, replay};
+use crate::highlight;
+use crate::homework::replay;
 use crate::stage::view::rows::{self, WireLine};
-use crate::stage::view::sql::{self, TokenKind};
 
 /// Maximum number of commands shown.
 const MAX_LINES: usize = 40;
@@ -69,7 +69,10 @@ fn WireRow(line: WireLine, tab: RwSignal<Tab>, is_sandbox: bool) -> impl IntoVie
         let code = highlight::html(if line.to == "postgres" { "sql" } else { "lua" }, &line.text);
         view! { <td class="cmd"><pre class="b">{line.params}</pre><pre inner_html=code></pre></td> }.into_any()
     } else {
-        view! { <CommandCell text=line.text params=line.params /> }.into_any()
+        let code = highlight::command(&line.text);
+        let params =
+            (!line.params.is_empty()).then(|| view! { <span class="p">{format!(" -- {}", line.params)}</span> });
+        view! { <td class="cmd"><span inner_html=code></span>{params}</td> }.into_any()
     };
     let class = if line.current { Some("cur") } else { line.open.then_some("open") };
     let state = (!machine.is_empty()).then(|| view! { <StateLink seq replica=replica.clone() name=machine tab /> });
@@ -101,15 +104,4 @@ fn StateLink(seq: u64, replica: String, name: String, tab: RwSignal<Tab>) -> imp
         <button class="link" title="Show this state in the state machine" data-rep=replica on:click=show>{name}</button>
     }
     .into_any()
-}
-
-/// A command with syntax highlighting, followed by the values of its parameters.
-#[component]
-fn CommandCell(text: String, params: String) -> impl IntoView {
-    let tokens = sql::tokens(&text).into_iter().map(|(kind, text)| match kind {
-        TokenKind::Plain => text.into_any(),
-        marked => view! { <span class=marked.class()>{text}</span> }.into_any(),
-    });
-    let params = (!params.is_empty()).then(|| view! { <span class="p">{format!(" -- {params}")}</span> });
-    view! { <td class="cmd">{tokens.collect_view()}{params}</td> }.into_any()
 }

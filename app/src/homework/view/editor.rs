@@ -7,7 +7,7 @@ use leptos::prelude::*;
 use wasm_bindgen::prelude::wasm_bindgen;
 use web_sys::HtmlTextAreaElement;
 
-use crate::homework::highlight;
+use crate::highlight;
 use crate::homework::indent::{self, Key};
 use crate::homework::session::Session;
 use crate::html::escaped;

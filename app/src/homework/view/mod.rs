@@ -3,9 +3,9 @@
 use leptos::prelude::*;
 
 use super::data::{AttemptLine, ExerciseData, ExerciseLink, Solution};
-use super::highlight;
 use super::session::Session;
 use crate::components::icons::Icon;
+use crate::highlight;
 use crate::root::Root;
 
 mod checks;

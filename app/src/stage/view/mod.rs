@@ -14,7 +14,6 @@
 //! | [`topology`] | the map: links, stores, messages |
 //! | [`rows`] | the contents of the inspector |
 //! | [`sessions`] | the steps of a homework run |
-//! | [`sql`] | syntax highlighting of commands |
 //! | [`words`] | times, names and changes as text |
 
 pub mod caption;
@@ -27,7 +26,6 @@ pub mod lock_card;
 pub mod ring;
 pub mod rows;
 pub mod sessions;
-pub mod sql;
 pub mod timeline;
 pub mod topology;
 pub mod words;

@@ -1,4 +1,4 @@
-//! Syntax highlighting for the homework's languages.
+//! Syntax highlighting for the homework's languages, and for the commands that replicas send.
 
 use crate::html::escaped;
 
@@ -24,6 +24,15 @@ const SQL: Syntax = Syntax {
     is_sql: true,
 };
 
+/// A replica's command to any store or to the bank: SQL, or a Redis or HTTP verb with its arguments.
+const COMMAND: Syntax = Syntax {
+    spans: &[("'", "'", "str"), ("\"", "\"", "str")],
+    keywords: "with select insert into update delete from where set values returning on conflict do nothing and or not \
+               is null as for share skip locked begin commit rollback limit order by case when then else end interval \
+               now clock_timestamp excluded post get put px nx xx eval evalsha del pexpire pttl blmove rpush lpush",
+    is_sql: true,
+};
+
 const TOML_OR_EXPRESSION: Syntax = Syntax {
     spans: &[
         ("#", "\n", "com"),
@@ -37,26 +46,34 @@ const TOML_OR_EXPRESSION: Syntax = Syntax {
 };
 
 /// Returns escaped, highlighted HTML. No element spans a line break, so the result can be split into lines.
-pub(crate) fn html(extension: &str, mut text: &str) -> String {
-    let syntax = match extension {
-        "lua" => LUA,
-        "sql" => SQL,
-        _ => TOML_OR_EXPRESSION,
-    };
-    let mut html = String::new();
-    while !text.is_empty() {
-        let (length, class) = syntax.next_token(text);
-        let lines = text[..length].split('\n').map(|line| match class {
-            Some(class) if !line.is_empty() => format!("<span class=\"{class}\">{}</span>", escaped(line)),
-            _ => escaped(line),
-        });
-        html += &lines.collect::<Vec<_>>().join("\n");
-        text = &text[length..];
+pub(crate) fn html(extension: &str, text: &str) -> String {
+    match extension {
+        "lua" => LUA.html(text),
+        "sql" => SQL.html(text),
+        _ => TOML_OR_EXPRESSION.html(text),
     }
-    html
+}
+
+/// Returns a replica's command as escaped, highlighted HTML. White space is collapsed, so that it fits on one line.
+pub(crate) fn command(text: &str) -> String {
+    COMMAND.html(&text.split_whitespace().collect::<Vec<_>>().join(" "))
 }
 
 impl Syntax {
+    fn html(&self, mut text: &str) -> String {
+        let mut html = String::new();
+        while !text.is_empty() {
+            let (length, class) = self.next_token(text);
+            let lines = text[..length].split('\n').map(|line| match class {
+                Some(class) if !line.is_empty() => format!("<span class=\"{class}\">{}</span>", escaped(line)),
+                _ => escaped(line),
+            });
+            html += &lines.collect::<Vec<_>>().join("\n");
+            text = &text[length..];
+        }
+        html
+    }
+
     /// The length in bytes and the CSS class of the token with which `text` begins.
     fn next_token(&self, text: &str) -> (usize, Option<&'static str>) {
         if let Some((opening, closing, class)) = self.spans.iter().find(|(opening, ..)| text.starts_with(opening)) {
@@ -100,5 +117,11 @@ mod tests {
             let html = super::html(extension, text);
             assert_eq!(html.replace("<span class=\"", "[").replace("\">", " ").replace("</span>", "]"), expected);
         }
+    }
+
+    #[test]
+    fn command_is_one_line_without_comments() {
+        let expected = r#"<span class="kw">DEL</span> a--b <span class="str">'&lt;c</span>"#;
+        assert_eq!(super::command(" DEL\n   a--b '<c"), expected);
     }
 }
