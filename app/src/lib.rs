@@ -17,10 +17,10 @@
 //! | `queue` | the page on which a learner waits for a lab |
 //! | `document` | the document around every page; server only |
 //! | `root` | renders an interactive part of a page with its data, and hydrates it |
-//! | `components` | the components of the stage |
+//! | `components` | the components of the stage, and its animation loop |
 //! | [`html`] | writes markup as a string, for pictures that are redrawn at frame rate |
 //! | `highlight` | syntax highlighting of code and commands |
-//! | [`client`] | requests, event streams and animation; browser only |
+//! | [`client`] | requests and event streams; browser only |
 //!
 //! # How to build a page
 //! - Write the page as Leptos components, and add it to [`Page`]. The server renders it. Use links and forms where you

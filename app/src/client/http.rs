@@ -5,9 +5,16 @@ use serde::de::DeserializeOwned;
 use wasm_bindgen::prelude::*;
 use wasm_bindgen_futures::JsFuture;
 
-use crate::components::view_state::Notice;
-
 const JSON: &str = "application/json";
+
+/// A message for the user, such as the reason why an action was rejected.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Notice {
+    /// What happened, in a few words.
+    pub title: String,
+    /// The reason, or what to do.
+    pub detail: String,
+}
 
 /// The names and values of a form's fields. A name may occur several times.
 pub(crate) type Fields = Vec<(String, String)>;

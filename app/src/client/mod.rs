@@ -1,26 +1,13 @@
-//! The browser's connection to the server (event stream, commands and log), and the animation loop. These functions are
-//! not called when the server renders a page.
+//! The browser's connection to the server (requests and event streams), and helpers for the browser's own interfaces.
+//! These functions are not called when the server renders a page.
 
 use leptos::prelude::*;
-use locks::event::Event;
-use locks::packed::unpack_text;
-use serde_json::Value;
-
-use crate::components::view_state::{Notice, ViewState};
 
 mod changes;
-mod drive;
 pub(crate) mod http;
-mod moves;
-mod stream;
+pub(crate) mod stream;
 
 pub(crate) use changes::on_change;
-pub(crate) use drive::drive;
-use http::{Body, send};
-pub(crate) use moves::Moves;
-
-/// Number of events per request when the log is fetched.
-const EVENTS_PER_REQUEST: u64 = 5000;
 
 /// Returns `performance.now()`, in milliseconds.
 pub(crate) fn performance_ms() -> f64 {
@@ -85,46 +72,4 @@ pub(crate) fn copy_to_clipboard(text: &str) {
     }
     // Ignore a failure: the page may lack the permission, and the reader can still select the text.
     _ = window().navigator().clipboard().write_text(text);
-}
-
-/// Send an action to the run. If the run refuses it, show the reason as a notice.
-pub(crate) fn post_action(state: ViewState, action: Value) {
-    let path = format!("/api/runs/{}/actions", state.id.get_value());
-    leptos::task::spawn_local(async move {
-        let notice = send("POST", &path, Body::Json(&action.to_string())).await.err();
-        match notice {
-            None => state.confirm(&action),
-            Some(_) => state.refused.update(|n| *n += 1),
-        }
-        state.notice.set(notice);
-    });
-}
-
-/// Fetch the run's event log in batches, until the fetch catches up with the events received from the live stream.
-pub(crate) fn fetch_log(state: ViewState) {
-    leptos::task::spawn_local(async move {
-        let id = state.id.get_value();
-        let mut after = 0;
-        loop {
-            let path = format!("/api/runs/{id}/log?after={after}&limit={EVENTS_PER_REQUEST}&packed=true");
-            let page = send("GET", &path, Body::Empty).await.and_then(|text| {
-                unpack_text::<Vec<Event>>(&text).map_err(|_| Notice {
-                    title: "The log cannot be read".to_owned(),
-                    detail: "This page may come from an older version of the server. Reload the page.".to_owned(),
-                })
-            });
-            match page {
-                Ok(events) => {
-                    let empty = events.is_empty();
-                    let have = state.push_log_page(events);
-                    if empty || have >= state.last_seq() || have <= after {
-                        break;
-                    }
-                    after = have;
-                }
-                Err(notice) => return state.log_failed(notice),
-            }
-        }
-        state.finish_log();
-    });
 }

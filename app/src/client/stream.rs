@@ -13,10 +13,20 @@ use locks::packed::unpack_text;
 use wasm_bindgen::prelude::*;
 
 use super::performance_ms;
-use crate::components::view_state::Stream;
 
 /// After this time without an answer from the server, the stream counts as lost.
 const LOST_AFTER_MS: u64 = 3000;
+
+/// The state of a live run's event stream.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Stream {
+    /// The stream is connected.
+    Open,
+    /// The stream is disconnected, and the browser tries to reconnect.
+    Lost,
+    /// The run is over, so there is no stream.
+    None,
+}
 
 /// An open stream and its event handlers.
 struct OpenStream {
@@ -60,7 +70,7 @@ impl Listener {
     }
 
     /// Close the stream when the tab is hidden, and reopen it when the tab becomes visible.
-    pub(super) fn open_or_close(&self) {
+    pub(crate) fn open_or_close(&self) {
         if document().hidden() {
             self.close();
         } else if self.open.borrow().is_none() && self.stream.get_untracked() != Stream::None {

@@ -5,6 +5,7 @@ use leptos::prelude::*;
 use super::announce::Announce;
 use super::caption::CaptionBar;
 use super::card::Cards;
+use super::drive::drive;
 use super::heading::RunHeading;
 use super::inspector::Inspector;
 use super::keys;
@@ -52,7 +53,7 @@ fn run_view(page: RunPage) -> AnyView {
     let state = ViewState::new(page);
     provide_context(state);
     Effect::new(move |_| {
-        client::drive(state);
+        drive(state);
         keys::listen(state);
         let is_known = |name: &String| state.peek(|stage| stage.catalog.iter().any(|schedule| schedule.name == *name));
         if let Some(schedule) = client::query_parameter("schedule").filter(is_known) {

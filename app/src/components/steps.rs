@@ -6,8 +6,8 @@ use serde_json::json;
 
 use super::badge::Badge;
 use super::keys::is_shortcut;
+use super::moves::Moves;
 use super::view_state::{ViewState, view_state};
-use crate::client::Moves;
 use crate::steps::{MoveHistory, NextStep, next_steps};
 
 /// What a button of the panel does.

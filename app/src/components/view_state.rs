@@ -3,12 +3,15 @@
 
 use leptos::prelude::*;
 use locks::event::Event;
+use locks::packed::unpack_text;
 use serde_json::Value;
 
 pub(crate) use super::draw_schedule::Part;
 use super::draw_schedule::{DrawSchedule, PartClock};
 use super::menu::OpenMenu;
-use crate::client;
+pub(crate) use crate::client::http::Notice;
+use crate::client::http::{Body, send};
+pub(crate) use crate::client::stream::Stream;
 use crate::data::RunPage;
 use crate::stage::Stage;
 use crate::stage::history::History;
@@ -23,26 +26,8 @@ mod tests;
 const DEFAULT_ZOOM: f64 = 420.0;
 /// The lowest zoom of the timeline. At this zoom, one minute fits on a phone's screen.
 const MIN_ZOOM: f64 = 3.0;
-
-/// A message for the user, such as the reason why an action was rejected.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Notice {
-    /// What happened, in a few words.
-    pub title: String,
-    /// The reason, or what to do.
-    pub detail: String,
-}
-
-/// The state of a live run's event stream.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Stream {
-    /// The stream is connected.
-    Open,
-    /// The stream is disconnected, and the browser tries to reconnect.
-    Lost,
-    /// The run is over, so there is no stream.
-    None,
-}
+/// Number of events per request when the log is fetched.
+const EVENTS_PER_REQUEST: u64 = 5000;
 
 /// The position of the playhead, the cursor that selects which moment of the run is displayed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -244,12 +229,20 @@ impl ViewState {
     /// Send an action to the run. Its results arrive on the event stream. A refusal is shown as a notice.
     pub(crate) fn act(self, action: Value) {
         if self.owner {
-            client::post_action(self, action);
+            let path = format!("/api/runs/{}/actions", self.id.get_value());
+            leptos::task::spawn_local(async move {
+                let notice = send("POST", &path, Body::Json(&action.to_string())).await.err();
+                match notice {
+                    None => self.confirm(&action),
+                    Some(_) => self.refused.update(|n| *n += 1),
+                }
+                self.notice.set(notice);
+            });
         }
     }
 
     /// Show a confirmation for `action` if the user has rewound and so cannot see the result.
-    pub(crate) fn confirm(self, action: &Value) {
+    fn confirm(self, action: &Value) {
         let ahead = self.last_us().saturating_sub(self.now.get_untracked());
         let elsewhere = self.head.get_untracked() != Playhead::End;
         self.confirmation.set(elsewhere.then(|| confirmation::confirmation_text(action, ahead)));
@@ -259,7 +252,34 @@ impl ViewState {
     pub(crate) fn fetch_log(self) {
         if !self.log_complete.get_untracked() && !self.fetching_log.get_value() {
             self.fetching_log.set_value(true);
-            client::fetch_log(self);
+            leptos::task::spawn_local(async move {
+                match self.fetch_log_pages().await {
+                    Ok(()) => self.finish_log(),
+                    Err(notice) => {
+                        self.fetching_log.set_value(false);
+                        self.notice.set(Some(notice));
+                    }
+                }
+            });
+        }
+    }
+
+    /// Fetch the run's event log in batches, until the fetch catches up with the events received from the live stream.
+    async fn fetch_log_pages(self) -> Result<(), Notice> {
+        let id = self.id.get_value();
+        let mut after = 0;
+        loop {
+            let path = format!("/api/runs/{id}/log?after={after}&limit={EVENTS_PER_REQUEST}&packed=true");
+            let events = unpack_text::<Vec<Event>>(&send("GET", &path, Body::Empty).await?).map_err(|_| Notice {
+                title: "The log cannot be read".to_owned(),
+                detail: "This page may come from an older version of the server. Reload the page.".to_owned(),
+            })?;
+            let empty = events.is_empty();
+            let have = self.push_log_page(events);
+            if empty || have >= self.last_seq() || have <= after {
+                return Ok(());
+            }
+            after = have;
         }
     }
 
@@ -269,7 +289,7 @@ impl ViewState {
     }
 
     /// Append a fetched batch of events to the log. Returns the number of events in memory.
-    pub(crate) fn push_log_page(self, events: Vec<Event>) -> u64 {
+    fn push_log_page(self, events: Vec<Event>) -> u64 {
         self.history
             .try_update_value(|history| {
                 events.into_iter().for_each(|event| history.push(event));
@@ -280,7 +300,7 @@ impl ViewState {
 
     /// Called once the fetch has caught up with the stream. Appends the buffered stream events, then runs any pending
     /// seek.
-    pub(crate) fn finish_log(self) {
+    fn finish_log(self) {
         let tail = self.tail.try_update_value(std::mem::take).unwrap_or_default();
         self.history.update_value(|history| tail.into_iter().for_each(|event| history.push(event)));
         self.fetching_log.set_value(false);
@@ -290,11 +310,6 @@ impl ViewState {
         if let Some(pending_seek) = pending_seek.filter(|_| self.log_complete.get_untracked()) {
             pending_seek();
         }
-    }
-
-    pub(crate) fn log_failed(self, notice: Notice) {
-        self.fetching_log.set_value(false);
-        self.notice.set(Some(notice));
     }
 }
 

@@ -4,8 +4,8 @@
 use leptos::prelude::*;
 use leptos::task::spawn_local;
 
-use super::http::{self, Body};
-use crate::components::view_state::ViewState;
+use super::view_state::ViewState;
+use crate::client::http::{self, Body};
 use crate::steps::MoveHistory;
 
 #[derive(Clone, Copy)]

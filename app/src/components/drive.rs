@@ -8,9 +8,9 @@ use std::rc::Rc;
 use leptos::prelude::*;
 use wasm_bindgen::prelude::*;
 
-use super::stream::Listener;
-use super::{performance_ms, prefers_reduced_motion};
-use crate::components::view_state::{Playhead, Stream, ViewState};
+use super::view_state::{Playhead, Stream, ViewState};
+use crate::client::stream::Listener;
+use crate::client::{performance_ms, prefers_reduced_motion};
 
 /// Minimum time between two updates of the displayed texts and numbers.
 const TEXT_INTERVAL_MS: f64 = 100.0;
