@@ -213,7 +213,7 @@ async fn a_dropped_arena_is_removed() {
     let arena = lab.arena(&BTreeMap::new()).await.unwrap();
     let folder = arena.folder().to_owned();
     drop(arena);
-    until("the folder is gone", Duration::from_secs(30), || !folder.exists()).await;
+    until("the folder is gone", || !folder.exists()).await;
     assert_eq!(processes_of(&folder), []);
     lab.close().await;
 }

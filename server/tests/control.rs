@@ -2,8 +2,6 @@
 
 use crate::common;
 
-use std::time::Duration;
-
 use chrono::{DateTime, Utc};
 use common::{config, data_dir, lab, processes_of, until, until_async};
 use nix::sys::signal::{Signal, kill};
@@ -12,9 +10,6 @@ use serde_json::json;
 use server::control::runs::StoredRun;
 use server::error::LabError;
 use server::lab::Lab;
-
-/// How long a restart of Postgres may take on a busy machine.
-const LIMIT: Duration = Duration::from_secs(30);
 
 fn run(id: &str, owner: Option<&str>, ended_ms: i64) -> StoredRun {
     let at = |ms| DateTime::<Utc>::from_timestamp_millis(ms).unwrap();
@@ -42,7 +37,7 @@ async fn runs_and_progress_survive_a_restart_of_the_lab() {
     let data = data_dir();
     let first = lab(data.path()).await;
     let control = first.control().await.unwrap();
-    until_async("the control plane answers", LIMIT, async || control.ping().await.is_ok()).await;
+    until_async("the control plane answers", async || control.ping().await.is_ok()).await;
     control.touch_learner("ann").await.unwrap();
     control.set_progress("ann", "step", &json!(1)).await.unwrap();
     control.set_progress("ann", "step", &json!(2)).await.unwrap();
@@ -121,15 +116,15 @@ async fn crashed_control_plane_is_restarted_with_its_data() {
     // Poll, because a newly forked child briefly has the command line of its parent, and would be counted as a second
     // Postgres.
     let mut first = Vec::new();
-    until("exactly one Postgres runs", LIMIT, || {
+    until("exactly one Postgres runs", || {
         first = postmaster();
         first.len() == 1
     })
     .await;
     kill(Pid::from_raw(i32::try_from(first[0]).unwrap()), Signal::SIGKILL).unwrap();
     let another = || postmaster().iter().any(|pid| *pid != first[0]);
-    until("another Postgres runs", LIMIT, another).await;
-    until_async("the control plane answers again", LIMIT, async || control.ping().await.is_ok()).await;
+    until("another Postgres runs", another).await;
+    until_async("the control plane answers again", async || control.ping().await.is_ok()).await;
     assert_eq!(control.list_runs("ann", 10).await.unwrap().len(), 1);
     lab.close().await;
     assert_eq!(processes_of(data.path()), []);

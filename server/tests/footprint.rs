@@ -1,8 +1,6 @@
 //! Tests that a server with one open lab stays within its limit on the number of processes. The bank's Postgres
 //! backends are not counted, because their number depends on how many payments arrive at the same time.
 
-use std::time::Duration;
-
 use locks::event::Kind;
 use locks::setup::Setup;
 use server::lab::{Lab, LabConfig};
@@ -10,8 +8,6 @@ use server::run::live::{Limits, Sessions};
 use server::run::store::RunStore;
 
 use crate::common::{config, data_dir, processes_of, until};
-
-const LIMIT: Duration = Duration::from_secs(60);
 
 #[tokio::test]
 async fn a_server_with_a_new_lab_has_at_most_19_processes() {
@@ -33,7 +29,7 @@ async fn check_processes(setup: Setup, most: usize) {
     // Wait for some payments before counting processes, because the bank connects to Postgres only on demand.
     let payments =
         || live.log().after(0).iter().filter(|event| matches!(event.kind, Kind::EffectSettled { .. })).count();
-    until("six payments", LIMIT, || payments() >= 6).await;
+    until("six payments", || payments() >= 6).await;
 
     let processes = || {
         let mut all = processes_of(data.path());
@@ -46,7 +42,7 @@ async fn check_processes(setup: Setup, most: usize) {
     assert_eq!((count("redis-"), count("logical replication")), (0, 0), "{all:#?}");
     assert_eq!(count("checkpointer"), 2, "only the run and the control plane have a Postgres: {all:#?}");
     // The number of processes drops after some seconds, when idle Postgres connections close.
-    until(&format!("fewer processes than {all:#?}"), LIMIT, || processes().len() <= most).await;
+    until(&format!("fewer processes than {all:#?}"), || processes().len() <= most).await;
     sessions.close_all().await;
     lab.close().await;
 }

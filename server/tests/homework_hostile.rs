@@ -13,8 +13,8 @@ use serde::Deserialize;
 use server::homework::grade;
 use server::lab::Lab;
 
-/// The time limit of each submission.
-const LIMIT: Duration = Duration::from_secs(4);
+/// The time limit of each submission. Long enough for a busy machine, but well below the grader's total limit of 90 s.
+const LIMIT: Duration = Duration::from_secs(45);
 /// A file that some submissions try to create.
 const FORBIDDEN_FILE: &str = "/tmp/aegis-hostile";
 

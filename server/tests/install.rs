@@ -12,7 +12,7 @@ use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use chrome::{Chrome, DEFAULT_TIMEOUT};
+use chrome::Chrome;
 use fantoccini::Locator;
 use locks::homework::{EXERCISES, release};
 use nix::unistd::{User, getuid};
@@ -137,5 +137,5 @@ async fn complete_first_task(chrome: &Chrome, learner: &Learner<'_>) {
     chrome.until("the hydrated lesson", "return document.querySelector('#scenes[data-hydrated]') !== null").await;
     assert!(!is_done());
     chrome.client.find(Locator::Css(".dock .btn-quiet[name=open]")).await.unwrap().click().await.unwrap();
-    until("the first task is done", 2 * DEFAULT_TIMEOUT, is_done).await;
+    until("the first task is done", is_done).await;
 }

@@ -121,7 +121,7 @@ async fn a_killed_warden_is_reported() {
     assert!(matches!(arena.spawn_replica("A", 1).await, Err(LabError::WardenGone)));
     let replica_log = arena.folder().join("A.1.log");
     arena.close().await;
-    until("the arena's folder is gone", std::time::Duration::from_secs(5), || !replica_log.exists()).await;
+    until("the arena's folder is gone", || !replica_log.exists()).await;
     lab.close().await;
     assert_eq!(processes_of(data.path()), []);
 }

@@ -9,7 +9,6 @@ use crate::common;
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use locks::event::{Param, Reply};
@@ -168,7 +167,7 @@ async fn lease_is_complete_after_a_wait_for_the_row() {
                 query.fetch_all(&mut waiter).await.unwrap().len()
             });
             let blocked = "select cardinality(pg_blocking_pids($1)) > 0";
-            common::until_async("the statement waits for the row", Duration::from_secs(20), async || {
+            common::until_async("the statement waits for the row", async || {
                 sqlx::query_scalar(blocked).bind(pid).fetch_one(&mut observer).await.unwrap()
             })
             .await;

@@ -4,7 +4,6 @@ use crate::common;
 
 use std::path::PathBuf;
 use std::process::Command;
-use std::time::Duration;
 
 use common::learner::Learner;
 use common::served::{Served, serve};
@@ -69,7 +68,7 @@ async fn data_of_the_first_release_is_complete() {
     assert!(events(&opened) == events(&written), "events were changed");
     // Poll the list of runs, because the server may respond before it has finished recomputing the verdict.
     let list = || json(&learner.page("/api/runs"));
-    until("the run is judged again", Duration::from_secs(30), || list()[0]["judged"] == true).await;
+    until("the run is judged again", || list()[0]["judged"] == true).await;
     let listed = list();
     assert_eq!((listed[0]["id"].as_str(), listed[0]["judged"].as_bool()), (Some(RUN), Some(true)), "{listed}");
     assert!(listed[0]["counted"]["effects_per_slot"].as_u64() > Some(1), "{listed}");

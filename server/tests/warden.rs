@@ -76,10 +76,8 @@ async fn stop_returns_when_all_descendants_are_stopped() {
         spawned.process.stop().await.unwrap();
         assert_eq!((state(spawned.process.pid()), state(child)), (Some('T'), Some('T')));
         spawned.process.cont().await.unwrap();
-        until("both processes run again", LIMIT, || {
-            state(spawned.process.pid()) != Some('T') && state(child) != Some('T')
-        })
-        .await;
+        until("both processes run again", || state(spawned.process.pid()) != Some('T') && state(child) != Some('T'))
+            .await;
     }
     // `kill` must end the process and its child, although both are stopped and the child is in its own Unix session.
     spawned.process.stop().await.unwrap();
@@ -114,7 +112,7 @@ async fn a_process_is_killed_if_the_caller_gave_up() {
     // The supervisor handles requests in order, so once this spawn returns, the cancelled one has been executed too.
     let marker = warden.spawn(shell(folder.path(), "exit 0")).await.unwrap();
     marker.process.exited().await;
-    until("the process is gone", LIMIT, || processes_of(folder.path()).is_empty()).await;
+    until("the process is gone", || processes_of(folder.path()).is_empty()).await;
     warden.close().await.unwrap();
 }
 
@@ -223,8 +221,7 @@ async fn a_killed_server_leaves_no_processes() {
     assert!(processes_of(data.path()).len() > 10, "{:#?}", processes_of(data.path()));
     server.child.kill().unwrap();
     server.child.wait().unwrap();
-    until("nothing of the lab is left", LIMIT, || processes_of(data.path()).is_empty() && state(warden).is_none())
-        .await;
+    until("nothing of the lab is left", || processes_of(data.path()).is_empty() && state(warden).is_none()).await;
 }
 
 #[tokio::test]
@@ -232,7 +229,7 @@ async fn a_killed_warden_leaves_no_processes_and_the_server_notices() {
     let data = data_dir();
     let (mut server, warden) = Server::start(data.path());
     sigkill(warden);
-    until("nothing of the lab is left", LIMIT, || {
+    until("nothing of the lab is left", || {
         let mut left = processes_of(data.path());
         left.retain(|(pid, _)| *pid != server.child.id());
         left.is_empty() && state(warden).is_none()
@@ -250,7 +247,7 @@ async fn the_next_lab_kills_what_the_warden_could_not() {
     server.child.kill().unwrap();
     server.child.wait().unwrap();
     sigkill(warden);
-    until("the warden is gone", LIMIT, || state(warden).is_none_or(|state| state == 'Z')).await;
+    until("the warden is gone", || state(warden).is_none_or(|state| state == 'Z')).await;
     let left = processes_of(data.path());
     assert!(left.len() > 10, "the test has nothing to clean: {left:#?}");
     let lab = lab(data.path()).await;
@@ -259,5 +256,5 @@ async fn the_next_lab_kills_what_the_warden_could_not() {
     let progress = lab.control().await.unwrap().progress("learner").await.unwrap();
     assert_eq!(progress, [("step".to_owned(), serde_json::json!(3))]);
     lab.close().await;
-    until("nothing of the lab is left", LIMIT, || processes_of(data.path()).is_empty()).await;
+    until("nothing of the lab is left", || processes_of(data.path()).is_empty()).await;
 }

@@ -127,7 +127,7 @@ pub fn request_head(method: &str, path: &str, length: usize) -> String {
 pub async fn wait_until_blocked(watcher: &mut PgConnection, count: i64) {
     let sql = "select count(*) from pg_stat_activity where application_name = 'bank' and wait_event_type = 'Lock'";
     let blocked = async || sqlx::query_scalar::<_, i64>(sql).fetch_one(&mut *watcher).await.unwrap() == count;
-    until_async("the bank's sessions wait", LIMIT, blocked).await;
+    until_async("the bank's sessions wait", blocked).await;
 }
 
 pub async fn execute(connection: &mut PgConnection, sql: &str) {

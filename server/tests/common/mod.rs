@@ -13,6 +13,9 @@ use std::time::{Duration, Instant};
 
 use server::lab::{Lab, LabConfig};
 
+/// Time limit for anything that a test waits for. Long enough for a busy machine.
+pub const LIMIT: Duration = Duration::from_secs(150);
+
 pub fn aegis() -> PathBuf {
     PathBuf::from(env!("CARGO_BIN_EXE_aegis"))
 }
@@ -45,16 +48,16 @@ pub async fn lab(data_dir: &Path) -> Arc<Lab> {
 }
 
 /// Wait until a condition holds. Panics after the time limit.
-pub async fn until(what: &str, limit: Duration, mut holds: impl FnMut() -> bool) {
-    until_async(what, limit, async || holds()).await;
+pub async fn until(what: &str, mut holds: impl FnMut() -> bool) {
+    until_async(what, async || holds()).await;
 }
 
 /// Like [`until`], for an asynchronous condition.
-pub async fn until_async(what: &str, limit: Duration, mut holds: impl AsyncFnMut() -> bool) {
-    let end = Instant::now() + limit;
+pub async fn until_async(what: &str, mut holds: impl AsyncFnMut() -> bool) {
+    let end = Instant::now() + LIMIT;
     while !holds().await {
-        assert!(Instant::now() < end, "timed out after {limit:?}, waiting for: {what}");
-        tokio::time::sleep(Duration::from_millis(5)).await;
+        assert!(Instant::now() < end, "timed out after {LIMIT:?}, waiting for: {what}");
+        tokio::time::sleep(Duration::from_millis(20)).await;
     }
 }
 

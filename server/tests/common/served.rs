@@ -4,15 +4,11 @@ use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
-use std::time::{Duration, Instant};
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
-use super::{aegis, data_dir};
-
-/// How long a response may take. Grading on real stores is slow on a busy machine.
-const RESPONSE_LIMIT: Duration = Duration::from_secs(30);
+use super::{LIMIT, aegis, data_dir};
 
 /// A running lab. Stopped when dropped.
 pub struct Served {
@@ -80,7 +76,7 @@ impl Served {
     /// Open a connection with a read timeout.
     pub fn connect(&self) -> TcpStream {
         let connection = TcpStream::connect(("127.0.0.1", self.port)).unwrap();
-        connection.set_read_timeout(Some(RESPONSE_LIMIT)).unwrap();
+        connection.set_read_timeout(Some(LIMIT)).unwrap();
         connection
     }
 }
@@ -110,20 +106,17 @@ pub struct Answer {
     /// Status line and headers.
     pub head: String,
     pub body: String,
-    /// The time until the response was complete.
-    pub took: Duration,
 }
 
 impl Answer {
     fn read(mut connection: TcpStream) -> Answer {
-        let began = Instant::now();
         let mut text = Vec::new();
         connection.read_to_end(&mut text).expect("the response does not end");
         let text = String::from_utf8_lossy(&text).into_owned();
         let (head, body) = text.split_once("\r\n\r\n").unwrap_or((&text, ""));
         let status =
             head.split(' ').nth(1).and_then(|code| code.parse().ok()).expect("the response should have a status");
-        Answer { status, head: head.to_owned(), body: body.to_owned(), took: began.elapsed() }
+        Answer { status, head: head.to_owned(), body: body.to_owned() }
     }
 
     pub fn header(&self, name: &str) -> Option<&str> {

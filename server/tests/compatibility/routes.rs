@@ -1,7 +1,6 @@
 //! Tests that the first release's routes keep their methods, query parameters, form fields and status codes.
 
 use std::io::{BufRead, BufReader, Write};
-use std::time::Duration;
 
 use crate::common::learner::{FORM, Learner, form};
 use crate::common::served::Served;
@@ -41,7 +40,7 @@ async fn lab_and_runs() {
     let part: Vec<locks::event::Event> = serde_json::from_str(&part).unwrap();
     assert_eq!(part.iter().map(|event| event.seq).collect::<Vec<_>>(), [2, 3]);
     // Retry, because the health check fails if the database takes more than a second to answer.
-    until("/healthz answers with 200", Duration::from_secs(30), || lab.get("/healthz").status == 200).await;
+    until("/healthz answers with 200", || lab.get("/healthz").status == 200).await;
     let requests = r#"200 GET /
         200 GET /metrics
         404 GET /api/unknown

@@ -3,7 +3,6 @@
 use std::io::{BufRead, BufReader, Write};
 use std::net::TcpListener;
 use std::process::Stdio;
-use std::time::Duration;
 
 use nix::errno::Errno;
 use nix::sys::signal::{Signal, kill};
@@ -11,8 +10,6 @@ use nix::unistd::Pid;
 
 use crate::common::served::{Served, serve};
 use crate::common::{processes_of, until};
-
-const EXIT_LIMIT: Duration = Duration::from_secs(10);
 
 /// Open a live session, pause one of its replicas, and keep its event stream open.
 fn start_session(lab: &Served) -> BufReader<std::net::TcpStream> {
@@ -40,7 +37,7 @@ async fn sigterm_ends_the_lab_despite_an_open_stream_and_a_paused_replica() {
     let ended = lab.process.wait().unwrap();
     assert!(ended.success(), "{ended}");
     assert!(stream.lines().all(|line| line.is_ok()), "the stream was cut off instead of ended");
-    until("no process is left", EXIT_LIMIT, || processes_of(lab.data.path()).is_empty()).await;
+    until("no process is left", || processes_of(lab.data.path()).is_empty()).await;
 }
 
 #[tokio::test]
@@ -49,7 +46,7 @@ async fn sigkill_leaves_no_processes() {
     let _stream = start_session(&lab);
     lab.signal(Signal::SIGKILL);
     lab.process.wait().unwrap();
-    until("no process is left", EXIT_LIMIT, || processes_of(lab.data.path()).is_empty()).await;
+    until("no process is left", || processes_of(lab.data.path()).is_empty()).await;
 }
 
 /// If the process supervisor hangs, the server kills the processes itself.
@@ -60,8 +57,8 @@ async fn sigterm_ends_the_lab_in_time_although_the_warden_hangs() {
     let warden = child_of(lab.process.id(), "warden");
     kill(warden, Signal::SIGSTOP).unwrap();
     lab.signal(Signal::SIGTERM);
-    until("the server ended", Duration::from_secs(30), || lab.process.try_wait().unwrap().is_some()).await;
-    until("no process is left", EXIT_LIMIT, || processes_of(lab.data.path()).is_empty()).await;
+    until("the server ended", || lab.process.try_wait().unwrap().is_some()).await;
+    until("no process is left", || processes_of(lab.data.path()).is_empty()).await;
     assert_eq!(kill(warden, None), Err(Errno::ESRCH), "the warden still runs");
 }
 

@@ -1,7 +1,6 @@
 //! Tests that inject faults into a live session, and save the resulting incident as a regression test.
 
 use std::process::Command;
-use std::time::Duration;
 
 use locks::scenario::{Bound, Scenario};
 use serde_json::{Value, json};
@@ -47,7 +46,7 @@ impl Lab<'_> {
 
     /// Waits until exactly `count` attempts are unfinished, counted over all slots fired so far.
     async fn until_running(&self, count: usize) {
-        until("the attempts have finished", Duration::from_secs(60), || {
+        until("the attempts have finished", || {
             let events: Vec<Value> = serde_json::from_str(&self.learner.page(&format!("{}/log", self.api))).unwrap();
             let of = |kind: &'static str| events.iter().filter(move |event| event["kind"] == kind);
             let fired: usize = of("slot_fired").map(|event| event["to"].as_array().unwrap().len()).sum();

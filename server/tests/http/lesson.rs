@@ -1,16 +1,12 @@
 //! Tests of the lesson's pages: predictions, task completion, progress, and the learner's own scenarios.
 
 use std::io::Write;
-use std::time::Duration;
 
 use serde_json::Value;
 
 use crate::common::learner::{FORM, Learner};
 use crate::common::served::Served;
 use crate::common::{processes_of, until};
-
-/// How long to wait until a run completes a lesson task. Long enough for a busy machine.
-const TASK_LIMIT: Duration = Duration::from_secs(60);
 
 #[test]
 fn every_page_exists() {
@@ -80,7 +76,7 @@ async fn result_counts_when_it_was_explained_and_seen() {
         let run = learned()["run"]["id"].as_str().unwrap().to_owned();
         let see = || learner.press("/lesson/2", &format!("seen={run}"));
         let resume = || learner.press("/lesson/2", &format!("go_on={run}")).status;
-        until("the run is stored", TASK_LIMIT, || lab.get("/metrics").body.contains("aegis_live_sessions 0\n")).await;
+        until("the run is stored", || lab.get("/metrics").body.contains("aegis_live_sessions 0\n")).await;
         let stopped = learned()["run"].take();
         assert_eq!(stopped["status"], "Stopped");
         assert!(!stopped.to_string().contains("two payments"), "the consequence is not sent before the answer");
@@ -195,10 +191,10 @@ async fn session_is_opened_even_if_the_client_disconnects() {
     // processes. Store processes would not show it, because they are started in advance.
     let replicas = || processes_of(lab.data.path()).iter().any(|(_, command)| command.contains("aegis replica"));
     // On a busy machine, the replicas can start and exit between two polls. So also ask the API whether a run exists.
-    until("the session starts", TASK_LIMIT, || replicas() || !learned(&learner, 2)["run"].is_null()).await;
+    until("the session starts", || replicas() || !learned(&learner, 2)["run"].is_null()).await;
     drop(connection);
-    until("the run reaches its question", TASK_LIMIT, || learned(&learner, 2)["run"]["status"] == "Stopped").await;
-    until("the session is closed", TASK_LIMIT, || lab.get("/metrics").body.contains("aegis_live_sessions 0\n")).await;
+    until("the run reaches its question", || learned(&learner, 2)["run"]["status"] == "Stopped").await;
+    until("the session is closed", || lab.get("/metrics").body.contains("aegis_live_sessions 0\n")).await;
 }
 
 #[test]
@@ -228,10 +224,8 @@ async fn only_one_own_scenario_runs_at_a_time() {
     });
     taken.sort_unstable();
     assert_eq!(taken, [303, 422, 422, 422, 422, 422]);
-    until("the run is over", TASK_LIMIT, || {
-        learner.page("/lesson/7?scene=a").contains("Under pg-lease: all expectations held")
-    })
-    .await;
+    until("the run is over", || learner.page("/lesson/7?scene=a").contains("Under pg-lease: all expectations held"))
+        .await;
     let runs: Value = serde_json::from_str(&learner.page("/api/runs")).unwrap();
     assert_eq!(runs.as_array().unwrap().len(), 1);
 }
@@ -252,12 +246,9 @@ async fn own_scenario_can_be_stopped() {
     assert_eq!(run("{ lock = \"expired\", limit_ms = 86400000 }"), 303);
     assert!(learner.page("/lesson/7?scene=a").contains("Your scenario is running with the strategy pg-lease"));
     assert_eq!(learner.press("/lesson/7", "run=own&strategy=pg-lease&script=").status, 303);
-    until("the run is over", TASK_LIMIT, || {
-        learner.page("/lesson/7?scene=a").contains("Under pg-lease: stopped by you")
-    })
-    .await;
+    until("the run is over", || learner.page("/lesson/7?scene=a").contains("Under pg-lease: stopped by you")).await;
     assert_eq!(run("{ ms = 10 }"), 303);
-    until("the next run is over", TASK_LIMIT, || {
+    until("the next run is over", || {
         learner.page("/lesson/7?scene=a").contains("Under pg-lease: all expectations held")
     })
     .await;

@@ -2,17 +2,12 @@
 
 use std::io::{BufRead, BufReader, Write};
 use std::process::Command;
-use std::time::Duration;
 
 use serde_json::{Value, json};
 
 use crate::common::learner::{FORM, Learner};
 use crate::common::served::Served;
 use crate::common::{aegis, data_dir, processes_of, until};
-
-/// The timeout for measuring one matrix cell. Long enough for a busy machine.
-const CELL_LIMIT: Duration = Duration::from_secs(90);
-const EXIT_LIMIT: Duration = Duration::from_secs(20);
 
 impl Learner<'_> {
     /// Fetches all matrix cells for `guard` from the API.
@@ -30,7 +25,7 @@ impl Learner<'_> {
 
     /// Polls until the matrix cell has a result.
     async fn measured(&self, name: &str) -> Value {
-        until("the cell is measured", CELL_LIMIT, || {
+        until("the cell is measured", || {
             let cell = self.cell(name);
             cell["under_way"].is_null() && !cell["measured"].is_null()
         })
@@ -126,18 +121,15 @@ async fn cancelling_ends_all_processes() {
     assert_eq!((pressed.status, pressed.header("location")), (303, Some("/matrix?guard=max-seen&race=failover")));
     let running = || learner.cells("max-seen").iter().any(|cell| cell["under_way"] == "runs");
     let replicas = || processes_of(lab.data.path()).iter().any(|(_, command)| command.contains("aegis replica"));
-    until("a cell runs", CELL_LIMIT, || running() && replicas()).await;
+    until("a cell runs", || running() && replicas()).await;
     let page = learner.page("/matrix?guard=max-seen");
     assert!(page.contains("data-busy=\"true\"") && page.contains(" running, "));
 
     let cancelled = learner.ask("DELETE", "/api/matrix/runs", FORM, "");
     let cancelled: Value = serde_json::from_str(&cancelled.body).unwrap();
     assert!(cancelled["cancelled"].as_u64().unwrap() > 20, "{cancelled}");
-    until("nothing is under way", EXIT_LIMIT, || {
-        learner.cells("max-seen").iter().all(|cell| cell["under_way"].is_null())
-    })
-    .await;
-    until("no replica is left", EXIT_LIMIT, || !replicas()).await;
+    until("nothing is under way", || learner.cells("max-seen").iter().all(|cell| cell["under_way"].is_null())).await;
+    until("no replica is left", || !replicas()).await;
     assert!(learner.page("/matrix?guard=max-seen").contains("data-busy=\"false\""));
 }
 
@@ -163,7 +155,7 @@ async fn stream_notifies_of_changes_and_a_race_runs_every_strategy() {
     let all = locks::strategy::ALL.len();
     assert_eq!(begun.body, format!("{{\"started\":{all}}}"));
     let address = format!("/matrix?race={run}");
-    until("the race ends", CELL_LIMIT, || !learner.page(&address).contains("data-busy=\"true\"")).await;
+    until("the race ends", || !learner.page(&address).contains("data-busy=\"true\"")).await;
     let page = learner.page(&address);
     assert_eq!(page.matches("class=\"race-v").count(), all, "each line ends with a verdict");
     assert!(page.contains("none: Overlap") && page.contains("pg-lease: No overlap"), "{page}");

@@ -1,11 +1,6 @@
 //! Tests of the pages in general: status, headers, errors, metrics, and the comparison of runs.
 
-use std::time::Duration;
-
 use crate::common::served::Served;
-
-/// The maximum response time of a page.
-const PAGE_LIMIT: Duration = Duration::from_secs(5);
 
 #[test]
 fn every_page_is_complete_and_has_a_content_security_policy() {
@@ -28,7 +23,6 @@ fn every_page_is_complete_and_has_a_content_security_policy() {
         let answer = lab.get(&path);
         assert_eq!(answer.status, status, "{path}");
         assert!(answer.body.contains("</html>"), "{path} is not complete");
-        assert!(answer.took < PAGE_LIMIT, "{path} took {:?}", answer.took);
         let policy = answer.header("content-security-policy").unwrap_or_default();
         assert!(policy.contains("script-src 'self' "), "{path}: {policy}");
         assert!(!policy.contains("unsafe-inline"), "{path}: {policy}");

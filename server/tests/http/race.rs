@@ -9,10 +9,6 @@ use crate::common::learner::Learner;
 use crate::common::served::Served;
 use crate::common::until;
 
-/// How long to wait for an event on a busy machine.
-const EVENT_LIMIT: Duration = Duration::from_secs(20);
-/// The timeout for replaying a session under all strategies.
-const RACE_LIMIT: Duration = Duration::from_secs(150);
 /// The maximum number of rounds that the test runs while waiting for replica B to get the lock first.
 const MAX_ROUNDS: usize = 60;
 
@@ -52,7 +48,7 @@ impl<'a> Session<'a> {
     async fn is_at(&self, name: &str, gate: &str) {
         let path = format!("/api/runs/{}/steps?at=1000000&schedule=settle-invoices", self.run);
         let said = format!("data-m=\"g:{name}\">at gate {gate}<");
-        until(&format!("{name} is at gate {gate}"), EVENT_LIMIT, || self.learner.page(&path).contains(&said)).await;
+        until(&format!("{name} is at gate {gate}"), || self.learner.page(&path).contains(&said)).await;
     }
 
     fn script(&self) -> String {
@@ -67,7 +63,7 @@ impl<'a> Session<'a> {
         for _ in 0..MAX_RACES {
             let begun = self.learner.post("/api/matrix/runs", &json!({ "race": self.run }));
             assert_eq!(begun.status, 202, "{}", begun.body);
-            until("the race ends", RACE_LIMIT, || !self.learner.page(&address).contains("data-busy=\"true\"")).await;
+            until("the race ends", || !self.learner.page(&address).contains("data-busy=\"true\"")).await;
             // Remove the markers that Leptos adds for hydration.
             let page = self.learner.page(&address).replace("<!>", "");
             race = page.split("id=\"race\"").nth(1).unwrap().split("</section>").next().unwrap().to_owned();
@@ -105,7 +101,7 @@ async fn fault_on_the_holder_hits_the_holder_with_every_strategy() {
         session.act(json!({ "reset": true }));
         let before = session.count(|event| event["kind"] == "entered");
         session.act(fire.clone());
-        until("somebody is inside", EVENT_LIMIT, || session.count(|event| event["kind"] == "entered") > before).await;
+        until("somebody is inside", || session.count(|event| event["kind"] == "entered") > before).await;
         let log = session.log(&session.run);
         if log.iter().rfind(|event| event["kind"] == "entered").is_some_and(|event| is(event, "entered", "B")) {
             break;
@@ -114,9 +110,9 @@ async fn fault_on_the_holder_hits_the_holder_with_every_strategy() {
     let expired = || session.count(|event| event["kind"] == "store_says" && event["state"] == "expired");
     let before = expired();
     session.act(json!({ "pause": "B" }));
-    until("the lease of B is over", EVENT_LIMIT, || expired() > before).await;
+    until("the lease of B is over", || expired() > before).await;
     session.act(fire);
-    until("another replica is inside", EVENT_LIMIT, || {
+    until("another replica is inside", || {
         let log = session.log(&session.run);
         log.iter().rfind(|event| event["kind"] == "entered").is_some_and(|event| !is(event, "entered", "B"))
     })

@@ -1,30 +1,15 @@
 //! Tests of the feature "How can this break?", which searches for an interleaving that breaks a lock. They use real
 //! stores.
 
-use std::io::{Read, Write};
-use std::time::Duration;
-
 use app::data::SearchReport;
 use serde_json::{Value, json};
 
 use crate::common::learner::Learner;
 use crate::common::served::Served;
 
-/// Posts a search request. Uses a longer timeout than `Learner::post`, because a search can be slow.
 fn search(learner: &Learner, harm: &str, settings: &Value) -> SearchReport {
-    let (mut connection, body, mut answer) = (learner.lab.connect(), settings.to_string(), String::new());
-    connection.set_read_timeout(Some(Duration::from_secs(150))).unwrap();
-    write!(
-        connection,
-        "POST /api/search/{harm} HTTP/1.1\r\nHost: localhost:{}\r\nCookie: {}\r\nConnection: close\r\n\
-         Content-Type: application/json\r\nContent-Length: {}\r\n\r\n{body}",
-        learner.lab.port,
-        learner.cookie,
-        body.len()
-    )
-    .unwrap();
-    connection.read_to_string(&mut answer).unwrap();
-    serde_json::from_str(answer.split_once("\r\n\r\n").unwrap().1).expect(&answer)
+    let answer = learner.post(&format!("/api/search/{harm}"), settings);
+    serde_json::from_str(&answer.body).expect(&answer.body)
 }
 
 #[test]

@@ -10,7 +10,7 @@ use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;
 
 use crate::common::until_async;
-use crate::link::harness::{A, Harness, LIMIT, Received, STORE, expect_reply, listen, send, wait_for_end};
+use crate::link::harness::{A, Harness, Received, STORE, expect_reply, listen, send, wait_for_end};
 
 #[tokio::test]
 async fn half_close_is_passed_on_and_replies_still_arrive() {
@@ -95,7 +95,7 @@ async fn removing_links_resets_their_connections() {
     assert!(matches!(harness.links.cut(A, STORE), Err(LinkError::Unknown { .. })));
     // The proxy's thread closes the port asynchronously, so poll.
     let is_closed = async || TcpStream::connect(("127.0.0.1", harness.ports[&STORE])).await.is_err();
-    until_async("the port is closed", LIMIT, is_closed).await;
+    until_async("the port is closed", is_closed).await;
 }
 
 #[tokio::test]

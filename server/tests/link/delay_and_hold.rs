@@ -16,7 +16,7 @@ fn ms(ms: u64) -> Delay {
 async fn delayed_messages_travel_in_parallel() {
     let mut harness = Harness::with_echo().await;
     let (mut client, _peer) = harness.pair().await;
-    harness.links.delay(A, STORE, ms(100)).unwrap();
+    harness.links.delay(A, STORE, ms(1000)).unwrap();
     let begun = Instant::now();
     for n in 0..50u8 {
         send(&mut client, &[n]).await;
@@ -24,8 +24,8 @@ async fn delayed_messages_travel_in_parallel() {
     }
     expect_reply(&mut client, &(0..50u8).collect::<Vec<_>>()).await;
     let took = begun.elapsed();
-    assert!(took >= Duration::from_millis(200), "both directions are delayed: {took:?}");
-    assert!(took < Duration::from_millis(50 * 100), "the delays must not add up: {took:?}");
+    assert!(took >= Duration::from_secs(2), "both directions are delayed: {took:?}");
+    assert!(took < Duration::from_secs(50), "the delays must not add up: {took:?}");
 }
 
 #[tokio::test]

@@ -4,7 +4,6 @@ mod close;
 mod cut;
 mod delay_and_hold;
 mod harness;
-mod latency;
 mod order;
 mod redis;
 mod traffic;

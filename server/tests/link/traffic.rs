@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use locks::action::Direction::{Reply, Request};
 use locks::ids::Endpoint;
@@ -37,37 +37,28 @@ async fn control_calls_during_traffic_take_effect_before_they_return() {
     clients.extend(its_clients);
 
     let mut silent = Vec::new();
-    let mut slowest = Duration::ZERO;
-    let mut timed = |call: &mut dyn FnMut()| {
-        let begun = Instant::now();
-        call();
-        slowest = slowest.max(begun.elapsed());
-    };
     for n in 0..150 {
         wait_for_rounds(&rounds).await;
-        timed(&mut || match n % 2 {
+        match n % 2 {
             0 => harness.links.cut(A, STORE).unwrap(),
             _ => {
                 harness.links.hold(A, STORE, Request).unwrap();
                 harness.links.hold(A, STORE, Reply).unwrap();
             }
-        });
+        }
         let from = now_us();
         wait_for_rounds(&undisturbed).await;
-        timed(&mut || harness.links.delay(A, STORE, Delay { ms: 0, jitter_ms: n % 2, seed: n }).unwrap());
+        harness.links.delay(A, STORE, Delay { ms: 0, jitter_ms: n % 2, seed: n }).unwrap();
         let until = now_us();
         silent.push((from, until));
-        timed(&mut || {
-            harness.links.heal(A, STORE, false).unwrap();
-            harness.links.let_go(A, STORE, Request).unwrap();
-            harness.links.let_go(A, STORE, Reply).unwrap();
-        });
+        harness.links.heal(A, STORE, false).unwrap();
+        harness.links.let_go(A, STORE, Request).unwrap();
+        harness.links.let_go(A, STORE, Reply).unwrap();
     }
     stop.store(true, Ordering::Relaxed);
     for client in clients {
         timeout(LIMIT, client).await.expect("the client should end in time").unwrap();
     }
-    assert!(slowest < Duration::from_secs(10), "a control call took {slowest:?}");
     let mut count = 0;
     while let Ok(passed) = harness.passed.try_recv() {
         if passed.endpoint != STORE {

@@ -1,7 +1,5 @@
 //! Tests of user-supplied locks ("own locks") on the pages of `aegis serve`.
 
-use std::time::Duration;
-
 use serde_json::json;
 
 use super::Folder;
@@ -47,8 +45,7 @@ async fn matrix_page_explains_a_cell_and_notices_an_edited_adapter() {
     let lab = Served::spawn(&mut folder.command("serve --port 0 --lock x='python3 lock.py two-steps'"), folder.0);
     let learner = Learner::new(&lab);
     assert_eq!(learner.post("/api/matrix/runs", &json!({ "cell": "own/x/two-at-once" })).status, 202);
-    until("the cell is measured", Duration::from_secs(90), || learner.page("/api/matrix").contains("not-covered"))
-        .await;
+    until("the cell is measured", || learner.page("/api/matrix").contains("not-covered")).await;
     assert!(learner.page("/matrix?cell=own/x/two-at-once").contains("What helps: Check and take the lock"));
 
     let is_outdated = || learner.page("/api/matrix").contains("\"outdated\":true");

@@ -8,7 +8,7 @@ use locks::setup::Setup;
 use sqlx::{Connection, PgConnection, Row};
 
 use crate::common::{until, until_async};
-use crate::replica::harness::{Harness, LIMIT};
+use crate::replica::harness::Harness;
 
 async fn settle(on: &mut PgConnection, slot_s: f64, epoch: Option<i64>, guards: &[Guard]) -> Option<String> {
     let guards: Vec<String> = guards.iter().map(Guard::to_string).collect();
@@ -57,7 +57,7 @@ async fn wait_until_blocked(harness: &Harness, how: &'static str) {
     let mut on = harness.arena.connect_postgres().await.unwrap();
     let sql = "select exists (select from pg_stat_activity where wait_event_type = 'Lock' and query like $1)";
     let waits = async || sqlx::query_scalar(sql).bind(how).fetch_one(&mut on).await.unwrap();
-    until_async(&format!("a statement like {how} waits for a lock"), LIMIT, waits).await;
+    until_async(&format!("a statement like {how} waits for a lock"), waits).await;
 }
 
 #[tokio::test]
@@ -104,7 +104,7 @@ async fn the_ledgers_guard_rejects_the_effect_of_an_expired_holder() {
     let (mut a, mut b) = (harness.replica("A", &setup).await, harness.replica("B", &setup).await);
     a.fire(1_000).await;
     a.advance_to(1, Gate::Effect).await;
-    until("A's lease is over", LIMIT, || server::clock::now_us() > a.events.last().unwrap().at_us + 3_500_000).await;
+    until("A's lease is over", || server::clock::now_us() > a.events.last().unwrap().at_us + 3_500_000).await;
     b.fire(1_000).await;
     b.advance_to(1, Gate::Done).await;
     assert_eq!(b.outcome(1).await.0, Outcome::Executed);

@@ -72,7 +72,7 @@ async fn a_reply_that_arrives_during_a_pause_counts() {
     a.pass(1).await;
     // Check Postgres rather than the replica's events, because a replica logs a command before sending it.
     let is_acquired = async || harness.query::<i64>("select count(*) from locks where token is not null").await == 1;
-    until_async("Postgres has executed the command", LIMIT, is_acquired).await;
+    until_async("Postgres has executed the command", is_acquired).await;
     a.process.stop().await.unwrap();
     harness.links.let_go("A", POSTGRES, Direction::Reply).unwrap();
     // Keep the replica paused for longer than its store timeout.
@@ -149,7 +149,7 @@ async fn slots_are_skipped_during_a_cut_and_run_after_it() {
     // After the partition heals, the delayed `acquire` may reach Postgres after `release`. In that case, wait for the
     // resulting lease to expire.
     let over = "select count(*) from locks where token is null or expires_at <= clock_timestamp()";
-    until_async("the late grant is over", LIMIT, async || harness.query::<i64>(over).await > 0).await;
+    until_async("the late grant is over", async || harness.query::<i64>(over).await > 0).await;
     a.fire(2_000).await;
     assert_eq!(a.outcome(2).await.0, Outcome::Executed);
     harness.close().await;

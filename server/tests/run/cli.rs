@@ -7,7 +7,6 @@ use std::process::{Child, Command, Stdio};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
-use super::LIMIT;
 use super::common::{aegis, data_dir, processes_of, until};
 
 const GOOD: &str = r#"
@@ -137,7 +136,7 @@ async fn after_a_signal_it_reports_finished_runs_and_leaves_no_process_or_folder
         // Wait for the second run's two replica processes, which shows that this run has begun.
         let replicas =
             || processes_of(data.path()).iter().filter(|(_, command)| command.contains("aegis replica")).count();
-        until("the second run has begun", LIMIT, || replicas() == 2).await;
+        until("the second run has begun", || replicas() == 2).await;
         kill(Pid::from_raw(child.0.id().try_into().unwrap()), signal).unwrap();
         let mut rest = String::new();
         out.read_to_string(&mut rest).unwrap();

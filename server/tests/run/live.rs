@@ -139,17 +139,17 @@ async fn a_session_without_an_open_page_is_closed_and_another_can_be_opened() {
     tokio::time::sleep(limits.unwatched * 2).await;
     assert!(!live.is_over(), "the session is open while a page shows it");
     drop(watching);
-    until("the lab is free", LIMIT, || sessions.wait_in_queue("learner-2") == 0).await;
+    until("the lab is free", || sessions.wait_in_queue("learner-2") == 0).await;
     let log = live.log();
     wait_for_event(&log, "end", |kind| matches!(kind, Kind::Ended { why: EndReason::Closed })).await;
-    until("the session is stored and removed", LIMIT, || sessions.count() == 0).await;
+    until("the session is stored and removed", || sessions.count() == 0).await;
     assert_eq!(run_store.log(&live.id()).await.unwrap().newest(), log.newest());
     let mut suspended = None;
     let is_reported = || {
         suspended = suspended.take().or_else(|| sessions.take_suspended(OWNER));
         suspended.is_some()
     };
-    until("the closed session is reported to its learner", LIMIT, is_reported).await;
+    until("the closed session is reported to its learner", is_reported).await;
     assert_eq!((suspended, sessions.take_suspended(OWNER)), (Some(live.id()), None), "reported only once");
     sessions.open_with("learner-2", quiet()).await.unwrap();
     sessions.close_all().await;
@@ -173,7 +173,7 @@ async fn a_long_session_continues_in_a_new_log_segment() {
         fire(&live).await;
         // Let each slot finish before firing the next. Otherwise a backlog of events could cause a second rollover of
         // the log, or a busy replica could skip a slot.
-        until("all replicas have finished the slot", LIMIT, || finished() == 3 * fired).await;
+        until("all replicas have finished the slot", || finished() == 3 * fired).await;
     }
     assert!(matches!(first.after(0).last().unwrap().kind, Kind::Ended { why: EndReason::Segment }));
     assert_ne!(live.id(), first_id);
@@ -257,10 +257,10 @@ async fn an_idle_lab_pauses_and_a_closed_one_continues_with_its_setup() {
     let setup = Setup { strategy: "pg-lease".into(), lease_ms: 4321, cron: true, ..quiet() };
     let live = sessions.open_with(OWNER, setup.clone()).await.unwrap();
     let watching = live.watch();
-    until("the timers are stopped", LIMIT, || !live.setup().cron).await;
+    until("the timers are stopped", || !live.setup().cron).await;
     live.act(Action::Add(vec!["D".to_owned()])).await.expect("a paused lab is still open");
     drop(watching);
-    until("the abandoned lab is closed", LIMIT, || sessions.count() == 0).await;
+    until("the abandoned lab is closed", || sessions.count() == 0).await;
     let replicas = ["A", "B", "C", "D"].map(str::to_owned).into();
     assert_eq!(sessions.open(OWNER).await.unwrap().setup(), Setup { replicas, ..setup });
     sessions.close_all().await;

@@ -37,6 +37,9 @@ async fn run_text(text: &str) -> Finished {
     if scenario.setup.store_timeout_ms == Setup::default().store_timeout_ms {
         scenario.setup.store_timeout_ms = 5000;
     }
+    if scenario.setup.node_timeout_ms == Setup::default().node_timeout_ms {
+        scenario.setup.node_timeout_ms = 5000;
+    }
     scenario.steps.iter_mut().for_each(|step| raise_default_limit(&mut step.action));
     let data = common::data_dir();
     let lab = common::lab(data.path()).await;

@@ -16,7 +16,6 @@ use server::run::log::Log;
 use server::run::runner::{Outcome, run};
 use server::run::store::RunStore;
 
-use super::LIMIT;
 use super::common::{data_dir, lab, processes_of, until};
 
 /// The pid of a store, from the event log.
@@ -40,7 +39,7 @@ async fn a_live_session_reports_the_crash_and_works_again_after_a_restart_of_the
     let log = live.log();
     kill(pid_of(&log, Endpoint::Postgres), Signal::SIGKILL).unwrap();
     let reported = || log.after(0).iter().any(|event| matches!(event.kind, Kind::Trouble { .. }));
-    until("the log reports the crash", LIMIT, reported).await;
+    until("the log reports the crash", reported).await;
 
     let fire = || Action::Fire(Fire { schedule: "settle-invoices".to_owned(), to: None, again: false });
     let began = Instant::now();
@@ -52,7 +51,7 @@ async fn a_live_session_reports_the_crash_and_works_again_after_a_restart_of_the
     live.act(Action::Postgres(PostgresAction::Start)).await.unwrap();
     live.act(fire()).await.unwrap();
     let settled = || log.after(0).iter().any(|event| matches!(event.kind, Kind::EffectSettled { .. }));
-    until("replicas work again", LIMIT, settled).await;
+    until("replicas work again", settled).await;
     sessions.close_all().await;
     lab.close().await;
     assert_eq!(processes_of(data.path()), []);
@@ -68,11 +67,10 @@ async fn the_run_of_a_scenario_ends_with_the_reason() {
     let began = Instant::now();
     let crash = async {
         let is_node = |(_, command): &(u32, String)| command.contains("redis-2.sock");
-        until("the node runs", LIMIT, || processes_of(data.path()).iter().any(is_node)).await;
+        until("the node runs", || processes_of(data.path()).iter().any(is_node)).await;
         // Wait for both replica processes, which shows that the run has begun.
         let is_replica = |(_, command): &(u32, String)| command.ends_with("replica ");
-        until("replicas run", LIMIT, || processes_of(data.path()).iter().filter(|one| is_replica(one)).count() == 2)
-            .await;
+        until("replicas run", || processes_of(data.path()).iter().filter(|one| is_replica(one)).count() == 2).await;
         let (pid, _) = processes_of(data.path()).into_iter().find(is_node).unwrap();
         kill(Pid::from_raw(i32::try_from(pid).unwrap()), Signal::SIGKILL).unwrap();
     };
