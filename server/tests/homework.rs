@@ -6,11 +6,10 @@ use crate::common;
 
 use std::sync::Arc;
 
-use common::{data_dir, lab};
+use common::{data_dir, grade, lab};
 use futures_util::{StreamExt, future, stream};
 use locks::homework::{Exercise, Graded};
 use serde::Deserialize;
-use server::homework::grade;
 use server::lab::Lab;
 use server::stores::programs::find_redis;
 

@@ -21,7 +21,7 @@ async fn wrong_choices_fail_for_the_expected_reason() {
     let lab = lab(data.path()).await;
     let exercise = exercise("choose").unwrap();
     let lab = &lab;
-    let grade = async |text: String| server::homework::grade(lab, exercise, text.as_bytes()).await;
+    let grade = async |text: String| common::grade(lab, exercise, text.as_bytes()).await;
     let passed = grade(choose::EXERCISE.model.to_owned()).await;
     assert!(passed.is_passed(), "{passed:?}");
     let wrong = [
@@ -60,7 +60,7 @@ async fn a_wrong_timeout_is_shown_in_a_run_on_real_nodes() {
     let exercise = exercise("redlock").unwrap();
     for (timeout_ms, reason) in [(1500, "nothing left"), (20, "live nodes given up")] {
         let text = locks::homework::redlock::EXERCISE.model.replace("= 100", &format!("= {timeout_ms}"));
-        match server::homework::grade(&lab, exercise, text.as_bytes()).await {
+        match common::grade(&lab, exercise, text.as_bytes()).await {
             Graded::Failed(failure) => {
                 assert_eq!(failure.reason, reason);
                 assert!(failure.at > 0 && !failure.evidence.is_empty(), "the failure has a run that shows it");

@@ -9,13 +9,13 @@ use std::path::Path;
 use std::process::Command;
 use std::sync::Arc;
 
-use common::{aegis, data_dir, lab};
+use common::{aegis, data_dir, grade, lab};
 use futures_util::StreamExt;
 use futures_util::stream::iter;
 use locks::homework::{Exercise, Failure, Graded, exercise};
 use locks::scenario::{Problem, Scenario};
 use serde::Deserialize;
-use server::homework::{grade, run_scenario};
+use server::homework::run_scenario;
 use server::lab::Lab;
 use server::run::runner::{Finished, Outcome};
 use server::run::script::of_log;

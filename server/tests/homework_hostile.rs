@@ -7,10 +7,9 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use common::{data_dir, lab, processes_of};
+use common::{data_dir, grade, lab, processes_of};
 use locks::homework::{Exercise, Graded, exercise};
 use serde::Deserialize;
-use server::homework::grade;
 use server::lab::Lab;
 
 /// The time limit of each submission. Long enough for a busy machine, but well below the grader's total limit of 90 s.

@@ -3,9 +3,9 @@
 use crate::common;
 
 use app::stage::Stage;
-use common::{data_dir, lab};
+use common::{data_dir, grade, lab};
 use locks::homework::{Graded, exercise};
-use server::homework::{grade, store_submission};
+use server::homework::store_submission;
 use server::run::store::RunStore;
 
 #[tokio::test(flavor = "multi_thread")]

@@ -20,7 +20,7 @@ async fn known_answers_get_the_expected_result() {
     let exercise = exercise("break").unwrap();
     let (lab, exercise) = (&lab, exercise);
     let grade = move |text: String| async move {
-        let graded = server::homework::grade(lab, exercise, text.as_bytes()).await;
+        let graded = common::grade(lab, exercise, text.as_bytes()).await;
         (text, graded)
     };
 

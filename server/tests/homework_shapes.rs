@@ -3,9 +3,8 @@
 
 use crate::common;
 
-use common::{data_dir, lab};
+use common::{data_dir, grade, lab};
 use locks::homework::{Graded, choose, exercise, redlock};
-use server::homework::grade;
 
 /// The answer to one question of the exercise: lock strategy, guard, lease in milliseconds, and whether to renew it.
 type Choice = (&'static str, &'static str, u64, bool);

@@ -2,7 +2,8 @@
 
 use crate::common;
 
-use std::process::{Command, Output};
+use std::path::Path;
+use std::process::Command;
 
 use locks::guard::Guard;
 use locks::strategy;
@@ -12,47 +13,55 @@ use server::matrix::cell::Cell;
 use server::matrix::faults;
 use server::matrix::outdated::is_current;
 
-fn matrix(args: &[&str]) -> Output {
-    let data = common::data_dir();
+fn matrix(data: &Path, options: &str) -> Command {
     let mut command = Command::new(common::aegis());
-    command.arg("matrix").arg("--data-dir").arg(data.path()).args(args);
-    command.output().unwrap()
+    command.arg("matrix").arg("--data-dir").arg(data).args(options.split(' '));
+    command
 }
 
-fn output_text(output: &Output) -> String {
-    format!("{}{}", String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr))
-}
-
+/// Measures `count` cells, and checks that each has its expected result.
+///
 /// Matrix cells that are inconclusive because the machine was busy are measured again, one at a time.
-#[test]
-fn every_cell_has_the_expected_result() {
-    const INCONCLUSIVE: i32 = 3;
-    let output = matrix(&["--json"]);
-    if output.status.code() != Some(INCONCLUSIVE) {
-        assert_eq!(output.status.code(), Some(0), "{}", output_text(&output));
-        return;
-    }
-    let json: Value = serde_json::from_slice(&output.stdout).unwrap();
-    let cells = json["cells"].as_array().unwrap();
+fn measure(options: &str, count: usize) -> Vec<Value> {
+    let data = common::data_dir();
+    let output = matrix(data.path(), options).arg("--json").output().unwrap();
+    let errors = String::from_utf8_lossy(&output.stderr);
+    let json: Value = serde_json::from_slice(&output.stdout).expect(&errors);
+    let mut cells = json["cells"].as_array().unwrap().clone();
     // An inconclusive exit status can hide matrix cells that are wrong or missing, so check for both.
-    assert_eq!(cells.len(), faults::ALL.len() * strategy::ALL.len(), "{}", output_text(&output));
+    assert_eq!(cells.len(), count, "{errors}");
     let differing: Vec<&Value> = cells.iter().filter(|cell| cell["differs"] == true).collect();
     assert!(differing.is_empty(), "{differing:?}");
-    for cell in cells.iter().filter(|cell| cell["measured"] == "inconclusive") {
-        let (fault, strategy) = (cell["fault"].as_str().unwrap(), cell["strategy"].as_str().unwrap());
-        let again = matrix(&["--faults", fault, "--strategies", strategy]);
-        assert_eq!(again.status.code(), Some(0), "{}", output_text(&again));
+    let open: Vec<&mut Value> = cells.iter_mut().filter(|cell| cell["measured"] == "inconclusive").collect();
+    assert_eq!(output.status.code(), Some(if open.is_empty() { 0 } else { common::INCONCLUSIVE }), "{errors}");
+    for cell in open {
+        let [fault, strategy, guard] = ["fault", "strategy", "guard"].map(|key| cell[key].as_str().unwrap());
+        let options = format!("--json --faults {fault} --strategies {strategy} --guards {guard}");
+        let text = common::output_with_status(&mut matrix(data.path(), &options), 0);
+        // The lab's log may follow the line with the report.
+        *cell = serde_json::from_str::<Value>(text.lines().next().unwrap()).unwrap()["cells"][0].take();
     }
+    cells
+}
+
+#[test]
+fn every_cell_has_the_expected_result() {
+    measure("--guards all", faults::ALL.len() * strategy::ALL.len() * (1 + Guard::ALL.len()));
+}
+
+/// One row with and without a guard, and the column of one strategy.
+#[test]
+fn sample_of_cells_has_the_expected_results() {
+    measure("--faults pause-past-lease --guards none,current-epoch", 2 * strategy::ALL.len());
+    let light: Vec<&str> = faults::ALL.iter().filter(|fault| !fault.heavy).map(|fault| fault.name).collect();
+    measure(&format!("--strategies pg-lease --faults {}", light.join(",")), light.len());
 }
 
 /// With `pg-row-lock`, a paused holder keeps its lock for only three lease durations. Then Postgres ends the idle
 /// transaction.
 #[test]
 fn lock_that_holds_for_a_limited_time_has_a_limit() {
-    let output = matrix(&["--strategies", "pg-row-lock", "--faults", "pause-past-lease", "--json"]);
-    assert_eq!(output.status.code(), Some(0), "{}", output_text(&output));
-    let json: Value = serde_json::from_slice(&output.stdout).unwrap();
-    let cell = &json["cells"][0];
+    let cell = &measure("--strategies pg-row-lock --faults pause-past-lease", 1)[0];
     assert_eq!((&cell["measured"], &cell["limit"]), (&json!("covered"), &json!({ "up-to-leases": 3 })), "{cell}");
 }
 
@@ -90,30 +99,23 @@ async fn stored_result_counts_as_covered_only_with_the_current_script_and_withou
 
 #[test]
 fn report_ends_with_the_number_of_expected_results() {
-    let output = matrix(&["--strategies", "none,pg-lease,pg-lease/replica-clock", "--faults", "two-at-once"]);
-    let report = String::from_utf8_lossy(&output.stdout);
-    assert!(
-        report.ends_with("2 of 2 results were as expected. Cells without an expected result are not counted.\n"),
-        "{}",
-        output_text(&output)
-    );
+    let options = "--strategies none,pg-lease,pg-lease/replica-clock --faults two-at-once";
+    let report = common::output_with_status(matrix(common::data_dir().path(), options).env("AEGIS_LOG", "off"), 0);
+    let end = "2 of 2 results were as expected. Cells without an expected result are not counted.\n";
+    assert!(report.ends_with(end), "{report}");
 }
 
 #[test]
 fn broken_variant_is_measured_without_an_expected_result() {
-    let output = matrix(&["--strategies", "pg-lease/replica-clock", "--faults", "clock-ahead", "--json"]);
-    assert_eq!(output.status.code(), Some(0), "{}", output_text(&output));
-    let json: Value = serde_json::from_slice(&output.stdout).unwrap();
-    let cell = &json["cells"][0];
+    let cell = &measure("--strategies pg-lease/replica-clock --faults clock-ahead", 1)[0];
     assert_eq!((&cell["measured"], &cell["expected"]), (&"not-covered".into(), &Value::Null));
     assert_eq!(cell["figures"]["effects_per_slot"], 2);
 }
 
 #[test]
 fn unknown_names_are_refused_with_a_list_of_valid_ones() {
-    let output = matrix(&["--strategies", "pg-leese", "--faults", "earthquake", "--guards", "luck"]);
-    assert_eq!(output.status.code(), Some(2));
-    let text = output_text(&output);
+    let options = "--strategies pg-leese --faults earthquake --guards luck";
+    let text = common::output_with_status(&mut matrix(common::data_dir().path(), options), 2);
     for wanted in ["pg-leese", "pg-lease", "earthquake", "two-at-once", "luck", "current-epoch"] {
         assert!(text.contains(wanted), "{wanted}: {text}");
     }

@@ -5,7 +5,7 @@ use crate::common;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Output};
+use std::process::Command;
 
 use locks::scenario::{Problem, Scenario};
 use locks::setup::StrategyName;
@@ -33,17 +33,29 @@ fn read(path: &Path) -> Scenario {
         .unwrap_or_else(|problems| panic!("{}", Problem::render_all(&problems, path.to_str().unwrap())))
 }
 
-/// Runs `aegis run` with a new data folder.
-fn run(files: &[&PathBuf], options: &[&str]) -> Output {
+/// Runs `aegis run` with a new data folder. Returns the JSON reports, in the order of the files.
+fn run(files: &[&PathBuf], jobs: usize) -> Vec<Value> {
     let data = common::data_dir();
     let mut command = Command::new(common::aegis());
-    command.arg("run").arg("--data-dir").arg(data.path()).args(files).args(options);
-    command.args(["--jobs", &JOBS.to_string()]);
-    command.output().unwrap()
+    command.args(["run", "--json", "--jobs", &jobs.to_string(), "--data-dir"]).arg(data.path()).args(files);
+    let output = command.output().unwrap();
+    let text = String::from_utf8_lossy(&output.stdout);
+    let reports: Vec<Value> = text.lines().map(|line| serde_json::from_str(line).expect(line)).collect();
+    assert_eq!(reports.len(), files.len(), "{}", String::from_utf8_lossy(&output.stderr));
+    reports
 }
 
-fn output_text(output: &Output) -> String {
-    format!("{}{}", String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr))
+/// Like [`run`], but repeats the inconclusive runs, with fewer at a time.
+fn run_patiently(files: &[&PathBuf]) -> Vec<Value> {
+    let mut reports = run(files, JOBS);
+    for _ in 1..common::TRIES {
+        let open = files.iter().copied().zip(&mut reports).filter(|(_, report)| report["outcome"] == "inconclusive");
+        let (again, open): (Vec<_>, Vec<_>) = open.unzip();
+        if !again.is_empty() {
+            open.into_iter().zip(run(&again, 2)).for_each(|(old, new)| *old = new);
+        }
+    }
+    reports
 }
 
 #[test]
@@ -60,20 +72,10 @@ fn every_file_is_valid_has_its_own_name_and_expects_something() {
 #[test]
 fn every_file_holds() {
     let files = files();
-    let output = run(&files.values().collect::<Vec<_>>(), &[]);
-    assert_eq!(output.status.code(), Some(0), "{}", failed_runs(&output));
-}
-
-/// The output without the successful runs, so that failures are easy to find.
-fn failed_runs(output: &Output) -> String {
-    let mut held = false;
-    let rest = |line: &&str| {
-        if !line.starts_with(' ') {
-            held = line.starts_with("HELD");
-        }
-        !held
-    };
-    output_text(output).lines().filter(rest).collect::<Vec<_>>().join("\n")
+    let reports = run_patiently(&files.values().collect::<Vec<_>>());
+    let describe = |run: &Value| format!("{}: {} {} {}", run["name"], run["outcome"], run["why"], run["checks"]);
+    let others: Vec<String> = reports.iter().filter(|report| report["outcome"] != "held").map(describe).collect();
+    assert!(others.is_empty(), "{}", others.join("\n"));
 }
 
 /// Each scenario `x-wrong` names a deliberately broken strategy variant. Scenario `x` must fail when run with that
@@ -142,13 +144,7 @@ fn run_changed<'a>(all: &'a [Changed<'a>]) -> Vec<(&'a Changed<'a>, String, Valu
         file
     };
     let files: Vec<PathBuf> = all.iter().enumerate().map(write).collect();
-    let output = run(&files.iter().collect::<Vec<_>>(), &["--json"]);
-    let lines: Vec<Value> = String::from_utf8_lossy(&output.stdout)
-        .lines()
-        .map(|line| serde_json::from_str(line).unwrap_or_else(|error| panic!("{error}: {line}")))
-        .collect();
-    assert_eq!(lines.len(), all.len(), "{}", output_text(&output));
-    // The reports come in the order of the files.
+    let lines = run_patiently(&files.iter().collect::<Vec<_>>());
     let outcome = |line: &Value| line["outcome"].as_str().unwrap().to_owned();
     all.iter().zip(lines).map(|(changed, line)| (changed, outcome(&line), line)).collect()
 }

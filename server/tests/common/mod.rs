@@ -8,13 +8,20 @@ pub mod served;
 
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use locks::homework::{Exercise, Graded};
 use server::lab::{Lab, LabConfig};
 
 /// Time limit for anything that a test waits for. Long enough for a busy machine.
 pub const LIMIT: Duration = Duration::from_secs(150);
+
+/// How often a test tries to get a result that a busy machine has left open. A wrong result is never repeated.
+pub const TRIES: usize = 3;
+/// The exit status of `aegis` for a result that proves nothing.
+pub const INCONCLUSIVE: i32 = 3;
 
 pub fn aegis() -> PathBuf {
     PathBuf::from(env!("CARGO_BIN_EXE_aegis"))
@@ -45,6 +52,30 @@ pub fn config(data_dir: &Path) -> LabConfig {
 
 pub async fn lab(data_dir: &Path) -> Arc<Lab> {
     Lab::open(config(data_dir)).await.unwrap()
+}
+
+/// Runs `aegis`, checks its exit status, and returns all its output. Repeats a run that is unexpectedly inconclusive.
+pub fn output_with_status(command: &mut Command, status: i32) -> String {
+    let mut output = command.output().unwrap();
+    for _ in 1..TRIES {
+        if status != INCONCLUSIVE && output.status.code() == Some(INCONCLUSIVE) {
+            output = command.output().unwrap();
+        }
+    }
+    let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+    assert_eq!(output.status.code(), Some(status), "{command:?}\n{text}");
+    text
+}
+
+/// Grades a submission. Repeats that if the grader reaches no result, as on a busy machine.
+pub async fn grade(lab: &Arc<Lab>, exercise: &'static Exercise, submission: &[u8]) -> Graded {
+    let mut tries = 1;
+    loop {
+        match server::homework::grade(lab, exercise, submission).await {
+            Graded::LabFailed { .. } if tries < TRIES => tries += 1,
+            graded => return graded,
+        }
+    }
 }
 
 /// Wait until a condition holds. Panics after the time limit.

@@ -8,7 +8,7 @@ use locks::homework::release;
 use nix::sys::signal::Signal;
 
 use crate::common::served::Served;
-use crate::common::{aegis, data_dir};
+use crate::common::{aegis, data_dir, output_with_status};
 
 /// A temporary folder that serves as both working directory and data folder for `aegis` commands.
 struct Shell(tempfile::TempDir);
@@ -29,9 +29,7 @@ impl Shell {
 
     /// Checks the exit code of a command, and that its output contains `wanted`.
     fn check(&self, line: &str, code: i32, wanted: &str) {
-        let output = self.command(line).output().unwrap();
-        let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
-        assert_eq!(output.status.code(), Some(code), "{line}: {text}");
+        let text = output_with_status(&mut self.command(line), code);
         assert!(text.contains(wanted), "{line}: {wanted:?} is not in\n{text}");
     }
 

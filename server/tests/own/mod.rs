@@ -30,9 +30,7 @@ impl Folder {
 
     /// Runs `aegis`, and returns its output. Checks the exit code, and that no process is left.
     fn run(&self, status: i32, args: &str) -> String {
-        let output = self.command(args).output().unwrap();
-        let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
-        assert_eq!(output.status.code(), Some(status), "{args}\n{text}");
+        let text = common::output_with_status(&mut self.command(args), status);
         assert_eq!(common::processes_of(self.0.path()), [], "{args}");
         text
     }
