@@ -49,9 +49,7 @@ async fn an_arena_has_working_stores_and_leaves_nothing_when_closed() {
 
 #[tokio::test]
 async fn replicas_have_only_the_rights_that_strategies_need() {
-    let data = data_dir();
-    let lab = lab(data.path()).await;
-    let arena = lab.arena(&BTreeMap::new()).await.unwrap();
+    let arena = common::OwnArena::open().await;
     let login = arena.postgres_login();
     assert_eq!(login.password, None);
     let options = arena.postgres_options().username(&login.user).password("").database(&login.database);
@@ -77,14 +75,11 @@ async fn replicas_have_only_the_rights_that_strategies_need() {
     let options = arena.postgres_options().password("wrong");
     assert!(sqlx::ConnectOptions::connect(&options).await.is_err());
     arena.close().await;
-    lab.close().await;
 }
 
 #[tokio::test]
 async fn every_change_of_a_row_is_announced() {
-    let data = data_dir();
-    let lab = lab(data.path()).await;
-    let arena = lab.arena(&BTreeMap::new()).await.unwrap();
+    let arena = common::OwnArena::open().await;
     let pool = sqlx::PgPool::connect_with(arena.postgres_options()).await.unwrap();
     let mut listener = sqlx::postgres::PgListener::connect_with(&pool).await.unwrap();
     listener.listen("aegis_rows").await.unwrap();
@@ -109,14 +104,11 @@ async fn every_change_of_a_row_is_announced() {
     drop(listener);
     pool.close().await;
     arena.close().await;
-    lab.close().await;
 }
 
 #[tokio::test]
 async fn stores_can_be_stopped_continued_killed_and_restarted() {
-    let data = data_dir();
-    let lab = lab(data.path()).await;
-    let arena = lab.arena(&BTreeMap::new()).await.unwrap();
+    let arena = common::OwnArena::open().await;
     let postgres = arena.store(Endpoint::Postgres).unwrap();
     let mut connection = arena.connect_postgres().await.unwrap();
     let backend: i32 = sqlx::query_scalar("select pg_backend_pid()").fetch_one(&mut connection).await.unwrap();
@@ -155,7 +147,6 @@ async fn stores_can_be_stopped_continued_killed_and_restarted() {
     let size: u64 = redis::cmd("DBSIZE").query_async(&mut redis).await.unwrap();
     assert_eq!(size, 0);
     arena.close().await;
-    lab.close().await;
 }
 
 #[tokio::test]
@@ -238,9 +229,7 @@ async fn two_labs_in_one_folder_do_not_disturb_each_other() {
 
 #[tokio::test]
 async fn a_reader_can_neither_change_data_nor_read_files() {
-    let data = data_dir();
-    let lab = lab(data.path()).await;
-    let arena = lab.arena(&BTreeMap::new()).await.unwrap();
+    let arena = common::OwnArena::open().await;
     let mut reader = arena.reader_options().connect().await.unwrap();
     let sees: i64 = sqlx::query_scalar("select count(*) from schedules").fetch_one(&mut reader).await.unwrap();
     assert_eq!(sees, 3);
@@ -294,5 +283,4 @@ async fn a_reader_can_neither_change_data_nor_read_files() {
         assert_eq!(error.code(), Some("NOPERM"), "{command}: {error}");
     }
     arena.close().await;
-    lab.close().await;
 }

@@ -18,7 +18,7 @@ use server::stores::coordinators::etcd::{Etcd, entries};
 use server::stores::coordinators::zookeeper::ZooKeeper;
 use server::stores::programs::{Postgres, find_redis};
 
-use crate::common::{aegis, data_dir, lab};
+use crate::common::{OwnArena, aegis, data_dir};
 use crate::shared_stores::addresses;
 
 /// Runs `aegis matrix` for one fault. Returns the exit code, the results by strategy, and all output.
@@ -52,9 +52,7 @@ fn missing_program_stops_only_its_own_strategies() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn shared_stores_are_optional_and_left_empty() {
-    let data = data_dir();
-    let lab = lab(data.path()).await;
-    let host = lab.arena(&BTreeMap::new()).await.unwrap();
+    let host = OwnArena::open().await;
     // etcd listens only on a Unix socket, so use a proxy to give it a TCP port.
     let links =
         Links::start(|_| host.upstream(Endpoint::Postgres).unwrap(), tokio::sync::mpsc::unbounded_channel().0).unwrap();
@@ -89,7 +87,6 @@ async fn shared_stores_are_optional_and_left_empty() {
     let only_its_own = Reply::Rows { affected: 1, row: vec![Param::Text("zookeeper".to_owned())] };
     assert_eq!(zookeeper.execute("ls /", &[]).await.unwrap(), only_its_own);
     host.close().await;
-    lab.close().await;
 }
 
 const CLIENTS: usize = 3;
@@ -122,9 +119,7 @@ async fn compare<A: Action>(
 
 #[tokio::test]
 async fn models_answer_like_the_real_stores() {
-    let data = data_dir();
-    let lab = lab(data.path()).await;
-    let arena = lab.arena(&BTreeMap::new()).await.unwrap();
+    let arena = OwnArena::open().await;
     for store in Endpoint::COORDINATORS {
         arena.start_coordinator(store).await.unwrap();
     }
@@ -174,5 +169,4 @@ async fn models_answer_like_the_real_stores() {
     };
     compare(node, async |client, wire| clients[client].execute(wire.text, &wire.params).await.unwrap()).await;
     arena.close().await;
-    lab.close().await;
 }

@@ -1,35 +1,26 @@
 //! Tests that a lab stays below the connection limit of a shared Postgres.
 
-use std::collections::BTreeMap;
-use std::sync::Arc;
-
 use locks::ids::Endpoint;
 use serde_json::{Value, json};
-use server::arena::Arena;
-use server::lab::Lab;
 use tokio::process::Command;
 
 use crate::common::learner::Learner;
 use crate::common::served::{Served, serve};
-use crate::common::{aegis, data_dir, lab};
+use crate::common::{OwnArena, aegis, data_dir};
 use crate::shared_stores::{addresses, names};
 
 /// Shared stores whose Postgres has enough connections for about two runs.
 struct SmallStores {
-    arena: Arena,
-    lab: Arc<Lab>,
-    _data: tempfile::TempDir,
+    arena: OwnArena,
 }
 
 impl SmallStores {
     async fn start() -> SmallStores {
-        let data = data_dir();
-        let lab = lab(data.path()).await;
-        let arena = lab.arena(&BTreeMap::new()).await.unwrap();
+        let arena = OwnArena::open().await;
         let mut postgres = arena.connect_postgres().await.unwrap();
         sqlx::raw_sql("alter system set max_connections = 50").execute(&mut postgres).await.unwrap();
         arena.store(Endpoint::Postgres).unwrap().restart().await.unwrap();
-        SmallStores { arena, lab, _data: data }
+        SmallStores { arena }
     }
 
     fn variables(&self) -> [(&str, String); 2] {
@@ -55,7 +46,6 @@ impl SmallStores {
         assert_eq!(refusal, None);
         assert_eq!(names(&self.arena).await, (vec![], vec![], vec![]));
         self.arena.close().await;
-        self.lab.close().await;
     }
 }
 

@@ -5,7 +5,7 @@ use crate::common;
 
 use std::collections::BTreeMap;
 
-use common::{config, data_dir, lab};
+use common::{config, data_dir};
 use locks::ids::Endpoint;
 use locks::scenario::Scenario;
 use server::arena::Arena;
@@ -38,9 +38,7 @@ pub async fn names(host: &Arena) -> (Vec<String>, Vec<String>, Vec<String>) {
 
 #[tokio::test]
 async fn arenas_are_isolated_and_cleaned_up_even_after_a_crash() {
-    let data = data_dir();
-    let host_lab = lab(data.path()).await;
-    let host = host_lab.arena(&BTreeMap::new()).await.unwrap();
+    let host = common::OwnArena::open().await;
     let (postgres, redis) = addresses(&host);
     let guest_data = data_dir();
     let shared = LabConfig { postgres_url: Some(postgres), redis_urls: redis, ..config(guest_data.path()) };
@@ -98,15 +96,12 @@ async fn arenas_are_isolated_and_cleaned_up_even_after_a_crash() {
     assert_eq!(names(&host).await, (vec![], vec![], vec![]));
     next.close().await;
     host.close().await;
-    host_lab.close().await;
 }
 
 /// Makes dropping a run's database fail by marking it as a template. This simulates a busy Postgres.
 #[tokio::test]
 async fn arena_that_cannot_be_dropped_is_dropped_later() {
-    let data = data_dir();
-    let host_lab = lab(data.path()).await;
-    let host = host_lab.arena(&BTreeMap::new()).await.unwrap();
+    let host = common::OwnArena::open().await;
     let (postgres, redis) = addresses(&host);
     let guest_data = data_dir();
     let shared = LabConfig { postgres_url: Some(postgres), redis_urls: redis, ..config(guest_data.path()) };
@@ -142,14 +137,11 @@ async fn arena_that_cannot_be_dropped_is_dropped_later() {
     assert_eq!(names(&host).await, (vec![], vec![], vec![]));
     next.close().await;
     host.close().await;
-    host_lab.close().await;
 }
 
 #[tokio::test]
 async fn faults_on_store_processes_are_not_applicable() {
-    let data = data_dir();
-    let host_lab = lab(data.path()).await;
-    let host = host_lab.arena(&BTreeMap::new()).await.unwrap();
+    let host = common::OwnArena::open().await;
     let (postgres, redis) = addresses(&host);
     let guest_data = data_dir();
     let guest = Lab::open(LabConfig { postgres_url: Some(postgres), redis_urls: redis, ..config(guest_data.path()) })
@@ -177,15 +169,12 @@ async fn faults_on_store_processes_are_not_applicable() {
     }
     guest.close().await;
     host.close().await;
-    host_lab.close().await;
 }
 
 /// Fakes an old Postgres by shadowing the built-in function that reports the version.
 #[tokio::test]
 async fn postgres_that_is_too_old_is_refused() {
-    let data = data_dir();
-    let host_lab = lab(data.path()).await;
-    let host = host_lab.arena(&BTreeMap::new()).await.unwrap();
+    let host = common::OwnArena::open().await;
     let (postgres, redis) = addresses(&host);
     let old = "create schema old; \
                create function old.current_setting(name text) returns text language sql as \
@@ -199,15 +188,12 @@ async fn postgres_that_is_too_old_is_refused() {
     assert!(error.starts_with("AEGIS_POSTGRES_URL (") && error.contains("this is Postgres 13.13"), "{error}");
     assert!(error.contains("the lab needs 14 or newer"), "{error}");
     host.close().await;
-    host_lab.close().await;
 }
 
 /// Covers two unsuitable Redis settings: disabled keyspace notifications (the default), and key eviction.
 #[tokio::test]
 async fn unsuitable_settings_of_nodes_are_reported_with_the_fix_and_not_changed() {
-    let data = data_dir();
-    let host_lab = lab(data.path()).await;
-    let host = host_lab.arena(&BTreeMap::new()).await.unwrap();
+    let host = common::OwnArena::open().await;
     let (postgres, redis) = addresses(&host);
     let settings = async |value: Option<&str>| {
         let mut node = host.connect_redis(2).await.unwrap();
@@ -251,5 +237,4 @@ async fn unsuitable_settings_of_nodes_are_reported_with_the_fix_and_not_changed(
     assert_eq!(settings(None).await, before);
     guest.close().await;
     host.close().await;
-    host_lab.close().await;
 }

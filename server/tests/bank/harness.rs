@@ -1,13 +1,10 @@
 //! Helpers for the bank's tests: a running bank with its stores, and a client that sends payment requests.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use locks::guard::Guard;
 use locks::ids::{AttemptId, Slot, Token};
-use server::arena::Arena;
 use server::bank::{Bank, Settled, database_of};
-use server::lab::Lab;
 use server::protocol::bank::{BankReply, SETTLEMENTS_PATH, Settlement};
 use sqlx::{AssertSqlSafe, ConnectOptions, PgConnection};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -15,7 +12,7 @@ use tokio::net::TcpStream;
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 
-use crate::common::{data_dir, lab, until_async};
+use crate::common::{OwnArena, until_async};
 
 /// Time limit for anything that a test waits for. Long enough for a busy machine.
 pub const LIMIT: Duration = Duration::from_secs(30);
@@ -23,19 +20,15 @@ pub const LIMIT: Duration = Duration::from_secs(30);
 pub struct Harness {
     pub bank: Bank,
     pub settled: mpsc::UnboundedReceiver<Settled>,
-    pub arena: Arena,
-    lab: Arc<Lab>,
-    _data: tempfile::TempDir,
+    pub arena: OwnArena,
 }
 
 impl Harness {
     pub async fn open(guards: &[Guard]) -> Harness {
-        let data = data_dir();
-        let lab = lab(data.path()).await;
-        let arena = lab.arena(&Default::default()).await.unwrap();
+        let arena = OwnArena::open().await;
         let (sender, settled) = mpsc::unbounded_channel();
         let bank = Bank::start(arena.postgres_options(), guards, sender).await.unwrap();
-        Harness { bank, settled, arena, lab, _data: data }
+        Harness { bank, settled, arena }
     }
 
     pub fn port(&self) -> u16 {
@@ -81,7 +74,6 @@ impl Harness {
     pub async fn close(self) {
         self.bank.close().await;
         self.arena.close().await;
-        self.lab.close().await;
     }
 }
 

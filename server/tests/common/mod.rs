@@ -6,6 +6,7 @@
 pub mod learner;
 pub mod served;
 
+use std::ops::Deref;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -13,6 +14,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use locks::homework::{Exercise, Graded};
+use server::arena::Arena;
 use server::lab::{Lab, LabConfig};
 
 /// Time limit for anything that a test waits for. Long enough for a busy machine.
@@ -52,6 +54,35 @@ pub fn config(data_dir: &Path) -> LabConfig {
 
 pub async fn lab(data_dir: &Path) -> Arc<Lab> {
     Lab::open(config(data_dir)).await.unwrap()
+}
+
+/// An arena in a lab of its own.
+pub struct OwnArena {
+    arena: Arena,
+    lab: Arc<Lab>,
+    _data: tempfile::TempDir,
+}
+
+impl OwnArena {
+    pub async fn open() -> OwnArena {
+        let data = data_dir();
+        let lab = lab(data.path()).await;
+        let arena = lab.arena(&Default::default()).await.unwrap();
+        OwnArena { arena, lab, _data: data }
+    }
+
+    pub async fn close(self) {
+        self.arena.close().await;
+        self.lab.close().await;
+    }
+}
+
+impl Deref for OwnArena {
+    type Target = Arena;
+
+    fn deref(&self) -> &Arena {
+        &self.arena
+    }
 }
 
 /// Runs `aegis`, checks its exit status, and returns all its output. Repeats a run that is unexpectedly inconclusive.

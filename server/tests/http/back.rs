@@ -8,27 +8,27 @@ use crate::common::learner::Learner;
 use crate::common::served::Served;
 use crate::common::until;
 
-/// A learner's run in which the replicas advance one step at a time.
-struct Stepped<'a> {
-    learner: Learner<'a>,
-    run: String,
+/// A learner's live session.
+pub struct Session<'a> {
+    pub learner: Learner<'a>,
+    pub run: String,
 }
 
-impl<'a> Stepped<'a> {
-    fn new(lab: &'a Served) -> Stepped<'a> {
+impl<'a> Session<'a> {
+    /// Opens a session in which the replicas advance one step at a time.
+    pub fn stepped(lab: &'a Served) -> Session<'a> {
         let learner = Learner::new(lab);
         let begun = learner.press("/lab", "gated=true");
         assert_eq!(begun.status, 303, "{}", begun.body);
-        let run = live_run(&learner);
-        Stepped { learner, run }
+        Session { run: learner.live_run(), learner }
     }
 
-    fn act(&self, action: Value) {
+    pub fn act(&self, action: Value) {
         let done = self.learner.post(&format!("/api/runs/{}/actions", self.run), &action);
         assert_eq!(done.status, 202, "{action}: {}", done.body);
     }
 
-    fn step(&self, name: &str) {
+    pub fn step(&self, name: &str) {
         self.act(json!({ "advance": { "replica": name } }));
     }
 
@@ -37,13 +37,13 @@ impl<'a> Stepped<'a> {
         self.learner.page(&format!("/api/runs/{}/steps?at=1000000&schedule=settle-invoices", self.run))
     }
 
-    async fn is_at(&self, name: &str, gate: &str) {
+    pub async fn is_at(&self, name: &str, gate: &str) {
         let said = format!("data-m=\"g:{name}\">at gate {gate}<");
         until(&format!("{name} is at gate {gate}"), || self.panel().contains(&said)).await;
     }
 
     /// Undoes the learner's last action. Returns the response and the request's duration.
-    fn back(&self) -> (Value, Duration) {
+    pub fn back(&self) -> (Value, Duration) {
         let began = Instant::now();
         let back = self.learner.post(&format!("/api/runs/{}/back", self.run), &json!({}));
         assert_eq!(back.status, 202, "{}", back.body);
@@ -51,18 +51,12 @@ impl<'a> Stepped<'a> {
     }
 }
 
-/// Returns the id of the run that the learner's lab page shows.
-fn live_run(learner: &Learner) -> String {
-    let page = learner.page("/lab");
-    page.split("href=\"/runs/").nth(1).expect("the page should link to the run").split('"').next().unwrap().to_owned()
-}
-
 const FIRE: &str = "settle-invoices";
 
 #[tokio::test]
 async fn last_step_can_be_undone_and_replaced() {
     let lab = Served::start();
-    let run = Stepped::new(&lab);
+    let run = Session::stepped(&lab);
     assert!(run.panel().contains("No moves yet"));
     run.act(json!({ "set": { "strategy": "redis-set-nx" } }));
     run.act(json!({ "fire": { "schedule": FIRE, "to": ["A", "B"] } }));
@@ -101,7 +95,7 @@ async fn last_step_can_be_undone_and_replaced() {
 #[tokio::test]
 async fn undoing_replays_thirty_steps_without_waiting_for_the_work() {
     let lab = Served::start();
-    let run = Stepped::new(&lab);
+    let run = Session::stepped(&lab);
     run.act(json!({ "set": { "strategy": "pg-lease", "work_ms": 1200 } }));
     for _ in 0..5 {
         run.act(json!({ "fire": { "schedule": FIRE, "to": ["A"] } }));
@@ -127,7 +121,7 @@ async fn undoing_replays_thirty_steps_without_waiting_for_the_work() {
 #[tokio::test]
 async fn moves_can_be_played_by_another_learner_from_their_address() {
     let lab = Served::start();
-    let run = Stepped::new(&lab);
+    let run = Session::stepped(&lab);
     run.act(json!({ "set": { "strategy": "redis-set-nx" } }));
     run.act(json!({ "fire": { "schedule": FIRE, "to": ["A", "B"] } }));
     run.step("A");
@@ -143,11 +137,11 @@ async fn moves_can_be_played_by_another_learner_from_their_address() {
     let query = address.split_once('?').unwrap().1;
     let played = other.press("/lab/moves", query);
     assert_eq!((played.status, played.header("location")), (303, Some("/lab")), "{}", played.body);
-    let theirs = Stepped { run: live_run(&other), learner: other };
+    let theirs = Session { run: other.live_run(), learner: other };
     theirs.is_at("A", "enter").await;
     until("all moves are played", || theirs.panel().contains("4 moves.")).await;
     // A request to replay invalid actions must leave the learner's current run open.
     let wrong = theirs.learner.press("/lab/moves", "setup=&do=Z");
     assert_eq!(wrong.status, 422, "{}", wrong.body);
-    assert_eq!(live_run(&theirs.learner), theirs.run);
+    assert_eq!(theirs.learner.live_run(), theirs.run);
 }

@@ -8,19 +8,18 @@ use nix::errno::Errno;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
+use crate::common::learner::Learner;
 use crate::common::served::{Served, serve};
 use crate::common::{processes_of, until};
 
 /// Open a live session, pause one of its replicas, and keep its event stream open.
 fn start_session(lab: &Served) -> BufReader<std::net::TcpStream> {
-    let host = format!("localhost:{}", lab.port);
-    let page = lab.get("/lab");
-    let cookie = page.header("set-cookie").unwrap().split(';').next().unwrap().to_owned();
-    let run = page.body.split("href=\"/runs/").nth(1).unwrap().split('"').next().unwrap().to_owned();
-    let headers = [("Host", &*host), ("Cookie", &cookie), ("Content-Type", "application/json")];
-    assert_eq!(lab.ask("POST", &format!("/api/runs/{run}/actions"), &headers, "{\"pause\":\"A\"}").status, 202);
+    let learner = Learner::new(lab);
+    let run = learner.live_run();
+    assert_eq!(learner.post(&format!("/api/runs/{run}/actions"), &serde_json::json!({ "pause": "A" })).status, 202);
     let mut stream = lab.connect();
-    write!(stream, "GET /api/runs/{run}/events HTTP/1.1\r\nHost: {host}\r\nCookie: {cookie}\r\n\r\n").unwrap();
+    write!(stream, "GET /api/runs/{run}/events HTTP/1.1\r\nHost: localhost\r\nCookie: {}\r\n\r\n", learner.cookie)
+        .unwrap();
     let mut stream = BufReader::new(stream);
     let mut line = String::new();
     stream.read_line(&mut line).unwrap();

@@ -1,40 +1,13 @@
 //! Tests of the homework's pages: grading, stored results, drafts, and refused submissions.
 
-use std::io::{BufRead, BufReader};
-use std::process::Stdio;
-
 use locks::homework::{EXERCISES, keep, redlock};
 use locks::scenario::Scenario;
 use nix::sys::signal::Signal;
 
-use crate::common::served::{Answer, Served, serve};
+use crate::common::learner::{self, FORM, Learner};
+use crate::common::served::{Answer, Served};
 
-const FORM: &str = "application/x-www-form-urlencoded";
-
-struct Learner<'a> {
-    lab: &'a Served,
-    cookie: String,
-}
-
-impl<'a> Learner<'a> {
-    fn new(lab: &'a Served) -> Learner<'a> {
-        let page = lab.get("/homework");
-        assert_eq!(page.status, 200, "{}", page.body);
-        Learner { lab, cookie: page.header("set-cookie").unwrap().split(';').next().unwrap().to_owned() }
-    }
-
-    fn ask(&self, method: &str, path: &str, kind: &str, body: &str) -> Answer {
-        let host = format!("localhost:{}", self.lab.port);
-        let headers = [("Host", &*host), ("Cookie", &self.cookie), ("Content-Type", kind)];
-        self.lab.ask(method, path, &headers, body)
-    }
-
-    fn page(&self, path: &str) -> String {
-        let page = self.ask("GET", path, "text/plain", "");
-        assert_eq!(page.status, 200, "{path}: {}", page.body);
-        page.body
-    }
-
+impl Learner<'_> {
     /// Posts a submission as a browser without JavaScript does. Follows the redirect and returns the result page.
     fn grade(&self, exercise: &str, text: &str) -> String {
         let answer = self.ask("POST", &format!("/homework/{exercise}"), FORM, &form(text, "grade"));
@@ -49,8 +22,7 @@ impl<'a> Learner<'a> {
 }
 
 fn form(text: &str, button: &str) -> String {
-    let coded: String = text.bytes().map(|byte| format!("%{byte:02X}")).collect();
-    format!("text={coded}&do={button}")
+    learner::form(&[("text", text), ("do", button)])
 }
 
 #[test]
@@ -132,10 +104,7 @@ fn draft_survives_a_crash() {
     };
     lab.signal(Signal::SIGKILL);
     lab.process.wait().unwrap();
-    let mut again = serve(lab.data.path(), lab.port).stdout(Stdio::piped()).spawn().unwrap();
-    let mut lines = BufReader::new(again.stdout.take().unwrap()).lines();
-    assert!(lines.any(|line| line.unwrap().contains("http://")));
-    lab.process = again;
+    lab.start_again();
     let learner = Learner { lab: &lab, cookie };
     let page = learner.page("/homework/release");
     assert!(page.contains("return 7 -- ü") && page.contains("Draft saved"), "{page}");

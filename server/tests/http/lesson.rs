@@ -4,7 +4,7 @@ use std::io::Write;
 
 use serde_json::Value;
 
-use crate::common::learner::{FORM, Learner};
+use crate::common::learner::{FORM, Learner, form};
 use crate::common::served::Served;
 use crate::common::{processes_of, until};
 
@@ -213,8 +213,7 @@ async fn only_one_own_scenario_runs_at_a_time() {
     // The scenario waits 4 s, so that it is still running when the slowest of the six requests arrives.
     let script = "name = \"own\"\ntitle = \"t\"\n[setup]\nreplicas = [\"A\"]\n\
                   [[step]]\nwait = { ms = 4000 }\n[expect]\noverlaps = 0\n";
-    let coded: String = script.bytes().map(|byte| format!("%{byte:02X}")).collect();
-    let body = format!("run=own&strategy=pg-lease&script={coded}");
+    let body = form(&[("run", "own"), ("strategy", "pg-lease"), ("script", script)]);
     let elsewhere = learner.press("/lesson/3", &body);
     assert_eq!(elsewhere.status, 422, "{}", elsewhere.body);
     assert!(elsewhere.body.contains("Step 7"), "{}", elsewhere.body);
@@ -240,8 +239,7 @@ async fn own_scenario_can_be_stopped() {
             "name = \"own\"\ntitle = \"t\"\n[setup]\nreplicas = [\"A\"]\n[[step]]\nfire = {{ schedule = \"settle-invoices\" }}\n\
              [[step]]\nwait = {wait}\n[expect]\noverlaps = 0\n"
         );
-        let coded: String = script.bytes().map(|byte| format!("%{byte:02X}")).collect();
-        learner.press("/lesson/7", &format!("run=own&strategy=pg-lease&script={coded}")).status
+        learner.press("/lesson/7", &form(&[("run", "own"), ("strategy", "pg-lease"), ("script", &script)])).status
     };
     assert_eq!(run("{ lock = \"expired\", limit_ms = 86400000 }"), 303);
     assert!(learner.page("/lesson/7?scene=a").contains("Your scenario is running with the strategy pg-lease"));

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
+use super::back::Session;
 use crate::common::learner::Learner;
 use crate::common::served::Served;
 use crate::common::until;
@@ -15,27 +16,7 @@ const MAX_ROUNDS: usize = 60;
 /// The maximum number of tries for a strategy comparison. It is retried if any of its runs is inconclusive.
 const MAX_RACES: usize = 4;
 
-struct Session<'a> {
-    learner: Learner<'a>,
-    run: String,
-}
-
-impl<'a> Session<'a> {
-    /// Opens a live session, in step-by-step mode if `gated` is set.
-    fn open(lab: &'a Served, gated: bool) -> Session<'a> {
-        let learner = Learner::new(lab);
-        learner.page("/lab");
-        let begun = learner.press("/lab", &format!("gated={gated}"));
-        assert_eq!(begun.status, 303, "{}", begun.body);
-        let run = learner.page("/lab").split("href=\"/runs/").nth(1).unwrap().split('"').next().unwrap().to_owned();
-        Session { learner, run }
-    }
-
-    fn act(&self, action: Value) {
-        let done = self.learner.post(&format!("/api/runs/{}/actions", self.run), &action);
-        assert_eq!(done.status, 202, "{action}: {}", done.body);
-    }
-
+impl Session<'_> {
     fn log(&self, run: &str) -> Vec<Value> {
         serde_json::from_str(&self.learner.page(&format!("/api/runs/{run}/log"))).unwrap()
     }
@@ -43,12 +24,6 @@ impl<'a> Session<'a> {
     /// Counts the session's events that match the predicate.
     fn count(&self, is: impl Fn(&Value) -> bool) -> usize {
         self.log(&self.run).iter().filter(|event| is(event)).count()
-    }
-
-    async fn is_at(&self, name: &str, gate: &str) {
-        let path = format!("/api/runs/{}/steps?at=1000000&schedule=settle-invoices", self.run);
-        let said = format!("data-m=\"g:{name}\">at gate {gate}<");
-        until(&format!("{name} is at gate {gate}"), || self.learner.page(&path).contains(&said)).await;
     }
 
     fn script(&self) -> String {
@@ -90,7 +65,8 @@ fn is(event: &Value, kind: &str, replica: &str) -> bool {
 #[tokio::test]
 async fn fault_on_the_holder_hits_the_holder_with_every_strategy() {
     let lab = Served::start();
-    let session = Session::open(&lab, false);
+    let learner = Learner::new(&lab);
+    let session = Session { run: learner.live_run(), learner };
     session.act(json!({ "set": { "cron": false, "strategy": "pg-lease", "lease_ms": 4000, "work_ms": 3000 } }));
     session.act(json!({ "set": { "store_timeout_ms": 2000, "node_timeout_ms": 2000 } }));
     let fire = json!({ "fire": { "schedule": "settle-invoices" } });
@@ -142,26 +118,24 @@ async fn fault_on_the_holder_hits_the_holder_with_every_strategy() {
 #[tokio::test]
 async fn strategy_that_keeps_a_replica_out_has_a_result() {
     let lab = Served::start();
-    let session = Session::open(&lab, true);
-    let step = |name: &str| session.act(json!({ "advance": { "replica": name } }));
+    let session = Session::stepped(&lab);
     session.act(json!({ "fire": { "schedule": "settle-invoices", "to": ["A", "B"] } }));
     // Advance replica B by one step and undo it. Then advance A and B into the critical section, with long pauses
     // between the steps.
     session.is_at("B", "enter").await;
-    step("B");
+    session.step("B");
     session.is_at("B", "effect").await;
-    let back = session.learner.post(&format!("/api/runs/{}/back", session.run), &json!({}));
-    assert_eq!(back.status, 202, "{}", back.body);
+    session.back();
     for name in ["A", "B"] {
         session.is_at(name, "enter").await;
         tokio::time::sleep(Duration::from_millis(700)).await;
-        step(name);
+        session.step(name);
         session.is_at(name, "effect").await;
     }
     for name in ["A", "B"] {
-        step(name);
+        session.step(name);
         session.is_at(name, "leave").await;
-        step(name);
+        session.step(name);
         session.is_at(name, "done").await;
     }
 

@@ -172,15 +172,12 @@ fn scenario_needs_the_lock_from_the_command_line_and_sees_its_holder() {
 #[tokio::test]
 async fn adapter_may_create_tables_but_cannot_read_those_of_the_lab() {
     use sqlx::ConnectOptions;
-    let data = common::data_dir();
-    let lab = common::lab(data.path()).await;
-    let arena = lab.arena(&Default::default()).await.unwrap();
+    let arena = common::OwnArena::open().await;
     let mut connection = arena.postgres_options().username("aegis_adapter").password("").connect().await.unwrap();
     sqlx::raw_sql("create table locks (id int); insert into locks values (1)").execute(&mut connection).await.unwrap();
     let error = sqlx::raw_sql("select from public.lock_epochs").execute(&mut connection).await.unwrap_err();
     assert!(error.to_string().contains("permission denied"), "{error}");
     arena.close().await;
-    lab.close().await;
 }
 
 #[test]

@@ -1,8 +1,6 @@
 //! The test harness for replicas: real stores, a mock bank and fault-injecting proxies. Tests control each replica
 //! through its standard input, and read events from its standard output.
 
-use std::collections::BTreeMap;
-use std::sync::Arc;
 use std::time::Duration;
 
 use locks::event::{Kind, Line, Reply};
@@ -10,13 +8,10 @@ use locks::guard::Guard;
 use locks::ids::{AttemptId, Gate, Slot};
 use locks::machine::Outcome;
 use locks::setup::Setup;
-use server::arena::Arena;
 use server::arena::replica::ReplicaProcess;
 use server::bank::Bank;
-use server::lab::Lab;
 use server::link::{Links, Passed, Upstream};
 use server::protocol::control::Control;
-use tempfile::TempDir;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader, Lines};
 use tokio::net::unix::pipe;
 use tokio::sync::mpsc;
@@ -30,28 +25,24 @@ pub const LIMIT: Duration = Duration::from_secs(30);
 pub const SCHEDULE: &str = "settle-invoices";
 
 pub struct Harness {
-    pub arena: Arena,
+    pub arena: common::OwnArena,
     pub links: Links,
     /// Receives a report for each message that a proxy forwards.
     pub passed: mpsc::UnboundedReceiver<Passed>,
-    lab: Arc<Lab>,
     bank: Bank,
-    _data: TempDir,
 }
 
 impl Harness {
     /// Starts the stores, a mock bank that enforces `guards`, and the proxies through which replicas reach them.
     pub async fn open(guards: &[Guard]) -> Harness {
-        let data = common::data_dir();
-        let lab = common::lab(data.path()).await;
-        let arena = lab.arena(&BTreeMap::new()).await.unwrap();
+        let arena = common::OwnArena::open().await;
         let (settled, _) = mpsc::unbounded_channel();
         let bank = Bank::start(arena.postgres_options(), guards, settled).await.unwrap();
         let to_bank = Upstream::from(bank.address());
         let (sender, passed) = mpsc::unbounded_channel();
         let upstream = |endpoint| arena.upstream(endpoint).unwrap_or_else(|| to_bank.clone());
         let links = Links::start(upstream, sender).unwrap();
-        Harness { arena, links, passed, lab, bank, _data: data }
+        Harness { arena, links, passed, bank }
     }
 
     /// Starts a replica and waits until it is ready.
@@ -91,7 +82,6 @@ impl Harness {
     pub async fn close(self) {
         self.bank.close().await;
         self.arena.close().await;
-        self.lab.close().await;
     }
 }
 
