@@ -1,4 +1,4 @@
-//! Data of an earlier release can still be opened. See `stored-v1/README.md`.
+//! Data of earlier releases can still be opened. See `stored-v1/README.md` and `stored-v2/README.md`.
 
 use crate::common;
 
@@ -7,7 +7,7 @@ use std::process::Command;
 
 use common::learner::Learner;
 use common::served::{Served, serve};
-use common::{data_dir, lab, until};
+use common::{OwnArena, data_dir, until};
 use locks::event::Event;
 use locks::judge;
 use locks::scenario::Scenario;
@@ -15,12 +15,8 @@ use serde_json::Value;
 use server::control::Control;
 use sqlx::{AssertSqlSafe, ConnectOptions, Connection};
 
-const LEARNER: &str = "4a6373e946f0594971f316e000a728a9";
-const RUN: &str = "3bd10f3e52d73a68e526acaa5123b08c";
-const EVENTS: usize = 3133;
-
 fn stored(name: &str) -> String {
-    let path = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/stored-v1").join(name);
+    let path = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests").join(name);
     if !name.ends_with(".gz") {
         return std::fs::read_to_string(path).unwrap();
     }
@@ -38,42 +34,68 @@ fn events(export: &Value) -> Vec<Event> {
     serde_json::from_value(export["events"].clone()).unwrap()
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn data_of_the_first_release_is_complete() {
-    // Load the old release's database into the installed version of Postgres.
-    let stores = data_dir();
-    let host = lab(stores.path()).await;
-    let arena = host.arena(&Default::default()).await.unwrap();
+/// Loads an old release's database into the installed version of Postgres, and starts a lab on it.
+async fn open(arena: &OwnArena, dump: &str) -> (Served, Control) {
     let mut postgres = arena.connect_postgres().await.unwrap();
     sqlx::query("create database control").execute(&mut postgres).await.unwrap();
     let options = arena.postgres_options().database("control");
     let mut control = options.connect().await.unwrap();
-    sqlx::raw_sql(AssertSqlSafe(stored("control.sql.gz"))).execute(&mut control).await.unwrap();
+    sqlx::raw_sql(AssertSqlSafe(stored(dump))).execute(&mut control).await.unwrap();
     control.close().await.unwrap();
 
-    let (data, url) = (data_dir(), options.to_url_lossy().to_string());
+    let data = data_dir();
+    let url = options.to_url_lossy().to_string();
     let served = Served::spawn(serve(data.path(), 0).env("DATABASE_URL", &url), data);
-    let learner = Learner { lab: &served, cookie: format!("aegis_learner={LEARNER}") };
+    (served, Control::at(&url).await.unwrap())
+}
+
+/// Checks that the learner has exactly these runs, each with all its events and a verdict of the current judge.
+async fn check_runs(learner: &Learner<'_>, control: &Control, runs: &[&str]) {
+    // Poll the list of runs, because the server may respond before it has finished recomputing the verdict.
+    let list = || json(&learner.page("/api/runs")).as_array().unwrap().clone();
+    until("the runs are judged again", || list().iter().all(|run| run["judged"] == true)).await;
+    let listed = list();
+    assert_eq!(listed.len(), runs.len());
+    for &id in runs {
+        assert!(listed.iter().any(|run| run["id"] == id), "{id} is not listed");
+        let opened = json(&learner.page(&format!("/api/runs/{id}/export")));
+        let row = control.load_run(id).await.unwrap().unwrap();
+        assert_eq!(events(&opened).len() as i64, row.events, "{id}");
+        assert_eq!((row.judge, &row.verdict), (judge::VERSION, &opened["verdict"]), "{id}");
+        learner.page(&format!("/runs/{id}"));
+    }
+}
+
+/// Checks that a stored run has the events of its exported file, and that the file can be imported.
+fn check_export(learner: &Learner, run: &str, file: &str) {
+    let written = json(&stored(file));
+    let opened = json(&learner.page(&format!("/api/runs/{run}/export")));
+    assert!(events(&opened) == events(&written), "events were changed");
+
+    let imported = learner.post("/api/runs/import", &written);
+    assert_eq!(imported.status, 201, "{}", imported.body);
+    let id = json(&imported.body)["run"].as_str().unwrap().to_owned();
+    let again = json(&learner.page(&format!("/api/runs/{id}/export")));
+    // Skip the first event: it contains the run's id, which the import changes.
+    assert!(events(&again)[1..] == events(&written)[1..], "events were changed");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn data_of_the_first_release_is_complete() {
+    const RUN: &str = "3bd10f3e52d73a68e526acaa5123b08c";
+    let arena = OwnArena::open().await;
+    let (served, control) = open(&arena, "stored-v1/control.sql.gz").await;
+    let learner = Learner { lab: &served, cookie: "aegis_learner=4a6373e946f0594971f316e000a728a9".to_owned() };
 
     // Check that the learner's lesson progress is unchanged.
     let mut progress = json(&learner.page("/api/lesson/progress"));
     let homework = progress.as_object_mut().unwrap().remove("homework").unwrap();
     assert_eq!(homework["lease"]["draft"], "-- a draft\nselect 1");
-    assert_eq!(progress, json(&stored("progress.json")));
+    assert_eq!(progress, json(&stored("stored-v1/progress.json")));
 
-    // Check that the run has all its events, and that its verdict was recomputed by the current version of the judge.
-    let written = json(&stored("run.json.gz"));
-    let opened = json(&learner.page(&format!("/api/runs/{RUN}/export")));
-    assert_eq!(events(&opened).len(), EVENTS);
-    assert!(events(&opened) == events(&written), "events were changed");
-    // Poll the list of runs, because the server may respond before it has finished recomputing the verdict.
-    let list = || json(&learner.page("/api/runs"));
-    until("the run is judged again", || list()[0]["judged"] == true).await;
-    let listed = list();
-    assert_eq!((listed[0]["id"].as_str(), listed[0]["judged"].as_bool()), (Some(RUN), Some(true)), "{listed}");
+    check_runs(&learner, &control, &[RUN]).await;
+    let listed = json(&learner.page("/api/runs"));
     assert!(listed[0]["counted"]["effects_per_slot"].as_u64() > Some(1), "{listed}");
-    let judged = Control::at(&url).await.unwrap().load_run(RUN).await.unwrap().unwrap();
-    assert_eq!((judged.judge, &judged.verdict), (judge::VERSION, &opened["verdict"]));
 
     // Check that the homework submissions and drafts of the old release are still there.
     assert!(learner.page("/homework").contains(&format!("1 of {} passed", locks::homework::EXERCISES.len())));
@@ -82,21 +104,39 @@ async fn data_of_the_first_release_is_complete() {
     );
     assert!(learner.page("/homework/lease").contains("-- a draft\nselect 1"));
 
-    // Import the exported run.
-    let imported = learner.post("/api/runs/import", &written);
-    assert_eq!(imported.status, 201, "{}", imported.body);
-    let id = json(&imported.body)["run"].as_str().unwrap().to_owned();
-    let again = json(&learner.page(&format!("/api/runs/{id}/export")));
-    // Skip the first event: it contains the run's id, which the import changes.
-    assert!(events(&again)[1..] == events(&written)[1..], "events were changed");
-
+    check_export(&learner, RUN, "stored-v1/run.json.gz");
     drop(served);
     arena.close().await;
-    host.close().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn data_of_the_second_release_is_complete() {
+    let arena = OwnArena::open().await;
+    let (served, control) = open(&arena, "stored-v2/control.sql.gz").await;
+    let cookies = stored("stored-v2/cookies.txt");
+    let learners: Vec<_> = cookies.lines().map(|cookie| Learner { lab: &served, cookie: cookie.to_owned() }).collect();
+    let runs = stored("stored-v2/runs.txt");
+    for (number, learner) in (1..).zip(&learners) {
+        // The progress file includes the homework's drafts and submissions.
+        let progress = json(&stored(&format!("stored-v2/progress-{number}.json")));
+        assert_eq!(json(&learner.page("/api/lesson/progress")), progress, "learner {number}");
+        let other = Learner::new(&served);
+        assert_eq!(other.post("/api/lesson/progress", &progress).status, 204, "learner {number}");
+        assert_eq!(json(&other.page("/api/lesson/progress")), progress, "import of learner {number}");
+
+        let own: Vec<&str> = runs.lines().filter_map(|line| line.strip_prefix(&format!("{number} "))).collect();
+        check_runs(learner, &control, &own).await;
+    }
+    let cells = json(&learners[3].page("/api/matrix"))["cells"].take();
+    assert_eq!(cells.as_array().unwrap().iter().filter(|cell| !cell["measured"].is_null()).count(), 12);
+    assert!(learners[4].page("/homework").contains(&format!("3 of {} passed", locks::homework::EXERCISES.len())));
+    check_export(&learners[2], "c33093cc49a162be590b69359d937816", "stored-v2/run.json.gz");
+    drop(served);
+    arena.close().await;
 }
 
 #[test]
 fn scenario_of_the_first_release_can_be_parsed() {
-    let scenario = Scenario::parse(&stored("run.toml")).unwrap();
+    let scenario = Scenario::parse(&stored("stored-v1/run.toml")).unwrap();
     assert!(!scenario.steps.is_empty());
 }
