@@ -57,21 +57,22 @@ check() {
     say "   $time  $label"
 }
 
-# failure_reasons LOG: prints where each failed test panicked, and the first lines of its message.
+# failure_reasons LOG: prints each failed test, where it panicked, and the first lines of its message.
 failure_reasons() {
     sed 's/\x1b\[[0-9;]*m//g' "$1" | awk '
+        /^FAILED +[0-9]+ s / { lines = 1 }
         / panicked at / { lines = 4 }
         /stack backtrace:|^ *note: run with/ { lines = 0 }
         lines > 0 { print substr($0, 1, 500); lines-- }'
 }
 
-# count_tests LOG: prints "PASSED FAILED", read from the summaries of nextest and cargo test.
+# count_tests LOG: prints "PASSED FAILED", read from the summaries of the test programs.
 count_tests() {
     sed 's/\x1b\[[0-9;]*m//g' "$1" | awk '
-        / tests? run: |^test result: / {
+        /^test result: / {
             for (i = 2; i <= NF; i++) {
                 if ($i ~ /^passed/) passed += $(i - 1)
-                if ($i ~ /^failed/ || $i ~ /^timed/) failed += $(i - 1)
+                if ($i ~ /^failed/) failed += $(i - 1)
             }
         }
         END { print passed + 0, failed + 0 }'

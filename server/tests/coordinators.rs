@@ -51,6 +51,7 @@ fn missing_program_stops_only_its_own_strategies() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "scripts/test --all"]
 async fn shared_stores_are_optional_and_left_empty() {
     let host = OwnArena::open().await;
     // etcd listens only on a Unix socket, so use a proxy to give it a TCP port.

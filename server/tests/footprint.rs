@@ -10,11 +10,13 @@ use server::run::store::RunStore;
 use crate::common::{config, data_dir, processes_of, until};
 
 #[tokio::test]
+#[ignore = "scripts/test --all"]
 async fn a_server_with_a_new_lab_has_at_most_19_processes() {
     check_processes(Setup::live(), 19).await;
 }
 
 #[tokio::test]
+#[ignore = "scripts/test --all"]
 async fn a_server_with_a_lab_under_pg_lease_has_at_most_28_processes() {
     check_processes(Setup { strategy: "pg-lease".into(), ..Setup::live() }, 28).await;
 }

@@ -3,30 +3,39 @@
 //! `locks/src/homework/{exercise}/answers.toml`.
 
 use crate::common;
+use crate::homework_files::replay_difference;
 
 use std::sync::Arc;
 
-use common::{data_dir, grade, lab};
+use common::{Part, data_dir, grade, lab};
 use futures_util::{StreamExt, future, stream};
 use locks::homework::{Exercise, Graded};
 use serde::Deserialize;
 use server::lab::Lab;
 use server::stores::programs::find_redis;
 
-/// Defines a test for each exercise that runs on a store. `$check` gets the exercise and the text of its
-/// `answers.toml`. There is one test per exercise, and not a loop, because each takes minutes.
+/// Defines the tests of each exercise that runs on a store. There are tests per exercise, and not a loop, because each
+/// takes minutes.
 macro_rules! test_store_exercises {
-    ($check:ident) => { test_store_exercises! { $check: release lease claim fence renew rescue pay } };
-    ($check:ident: $($slug:ident)*) => {
-        $(
+    ($($slug:ident)*) => {
+        $(mod $slug {
+            use super::*;
+
+            const ANSWERS: &str = include_str!(concat!(
+                env!("CARGO_MANIFEST_DIR"), "/../locks/src/homework/", stringify!($slug), "/answers.toml"
+            ));
+
             #[tokio::test(flavor = "multi_thread")]
-            async fn $slug() {
-                let exercise = locks::homework::exercise(stringify!($slug)).unwrap();
-                $check(exercise, include_str!(concat!(
-                    env!("CARGO_MANIFEST_DIR"), "/../locks/src/homework/", stringify!($slug), "/answers.toml"
-                ))).await;
+            async fn sample() {
+                check_answers(stringify!($slug), ANSWERS, Part::Sample).await;
             }
-        )*
+
+            #[tokio::test(flavor = "multi_thread")]
+            #[ignore = "scripts/test --all"]
+            async fn rest() {
+                check_answers(stringify!($slug), ANSWERS, Part::Rest).await;
+            }
+        })*
 
         #[test]
         fn no_exercise_is_missing() {
@@ -36,9 +45,8 @@ macro_rules! test_store_exercises {
         }
     };
 }
-pub(crate) use test_store_exercises;
 
-test_store_exercises!(check_answers);
+test_store_exercises!(release lease claim fence renew rescue pay);
 
 /// The number of submissions to grade concurrently. This matches the lab's own limit.
 const CONCURRENT: usize = 2;
@@ -81,7 +89,8 @@ struct Case {
     expected: String,
 }
 
-async fn check_answers(exercise: &'static Exercise, answers: &str) {
+async fn check_answers(slug: &str, answers: &str, part: Part) {
+    let exercise = locks::homework::exercise(slug).unwrap();
     let folder = data_dir();
     let lab = lab(folder.path()).await;
     let Answers { starter, right, wrong } = toml::from_str(answers).unwrap();
@@ -89,21 +98,20 @@ async fn check_answers(exercise: &'static Exercise, answers: &str) {
     let redis = find_redis().unwrap().version.0;
     let right = right.into_iter().filter(|right| right.redis.is_none_or(|oldest| redis >= oldest));
     let right = right.map(|CorrectAnswer { name, text, .. }| Case { name, text, expected: "passed".to_owned() });
-    let wrong = wrong.into_iter().map(|Wrong { name, text, schedule, reason, code }| Case {
+    let wrong = part.of(3, wrong).into_iter().map(|Wrong { name, text, schedule, reason, code }| Case {
         name,
         text,
         expected: format!("{} in {schedule}", reason.or(code).unwrap()),
     });
-    // Grade the model answer and the starter twice: the same submission must get the same result.
-    let own = (1..=2).flat_map(|time| {
-        let case = |name: &str, text: &str, expected: &str| Case {
-            name: format!("{name}, time {time}"),
-            text: text.to_owned(),
-            expected: expected.to_owned(),
-        };
-        [case("model", exercise.model, "passed"), case("starter", exercise.starter, &starter)]
-    });
-    let differences: Vec<String> = stream::iter(own.chain(right).chain(wrong))
+    // Both parts grade the model answer and the starter: the same submission must get the same result.
+    let case = |name: &str, text: &str, expected: &str| Case {
+        name: name.to_owned(),
+        text: text.to_owned(),
+        expected: expected.to_owned(),
+    };
+    let own = [case("model", exercise.model, "passed"), case("starter", exercise.starter, &starter)];
+    let right = right.filter(|_| matches!(part, Part::Rest));
+    let differences: Vec<String> = stream::iter(own.into_iter().chain(right).chain(wrong))
         .map(|case| difference(&lab, exercise, case))
         .buffer_unordered(CONCURRENT)
         .filter_map(future::ready)
@@ -131,7 +139,11 @@ async fn difference(lab: &Arc<Lab>, exercise: &'static Exercise, case: Case) -> 
         other => format!("{other:?}"),
     };
     let found = summary(&graded);
-    (found != expected).then(|| format!("{name}: {found} instead of {expected} ({details})"))
+    match graded {
+        _ if found != expected => Some(format!("{name}: {found} instead of {expected} ({details})")),
+        Graded::Failed(failure) => replay_difference(lab, &name, &failure).await,
+        _ => None,
+    }
 }
 
 /// Summarizes a grading result, for example as `passed` or `<reason> in <test case>`.
@@ -148,6 +160,7 @@ fn summary(graded: &Graded) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "scripts/test --all"]
 async fn a_failed_random_series_is_reduced_to_the_steps_that_matter() {
     let folder = data_dir();
     let lab = lab(folder.path()).await;

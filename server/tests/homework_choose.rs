@@ -2,7 +2,7 @@
 
 use crate::common;
 
-use common::{data_dir, lab};
+use common::{Part, data_dir, lab};
 use futures_util::{StreamExt, stream};
 use locks::homework::{Graded, choose, exercise};
 
@@ -16,14 +16,26 @@ fn with(story: usize, strategy: &str, guard: &str, lease_ms: u64, renew: bool) -
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn wrong_choices_fail_for_the_expected_reason() {
+async fn sample_of_wrong_choices_fails_for_the_expected_reason() {
+    check_choices(Part::Sample).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "scripts/test --all"]
+async fn rest_of_wrong_choices_fails_for_the_expected_reason() {
+    check_choices(Part::Rest).await;
+}
+
+async fn check_choices(part: Part) {
     let data = data_dir();
     let lab = lab(data.path()).await;
     let exercise = exercise("choose").unwrap();
     let lab = &lab;
     let grade = async |text: String| common::grade(lab, exercise, text.as_bytes()).await;
-    let passed = grade(choose::EXERCISE.model.to_owned()).await;
-    assert!(passed.is_passed(), "{passed:?}");
+    if let Part::Sample = part {
+        let passed = grade(choose::EXERCISE.model.to_owned()).await;
+        assert!(passed.is_passed(), "{passed:?}");
+    }
     let wrong = [
         (1, "redlock", "none", 1500, false, "load"),
         (1, "redis-set-nx", "none", 5000, false, "takeover"),
@@ -37,7 +49,7 @@ async fn wrong_choices_fail_for_the_expected_reason() {
         (6, "redlock", "current-epoch", 5000, false, "not there"),
     ];
     // Grade two submissions at a time. The grader runs at most two at once.
-    let graded = stream::iter(wrong).map(|(story, strategy, guard, lease_ms, renew, reason)| {
+    let graded = stream::iter(part.of(2, wrong)).map(|(story, strategy, guard, lease_ms, renew, reason)| {
         let text = with(story, strategy, guard, lease_ms, renew);
         async move { (story.to_string(), reason, grade(text.clone()).await, text) }
     });

@@ -1,20 +1,16 @@
 //! `aegis grade` prints a failure as a scenario file. Replaying that file with `aegis run` must find the same
-//! violation. These tests check this for every wrong sample submission, and also for the scenario exported from its
+//! violation. `homework.rs` checks this for every wrong sample submission, with the scenario exported from its
 //! stored run.
 
 use crate::common;
-use crate::homework::test_store_exercises;
 
 use std::path::Path;
 use std::process::Command;
 use std::sync::Arc;
 
 use common::{aegis, data_dir, grade, lab};
-use futures_util::StreamExt;
-use futures_util::stream::iter;
-use locks::homework::{Exercise, Failure, Graded, exercise};
+use locks::homework::{Failure, Graded, exercise};
 use locks::scenario::{Problem, Scenario};
-use serde::Deserialize;
 use server::homework::run_scenario;
 use server::lab::Lab;
 use server::run::runner::{Finished, Outcome};
@@ -25,69 +21,33 @@ async fn run(lab: &Lab, scenario: &Scenario) -> Finished {
     run_scenario(lab, scenario, None, &CancellationToken::new()).await
 }
 
-/// The number of submissions to check concurrently.
-const CONCURRENT: usize = 3;
-
-#[derive(Deserialize)]
-struct Answers {
-    wrong: Vec<Wrong>,
-}
-
-/// An incorrect sample submission. `reason` names the violation that it causes. `reason` is `None` if the store rejects
-/// the submitted code, in which case there is no scenario to replay.
-#[derive(Deserialize)]
-struct Wrong {
-    name: String,
-    text: String,
-    reason: Option<String>,
-}
-
 fn read(text: &str) -> Scenario {
     Scenario::parse(text).unwrap_or_else(|problems| panic!("{}\n{text}", Problem::render_all(&problems, "the file")))
 }
 
-async fn failure(lab: &Arc<Lab>, exercise: &'static Exercise, text: &str) -> Failure {
-    match grade(lab, exercise, text.as_bytes()).await {
-        Graded::Failed(failure) => *failure,
-        other => panic!("{text}\n{other:?}"),
-    }
-}
-
-/// Grades a wrong submission and replays its failure. Describes the mismatch if the violation is not reproduced.
-async fn difference(lab: &Arc<Lab>, exercise: &'static Exercise, wrong: &Wrong) -> Option<String> {
-    let failure = failure(lab, exercise, &wrong.text).await;
+/// Replays the failure of a wrong submission. Describes the mismatch if the violation is not reproduced.
+pub async fn replay_difference(lab: &Lab, name: &str, failure: &Failure) -> Option<String> {
     let printed = read(&failure.steps);
     let events: Vec<_> = failure.evidence.iter().cloned().map(Arc::new).collect();
     // The stored run ends at the violation, so the exported scenario may have fewer steps than the printed scenario.
     let exported = read(&of_log(&events).to_toml());
     let actions = |scenario: &Scenario| scenario.steps.iter().map(|step| step.action.clone()).collect::<Vec<_>>();
-    assert!(actions(&printed).starts_with(&actions(&exported)), "{}", wrong.name);
+    assert!(actions(&printed).starts_with(&actions(&exported)), "{name}");
     let played = run(lab, &exported).await;
     let found = played.checks.first().map(|check| (check.what.as_str(), check.holds, check.first_event));
     let expected = (failure.reason.as_str(), false, Some(failure.at));
     let is_same = played.outcome == Outcome::Failed && found == Some(expected);
-    (!is_same).then(|| format!("{}: {:?}, {found:?} instead of {expected:?}", wrong.name, played.outcome))
+    (!is_same).then(|| format!("{name}: {:?}, {found:?} instead of {expected:?}", played.outcome))
 }
-
-async fn every_file_plays(exercise: &'static Exercise, answers: &str) {
-    let folder = data_dir();
-    let lab = lab(folder.path()).await;
-    let mut answers = toml::from_str::<Answers>(answers).unwrap().wrong;
-    answers.retain(|wrong| wrong.reason.is_some());
-    let differences = iter(&answers).map(|wrong| difference(&lab, exercise, wrong)).buffer_unordered(CONCURRENT);
-    let differences: Vec<String> = differences.filter_map(async |difference| difference).collect().await;
-    lab.close().await;
-    assert!(differences.is_empty(), "{}", differences.join("\n"));
-}
-
-test_store_exercises!(every_file_plays);
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_changed_file_cannot_run_other_statements() {
     let folder = data_dir();
     let lab = lab(folder.path()).await;
     let fence = exercise("fence").unwrap();
-    let printed = failure(&lab, fence, fence.starter).await.steps;
+    let graded = grade(&lab, fence, fence.starter.as_bytes()).await;
+    let Graded::Failed(failure) = graded else { panic!("{graded:?}") };
+    let printed = failure.steps;
     let scenario = read(&printed);
     // The same scenario must show no violation when it runs the model answer instead.
     let mut corrected = scenario.clone();

@@ -93,6 +93,7 @@ fn with_invalid_bytes(hostile: Vec<Hostile>) -> Vec<(String, Vec<u8>, String, Op
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "scripts/test --all"]
 async fn hostile_statements() {
     let folder = data_dir();
     let lab = lab(folder.path()).await;
@@ -105,6 +106,7 @@ async fn hostile_statements() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "scripts/test --all"]
 async fn hostile_scripts() {
     let folder = data_dir();
     let lab = lab(folder.path()).await;

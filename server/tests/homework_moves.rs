@@ -2,7 +2,7 @@
 
 use crate::common;
 
-use common::{data_dir, lab};
+use common::{Part, data_dir, lab};
 use futures_util::{StreamExt, stream};
 use locks::homework::{Graded, break_it, exercise};
 
@@ -14,7 +14,17 @@ fn with(part1: Option<&str>, part2: Option<&str>) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn known_answers_get_the_expected_result() {
+async fn sample_of_known_answers_gets_the_expected_result() {
+    check_answers(Part::Sample).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "scripts/test --all"]
+async fn rest_of_known_answers_gets_the_expected_result() {
+    check_answers(Part::Rest).await;
+}
+
+async fn check_answers(part: Part) {
     let data = data_dir();
     let lab = lab(data.path()).await;
     let exercise = exercise("break").unwrap();
@@ -39,10 +49,10 @@ async fn known_answers_get_the_expected_result() {
         (None, Some(r#""hold A 1 2 3", "A until effect", "B done", "A done""#), "a move did not end"),
     ];
     // Grade two submissions at a time. The grader runs at most two at once.
-    let right = stream::iter(right).map(|(text, score)| async move { (score, grade(text).await) });
+    let right = stream::iter(part.of(1, right)).map(|(text, score)| async move { (score, grade(text).await) });
     let right: Vec<_> = right.buffer_unordered(2).collect().await;
-    let wrong =
-        stream::iter(wrong).map(|(part1, part2, reason)| async move { (reason, grade(with(part1, part2)).await) });
+    let wrong = stream::iter(part.of(2, wrong))
+        .map(|(part1, part2, reason)| async move { (reason, grade(with(part1, part2)).await) });
     let wrong: Vec<_> = wrong.buffer_unordered(2).collect().await;
     let (_, other_reason) = grade(with(None, None).replace("lock-row", "written")).await;
     lab.close().await;

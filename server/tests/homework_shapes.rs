@@ -19,6 +19,7 @@ fn answer(choices: [Choice; 6]) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "scripts/test --all"]
 async fn several_choices_are_right_for_each_story() {
     let folder = data_dir();
     let lab = lab(folder.path()).await;

@@ -23,7 +23,7 @@ use crate::common::served::Served;
 use crate::common::until;
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs the packages and a browser: scripts/test runs it"]
+#[ignore = "needs the packages and a browser: scripts/test --all runs it"]
 async fn lab_works_after_cargo_install_from_git() {
     let root = empty_folder();
     let program = root.path().join("aegis");
@@ -32,7 +32,7 @@ async fn lab_works_after_cargo_install_from_git() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs the packages and a browser: scripts/test runs it"]
+#[ignore = "needs the packages and a browser: scripts/test --all runs it"]
 async fn lab_works_from_the_archive() {
     let root = empty_folder();
     output_of(Command::new("tar").args(["--strip-components=1", "-xzf"]).arg(package(".tar.gz")).current_dir(&root));
@@ -41,7 +41,7 @@ async fn lab_works_from_the_archive() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs the packages and a browser: scripts/test runs it"]
+#[ignore = "needs the packages and a browser: scripts/test --all runs it"]
 async fn lab_works_from_the_deb() {
     let (root, deb) = (empty_folder(), package(".deb"));
     let depends = output_of(Command::new("dpkg-deb").arg("--field").arg(&deb).arg("Depends"));

@@ -45,6 +45,7 @@ fn measure(options: &str, count: usize) -> Vec<Value> {
 }
 
 #[test]
+#[ignore = "scripts/test --all"]
 fn every_cell_has_the_expected_result() {
     measure("--guards all", faults::ALL.len() * strategy::ALL.len() * (1 + Guard::ALL.len()));
 }
@@ -60,6 +61,7 @@ fn sample_of_cells_has_the_expected_results() {
 /// With `pg-row-lock`, a paused holder keeps its lock for only three lease durations. Then Postgres ends the idle
 /// transaction.
 #[test]
+#[ignore = "scripts/test --all"]
 fn lock_that_holds_for_a_limited_time_has_a_limit() {
     let cell = &measure("--strategies pg-row-lock --faults pause-past-lease", 1)[0];
     assert_eq!((&cell["measured"], &cell["limit"]), (&json!("covered"), &json!({ "up-to-leases": 3 })), "{cell}");

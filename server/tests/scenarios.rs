@@ -81,6 +81,7 @@ fn every_file_holds() {
 /// Each scenario `x-wrong` names a deliberately broken strategy variant. Scenario `x` must fail when run with that
 /// variant. Another test checks that every broken variant has such a pair of files.
 #[test]
+#[ignore = "scripts/test --all"]
 fn every_broken_mutant_is_caught() {
     let files = files();
     let changed: Vec<_> = files
@@ -98,6 +99,7 @@ fn every_broken_mutant_is_caught() {
 
 /// Each variant that improves a strategy must have a scenario that fails when it runs with the plain strategy.
 #[test]
+#[ignore = "scripts/test --all"]
 fn every_helpful_variant_is_needed_by_a_file() {
     let files = files();
     let helps = |mutant: &Mutant| !mutant.broken;

@@ -50,6 +50,7 @@ impl SmallStores {
 }
 
 #[tokio::test]
+#[ignore = "scripts/test --all"]
 async fn matrix_with_32_jobs_stays_below_the_limit() {
     let stores = SmallStores::start().await;
     let selection = "--faults two-at-once --strategies pg-lease,pg-row-lock,redis-set-nx --guards all";
@@ -61,6 +62,7 @@ async fn matrix_with_32_jobs_stays_below_the_limit() {
 }
 
 #[tokio::test]
+#[ignore = "scripts/test --all"]
 async fn cells_that_the_stores_cannot_run_are_explained() {
     let stores = SmallStores::start().await;
     let (code, _, errors) = stores.matrix("--faults fifty-waiters --strategies pg-lease").await;
@@ -72,6 +74,7 @@ async fn cells_that_the_stores_cannot_run_are_explained() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "scripts/test --all"]
 async fn live_session_cannot_grow_beyond_the_limit() {
     let stores = SmallStores::start().await;
     let data = data_dir();

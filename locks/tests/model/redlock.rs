@@ -53,6 +53,7 @@ pub fn memory_loss() -> Lab<Redlock> {
 }
 
 #[test]
+#[ignore = "scripts/test --all"]
 fn grants_never_overlap_but_sections_do_after_a_pause() {
     let invariants =
         vec![grants_never_overlap(), only_own_lock_changes(), only_holders_enter(), one_effect_under_unique_slot()];
@@ -61,6 +62,7 @@ fn grants_never_overlap_but_sections_do_after_a_pause() {
 
 /// This check needs no pauses, because a network delay alone can make an effect stale.
 #[test]
+#[ignore = "scripts/test --all"]
 fn current_epoch_rejects_all_stale_effects() {
     let setup = Setup { guard: vec![Guard::CurrentEpoch], ..setup() };
     let bounds = bare_quorum(Bounds { deaths: 0, ..Bounds::no_pauses() });
@@ -74,6 +76,7 @@ fn current_epoch_rejects_all_stale_effects() {
 }
 
 #[test]
+#[ignore = "scripts/test --all"]
 fn sections_never_overlap_without_pauses() {
     let invariants =
         vec![grants_never_overlap(), only_own_lock_changes(), only_holders_enter(), sections_never_overlap()];
@@ -81,6 +84,7 @@ fn sections_never_overlap_without_pauses() {
 }
 
 #[test]
+#[ignore = "scripts/test --all"]
 fn node_that_loses_its_memory_votes_twice() {
     check("redlock, a node loses its memory", memory_loss(), &[grants_never_overlap, sections_never_overlap]);
 }
@@ -88,6 +92,7 @@ fn node_that_loses_its_memory_votes_twice() {
 /// Replica B needs all three Redis nodes that it can reach. One of them loses its data, but another still has replica
 /// A's key, so B cannot get the lock.
 #[test]
+#[ignore = "scripts/test --all"]
 fn memory_loss_is_harmless_if_four_nodes_granted_the_lock() {
     let faulty = Bounds::faulty(NodeFault::LosesKeys { node: 3, away_ms: 0 });
     let bounds = Bounds { moment_ms: 2, last_moment: 1, reach: [&[1, 2, 3, 4], &[3, 4, 5]], ..faulty };
@@ -99,6 +104,7 @@ fn memory_loss_is_harmless_if_four_nodes_granted_the_lock() {
 }
 
 #[test]
+#[ignore = "scripts/test --all"]
 fn node_that_restarts_after_all_leases_votes_once() {
     let setup = Setup { strategy: "redlock/delayed-restart".into(), ..setup() };
     let bounds = faulty(NodeFault::LosesKeys { node: 3, away_ms: restart_delay_ms(&setup) });
@@ -113,6 +119,7 @@ fn node_that_restarts_after_all_leases_votes_once() {
 
 /// The safety margin covers clock drift, but not large clock jumps.
 #[test]
+#[ignore = "scripts/test --all"]
 fn clock_jump_of_one_node_is_covered_up_to_the_margin() {
     let jump = |by_ms| faulty(NodeFault::Jumps { node: 3, by_ms });
     check("redlock, a jump within the margin", lab(jump(MARGIN), None, vec![sections_never_overlap()]), &[]);
@@ -122,12 +129,14 @@ fn clock_jump_of_one_node_is_covered_up_to_the_margin() {
 }
 
 #[test]
+#[ignore = "scripts/test --all"]
 fn elapsed_unchecked_enters_on_an_expired_grant() {
     let lab = lab(bare_quorum(Bounds::paused(3)), Some("elapsed-unchecked"), vec![]);
     check("redlock/elapsed-unchecked", lab, &[only_holders_enter]);
 }
 
 #[test]
+#[ignore = "scripts/test --all"]
 fn plain_del_releases_the_lock_of_another() {
     let setup = Setup { handler: Handler::Stubborn, ..setup() };
     check(

@@ -2,7 +2,7 @@
 //! check that the files match the shortest counterexamples. To write the files again:
 //!
 //! ```sh
-//! KEEP_SCENARIOS=1 cargo nextest run -p locks --all-features --test model saved
+//! KEEP_SCENARIOS=1 cargo test -p locks --all-features --test model saved
 //! ```
 
 use std::path::Path;

@@ -15,7 +15,7 @@ const CLIPPED_TABLES: &str = "return [...document.querySelectorAll('table')]
     .map(table => table.textContent.slice(0, 40)).join(', ')";
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs the page, a browser and axe-core: scripts/test runs it"]
+#[ignore = "needs the page, a browser and axe-core: scripts/test --all runs it"]
 async fn every_page_fits_the_screen_and_is_accessible() {
     let lab = Served::start();
     let chrome = Chrome::open(1440, 900).await;

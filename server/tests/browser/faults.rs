@@ -97,7 +97,7 @@ const fn case(
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs the page and a browser: scripts/test runs it"]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
 async fn every_fault_can_be_set_by_menu_and_is_shown() {
     let lab = Served::start();
     let chrome = Chrome::open(1440, 900).await;

@@ -17,7 +17,7 @@ const TAB: &str = "\u{e004}";
 const CONTROL_ENTER: &str = "\u{e009}\u{e007}";
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs the page and a browser: scripts/test runs it"]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
 async fn table_exercise_fails_then_passes() {
     let lab = Served::start();
     let chrome = Chrome::open(1440, 900).await;
@@ -91,7 +91,7 @@ async fn table_exercise_fails_then_passes() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs the page and a browser: scripts/test runs it"]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
 async fn exercise_can_be_done_by_keyboard_only() {
     let lab = Served::start();
     let chrome = Chrome::open(1440, 900).await;
@@ -145,7 +145,7 @@ async fn exercise_can_be_done_by_keyboard_only() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs the page and a browser: scripts/test runs it"]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
 async fn exercise_on_a_real_store_fails_then_passes() {
     let lab = Served::start();
     let chrome = Chrome::open(1440, 900).await;
@@ -201,7 +201,7 @@ async fn exercise_on_a_real_store_fails_then_passes() {
 const OTHERS: [(&str, &str); 5] = [("lease", "5"), ("claim", "3"), ("fence", "3"), ("break", "1"), ("choose", "1")];
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs the page and a browser: scripts/test runs it"]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
 async fn all_other_exercises_fail_then_pass() {
     let lab = Served::start();
     let chrome = Chrome::open(1440, 900).await;
@@ -254,7 +254,7 @@ async fn check_run_of_sessions(chrome: &Chrome) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs the page and a browser: scripts/test runs it"]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
 async fn exercise_works_without_scripts() {
     let lab = Served::start();
     let chrome = Chrome::open(1440, 900).await;

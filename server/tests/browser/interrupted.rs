@@ -6,7 +6,7 @@ use crate::device::InputDevice;
 use crate::learner::Learner;
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs the page and a browser: scripts/test runs it"]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
 async fn learner_continues_after_interruptions_and_is_isolated() {
     let mut lab = Served::start();
     let (one, other) =

@@ -16,7 +16,7 @@ const TRANSFERRED: &str = "const all = [...performance.getEntriesByType('navigat
 const MAX_BYTES: u64 = 1_000_000;
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs the page and a browser: scripts/test runs it"]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
 async fn terms_and_explanation_open_in_place() {
     const ESCAPE: char = '\u{e00c}';
     let lab = Served::start();
@@ -42,7 +42,7 @@ async fn terms_and_explanation_open_in_place() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs the page and a browser: scripts/test runs it"]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
 async fn click_while_a_result_is_saved_is_not_lost() {
     let lab = Served::start();
     let one = Learner::open(InputDevice::Keyboard, 1440, 900).await;
@@ -65,7 +65,7 @@ async fn click_while_a_result_is_saved_is_not_lost() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs the page and a browser: scripts/test runs it"]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
 async fn scene_with_moves_and_a_question_works_without_scripts() {
     let lab = Served::start();
     let one = Learner::open(InputDevice::Mouse, 1440, 900).await;
@@ -82,7 +82,7 @@ async fn scene_with_moves_and_a_question_works_without_scripts() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs the page and a browser: scripts/test runs it"]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
 async fn decision_is_saved_and_the_fullest_guide_prints_on_one_page() {
     let lab = Served::start();
     let one = Learner::open(InputDevice::Mouse, 1440, 900).await;
@@ -103,7 +103,7 @@ async fn decision_is_saved_and_the_fullest_guide_prints_on_one_page() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs the page and a browser: scripts/test runs it"]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
 async fn unsaved_decision_is_not_called_saved_and_survives_leaving_the_page() {
     let lab = Served::start();
     let one = Learner::open(InputDevice::Mouse, 1440, 900).await;

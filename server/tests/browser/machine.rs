@@ -10,7 +10,7 @@ const LIT: &str = "const lit = () => [...document.querySelectorAll('.mach-svg .s
       .filter(text => text.getClientRects().length > 0).map(text => text.textContent);";
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs the page and a browser: scripts/test runs it"]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
 async fn machine_shows_the_state_at_an_event_and_can_be_stepped() {
     let lab = Served::start();
     let chrome = Chrome::open(1440, 900).await;

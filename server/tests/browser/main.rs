@@ -34,7 +34,7 @@ use common::served::Served;
 use serde_json::{Value, json};
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs the page and a browser: scripts/test runs it"]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
 async fn visitor_sees_a_collision_then_a_lease_then_a_paused_holder() {
     let lab = Served::start();
     let chrome = Chrome::open(1440, 900).await;

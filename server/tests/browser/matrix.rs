@@ -14,7 +14,7 @@ use crate::places::measure;
 const RUN_LIMIT: Duration = Duration::from_secs(90);
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs the page and a browser: scripts/test runs it"]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
 async fn predict_reveal_and_race() {
     let lab = Served::start();
     let chrome = Chrome::open(1440, 900).await;
@@ -92,7 +92,7 @@ async fn predict_reveal_and_race() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs the page and a browser: scripts/test runs it"]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
 async fn keyboard_focus_survives_every_update() {
     let lab = Served::start();
     let chrome = Chrome::open(1440, 900).await;
@@ -119,7 +119,7 @@ async fn keyboard_focus_survives_every_update() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs the page and a browser: scripts/test runs it"]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
 async fn menu_closes_on_escape_on_a_choice_and_on_a_click_outside() {
     let lab = Served::start();
     let chrome = Chrome::open(1440, 900).await;
@@ -140,7 +140,7 @@ async fn menu_closes_on_escape_on_a_choice_and_on_a_click_outside() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs the page and a browser: scripts/test runs it"]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
 async fn refusal_is_shown_until_the_next_action() {
     let lab = Served::start();
     let chrome = Chrome::open(1440, 900).await;
@@ -160,7 +160,7 @@ async fn refusal_is_shown_until_the_next_action() {
 
 /// Without scripts, each button submits the page's form, and the server returns the whole page.
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs the page and a browser: scripts/test runs it"]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
 async fn matrix_works_without_scripts() {
     let lab = Served::start();
     let chrome = Chrome::open(1440, 900).await;
@@ -186,7 +186,7 @@ async fn matrix_works_without_scripts() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs the page and a browser: scripts/test runs it"]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
 async fn table_scrolls_to_the_column_of_a_linked_cell() {
     let lab = Served::start();
     let chrome = Chrome::open(1440, 900).await;

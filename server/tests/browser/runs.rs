@@ -12,7 +12,7 @@ use crate::places::import;
 const RECORDED: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../app/src/page/start/collision.json");
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs the page and a browser: scripts/test runs it"]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
 async fn import_opens_the_run_or_says_why_it_failed() {
     let lab = Served::start();
     let chrome = Chrome::open(1440, 900).await;
@@ -31,7 +31,7 @@ async fn import_opens_the_run_or_says_why_it_failed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs the page and a browser: scripts/test runs it"]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
 async fn last_two_selected_runs_are_compared() {
     let lab = Served::start();
     let chrome = Chrome::open(1440, 900).await;
@@ -51,7 +51,7 @@ async fn last_two_selected_runs_are_compared() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs the page and a browser: scripts/test runs it"]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
 async fn deleting_a_run_takes_two_clicks_in_a_row() {
     let lab = Served::start();
     let chrome = Chrome::open(1440, 900).await;

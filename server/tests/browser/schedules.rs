@@ -5,7 +5,7 @@ use crate::device::InputDevice;
 use crate::learner::Learner;
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs the page and a browser: scripts/test runs it"]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
 async fn learner_edits_the_catalog_and_sees_an_outdated_replica() {
     let lab = Served::start();
     let one = Learner::open(InputDevice::Mouse, 1440, 1500).await;

@@ -18,7 +18,7 @@ const WATCH_LAST_CAPTION: &str = "window.seen = [];
     })();";
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs the page and a browser: scripts/test runs it"]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
 async fn replay_starts_when_it_is_visible_and_can_be_repeated() {
     let lab = Served::start();
     let chrome = Chrome::open(390, 400).await;
@@ -38,7 +38,7 @@ async fn replay_starts_when_it_is_visible_and_can_be_repeated() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs the page and a browser: scripts/test runs it"]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
 async fn reduced_motion_shows_the_whole_run_at_once() {
     let lab = Served::start();
     let chrome = Chrome::open_with_reduced_motion(1440, 900).await;

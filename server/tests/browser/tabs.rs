@@ -6,7 +6,7 @@ use crate::common::served::Served;
 const TABS: usize = 7;
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs the page and a browser: scripts/test runs it"]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
 async fn seven_tabs_of_the_lab_all_work() {
     let lab = Served::start();
     let chrome = Chrome::open_with_reduced_motion(1440, 900).await;

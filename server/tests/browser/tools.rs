@@ -11,7 +11,7 @@ use crate::common::learner::Learner;
 use crate::common::served::{Served, serve};
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs the page and a browser: scripts/test runs it"]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
 async fn visitor_waits_for_a_lab_and_keeps_a_named_run() {
     let data = data_dir();
     let lab = Served::spawn(serve(data.path(), 0).args(["--labs", "1"]), data);
@@ -65,7 +65,7 @@ async fn visitor_waits_for_a_lab_and_keeps_a_named_run() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs the page and a browser: scripts/test runs it"]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
 async fn search_follows_the_setup_and_links_to_the_real_run() {
     let lab = Served::start();
     let chrome = Chrome::open_with_reduced_motion(1440, 900).await;

@@ -25,6 +25,23 @@ pub const TRIES: usize = 3;
 /// The exit status of `aegis` for a result that proves nothing.
 pub const INCONCLUSIVE: i32 = 3;
 
+/// A part of an exercise's known answers. `scripts/test` grades the sample, and `--all` adds the rest.
+#[derive(Clone, Copy)]
+pub enum Part {
+    Sample,
+    Rest,
+}
+
+impl Part {
+    /// The answers of this part. The sample has at most `size` of them, spread over the list.
+    pub fn of<T>(self, size: usize, answers: impl IntoIterator<Item = T>) -> Vec<T> {
+        let answers: Vec<T> = answers.into_iter().collect();
+        let gap = answers.len().div_ceil(size);
+        let is_wanted = |index: &usize| index.is_multiple_of(gap) == matches!(self, Part::Sample);
+        answers.into_iter().enumerate().filter(|(index, _)| is_wanted(index)).map(|(_, answer)| answer).collect()
+    }
+}
+
 pub fn aegis() -> PathBuf {
     PathBuf::from(env!("CARGO_BIN_EXE_aegis"))
 }

@@ -93,6 +93,7 @@ async fn last_step_can_be_undone_and_replaced() {
 }
 
 #[tokio::test]
+#[ignore = "scripts/test --all"]
 async fn undoing_replays_thirty_steps_without_waiting_for_the_work() {
     let lab = Served::start();
     let run = Session::stepped(&lab);

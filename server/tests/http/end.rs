@@ -50,6 +50,7 @@ async fn sigkill_leaves_no_processes() {
 
 /// If the process supervisor hangs, the server kills the processes itself.
 #[tokio::test]
+#[ignore = "scripts/test --all"]
 async fn sigterm_ends_the_lab_in_time_although_the_warden_hangs() {
     let mut lab = Served::start();
     let _stream = start_session(&lab);

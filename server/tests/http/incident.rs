@@ -63,6 +63,7 @@ impl Lab<'_> {
 }
 
 #[tokio::test]
+#[ignore = "scripts/test --all"]
 async fn a_double_payment_becomes_a_test_for_the_command_line() {
     let served = Served::start();
     let lab = Lab::open(&served, "stubborn").await;
@@ -118,6 +119,7 @@ async fn a_paused_holder_resumes_by_itself_and_a_lock_that_held_becomes_a_test()
 }
 
 #[tokio::test]
+#[ignore = "scripts/test --all"]
 async fn a_deposed_kubernetes_leader_becomes_a_test() {
     let served = Served::start();
     let lab = Lab::open(&served, "stubborn").await;

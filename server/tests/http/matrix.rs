@@ -44,6 +44,7 @@ fn by_command(fault: &str, strategy: &str) -> Value {
 }
 
 #[tokio::test]
+#[ignore = "scripts/test --all"]
 async fn cell_has_the_same_result_as_aegis_matrix_and_survives_a_restart() {
     let mut lab = Served::start();
     let name = "none/two-at-once";
@@ -134,6 +135,7 @@ async fn cancelling_ends_all_processes() {
 }
 
 #[tokio::test]
+#[ignore = "scripts/test --all"]
 async fn stream_notifies_of_changes_and_a_race_runs_every_strategy() {
     let lab = Served::start();
     let learner = Learner::new(&lab);

@@ -63,6 +63,7 @@ fn is(event: &Value, kind: &str, replica: &str) -> bool {
 }
 
 #[tokio::test]
+#[ignore = "scripts/test --all"]
 async fn fault_on_the_holder_hits_the_holder_with_every_strategy() {
     let lab = Served::start();
     let learner = Learner::new(&lab);
@@ -116,6 +117,7 @@ async fn fault_on_the_holder_hits_the_holder_with_every_strategy() {
 }
 
 #[tokio::test]
+#[ignore = "scripts/test --all"]
 async fn strategy_that_keeps_a_replica_out_has_a_result() {
     let lab = Served::start();
     let session = Session::stepped(&lab);

@@ -13,6 +13,7 @@ fn search(learner: &Learner, harm: &str, settings: &Value) -> SearchReport {
 }
 
 #[test]
+#[ignore = "scripts/test --all"]
 fn real_runs_confirm_the_counterexamples_and_are_stored() {
     let served = Served::start();
     let learner = Learner::new(&served);

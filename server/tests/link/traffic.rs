@@ -20,6 +20,7 @@ const UNDISTURBED: Endpoint = Endpoint::Redis(1);
 const ROUNDS: u64 = 20;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 3)]
+#[ignore = "scripts/test --all"]
 async fn control_calls_during_traffic_take_effect_before_they_return() {
     let mut harness = Harness::with_echo().await;
     let stop = Arc::new(AtomicBool::new(false));

@@ -88,6 +88,7 @@ const DEFECTS: [(&str, &str); 5] = [
 ];
 
 #[test]
+#[ignore = "scripts/test --all"]
 fn check_names_each_defect_and_shows_the_lines() {
     let folder = Folder::new();
     let mistakes = [
@@ -102,6 +103,7 @@ fn check_names_each_defect_and_shows_the_lines() {
 }
 
 #[test]
+#[ignore = "scripts/test --all"]
 fn adapter_that_fails_during_a_run_is_named_and_not_covered() {
     let folder = Folder::new();
     for (flag, message) in DEFECTS {
@@ -111,6 +113,7 @@ fn adapter_that_fails_during_a_run_is_named_and_not_covered() {
 }
 
 #[test]
+#[ignore = "scripts/test --all"]
 fn adapter_that_ignores_signals_and_leaves_children_is_named_and_killed() {
     let text =
         Folder::new().run(0, "matrix --lock x='python3 lock.py stubborn' --strategies x --faults crash-while-holding");
@@ -118,6 +121,7 @@ fn adapter_that_ignores_signals_and_leaves_children_is_named_and_killed() {
 }
 
 #[test]
+#[ignore = "scripts/test --all"]
 fn held_links_find_races_after_a_handshake() {
     let folder = Folder::new();
     let options = "--require two-at-once,pause-while-acquiring,lost-reply-to-acquire --junit report.xml";
@@ -132,6 +136,7 @@ fn held_links_find_races_after_a_handshake() {
 }
 
 #[test]
+#[ignore = "scripts/test --all"]
 fn epoch_guard_works_only_with_a_fence() {
     let folder = Folder::new();
     let options = "--faults pause-past-lease --guards none,current-epoch";
@@ -141,6 +146,7 @@ fn epoch_guard_works_only_with_a_fence() {
 }
 
 #[test]
+#[ignore = "scripts/test --all"]
 fn durations_of_the_users_job_decide_the_result() {
     let folder = Folder::new();
     let faults = "--faults pause-past-lease,work-longer-than-lease";
@@ -181,6 +187,7 @@ async fn adapter_may_create_tables_but_cannot_read_those_of_the_lab() {
 }
 
 #[test]
+#[ignore = "scripts/test --all"]
 fn zookeeper_starts_for_an_adapter_that_names_it() {
     let folder = Folder::new();
     fs::write(folder.0.path().join("lock.py"), include_str!("zookeeper.py")).unwrap();
@@ -188,11 +195,13 @@ fn zookeeper_starts_for_an_adapter_that_names_it() {
 }
 
 #[test]
+#[ignore = "scripts/test --all"]
 fn late_answer_without_a_fault_is_inconclusive() {
     assert_eq!(results(&Folder::new().cells(3, "later slow", "--faults two-at-once")), ["inconclusive"]);
 }
 
 #[test]
+#[ignore = "scripts/test --all"]
 fn requirement_fails_if_the_check_found_a_mistake_or_nothing_was_tested() {
     let folder = Folder::new();
     assert_eq!(results(&folder.cells(1, "plain-del", "--require two-at-once --junit report.xml")), ["covered"]);
@@ -202,6 +211,7 @@ fn requirement_fails_if_the_check_found_a_mistake_or_nothing_was_tested() {
 }
 
 #[test]
+#[ignore = "scripts/test --all"]
 fn renewal_covers_long_work_and_is_named_in_the_report() {
     let options = "--strategies x --require work-longer-than-lease --lease-ms 6000 --renew";
     let text = Folder::new().run(0, &format!("matrix --lock x='python3 lock.py' {options}"));
@@ -209,6 +219,7 @@ fn renewal_covers_long_work_and_is_named_in_the_report() {
 }
 
 #[test]
+#[ignore = "scripts/test --all"]
 fn adapter_that_cannot_renew_is_told_so() {
     let options = "--strategies x --require work-longer-than-lease --lease-ms 6000 --renew";
     let text = Folder::new().run(1, &format!("matrix --lock x='python3 lock.py no-renew' {options}"));

@@ -28,6 +28,7 @@ fn recorded_run_opens_where_the_program_is_missing() {
 }
 
 #[test]
+#[ignore = "scripts/test --all"]
 fn page_claims_nothing_about_a_lock_that_the_lab_cannot_read() {
     let folder = Folder::new();
     std::fs::write(folder.0.path().join("lock.py"), include_str!("lock.py").replace(r#"["my:{lock}"]"#, "[]")).unwrap();
@@ -40,6 +41,7 @@ fn page_claims_nothing_about_a_lock_that_the_lab_cannot_read() {
 }
 
 #[tokio::test]
+#[ignore = "scripts/test --all"]
 async fn matrix_page_explains_a_cell_and_notices_an_edited_adapter() {
     let folder = Folder::new();
     let lab = Served::spawn(&mut folder.command("serve --port 0 --lock x='python3 lock.py two-steps'"), folder.0);

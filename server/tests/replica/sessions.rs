@@ -175,6 +175,7 @@ async fn a_command_on_a_closed_session_is_not_sent() {
 }
 
 #[tokio::test]
+#[ignore = "scripts/test --all"]
 async fn an_effect_without_a_reply_has_an_unknown_result() {
     let harness = Harness::open(&[]).await;
     // The replica waits ten store timeouts for the bank's reply. That total must stay well below `LIMIT`.

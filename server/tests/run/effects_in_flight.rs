@@ -46,6 +46,7 @@ const SETTLED: &str = "effects_per_slot = 1\nmissed_slots = 0";
 /// The scenario's last step releases a payment that the proxy held back. The bank must accept the payment, although the
 /// run ends immediately afterwards.
 #[tokio::test]
+#[ignore = "scripts/test --all"]
 async fn an_effect_that_is_released_by_the_last_step_is_accepted() {
     let then = "kill = \"A\"\n[[step]]\nlet_go = { replica = \"A\", endpoint = \"bank\" }";
     for _ in 0..5 {

@@ -62,6 +62,7 @@ async fn after_a_clock_jump_each_slot_is_run_once_or_reported_as_missed() {
 }
 
 #[tokio::test]
+#[ignore = "scripts/test --all"]
 async fn after_a_pause_each_slot_is_run_once_or_reported_as_missed() {
     let finished = run_text(
         r#"

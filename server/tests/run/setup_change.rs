@@ -57,6 +57,7 @@ outcomes = {{ A = ["executed", "executed"] }}
 }
 
 #[tokio::test]
+#[ignore = "scripts/test --all"]
 async fn an_attempt_can_be_stepped_to_its_end_after_a_change() {
     for change in CHANGES {
         let finished = run_text(&scenario(change)).await;

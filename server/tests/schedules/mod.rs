@@ -17,6 +17,7 @@ fn schedule(folder: &Path, args: &[&str]) -> (i32, String) {
 }
 
 #[test]
+#[ignore = "scripts/test --all"]
 fn imported_crontab_fires_like_cronsim_for_a_year() {
     let folder = tempfile::tempdir().unwrap();
     fs::write(folder.path().join("crontab"), include_str!("crontab").replace('\n', "\r\n")).unwrap();

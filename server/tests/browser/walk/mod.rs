@@ -23,7 +23,7 @@ macro_rules! walks {
             }
 
             #[tokio::test(flavor = "multi_thread")]
-            #[ignore = "needs the page and a browser: scripts/test runs it"]
+            #[ignore = "needs the page and a browser: scripts/test --all runs it"]
             async fn by_keyboard() {
                 walk(InputDevice::Keyboard, $steps, DESKTOP).await;
             }

@@ -1,0 +1,66 @@
+#!/usr/bin/env bash
+# usage: test-runner.sh PROGRAM [ARGUMENT...]
+#
+# Cargo starts each test program through this script (see scripts/test). It adds a time limit, and gives each test on
+# real stores a process of its own. Such tests cannot share one: a lab that closes kills all orphans that its process
+# has adopted, including those of other tests.
+
+set -euo pipefail
+# shellcheck source=scripts/lib/say.sh
+source "$(dirname "${BASH_SOURCE[0]}")/say.sh"
+
+# group_of TEST: prints how much of the machine a test needs.
+group_of() {
+    case $program:$1 in
+    # Each of these tests already runs many labs in parallel. Run it alone, because delays caused by other tests would
+    # look like faults.
+    *:scenarios::every_* | *:matrix::every_cell_* | *:matrix::sample_*) echo alone ;;
+    # These tests use a browser, grade two answers at a time, run endless loops, or measure several matrix cells.
+    browser:* | *:install::* | *:homework::* | *:homework_choose::* | *:homework_moves::* | *:homework_shapes::*) echo heavy ;;
+    *:homework_hostile::* | *:own::* | *:http::race::* | *:http::matrix::* | *:shared_connections::*) echo heavy ;;
+    *) echo light ;;
+    esac
+}
+
+# run_one MINUTES TEST PROGRAM [ARGUMENT...]: prints the test's result and time, and its output if it fails.
+run_one() {
+    local minutes=$1 name=$2 log=$RESULTS/$2.log
+    shift 2
+    if ! within $((minutes * 60)) "$@" --exact "$name" >"$log" 2>&1; then
+        touch "$RESULTS/$name.failed"
+        printf 'FAILED %4d s  %s\n%s\n' "$SECONDS" "$name" "$(grep -av '^test result: ' "$log")"
+    elif grep -aq '^test result: ok. 1 passed' "$log"; then
+        touch "$RESULTS/$name.passed"
+        printf 'ok     %4d s  %s\n' "$SECONDS" "$name"
+    fi
+}
+
+# run_group GROUP AT_A_TIME MINUTES PROGRAM [ARGUMENT...]
+run_group() {
+    local group=$1 at_a_time=$2 minutes=$3 name
+    shift 3
+    for name in $tests; do
+        if [ "$(group_of "$name")" = "$group" ]; then echo "$name"; fi
+    done | xargs -P "$at_a_time" -I '{}' bash -c 'run_one "$@"' run_one "$minutes" '{}' "$@"
+}
+
+count() { find "$RESULTS" -name "*.$1" | grep -c . || true; }
+
+program=$(basename "$1")
+program=${program%-*}
+if [ "$program" != integration ] && [ "$program" != browser ]; then
+    within 900 "$@"
+    exit
+fi
+
+tests=$("$@" --list --format terse | sed -n 's/: test$//p')
+RESULTS=$(mktemp -d)
+trap 'rm -rf "$RESULTS"' EXIT
+export RESULTS
+export -f within run_one
+# Sized for a small machine with two cores. Most tests wait more than they compute.
+run_group light 5 5 "$@"
+run_group heavy 2 10 "$@"
+run_group alone 1 40 "$@"
+echo "test result: $(count passed) passed; $(count failed) failed; finished in $SECONDS s"
+[ "$(count failed)" -eq 0 ]
