@@ -26,13 +26,11 @@ use axum::response::{Html, IntoResponse, Redirect, Response};
 use axum::routing::{get, post};
 use axum::{Form, Json, Router};
 use locks::lesson::Step;
-use tower_governor::GovernorLayer;
-use tower_governor::governor::GovernorConfigBuilder;
 
 use super::App;
 use super::homework::homework_progress;
 use super::learner::Learner;
-use super::live::too_many;
+use super::live::rate_limited;
 use super::pages::{problem, show};
 use super::problem::ApiError;
 use crate::lesson::TutorError;
@@ -56,11 +54,7 @@ pub fn router() -> Router<App> {
         .route("/lesson/{step}", post(press))
         .route("/lesson/guide", post(decide))
         .route(PROGRESS_PATH, post(import).layer(DefaultBodyLimit::max(PROGRESS_LIMIT)));
-    let limit = GovernorConfigBuilder::default().per_millisecond(1000 / PER_SECOND).burst_size(BURST).finish();
-    let changes = match limit {
-        Some(limit) => changes.layer(GovernorLayer::new(limit).error_handler(too_many)),
-        None => changes,
-    };
+    let changes = rate_limited(changes, BURST, 1000 / PER_SECOND);
     Router::new()
         .route("/lesson", get(agenda))
         .route("/lesson/glossary", get(async || show(Page::Lesson(LessonPage::Glossary))))

@@ -7,7 +7,7 @@ use axum::Json;
 use axum::Router;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
-use axum::response::{IntoResponse, Response};
+use axum::response::IntoResponse;
 use axum::routing::post;
 use locks::action::{Action, Advance};
 use locks::event::Blame;
@@ -31,23 +31,23 @@ const BURST: u32 = 60;
 const MAX_LIMIT_MS: u64 = 25_000;
 
 pub fn router() -> Router<App> {
-    let limit = GovernorConfigBuilder::default().per_millisecond(1000 / PER_SECOND).burst_size(BURST).finish();
     let routes = Router::new()
         .route("/api/runs/{id}/actions", post(act))
         .route("/api/runs/{id}/back", post(back))
         .route("/api/runs/{id}/pause-holder", post(pause_holder))
         .route("/api/runs/{id}/fire-again", post(fire_again));
-    match limit {
-        Some(limit) => routes.layer(GovernorLayer::new(limit).error_handler(too_many)),
-        None => routes,
-    }
+    rate_limited(routes, BURST, 1000 / PER_SECOND)
 }
 
-pub(super) fn too_many(error: GovernorError) -> Response {
-    match error {
+/// Limits the requests from one IP address to `burst` at once, and then to one every `interval_ms`.
+pub(super) fn rate_limited(routes: Router<App>, burst: u32, interval_ms: u64) -> Router<App> {
+    let Some(limit) = GovernorConfigBuilder::default().per_millisecond(interval_ms).burst_size(burst).finish() else {
+        return routes;
+    };
+    routes.layer(GovernorLayer::new(limit).error_handler(|error| match error {
         GovernorError::TooManyRequests { .. } => ApiError::TooMany.into_response(),
         error => ApiError::lab(error).into_response(),
-    }
+    }))
 }
 
 /// Runs one action in a live session. Responds after the action completes, with its step number in the scenario.

@@ -27,12 +27,10 @@ use locks::guard::Guard;
 use locks::strategy;
 use serde::Deserialize;
 use serde_json::{Value, json};
-use tower_governor::GovernorLayer;
-use tower_governor::governor::GovernorConfigBuilder;
 
 use super::App;
 use super::learner::Learner;
-use super::live::too_many;
+use super::live::rate_limited;
 use super::pages::{problem, show};
 use super::problem::ApiError;
 use crate::matrix::board::{Board, BoardError};
@@ -50,11 +48,7 @@ pub fn router() -> Router<App> {
         .route("/api/matrix/page", post(press_in_background))
         .route("/api/matrix/predictions", post(predict))
         .route("/api/matrix/runs", post(run).delete(cancel));
-    let limit = GovernorConfigBuilder::default().per_millisecond(1000 / PER_SECOND).burst_size(BURST).finish();
-    let changes = match limit {
-        Some(limit) => changes.layer(GovernorLayer::new(limit).error_handler(too_many)),
-        None => changes,
-    };
+    let changes = rate_limited(changes, BURST, 1000 / PER_SECOND);
     Router::new()
         .route("/matrix", get(page))
         .route("/systems", get(async || show(Page::Lesson(LessonPage::Systems))))

@@ -29,13 +29,11 @@ use axum::routing::{get, post, put};
 use axum::{Json, Router};
 use locks::homework::{Exercise, Graded, exercise};
 use serde::Deserialize;
-use tower_governor::GovernorLayer;
-use tower_governor::governor::GovernorConfigBuilder;
 
 use self::submissions::SubmitError;
 use super::App;
 use super::learner::Learner;
-use super::live::too_many;
+use super::live::rate_limited;
 use super::pages::{problem, show};
 use super::problem::ApiError;
 use crate::control::homework::{ExerciseSummary as Row, Submission};
@@ -58,17 +56,9 @@ pub fn router() -> Router<App> {
     let submissions = Router::new()
         .route("/homework/{exercise}", post(press))
         .route("/api/homework/{exercise}/grading", post(start_grading));
-    let limit = GovernorConfigBuilder::default().per_millisecond(SUBMISSION_MS).burst_size(SUBMISSIONS).finish();
-    let submissions = match limit {
-        Some(limit) => submissions.layer(GovernorLayer::new(limit).error_handler(too_many)),
-        None => submissions,
-    };
+    let submissions = rate_limited(submissions, SUBMISSIONS, SUBMISSION_MS);
     let drafts = Router::new().route("/api/homework/{exercise}/draft", put(save_draft));
-    let limit = GovernorConfigBuilder::default().per_millisecond(1000 / DRAFTS_PER_SECOND).burst_size(DRAFTS).finish();
-    let drafts = match limit {
-        Some(limit) => drafts.layer(GovernorLayer::new(limit).error_handler(too_many)),
-        None => drafts,
-    };
+    let drafts = rate_limited(drafts, DRAFTS, 1000 / DRAFTS_PER_SECOND);
     Router::new()
         .route("/homework", get(list))
         .route("/homework/{exercise}", get(page))
