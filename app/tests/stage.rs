@@ -589,7 +589,7 @@ fn slot_is_shown_as_unsettled_once_the_judge_finds_it_missed() {
     let Kind::SlotDue { attempt, slot, .. } = events.last().unwrap().kind.clone() else { unreachable!() };
     let mut last = events.last().unwrap().clone();
     (last.seq, last.at_us) = (last.seq + 1, last.at_us + 1000);
-    last.kind = Kind::Finished { attempt, slot, outcome: Outcome::Skipped, why: String::new() };
+    last.kind = Kind::Finished { attempt, slot, outcome: Outcome::Skipped, why: String::new().into() };
     events.push(last.clone());
     let why = |events: &[locks::event::Event]| {
         let mut stage = Stage::of(events);

@@ -205,7 +205,7 @@ mod tests {
         assert_eq!(roles.role("B", Some("settle-invoices")), Role::Idle, "the lock of another schedule");
         assert_eq!(roles.holder_before(&"A.1.1".parse().unwrap()).unwrap().replica, "B");
         let (attempt, outcome) = ("B.1.1".parse().unwrap(), Outcome::Executed);
-        log.push(event(4, Kind::Finished { attempt, slot: slot(), outcome, why: String::new() }));
+        log.push(event(4, Kind::Finished { attempt, slot: slot(), outcome, why: String::new().into() }));
         assert_eq!(is(&Roles::of(&log)), [Role::Waiter, Role::Idle, Role::Idle]);
     }
 

@@ -280,14 +280,14 @@ impl Stage {
             Kind::Left { attempt: id, why, .. } => {
                 if let Some(attempt) = self.attempt_mut(id) {
                     attempt.left_us = Some(at);
-                    attempt.left_why.clone_from(why);
+                    attempt.left_why = why.to_string();
                 }
                 self.track.end_section(id, at);
             }
             Kind::Trouble { problem } => self.trouble = Some((event.seq, problem.clone())),
             Kind::Finished { attempt: id, outcome, why, .. } => {
                 if let Some(attempt) = self.attempt_mut(id) {
-                    attempt.finish(*outcome, why, at);
+                    attempt.finish(*outcome, &why.to_string(), at);
                 }
                 self.track.end_wait(id, at);
             }

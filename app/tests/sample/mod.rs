@@ -249,7 +249,7 @@ impl Log {
 
     pub fn leave(&mut self, at_ms: f64, go: &SampleAttempt, why: &str) {
         let lock = go.slot.schedule.clone();
-        self.replica(at_ms, &go.id.replica, Kind::Left { attempt: go.id.clone(), lock, why: why.to_owned() });
+        self.replica(at_ms, &go.id.replica, Kind::Left { attempt: go.id.clone(), lock, why: why.to_owned().into() });
         self.task(at_ms, go, TaskState::Running, TaskState::Releasing);
     }
 
@@ -257,7 +257,7 @@ impl Log {
         let to = outcome.state().unwrap();
         self.task(at_ms, go, from, to);
         let (attempt, slot) = (go.id.clone(), go.slot.clone());
-        self.replica(at_ms, &go.id.replica, Kind::Finished { attempt, slot, outcome, why: why.to_owned() });
+        self.replica(at_ms, &go.id.replica, Kind::Finished { attempt, slot, outcome, why: why.to_owned().into() });
         if outcome != Outcome::Skipped {
             let kind = Kind::Audited { attempt: go.id.clone(), slot: go.slot.clone(), outcome, epoch: None };
             self.record(at_ms + 1.0, Source::Store(Endpoint::Postgres), kind);

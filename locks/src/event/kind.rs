@@ -6,7 +6,9 @@ use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::{EffectAnswer, Fault, Param, Problem, ProcessName, ProcessState, Reply, Schedule, StoreCommand, WorkEnd};
+use super::{
+    EffectAnswer, Fault, LoggedWhy, Param, Problem, ProcessName, ProcessState, Reply, Schedule, StoreCommand, WorkEnd,
+};
 use crate::action::{Action, Direction};
 use crate::ids::{AttemptId, CommandId, Endpoint, Gate, LockName, SinkName, Slot, Token};
 use crate::machine::{LockState, Outcome, TaskState};
@@ -131,7 +133,7 @@ pub enum Kind {
     SessionClosed {
         endpoint: Endpoint,
         session: String,
-        why: String,
+        why: LoggedWhy,
     },
     /// A scheduled job became due, and the replica begins an attempt to run it.
     SlotDue {
@@ -260,14 +262,14 @@ pub enum Kind {
     Left {
         attempt: AttemptId,
         lock: LockName,
-        why: String,
+        why: LoggedWhy,
     },
     /// The attempt has its final outcome.
     Finished {
         attempt: AttemptId,
         slot: Slot,
         outcome: Outcome,
-        why: String,
+        why: LoggedWhy,
     },
 
     // Events reported by links, the proxies between replicas and stores.

@@ -12,6 +12,7 @@ mod kind;
 mod problem;
 mod process;
 mod source;
+mod why;
 
 use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
@@ -24,6 +25,7 @@ pub use kind::{EndReason, Kind};
 pub use problem::{Blame, Problem};
 pub use process::{ProcessName, ProcessState};
 pub use source::Source;
+pub use why::{LoggedWhy, Why};
 
 /// One entry of the log.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]

@@ -105,11 +105,11 @@ impl Log {
 
     pub(super) fn left(&mut self, ms: u64, attempt: &str) -> &mut Self {
         let lock = SCHEDULE.to_owned();
-        self.add(ms, by(attempt), Kind::Left { attempt: id(attempt), lock, why: String::new() })
+        self.add(ms, by(attempt), Kind::Left { attempt: id(attempt), lock, why: String::new().into() })
     }
 
     pub(super) fn finished(&mut self, ms: u64, attempt: &str, n: i64, outcome: Outcome) -> &mut Self {
-        let kind = Kind::Finished { attempt: id(attempt), slot: slot(n), outcome, why: String::new() };
+        let kind = Kind::Finished { attempt: id(attempt), slot: slot(n), outcome, why: String::new().into() };
         self.add(ms, by(attempt), kind)
     }
 

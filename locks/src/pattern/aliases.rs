@@ -1,26 +1,8 @@
 //! Older wordings of texts that strategies write to the event log. They are kept so that event patterns in existing
-//! scenario files still match. When you reword such a text, add the old and the new wording here.
+//! scenario files still match. When you reword such a text, add the old and the new wording here. The
+//! older wordings of reasons are listed with [`Why`](crate::event::Why).
 
-/// Reasons in the field `why` of the events `left` and `finished`.
-const REASONS: &[(&str, &str)] = &[
-    ("another attempt is under way", "another attempt is running"),
-    ("no answer, and not ours", "the claim got no reply and did not take effect"),
-    ("in doubt: never run again", "the effect may have been sent, so the slot is not run again"),
-    ("an error that nobody handles: the loop is dead", "an unhandled error stopped the scheduler"),
-    ("the loop is dead", "the loop has ended"),
-    ("no replica has it", "the lock was not replicated"),
-    ("grant over", "grant expired"),
-    ("grant over before entering", "grant expired before entering"),
-    ("the store says: not yours", "lock lost"),
-    ("session lost, and the lock with it", "connection lost, which ended the lock"),
-    ("no answer, and the claim failed", "the claim got no reply and did not take effect"),
-    ("in doubt: the slot never runs again", "the effect may have been sent, so the slot is not run again"),
-    ("unhandled error: the loop has ended", "an unhandled error stopped the scheduler"),
-    ("its lease ended before its turn", "the lease expired while waiting for the lock"),
-    ("its session ended before its turn", "the session expired while waiting for the lock"),
-    ("the fence could not be published", "the fencing token could not be published"),
-    ("the queue's entry is not a slot", "the queue entry is not a valid slot id"),
-];
+use crate::event::LoggedWhy;
 
 /// Labels of state transitions, in the field `on` of the event `strategy`.
 const LABELS: &[(&str, &str)] = &[
@@ -114,7 +96,7 @@ const LABELS: &[(&str, &str)] = &[
 /// Whether `former` is an earlier wording of the text `current` in this field.
 pub(super) fn is_alias(field: &str, former: &str, current: &str) -> bool {
     match field {
-        "why" => REASONS.contains(&(former, current)),
+        "why" => LoggedWhy::from(former.to_owned()).to_string() == current,
         "on" => LABELS.contains(&(former, current)),
         _ => false,
     }
@@ -125,7 +107,7 @@ mod tests {
     use std::fs;
     use std::path::Path;
 
-    use super::{LABELS, REASONS};
+    use super::LABELS;
 
     fn sources(path: &Path) -> String {
         match fs::read_dir(path) {
@@ -137,7 +119,7 @@ mod tests {
     #[test]
     fn every_alias_leads_to_a_current_wording() {
         let strategies = sources(&Path::new(env!("CARGO_MANIFEST_DIR")).join("src/strategy"));
-        for (_, current) in REASONS.iter().chain(LABELS) {
+        for (_, current) in LABELS {
             assert!(strategies.contains(&format!("\"{current}\"")), "no strategy logs {current:?}");
         }
     }

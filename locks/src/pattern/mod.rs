@@ -84,13 +84,13 @@ fn value_matches(wanted: &Value, written: &Value) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::event::{Kind, Source};
+    use crate::event::{Kind, Source, Why};
 
     fn left(replica: &str) -> Event {
         let kind = Kind::Left {
             attempt: format!("{replica}.1.1").parse().unwrap(),
             lock: "settle-invoices".to_owned(),
-            why: "effect accepted".to_owned(),
+            why: Why::EffectAccepted.into(),
         };
         Event {
             seq: 1,
@@ -127,7 +127,7 @@ mod tests {
         assert!(!matches("the row is there"));
         let mut expired = left("A");
         if let Kind::Left { why, .. } = &mut expired.kind {
-            *why = "grant expired".to_owned();
+            *why = Why::GrantExpired.into();
         }
         assert!(pattern("left", None, &[("why", "grant over")]).matches(&expired));
     }

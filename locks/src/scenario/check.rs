@@ -280,7 +280,7 @@ mod tests {
 
     fn finished(seq: u64, ms: u64, replica: &str, n: u32, outcome: Outcome) -> Event {
         let attempt = format!("{replica}.1.{n}").parse().unwrap();
-        event(seq, ms, replica, Kind::Finished { attempt, slot: slot(n.into()), outcome, why: String::new() })
+        event(seq, ms, replica, Kind::Finished { attempt, slot: slot(n.into()), outcome, why: String::new().into() })
     }
 
     fn settled(seq: u64, ms: u64, n: i64) -> Event {

@@ -5,7 +5,7 @@ use std::fmt::Debug;
 use std::hash::Hash;
 
 use super::Info;
-pub use crate::event::{EffectAnswer, Param, Reply, WorkEnd};
+pub use crate::event::{EffectAnswer, Param, Reply, Why, WorkEnd};
 use crate::ids::{At, AttemptId, CommandId, Endpoint, LockName, Slot, Token};
 use crate::machine::Outcome;
 use crate::setup::Setup;
@@ -224,14 +224,14 @@ pub enum Output<O> {
         /// connection was lost.
         forced: bool,
         /// A short reason for leaving the critical section.
-        why: &'static str,
+        why: Why,
     },
     /// The attempt is over.
     Finish {
         attempt: AttemptId,
         outcome: Outcome,
         /// A short reason for the outcome.
-        why: &'static str,
+        why: Why,
     },
 }
 

@@ -5,28 +5,28 @@
 //! checked while the attempt waits at the breakpoint `effect`. That breakpoint simulates a process pause after the last
 //! check, which no code can prevent.
 
-use super::{EffectAnswer, Input, Output, Session, WorkEnd};
+use super::{EffectAnswer, Input, Output, Session, Why, WorkEnd};
 use crate::ids::{At, AttemptId, Endpoint, Token};
 use crate::machine::Outcome;
 
 /// The outcome of an attempt, and the reason in a few words.
-pub(super) type AttemptEnd = (Outcome, &'static str);
+pub(super) type AttemptEnd = (Outcome, Why);
 
-pub(super) const CANCELLED: AttemptEnd = (Outcome::Failed, "cancelled");
+pub(super) const CANCELLED: AttemptEnd = (Outcome::Failed, Why::Cancelled);
 /// The grant expired by the replica's own clock.
-pub(super) const GRANT_OVER: AttemptEnd = (Outcome::Lost, "grant expired");
+pub(super) const GRANT_OVER: AttemptEnd = (Outcome::Lost, Why::GrantExpired);
 /// The store answered that this replica does not hold the lock any more.
-pub(super) const GRANT_LOST: AttemptEnd = (Outcome::Lost, "lock lost");
+pub(super) const GRANT_LOST: AttemptEnd = (Outcome::Lost, Why::LockLost);
 /// The lock was bound to a connection that was lost.
-pub(super) const SESSION_LOST: AttemptEnd = (Outcome::Lost, "connection lost, which ended the lock");
+pub(super) const SESSION_LOST: AttemptEnd = (Outcome::Lost, Why::SessionLost);
 
 /// Derives the attempt's outcome from the receiver's answer to the side effect.
 pub(super) fn end_after_answer(answer: &EffectAnswer) -> AttemptEnd {
     match answer {
-        EffectAnswer::Accepted => (Outcome::Executed, "effect accepted"),
-        EffectAnswer::Rejected(_) => (Outcome::Failed, "effect rejected"),
-        EffectAnswer::GuardUnreachable(_) => (Outcome::Failed, "guard unreachable"),
-        EffectAnswer::Unknown => (Outcome::Failed, "effect unanswered"),
+        EffectAnswer::Accepted => (Outcome::Executed, Why::EffectAccepted),
+        EffectAnswer::Rejected(_) => (Outcome::Failed, Why::EffectRejected),
+        EffectAnswer::GuardUnreachable(_) => (Outcome::Failed, Why::GuardUnreachable),
+        EffectAnswer::Unknown => (Outcome::Failed, Why::EffectUnanswered),
     }
 }
 
@@ -142,6 +142,10 @@ impl CriticalSection {
         self.state == SectionState::WritingKey
     }
 
+    pub fn is_stopping(&self) -> bool {
+        self.state == SectionState::Stopping
+    }
+
     pub fn has_sent_effect(&self) -> bool {
         self.has_sent_effect
     }
@@ -203,7 +207,7 @@ impl CriticalSection {
             (SectionState::Entering, Input::Entered { .. }) if self.stop_reason.is_some() => self.stop_handler(out),
             (SectionState::Entering, Input::Entered { .. }) => self.state = SectionState::Working,
             (SectionState::Entering, Input::EnterRefused { .. }) => {
-                let why = self.stop_reason.map_or("grant expired before entering", |(_, why)| why);
+                let why = self.stop_reason.map_or(Why::ExpiredBeforeEntering, |(_, why)| why);
                 self.end = Some((Outcome::Skipped, why));
                 self.state = SectionState::Outside;
             }
@@ -216,7 +220,7 @@ impl CriticalSection {
             }
             (SectionState::Working | SectionState::Stopping, Input::WorkEnded { how, .. }) => {
                 let end = match (how, self.stop_reason) {
-                    (WorkEnd::Failed, _) => (Outcome::Failed, "handler failed"),
+                    (WorkEnd::Failed, _) => (Outcome::Failed, Why::HandlerFailed),
                     (_, Some(end)) => end,
                     (_, None) => CANCELLED,
                 };
@@ -271,7 +275,7 @@ impl CriticalSection {
     fn leave<O>(&mut self, end: Option<AttemptEnd>, forced: bool, out: &mut Vec<Output<O>>) {
         self.state = SectionState::Leaving;
         self.end = end;
-        let why = self.stop_reason.filter(|_| forced).or(end).map_or("", |(_, why)| why);
+        let why = self.stop_reason.filter(|_| forced).or(end).map_or(Why::Unstated, |(_, why)| why);
         out.push(Output::Leave { attempt: self.attempt.clone(), not_after: self.deadline, forced, why });
     }
 }

@@ -43,7 +43,8 @@ pub mod wait_queue;
 
 #[cfg(feature = "strategies")]
 pub use contract::{
-    EffectAnswer, Input, Language, Op, Output, Param, Reply, Session, SessionSpec, Strategy, Visitor, Wire, WorkEnd,
+    EffectAnswer, Input, Language, Op, Output, Param, Reply, Session, SessionSpec, Strategy, Visitor, Why, Wire,
+    WorkEnd,
 };
 pub use info::{Commands, Epochs, Info, LockAt, LockScope, Mutant, SYNC_STANDBY};
 pub use redlock::restart_delay_ms;

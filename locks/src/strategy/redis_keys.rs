@@ -60,7 +60,7 @@ mod commands {
     use crate::ids::{At, Endpoint, LockName, Token};
     use crate::strategy::epochs::{EpochStatement, EpochTables};
     use crate::strategy::lease::{AcquireReply, LockRequest};
-    use crate::strategy::{Language, Op, Param, Reply, Wire};
+    use crate::strategy::{Language, Op, Param, Reply, Why, Wire};
 
     /// A command to a Redis node, or a statement to Postgres about epochs.
     #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -250,9 +250,9 @@ mod commands {
     /// Parses a Redis node's reply to an acquire command.
     pub(in crate::strategy) fn read_acquire_reply(reply: &Reply) -> AcquireReply {
         match reply {
-            Reply::Redis(Param::Null | Param::Int(0)) | Reply::Busy => AcquireReply::NotGranted("busy"),
+            Reply::Redis(Param::Null | Param::Int(0)) | Reply::Busy => AcquireReply::NotGranted(Why::Busy),
             Reply::Redis(_) => AcquireReply::Granted(None),
-            Reply::Refused { .. } => AcquireReply::NotGranted("the store refused"),
+            Reply::Refused { .. } => AcquireReply::NotGranted(Why::Refused),
             Reply::NotSent => AcquireReply::NotSent,
             Reply::Unknown | Reply::Adapter { .. } | Reply::Rows { .. } => AcquireReply::Unknown,
         }

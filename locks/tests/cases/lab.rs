@@ -208,7 +208,7 @@ impl Lab {
                 self.feed(name, Input::EffectAnswered { attempt, answer: EffectAnswer::Accepted });
             }
             Output::Leave { attempt, why, .. } => {
-                self.record(name, Kind::Left { attempt: attempt.clone(), lock: "s".to_owned(), why: why.to_owned() });
+                self.record(name, Kind::Left { attempt: attempt.clone(), lock: "s".to_owned(), why: why.into() });
                 self.feed(name, Input::Left { attempt });
             }
             Output::Extended { attempt, not_after: At(ms) } => {
@@ -216,7 +216,7 @@ impl Lab {
             }
             Output::Finish { attempt, outcome, why } => {
                 let (_, slot) = self.of(name).attempt.take().unwrap();
-                self.record(name, Kind::Finished { attempt, slot, outcome, why: why.to_owned() });
+                self.record(name, Kind::Finished { attempt, slot, outcome, why: why.into() });
             }
             Output::Discard { .. } | Output::Takes { .. } => {}
         }

@@ -169,7 +169,7 @@ impl Log {
                 _ => "the answer to its renewal",
             };
             self.by("A", Kind::StopAsked { attempt: attempt("A") });
-            self.by("A", Kind::Left { attempt: attempt("A"), lock: SCHEDULE.to_owned(), why: why.to_owned() });
+            self.by("A", Kind::Left { attempt: attempt("A"), lock: SCHEDULE.to_owned(), why: why.to_owned().into() });
             self.task("A", TaskState::Running, TaskState::Lost);
             self.finish("A", Outcome::Lost, why);
         }
@@ -223,7 +223,7 @@ impl Log {
     }
 
     fn finish(&mut self, name: &str, outcome: Outcome, why: &str) {
-        self.by(name, Kind::Finished { attempt: attempt(name), slot: slot(), outcome, why: why.to_owned() });
+        self.by(name, Kind::Finished { attempt: attempt(name), slot: slot(), outcome, why: why.to_owned().into() });
     }
 
     /// Records that the store granted or extended the lock.

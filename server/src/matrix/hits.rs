@@ -184,8 +184,8 @@ mod tests {
     }
 
     fn left(at_us: u64) -> Arc<Event> {
-        let (lock, why) = ("send-digests".to_owned(), String::new());
-        event(at_us, None, Kind::Left { attempt: attempt("B"), lock, why })
+        let lock = "send-digests".to_owned();
+        event(at_us, None, Kind::Left { attempt: attempt("B"), lock, why: String::new().into() })
     }
 
     #[test]
@@ -215,7 +215,7 @@ mod tests {
         assert_eq!(Hits::of(&log).summary().unwrap(), "paused B, the holder; A was kept out");
         let slot = Slot { schedule: "send-digests".to_owned(), fire_ms: 1 };
         let (attempt, outcome) = (attempt("A"), Outcome::Skipped);
-        log.insert(7, event(35, None, Kind::Finished { attempt, slot, outcome, why: String::new() }));
+        log.insert(7, event(35, None, Kind::Finished { attempt, slot, outcome, why: String::new().into() }));
         assert!(Hits::of(&log).summary().unwrap().ends_with("A was kept out"), "also when it gave up");
     }
 

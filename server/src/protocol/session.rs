@@ -9,9 +9,6 @@ use locks::ids::InvalidName;
 /// Request header that carries a [`SessionName`] to the bank.
 pub const SESSION_HEADER: &str = "x-aegis-session";
 
-/// The reason that a replica logs when it closes a session and will not reopen it.
-pub const NOT_NEEDED: &str = "no longer needed";
-
 /// Identifies a connection across all replicas. Prints as `<replica>.<incarnation>/<session>`, for example
 /// `A.1/settle-invoices/lock`.
 ///

@@ -8,14 +8,12 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 
-use locks::event::{Event, Kind, ProcessName, ProcessState, Schedule, Source};
+use locks::event::{Event, Kind, ProcessName, ProcessState, Schedule, Source, Why};
 use locks::ids::{AttemptId, Endpoint, Gate, LockName, Slot, Token};
 use locks::log_model::token_in;
 use locks::machine::{LockState, Outcome};
 use locks::setup::Setup;
 use locks::strategy::LockAt;
-
-use crate::protocol::session::NOT_NEEDED;
 
 #[derive(Clone, Debug, Default)]
 pub struct RunState {
@@ -226,7 +224,7 @@ impl RunState {
                 let key = (*endpoint, session.clone());
                 if let Some(session) = replica.sessions.get_mut(&key) {
                     session.open = session.open.saturating_sub(1);
-                    if session.open == 0 && why == NOT_NEEDED {
+                    if session.open == 0 && *why == Why::NotNeeded.into() {
                         replica.sessions.remove(&key);
                     }
                 }

@@ -198,7 +198,7 @@ impl Replica {
         let attempt = self.attempt(n);
         let at = self.wait_for(|kind| matches!(kind, Kind::Finished { attempt: a, .. } if *a == attempt)).await;
         let Kind::Finished { outcome, why, .. } = &self.events[at].kind else { unreachable!() };
-        (*outcome, why.clone())
+        (*outcome, why.to_string())
     }
 
     /// The replies to all commands with this name, in order.

@@ -3,7 +3,7 @@
 use std::io::Write;
 use std::process::{Command, Stdio};
 
-use locks::event::{Kind, Line};
+use locks::event::{Kind, Line, Why};
 use locks::ids::Slot;
 use locks::machine::Outcome;
 use locks::setup::{Gated, Setup};
@@ -96,7 +96,7 @@ async fn a_clock_set_ahead_runs_one_slot_late_and_reports_the_others() {
     let after = next_slots(&mut a, 11).await;
     let late: Vec<i64> = after.iter().map(|slot| (slot.fire_ms - before.fire_ms) / 1_000).collect();
     assert_eq!(late, (1..=11).collect::<Vec<_>>(), "no slot is omitted or repeated");
-    let missed = |kind: &Kind| matches!(kind, Kind::Finished { slot, why, .. } if slot.schedule == SCHEDULE && why.starts_with("missed"));
+    let missed = |kind: &Kind| matches!(kind, Kind::Finished { slot, why, .. } if slot.schedule == SCHEDULE && *why == Why::Missed.into());
     a.wait_for(missed).await;
     harness.close().await;
 }

@@ -50,7 +50,7 @@ async fn a_command_is_executed_although_its_reply_is_held() {
     assert_eq!(harness.query::<i64>("select count(*) from locks where token is not null").await, 1);
     // The store might have granted the lock, so the replica sends a release on a new connection.
     a.wait_for(
-        |kind| matches!(kind, Kind::SessionClosed { session, why, .. } if session == LOCK && why == "discarded"),
+        |kind| matches!(kind, Kind::SessionClosed { session, why, .. } if session == LOCK && why.to_string() == "discarded"),
     )
     .await;
     harness.links.let_go("A", POSTGRES, Direction::Reply).unwrap();

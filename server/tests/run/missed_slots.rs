@@ -3,13 +3,13 @@
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use locks::event::Kind;
+use locks::event::{Kind, Why};
 use locks::machine::Outcome;
 
 use super::{assert_held, count, run_text};
 
 fn is_missed(kind: &Kind) -> bool {
-    matches!(kind, Kind::Finished { outcome: Outcome::Skipped, why, .. } if why.starts_with("missed"))
+    matches!(kind, Kind::Finished { outcome: Outcome::Skipped, why, .. } if *why == Why::Missed.into())
 }
 
 /// A scenario with three hourly schedules. They fire so rarely that normally only the clock jumps make a slot due.

@@ -90,11 +90,11 @@ impl Log {
     }
 
     fn left(&mut self, ms: u64, attempt: &str) -> &mut Self {
-        self.add(ms, by(attempt), Kind::Left { attempt: id(attempt), lock: "s".to_owned(), why: String::new() })
+        self.add(ms, by(attempt), Kind::Left { attempt: id(attempt), lock: "s".to_owned(), why: String::new().into() })
     }
 
     fn finished(&mut self, ms: u64, attempt: &str, n: i64, outcome: Outcome) -> &mut Self {
-        let kind = Kind::Finished { attempt: id(attempt), slot: slot(n), outcome, why: String::new() };
+        let kind = Kind::Finished { attempt: id(attempt), slot: slot(n), outcome, why: String::new().into() };
         self.add(ms, by(attempt), kind)
     }
 

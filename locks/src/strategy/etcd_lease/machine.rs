@@ -4,7 +4,7 @@ use super::*;
 use crate::ids::{At, Token};
 use crate::setup::Setup;
 use crate::strategy::recipe::{AcquireResult, Ending, Next, Recipe, RecipeMachine, lock_session, took_effect, values};
-use crate::strategy::{Param, SessionSpec};
+use crate::strategy::{Param, SessionSpec, Why};
 
 pub type EtcdLease = RecipeMachine<EtcdRecipe>;
 
@@ -69,7 +69,7 @@ impl Recipe for EtcdRecipe {
             }
             (EtcdAction::Acquire, [Param::Int(own), _, Param::Int(first)]) => {
                 self.revision = *own;
-                if own == first { self.granted(self.renewed) } else { Next::Busy("busy") }
+                if own == first { self.granted(self.renewed) } else { Next::Busy(Why::Busy) }
             }
             // Either the key exists already, or the lease has expired. Read the keys to find out which.
             (EtcdAction::Acquire, _) => Next::Send(EtcdAction::Look),
@@ -78,10 +78,10 @@ impl Recipe for EtcdRecipe {
                 (self.is_first, self.revision) = (true, *revision);
                 Next::Send(EtcdAction::Renew)
             }
-            (EtcdAction::Look, _) if has_worked => Next::Busy("busy"),
-            (EtcdAction::LookUnchecked, [_, _, Param::Int(first)]) if *first < self.revision => Next::Busy("busy"),
+            (EtcdAction::Look, _) if has_worked => Next::Busy(Why::Busy),
+            (EtcdAction::LookUnchecked, [_, _, Param::Int(first)]) if *first < self.revision => Next::Busy(Why::Busy),
             (EtcdAction::LookUnchecked, _) => self.granted(answer.sent),
-            _ => Next::Failed("the lease expired while waiting for the lock"),
+            _ => Next::Failed(Why::LeaseExpired),
         }
     }
 

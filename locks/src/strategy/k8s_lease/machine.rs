@@ -8,7 +8,7 @@ use crate::setup::Setup;
 use crate::strategy::recipe::{
     AcquireResult, Ending, Next, Recipe, RecipeMachine, Renewal, lock_session, took_effect, values,
 };
-use crate::strategy::{Param, Reply, SessionSpec};
+use crate::strategy::{Param, Reply, SessionSpec, Why};
 
 pub type K8sLease = RecipeMachine<ElectionRecipe>;
 
@@ -115,7 +115,7 @@ impl Recipe for ElectionRecipe {
         match self.observe(action, answer.reply, answer.now) {
             Some(true) => Next::Granted { since: answer.sent, epoch: Some(self.seen.0), slot: None },
             Some(false) if self.may_write(answer.now) => Next::Send(self.write("acquire", &self.identity)),
-            Some(false) => Next::Busy("not the leader"),
+            Some(false) => Next::Busy(Why::NotLeader),
             None => Next::after_error(answer.reply),
         }
     }

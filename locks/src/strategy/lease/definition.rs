@@ -6,7 +6,7 @@ use std::hash::Hash;
 use crate::ids::{AttemptId, Endpoint, LockName, Token};
 use crate::setup::{Handler, Setup};
 use crate::strategy::epochs::EpochStatement;
-use crate::strategy::{Info, Op, Param, Reply, Session};
+use crate::strategy::{Info, Op, Param, Reply, Session, Why};
 
 /// The lock that an attempt asks for, and the token that proves its ownership.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -22,7 +22,7 @@ pub enum AcquireReply {
     /// The lock was granted. Contains the epoch if the store generates epochs.
     Granted(Option<u64>),
     /// The lock was definitely not granted. Contains the reason.
-    NotGranted(&'static str),
+    NotGranted(Why),
     /// The command never reached the store.
     NotSent,
     /// No reply arrived, so the lock may or may not have been granted.

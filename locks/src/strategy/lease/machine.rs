@@ -11,14 +11,14 @@ use crate::machine::Outcome;
 use crate::setup::Setup;
 use crate::strategy::critical_section::{AttemptEnd, CriticalSection, Grant, end_after_answer};
 use crate::strategy::epochs::{EpochStatement, minted_epoch, published_epoch};
-use crate::strategy::{Epochs, Info, Input, Output, Reply, Session, SessionSpec, Strategy};
+use crate::strategy::{Epochs, Info, Input, Output, Reply, Session, SessionSpec, Strategy, Why};
 
 /// The Postgres connection that generates and stores epochs (fencing tokens).
 const EPOCHS: Session = Session("epochs");
 /// The maximum number of times that an attempt retries because another replica published a newer epoch. These retries
 /// ignore the acquire timeout.
 const MAX_OVERTAKEN: u16 = 3;
-const OVERTAKEN: AttemptEnd = (Outcome::Skipped, "overtaken by a newer epoch");
+const OVERTAKEN: AttemptEnd = (Outcome::Skipped, Why::Overtaken);
 
 /// The state machine of the lease strategy `L`.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -85,7 +85,7 @@ impl<L: LeaseStrategy> Strategy for LeaseMachine<L> {
             }
             (None, _) => {}
             (Some(current), Input::Due { attempt, .. }) => {
-                out.push(Output::Finish { attempt, outcome: Outcome::Skipped, why: "another attempt is running" });
+                out.push(Output::Finish { attempt, outcome: Outcome::Skipped, why: Why::AnotherAttempt });
                 self.attempt = Some(current);
             }
             (Some(mut attempt), input) if input.attempt().is_none_or(|id| *id == attempt.request.attempt) => {
@@ -169,7 +169,7 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
                 self.on_published(attempt, now, grant, reply, out);
                 None
             }
-            (Phase::Waiting(_), Input::Cancel { .. } | Input::Shutdown) => Some((Outcome::Skipped, "cancelled")),
+            (Phase::Waiting(_), Input::Cancel { .. } | Input::Shutdown) => Some((Outcome::Skipped, Why::Cancelled)),
             (Phase::Waiting(until), Input::Tick) if now >= *until => {
                 self.begin_try(attempt, true, out);
                 None
@@ -198,9 +198,9 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
             out.push(Output::Discard { session: EPOCHS });
         }
         if attempt.is_cancelled {
-            return Some((Outcome::Skipped, "cancelled"));
+            return Some((Outcome::Skipped, Why::Cancelled));
         }
-        let Some(epoch) = minted_epoch(reply) else { return Some((Outcome::Skipped, "no epoch")) };
+        let Some(epoch) = minted_epoch(reply) else { return Some((Outcome::Skipped, Why::NoEpoch)) };
         let is_retry = attempt.minted.replace(epoch).is_some();
         attempt.published = published_epoch(reply);
         self.acquire(attempt, is_retry, out);
@@ -236,17 +236,17 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
             return None;
         }
         let why = if L::STORES.len() > 1 {
-            "no quorum"
+            Why::NoQuorum
         } else if unknown > 0 {
-            "no answer"
+            Why::NoAnswer
         } else {
             call.find_map(|answer| if let AcquireReply::NotGranted(why) = answer { Some(why) } else { None })
-                .unwrap_or("not sent")
+                .unwrap_or(Why::NotSent)
         };
-        let end = (Outcome::Skipped, if attempt.is_cancelled && unknown == 0 { "cancelled" } else { why });
+        let end = (Outcome::Skipped, if attempt.is_cancelled && unknown == 0 { Why::Cancelled } else { why });
         if granted.is_empty() && unknown == 0 {
             if call.count(|answer| answer == AcquireReply::NotSent) == L::STORES.len() {
-                return Some(if attempt.is_cancelled { end } else { (Outcome::Skipped, "not sent") });
+                return Some(if attempt.is_cancelled { end } else { (Outcome::Skipped, Why::NotSent) });
             }
             return self.retry_later(attempt, now, end);
         }
@@ -301,10 +301,10 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
             AcquireReply::Granted(_) if self.release_if_unusable(attempt, now, &grant, out) => return,
             AcquireReply::Granted(_) => return self.publish(attempt, grant, out),
             AcquireReply::NotGranted(why) => why,
-            AcquireReply::NotSent => "not sent",
+            AcquireReply::NotSent => Why::NotSent,
             AcquireReply::Unknown => {
                 out.push(Output::Discard { session: L::STORES[0].1 });
-                "no answer"
+                Why::NoAnswer
             }
         };
         self.begin_release(attempt, AfterRelease::RetryOrEnd((Outcome::Skipped, why)), PendingCall::Idle, out);
@@ -338,10 +338,10 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
                 attempt.overtaken = attempt.overtaken.saturating_add(1);
                 AfterRelease::RetryOrEnd(OVERTAKEN)
             }
-            ChangeReply::NotExecuted => AfterRelease::End((Outcome::Skipped, "the epoch was not published")),
+            ChangeReply::NotExecuted => AfterRelease::End((Outcome::Skipped, Why::EpochNotPublished)),
             ChangeReply::Unknown => {
                 out.push(Output::Discard { session: EPOCHS });
-                AfterRelease::End((Outcome::Skipped, "the epoch was not published"))
+                AfterRelease::End((Outcome::Skipped, Why::EpochNotPublished))
             }
         };
         self.begin_release(attempt, after, PendingCall::Idle, out);
@@ -356,9 +356,9 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
         out: &mut Outputs<L::Op>,
     ) -> bool {
         let why = if attempt.is_cancelled {
-            "cancelled"
+            Why::Cancelled
         } else if self.deadline(grant.sent).is_some_and(|deadline| now >= deadline) {
-            "granted too late"
+            Why::GrantedTooLate
         } else {
             return false;
         };

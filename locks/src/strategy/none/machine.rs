@@ -5,7 +5,7 @@ use crate::ids::{At, AttemptId};
 use crate::machine::Outcome;
 use crate::setup::Setup;
 use crate::strategy::critical_section::{CriticalSection, Grant, end_after_answer};
-use crate::strategy::{Info, Input, Op, Output, Reply, SessionSpec, Strategy, Wire};
+use crate::strategy::{Info, Input, Op, Output, Reply, SessionSpec, Strategy, Why, Wire};
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct NoLock {
@@ -51,7 +51,7 @@ impl Strategy for NoLock {
             }
             (None, _) => {}
             (current, Input::Due { attempt, .. }) => {
-                out.push(Output::Finish { attempt, outcome: Outcome::Skipped, why: "another attempt is running" });
+                out.push(Output::Finish { attempt, outcome: Outcome::Skipped, why: Why::AnotherAttempt });
                 self.attempt = current;
             }
             (Some((attempt, mut section)), input) if input.attempt().is_none_or(|id| *id == attempt) => {

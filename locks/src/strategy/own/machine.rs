@@ -8,7 +8,7 @@ use crate::machine::Outcome;
 use crate::setup::{Handler, Setup};
 use crate::strategy::critical_section::{AttemptEnd, CriticalSection, Grant, end_after_answer};
 use crate::strategy::epochs::{EpochStatement, EpochTables};
-use crate::strategy::{Info, Input, Language, Op, Output, Param, Reply, Session, SessionSpec, Strategy, Wire};
+use crate::strategy::{Info, Input, Language, Op, Output, Param, Reply, Session, SessionSpec, Strategy, Why, Wire};
 
 const ADAPTER: Session = Session(SESSION);
 const EPOCHS: Session = Session("epochs");
@@ -119,7 +119,7 @@ impl Strategy for OwnLock {
         self.attempt = match (self.attempt.take(), input) {
             (None, Input::Due { attempt, lock, token, .. }) => Some(self.begin(attempt, lock, token, &mut out)),
             (current, Input::Due { attempt, .. }) => {
-                out.push(Output::Finish { attempt, outcome: Outcome::Skipped, why: "another attempt is running" });
+                out.push(Output::Finish { attempt, outcome: Outcome::Skipped, why: Why::AnotherAttempt });
                 current
             }
             (Some(mut attempt), input) if input.attempt().is_none_or(|id| *id == attempt.id) => {
@@ -174,10 +174,10 @@ impl OwnLock {
             (Phase::Inside(section), Input::SessionLost { session: ADAPTER }) => section.lock_lost(out),
             (Phase::Inside(section), _) => section.on(now, input, out),
             (Phase::Publishing, Input::SessionLost { session: ADAPTER }) => {
-                attempt.end = Some((Outcome::Skipped, "lock lost"))
+                attempt.end = Some((Outcome::Skipped, Why::LockLost))
             }
             (Phase::Acquiring | Phase::Publishing, Input::Cancel { .. } | Input::Shutdown) => {
-                attempt.end = Some((Outcome::Skipped, "cancelled"))
+                attempt.end = Some((Outcome::Skipped, Why::Cancelled))
             }
             (Phase::Releasing | Phase::Settling, Input::EffectAnswered { answer, .. }) => {
                 attempt.end = Some(end_after_answer(answer))
@@ -214,10 +214,7 @@ impl OwnLock {
     fn acquired(&mut self, attempt: &mut OwnAttempt, now: At, reply: &Reply, out: &mut Outputs) {
         let (answer, valid_until) = read("acquire", reply);
         if answer.success != Some(true) {
-            attempt.end.get_or_insert((
-                Outcome::Skipped,
-                if answer.is_error { "the adapter reported an error" } else { "busy" },
-            ));
+            attempt.end.get_or_insert((Outcome::Skipped, if answer.is_error { Why::AdapterError } else { Why::Busy }));
             attempt.phase = Phase::Settling;
             return;
         }
@@ -225,7 +222,7 @@ impl OwnLock {
         if valid_until.is_some_and(|deadline| deadline <= now) {
             // The grant has already expired, so skip the attempt without emitting `Enter`. Otherwise the judge would
             // take this grant for a newer one than the current holder's.
-            attempt.end.get_or_insert((Outcome::Skipped, "grant expired before entering"));
+            attempt.end.get_or_insert((Outcome::Skipped, Why::ExpiredBeforeEntering));
         }
         attempt.lease_ms = answer.lease_ms.unwrap_or(self.lease_ms);
         attempt.renew_at = (self.renew && !answer.renews).then(|| attempt.next_renewal(now));
@@ -244,7 +241,7 @@ impl OwnLock {
     fn published(&self, attempt: &mut OwnAttempt, reply: &Reply, out: &mut Outputs) {
         if !matches!(reply, Reply::Rows { .. }) {
             out.push(Output::Discard { session: EPOCHS });
-            attempt.end.get_or_insert((Outcome::Skipped, "the fencing token could not be published"));
+            attempt.end.get_or_insert((Outcome::Skipped, Why::FenceNotPublished));
         }
         self.enter(attempt, out);
     }

@@ -5,7 +5,7 @@ use crate::ids::At;
 use crate::setup::Setup;
 use crate::strategy::pg_row_lock::idle_limit_ms;
 use crate::strategy::recipe::{AcquireResult, Ending, LOCK, Next, Recipe, RecipeMachine, lock_session, took_effect};
-use crate::strategy::{Session, SessionSpec};
+use crate::strategy::{Session, SessionSpec, Why};
 
 pub type PgAdvisory = RecipeMachine<AdvisoryRecipe>;
 
@@ -43,7 +43,7 @@ impl Recipe for AdvisoryRecipe {
     fn next(&mut self, _: &AdvisoryAction, answer: &AcquireResult) -> Next<AdvisoryAction> {
         match took_effect(answer.reply) {
             Some(true) => Next::Granted { since: answer.sent, epoch: None, slot: None },
-            Some(false) => Next::Busy("busy"),
+            Some(false) => Next::Busy(Why::Busy),
             None => Next::after_error(answer.reply),
         }
     }

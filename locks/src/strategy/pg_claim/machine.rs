@@ -15,13 +15,13 @@ use crate::machine::Outcome;
 use crate::setup::Setup;
 use crate::strategy::critical_section::{AttemptEnd, CriticalSection, Grant};
 use crate::strategy::lease::LeaseSettings;
-use crate::strategy::{EffectAnswer, Info, Input, Output, Param, Reply, Session, SessionSpec, Strategy};
+use crate::strategy::{EffectAnswer, Info, Input, Output, Param, Reply, Session, SessionSpec, Strategy, Why};
 
 pub(super) const SESSION: Session = Session("lock");
 /// The maximum number of immediate retries if reading the slot's row returns nothing.
 const MAX_EMPTY_LOOKS: u16 = 3;
 /// The outcome when an earlier holder may already have sent the effect. Such a slot is never run again.
-const IN_DOUBT: AttemptEnd = (Outcome::Skipped, "the effect may have been sent, so the slot is not run again");
+const IN_DOUBT: AttemptEnd = (Outcome::Skipped, Why::InDoubt);
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct PgClaim {
@@ -138,7 +138,7 @@ impl Strategy for PgClaim {
             }
             (None, _) => {}
             (Some(current), Input::Due { attempt, .. }) => {
-                out.push(Output::Finish { attempt, outcome: Outcome::Skipped, why: "another attempt is running" });
+                out.push(Output::Finish { attempt, outcome: Outcome::Skipped, why: Why::AnotherAttempt });
                 self.attempt = Some(current);
             }
             (Some(mut attempt), input) if input.attempt().is_none_or(|id| *id == attempt.id) => {
@@ -210,7 +210,7 @@ impl PgClaim {
                 self.look(attempt, is_retry, out);
                 None
             }
-            (Phase::Waiting { .. }, Input::Cancel { .. } | Input::Shutdown) => Some((Outcome::Skipped, "cancelled")),
+            (Phase::Waiting { .. }, Input::Cancel { .. } | Input::Shutdown) => Some((Outcome::Skipped, Why::Cancelled)),
             (Phase::LookingUp { .. }, _) => self.on_looking_up(attempt, now, input, out),
             (Phase::Inside { .. }, _) => {
                 self.on_inside(attempt, now, input, out);
@@ -240,7 +240,7 @@ impl PgClaim {
             out.push(Output::Discard { session: SESSION });
         }
         if attempt.is_cancelled {
-            return Some((Outcome::Skipped, "cancelled"));
+            return Some((Outcome::Skipped, Why::Cancelled));
         }
         let dead_before = attempt.dead_version.take();
         let Some(claim) = ObservedClaim::of(reply) else {
@@ -251,17 +251,17 @@ impl PgClaim {
                     self.look(attempt, true, out);
                     return None;
                 }
-                Reply::Rows { .. } | Reply::Busy => "busy",
-                Reply::Refused { .. } => return Some((Outcome::Skipped, "the store refused")),
-                Reply::NotSent => "not sent",
-                Reply::Unknown | Reply::Adapter { .. } | Reply::Redis(_) => "no answer",
+                Reply::Rows { .. } | Reply::Busy => Why::Busy,
+                Reply::Refused { .. } => return Some((Outcome::Skipped, Why::Refused)),
+                Reply::NotSent => Why::NotSent,
+                Reply::Unknown | Reply::Adapter { .. } | Reply::Redis(_) => Why::NoAnswer,
             };
             return self.wait(attempt, now, why);
         };
         let by = Claimer { token: attempt.token.clone(), owner: attempt.id.clone(), lease_ms: self.settings.lease_ms };
         let action = match claim.state {
             SlotState::Due => ClaimAction::Claim { by, version: (!self.is(CLAIMS_BY_ID)).then_some(claim.version) },
-            SlotState::Claimed | SlotState::Sending if !claim.is_dead => return self.wait(attempt, now, "busy"),
+            SlotState::Claimed | SlotState::Sending if !claim.is_dead => return self.wait(attempt, now, Why::Busy),
             SlotState::Claimed | SlotState::Sending if dead_before == Some(claim.version) || self.is(RESCUES_LIVE) => {
                 ClaimAction::Rescue { by, version: claim.version }
             }
@@ -270,7 +270,7 @@ impl PgClaim {
                 attempt.phase = Phase::Waiting { until: now.plus(self.heartbeat_ms()), is_second_look: true };
                 return None;
             }
-            SlotState::Ended(FinalState::Done) => return Some((Outcome::Skipped, "already done")),
+            SlotState::Ended(FinalState::Done) => return Some((Outcome::Skipped, Why::AlreadyDone)),
             SlotState::Ended(FinalState::Doubtful) => return Some(IN_DOUBT),
         };
         attempt.tries = 0;
@@ -279,7 +279,7 @@ impl PgClaim {
     }
 
     /// Schedule another read of the slot's row. Ends the attempt if there is no time left.
-    fn wait(&mut self, attempt: &mut ClaimAttempt, now: At, why: &'static str) -> Option<AttemptEnd> {
+    fn wait(&mut self, attempt: &mut ClaimAttempt, now: At, why: Why) -> Option<AttemptEnd> {
         let until = now.plus(self.settings.pause_ms(attempt.tries, Some(attempt.jitter), false));
         if until > attempt.give_up_at {
             return Some((Outcome::Skipped, why));
@@ -297,9 +297,9 @@ impl PgClaim {
         reply: &Reply,
         out: &mut Outputs,
     ) -> Option<AttemptEnd> {
-        let cancelled = attempt.is_cancelled.then_some((Outcome::Skipped, "cancelled"));
+        let cancelled = attempt.is_cancelled.then_some((Outcome::Skipped, Why::Cancelled));
         match reply {
-            Reply::Rows { affected: 0, .. } | Reply::Busy => cancelled.or_else(|| self.wait(attempt, now, "busy")),
+            Reply::Rows { affected: 0, .. } | Reply::Busy => cancelled.or_else(|| self.wait(attempt, now, Why::Busy)),
             Reply::Rows { row, .. } => {
                 let doubtful = SlotState::Ended(FinalState::Doubtful).name();
                 if row.get(1) == Some(&Param::Text(doubtful.to_owned())) {
@@ -309,8 +309,8 @@ impl PgClaim {
                 self.enter(attempt, now, sent, out);
                 None
             }
-            Reply::Refused { .. } => Some((Outcome::Skipped, "the store refused")),
-            Reply::NotSent | Reply::Redis(_) => cancelled.or(Some((Outcome::Skipped, "not sent"))),
+            Reply::Refused { .. } => Some((Outcome::Skipped, Why::Refused)),
+            Reply::NotSent | Reply::Redis(_) => cancelled.or(Some((Outcome::Skipped, Why::NotSent))),
             Reply::Unknown | Reply::Adapter { .. } => {
                 out.push(Output::Discard { session: SESSION });
                 attempt.lease_end = sent.plus(self.settings.lease_ms);
@@ -341,7 +341,7 @@ impl PgClaim {
                 }
                 match ObservedClaim::of(reply) {
                     Some(claim) if claim.picked_by.as_ref() != Some(&attempt.token) => {
-                        return Some((Outcome::Skipped, "the claim got no reply and did not take effect"));
+                        return Some((Outcome::Skipped, Why::ClaimFailed));
                     }
                     Some(ObservedClaim { state: SlotState::Claimed, version, .. }) => {
                         attempt.version = version;
@@ -351,7 +351,7 @@ impl PgClaim {
                     None => {
                         let again = self.next_try_at(attempt, now);
                         if again >= attempt.lease_end {
-                            return Some((Outcome::Skipped, "no answer"));
+                            return Some((Outcome::Skipped, Why::NoAnswer));
                         }
                         attempt.phase = Phase::LookingUp { claimed, command: PendingCommand::Scheduled(again) };
                     }
@@ -373,10 +373,10 @@ impl PgClaim {
         attempt.lease_end = sent.plus(self.settings.lease_ms);
         let deadline = self.deadline(sent);
         if attempt.is_cancelled {
-            return self.release_unused_claim(attempt, (Outcome::Skipped, "cancelled"), out);
+            return self.release_unused_claim(attempt, (Outcome::Skipped, Why::Cancelled), out);
         }
         if now >= deadline {
-            return self.release_unused_claim(attempt, (Outcome::Skipped, "claimed too late"), out);
+            return self.release_unused_claim(attempt, (Outcome::Skipped, Why::ClaimedTooLate), out);
         }
         let grant = Grant {
             token: Some(attempt.token.clone()),

@@ -7,7 +7,7 @@ use super::{HOST_TOKEN, INFO, LEADS_ON, NO_OWNER_CHECK, REPLICA_CLOCK, TIMEOUT_A
 use crate::ids::{Endpoint, Token};
 use crate::setup::{Clock, Setup};
 use crate::strategy::lease::{AcquireReply, Defects, LeaseMachine, LeaseStrategy, LockRequest};
-use crate::strategy::{Info, Param, Reply, Session};
+use crate::strategy::{Info, Param, Reply, Session, Why};
 
 pub type PgLease = LeaseMachine<PgLeaseCommands>;
 
@@ -74,12 +74,12 @@ impl LeaseStrategy for PgLeaseCommands {
 
     fn read_acquire_reply(&self, reply: &Reply) -> AcquireReply {
         match reply {
-            Reply::Rows { affected: 0, .. } | Reply::Busy => AcquireReply::NotGranted("busy"),
+            Reply::Rows { affected: 0, .. } | Reply::Busy => AcquireReply::NotGranted(Why::Busy),
             Reply::Rows { row, .. } => AcquireReply::Granted(match row.first() {
                 Some(Param::Int(epoch)) => u64::try_from(*epoch).ok(),
                 _ => None,
             }),
-            Reply::Refused { .. } => AcquireReply::NotGranted("the store refused"),
+            Reply::Refused { .. } => AcquireReply::NotGranted(Why::Refused),
             Reply::NotSent => AcquireReply::NotSent,
             Reply::Unknown | Reply::Adapter { .. } | Reply::Redis(_) => AcquireReply::Unknown,
         }

@@ -11,7 +11,7 @@ use crate::ids::{At, CommandId};
 use crate::machine::Outcome;
 use crate::strategy::critical_section::{AttemptEnd, SESSION_LOST};
 use crate::strategy::epochs::{EpochStatement, minted_epoch};
-use crate::strategy::{Input, Output, Reply, Session};
+use crate::strategy::{Input, Output, Reply, Session, Why};
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Acquisition {
@@ -29,7 +29,7 @@ pub(super) enum Acquisition {
         /// The attempt's outcome after the rollback, or `None` to retry the acquisition.
         end: Option<AttemptEnd>,
         /// The reason to report if no time is left for a retry.
-        why: &'static str,
+        why: Why,
     },
 }
 
@@ -61,17 +61,17 @@ impl Acquisition {
     }
 }
 
-const CANCELLED: AttemptEnd = (Outcome::Skipped, "cancelled");
+const CANCELLED: AttemptEnd = (Outcome::Skipped, Why::Cancelled);
 const NOT_HELD: AttemptEnd = (Outcome::Skipped, SESSION_LOST.1);
 
 /// Maps the reply of a failed statement to the attempt's outcome. Returns `None` if the statement succeeded.
 fn failure(reply: &Reply) -> Option<AttemptEnd> {
     match reply {
         Reply::Rows { .. } => None,
-        Reply::Busy => Some((Outcome::Skipped, "busy")),
-        Reply::Refused { .. } => Some((Outcome::Skipped, "the store refused")),
-        Reply::NotSent => Some((Outcome::Skipped, "not sent")),
-        Reply::Unknown | Reply::Adapter { .. } | Reply::Redis(_) => Some((Outcome::Skipped, "no answer")),
+        Reply::Busy => Some((Outcome::Skipped, Why::Busy)),
+        Reply::Refused { .. } => Some((Outcome::Skipped, Why::Refused)),
+        Reply::NotSent => Some((Outcome::Skipped, Why::NotSent)),
+        Reply::Unknown | Reply::Adapter { .. } | Reply::Redis(_) => Some((Outcome::Skipped, Why::NoAnswer)),
     }
 }
 
@@ -143,7 +143,7 @@ impl PgRowLock {
                     self.begin_acquisition(attempt, true, out);
                     None
                 }
-                _ => cancelled.or(failure(reply)).or(Some((Outcome::Skipped, "no epoch"))),
+                _ => cancelled.or(failure(reply)).or(Some((Outcome::Skipped, Why::NoEpoch))),
             },
             Acquisition::Ensuring(_) => {
                 // `Busy` is not a failure here: it means that another replica has just created the row. At isolation
@@ -158,7 +158,7 @@ impl PgRowLock {
             }
             Acquisition::Beginning(_) => match (failure(reply), cancelled) {
                 (Some(end), cancelled) => cancelled.or(Some(end)),
-                (None, Some(end)) => self.roll_back(attempt, Some(end), "", out),
+                (None, Some(end)) => self.roll_back(attempt, Some(end), Why::Unstated, out),
                 (None, None) => {
                     let command = self.send(attempt, RowLockAction::Acquire { waits: self.waits() }, out);
                     attempt.phase = Phase::Acquiring(Acquisition::Acquiring(command));
@@ -173,17 +173,19 @@ impl PgRowLock {
                 cancelled.or(Some(NOT_HELD))
             }
             Acquisition::Confirming(_) => match cancelled.or(failure(reply)) {
-                Some(end) => self.roll_back(attempt, Some(end), "", out),
+                Some(end) => self.roll_back(attempt, Some(end), Why::Unstated, out),
                 None => {
                     attempt.last_statement = sent;
                     self.publish_or_enter(attempt, now, out)
                 }
             },
             Acquisition::Publishing(_) => match (reply, cancelled) {
-                (_, Some(end)) => self.roll_back(attempt, Some(end), "", out),
-                (Reply::Rows { affected: 0, .. }, None) => self.roll_back(attempt, None, "overtaken", out),
+                (_, Some(end)) => self.roll_back(attempt, Some(end), Why::Unstated, out),
+                (Reply::Rows { affected: 0, .. }, None) => self.roll_back(attempt, None, Why::RowOvertaken, out),
                 (Reply::Rows { .. }, None) => self.enter(attempt, now, out),
-                (_, None) => self.roll_back(attempt, Some((Outcome::Skipped, "epoch not published")), "", out),
+                (_, None) => {
+                    self.roll_back(attempt, Some((Outcome::Skipped, Why::RowEpochNotPublished)), Why::Unstated, out)
+                }
             },
             Acquisition::RollingBack { end, why, .. } => {
                 cancelled.or(end).or_else(|| self.retry_later(attempt, now, why))
@@ -202,7 +204,7 @@ impl PgRowLock {
         match reply {
             Reply::Rows { affected: 0, .. } if !self.is(NO_ROW) => {
                 self.row_exists = false;
-                self.roll_back(attempt, None, "no row", out)
+                self.roll_back(attempt, None, Why::NoRow, out)
             }
             Reply::Rows { .. } => {
                 attempt.tries = 0;
@@ -217,12 +219,12 @@ impl PgRowLock {
             Reply::Busy if self.stops_on_errors() => {
                 self.is_dead = true;
                 out.push(Output::Discard { session: SESSION });
-                Some((Outcome::Skipped, "an unhandled error stopped the scheduler"))
+                Some((Outcome::Skipped, Why::UnhandledError))
             }
-            Reply::Busy => self.roll_back(attempt, None, "busy", out),
+            Reply::Busy => self.roll_back(attempt, None, Why::Busy, out),
             Reply::Unknown | Reply::Adapter { .. } => failure(reply),
             Reply::Refused { .. } | Reply::NotSent | Reply::Redis(_) => {
-                self.roll_back(attempt, failure(reply), "", out)
+                self.roll_back(attempt, failure(reply), Why::Unstated, out)
             }
         }
     }
@@ -242,7 +244,7 @@ impl PgRowLock {
         &mut self,
         attempt: &mut RowLockAttempt,
         end: Option<AttemptEnd>,
-        why: &'static str,
+        why: Why,
         out: &mut Outputs,
     ) -> Option<AttemptEnd> {
         let command = self.send(attempt, RowLockAction::Rollback, out);
@@ -250,7 +252,7 @@ impl PgRowLock {
         None
     }
 
-    fn retry_later(&mut self, attempt: &mut RowLockAttempt, now: At, why: &'static str) -> Option<AttemptEnd> {
+    fn retry_later(&mut self, attempt: &mut RowLockAttempt, now: At, why: Why) -> Option<AttemptEnd> {
         let until = now.plus(self.settings.pause_ms(attempt.tries, Some(attempt.jitter), false));
         if until > attempt.give_up_at {
             return Some((Outcome::Skipped, why));

@@ -14,7 +14,7 @@ use crate::setup::Setup;
 use crate::strategy::critical_section::{AttemptEnd, CriticalSection, Grant, end_after_answer};
 use crate::strategy::epochs::EpochStatement;
 use crate::strategy::lease::LeaseSettings;
-use crate::strategy::{EffectAnswer, Info, Input, Output, Reply, Session, SessionSpec, Strategy};
+use crate::strategy::{EffectAnswer, Info, Input, Output, Reply, Session, SessionSpec, Strategy, Why};
 
 /// The session of the lock's transaction.
 pub(super) const SESSION: Session = Session("lock");
@@ -123,7 +123,7 @@ impl Strategy for PgRowLock {
         let mut out = Vec::new();
         match (self.attempt.take(), input) {
             (None, Input::Due { attempt, .. }) if self.is_dead => {
-                out.push(Output::Finish { attempt, outcome: Outcome::Skipped, why: "the loop has ended" });
+                out.push(Output::Finish { attempt, outcome: Outcome::Skipped, why: Why::LoopEnded });
             }
             (None, Input::Due { attempt, lock, token, jitter, .. }) => {
                 let mut attempt = RowLockAttempt {
@@ -145,7 +145,7 @@ impl Strategy for PgRowLock {
             }
             (None, _) => {}
             (Some(current), Input::Due { attempt, .. }) => {
-                out.push(Output::Finish { attempt, outcome: Outcome::Skipped, why: "another attempt is running" });
+                out.push(Output::Finish { attempt, outcome: Outcome::Skipped, why: Why::AnotherAttempt });
                 self.attempt = Some(current);
             }
             (Some(mut attempt), input) if input.attempt().is_none_or(|id| *id == attempt.id) => {
@@ -260,9 +260,9 @@ impl PgRowLock {
                     out.push(Output::Discard { session: SESSION });
                 }
                 let end = match (commits_effect, reply) {
-                    (true, Reply::Unknown) => Some((Outcome::Failed, "commit unanswered")),
+                    (true, Reply::Unknown) => Some((Outcome::Failed, Why::CommitUnanswered)),
                     (true, Reply::Rows { .. }) if !attempt.has_lost_session => end,
-                    (true, _) => Some((Outcome::Failed, "not committed")),
+                    (true, _) => Some((Outcome::Failed, Why::NotCommitted)),
                     (false, _) => end.or_else(|| attempt.answer.as_ref().map(end_after_answer)),
                 };
                 if end.is_none() {
@@ -283,10 +283,10 @@ impl PgRowLock {
     pub(super) fn enter(&mut self, attempt: &mut RowLockAttempt, now: At, out: &mut Outputs) -> Option<AttemptEnd> {
         let deadline = self.deadline(attempt);
         if attempt.is_cancelled {
-            return self.roll_back(attempt, Some((Outcome::Skipped, "cancelled")), "", out);
+            return self.roll_back(attempt, Some((Outcome::Skipped, Why::Cancelled)), Why::Unstated, out);
         }
         if deadline.is_some_and(|deadline| now >= deadline) {
-            return self.roll_back(attempt, Some((Outcome::Skipped, "granted too late")), "", out);
+            return self.roll_back(attempt, Some((Outcome::Skipped, Why::GrantedTooLate)), Why::Unstated, out);
         }
         let grant = Grant {
             token: Some(attempt.token.clone()),
@@ -316,7 +316,7 @@ impl PgRowLock {
         }
         let commits_effect = is_in_transaction && is_accepted;
         if attempt.has_lost_session {
-            let end = if commits_effect { Some((Outcome::Failed, "not committed")) } else { end };
+            let end = if commits_effect { Some((Outcome::Failed, Why::NotCommitted)) } else { end };
             if end.is_none() {
                 attempt.phase = Phase::Settling { is_transaction_open: false };
             }

@@ -5,7 +5,7 @@ use crate::ids::At;
 use crate::setup::Setup;
 use crate::strategy::pg_row_lock::idle_limit_ms;
 use crate::strategy::recipe::{AcquireResult, Ending, Next, Recipe, RecipeMachine, lock_session, values};
-use crate::strategy::{Param, Reply, SessionSpec};
+use crate::strategy::{Param, Reply, SessionSpec, Why};
 
 pub type PgSkipLocked = RecipeMachine<JobRecipe>;
 
@@ -68,7 +68,7 @@ impl Recipe for JobRecipe {
             (JobAction::Ensure, _) => JobAction::Begin { idle_ms: self.idle_ms },
             (JobAction::Begin { .. }, _) if self.mutant == Some(READS_BEFORE_LOCK) => JobAction::Look,
             (JobAction::Begin { .. }, _) => JobAction::Acquire { sql: INFO.text_of(self.mutant, "acquire") },
-            (JobAction::Rollback, _) => return Next::Busy("no due slot is free"),
+            (JobAction::Rollback, _) => return Next::Busy(Why::NoDueSlot),
             (JobAction::Look, Some(slot)) => JobAction::AcquireChosen(slot),
             (_, slot @ Some(_)) => return Next::Granted { since: answer.sent, epoch: None, slot },
             (_, None) => JobAction::Rollback,

@@ -10,7 +10,7 @@ use crate::ids::At;
 use crate::machine::Outcome;
 use crate::strategy::critical_section::{CriticalSection, GRANT_LOST, Grant, SESSION_LOST};
 use crate::strategy::epochs::{EpochStatement, minted_epoch};
-use crate::strategy::{Output, Reply};
+use crate::strategy::{Output, Reply, Why};
 
 impl<R: Recipe> RecipeMachine<R> {
     pub(super) fn start(&mut self, attempt: &mut RecipeAttempt, out: &mut Outputs<R>) {
@@ -46,7 +46,7 @@ impl<R: Recipe> RecipeMachine<R> {
                     None => self.enter(attempt, out),
                 }
             }
-            _ if attempt.is_cancelled => self.skip(attempt, now, "cancelled", out),
+            _ if attempt.is_cancelled => self.skip(attempt, now, Why::Cancelled, out),
             Next::Send(action) => self.send(attempt, action, out),
             Next::Busy(why) => match self.retry_at(attempt, now, false) {
                 again if again <= attempt.give_up_at => self.timer = Some(again),
@@ -78,25 +78,25 @@ impl<R: Recipe> RecipeMachine<R> {
                 attempt.epoch = minted_epoch(reply);
                 match attempt.epoch {
                     Some(_) => self.send(attempt, self.recipe.renew(), out),
-                    None => self.skip(attempt, now, "no epoch", out),
+                    None => self.skip(attempt, now, Why::NoEpoch, out),
                 }
             }
             (RecipeCommand::Lock(..), Some(true)) => self.mint_or_publish(attempt, out),
             (RecipeCommand::Lock(..), Some(false)) => self.skip(attempt, now, GRANT_LOST.1, out),
             (RecipeCommand::Epoch(_), Some(true)) => self.enter(attempt, out),
-            (RecipeCommand::Epoch(_), Some(false)) => self.skip(attempt, now, "overtaken by a newer epoch", out),
-            (_, None) => self.skip(attempt, now, "the epoch was not published", out),
+            (RecipeCommand::Epoch(_), Some(false)) => self.skip(attempt, now, Why::Overtaken, out),
+            (_, None) => self.skip(attempt, now, Why::EpochNotPublished, out),
         }
     }
 
     /// The reason why the attempt must not use its grant, or `None` if the grant is usable.
-    fn why_unusable(&self, attempt: &RecipeAttempt, now: At) -> Option<&'static str> {
+    fn why_unusable(&self, attempt: &RecipeAttempt, now: At) -> Option<Why> {
         if attempt.is_cancelled {
-            Some("cancelled")
+            Some(Why::Cancelled)
         } else if attempt.has_lost_session {
             Some(SESSION_LOST.1)
         } else {
-            attempt.held_since.is_none_or(|since| now >= self.deadline(since)).then_some("granted too late")
+            attempt.held_since.is_none_or(|since| now >= self.deadline(since)).then_some(Why::GrantedTooLate)
         }
     }
 
@@ -112,7 +112,7 @@ impl<R: Recipe> RecipeMachine<R> {
         self.timer = attempt.held_since.filter(|_| self.settings.renew).map(|since| self.renew_at(since));
     }
 
-    pub(super) fn skip(&mut self, attempt: &mut RecipeAttempt, now: At, why: &'static str, out: &mut Outputs<R>) {
+    pub(super) fn skip(&mut self, attempt: &mut RecipeAttempt, now: At, why: Why, out: &mut Outputs<R>) {
         attempt.end = Some((Outcome::Skipped, why));
         self.begin_release(attempt, now, out);
     }

@@ -7,7 +7,7 @@ use std::hash::Hash;
 use crate::ids::{At, AttemptId, Endpoint, LockName, Slot, Token};
 use crate::setup::Setup;
 use crate::strategy::epochs::{EpochStatement, EpochTables};
-use crate::strategy::{Info, Op, Param, Reply, Session, SessionSpec, Wire};
+use crate::strategy::{Info, Op, Param, Reply, Session, SessionSpec, Why, Wire};
 
 pub const LOCK: Session = Session("lock");
 
@@ -99,21 +99,21 @@ pub enum Next<A> {
         /// For a queue, the slot that it handed out. This may differ from the slot that started the attempt.
         slot: Option<Slot>,
     },
-    /// The lock is busy: try again later. If no time is left, skip the slot and report this string as the reason.
-    Busy(&'static str),
-    /// The acquisition failed: skip the slot and report this string as the reason.
-    Failed(&'static str),
+    /// The lock is busy: try again later. If no time is left, skip the slot and report this reason.
+    Busy(Why),
+    /// The acquisition failed: skip the slot and report this reason.
+    Failed(Why),
 }
 
 impl<A> Next<A> {
     /// The next step after an error, or after any other reply that the recipe does not expect.
     pub fn after_error(reply: &Reply) -> Next<A> {
         match reply {
-            Reply::Busy => Next::Busy("busy"),
-            Reply::NotSent => Next::Failed("not sent"),
-            Reply::Unknown => Next::Failed("no answer"),
+            Reply::Busy => Next::Busy(Why::Busy),
+            Reply::NotSent => Next::Failed(Why::NotSent),
+            Reply::Unknown => Next::Failed(Why::NoAnswer),
             Reply::Rows { .. } | Reply::Redis(_) | Reply::Adapter { .. } | Reply::Refused { .. } => {
-                Next::Failed("the store refused")
+                Next::Failed(Why::Refused)
             }
         }
     }

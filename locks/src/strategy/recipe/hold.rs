@@ -7,7 +7,7 @@ use crate::guard::Guard;
 use crate::ids::At;
 use crate::machine::Outcome;
 use crate::strategy::critical_section::end_after_answer;
-use crate::strategy::{EffectAnswer, Input, Output, Reply};
+use crate::strategy::{EffectAnswer, Input, Output, Reply, Why};
 
 impl<R: Recipe> RecipeMachine<R> {
     /// Handles every input of the current attempt except replies from stores.
@@ -32,7 +32,7 @@ impl<R: Recipe> RecipeMachine<R> {
         let is_due = *input == Input::Tick && self.is_due(now);
         let must_stop = attempt.is_cancelled && self.in_flight.is_none();
         match &mut attempt.phase {
-            Phase::Acquiring if must_stop => self.skip(attempt, now, "cancelled", out),
+            Phase::Acquiring if must_stop => self.skip(attempt, now, Why::Cancelled, out),
             Phase::Acquiring if is_due => {
                 let action = self.recipe.retry(now, attempt.give_up_at.minus(now.0).0);
                 self.send(attempt, action, out);
@@ -48,7 +48,7 @@ impl<R: Recipe> RecipeMachine<R> {
                 } else if is_due && section.needs_grant() {
                     self.send(attempt, self.recipe.renew(), out);
                 } else if must_stop
-                    && section.state() == "stopping"
+                    && section.is_stopping()
                     && let Some(action) = self.recipe.resign(true)
                 {
                     self.push(RecipeCommand::Lock(attempt.request.clone(), action), None, out);
@@ -92,7 +92,7 @@ impl<R: Recipe> RecipeMachine<R> {
         } else if self.effect_session.is_some() && attempt.end.is_none() {
             attempt.phase = Phase::AwaitingEffect;
         } else if attempt.has_lost_session {
-            self.end_without_commit(attempt, "not committed");
+            self.end_without_commit(attempt, Why::NotCommitted);
         } else {
             self.release(attempt, out);
         }
@@ -130,12 +130,12 @@ impl<R: Recipe> RecipeMachine<R> {
             }
             self.end_without_commit(
                 attempt,
-                if *reply == Reply::Unknown { "commit unanswered" } else { "not committed" },
+                if *reply == Reply::Unknown { Why::CommitUnanswered } else { Why::NotCommitted },
             );
         }
     }
 
-    fn end_without_commit(&self, attempt: &mut RecipeAttempt, why: &'static str) {
+    fn end_without_commit(&self, attempt: &mut RecipeAttempt, why: Why) {
         if R::COMMITS_EFFECT && self.effect_session.is_some() && attempt.answer == Some(EffectAnswer::Accepted) {
             attempt.end = Some((Outcome::Failed, why));
         }

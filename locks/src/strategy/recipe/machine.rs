@@ -8,7 +8,7 @@ use crate::setup::Setup;
 use crate::strategy::critical_section::{AttemptEnd, CriticalSection};
 use crate::strategy::epochs::{self, EpochStatement};
 use crate::strategy::lease::LeaseSettings;
-use crate::strategy::{EffectAnswer, Info, Input, Op, Output, Reply, Session, SessionSpec, Strategy};
+use crate::strategy::{EffectAnswer, Info, Input, Op, Output, Reply, Session, SessionSpec, Strategy, Why};
 
 const EPOCHS: Session = Session("epochs");
 
@@ -105,7 +105,7 @@ impl<R: Recipe> Strategy for RecipeMachine<R> {
         };
         match input {
             Input::Due { attempt, .. } => {
-                out.push(Output::Finish { attempt, outcome: Outcome::Skipped, why: "another attempt is running" });
+                out.push(Output::Finish { attempt, outcome: Outcome::Skipped, why: Why::AnotherAttempt });
             }
             Input::Reply { command, sent, reply } => {
                 if let Some(command) = self.take_answered(command, &reply, &mut out) {

@@ -4,7 +4,7 @@ use super::*;
 use crate::ids::At;
 use crate::setup::Setup;
 use crate::strategy::recipe::{AcquireResult, Ending, Next, Recipe, RecipeMachine, lock_session};
-use crate::strategy::{Param, Reply, SessionSpec};
+use crate::strategy::{Param, Reply, SessionSpec, Why};
 
 pub type RedisQueue = RecipeMachine<QueueRecipe>;
 
@@ -67,9 +67,9 @@ impl Recipe for QueueRecipe {
             (QueueAction::Reap { .. }, _) => Next::Send(self.acquire(answer.remaining_wait_ms)),
             (_, Param::Text(slot)) => match slot.parse() {
                 Ok(slot) => Next::Granted { since: self.alive_since, epoch: None, slot: Some(slot) },
-                Err(_) => Next::Failed("the queue entry is not a valid slot id"),
+                Err(_) => Next::Failed(Why::InvalidEntry),
             },
-            _ => Next::Busy("the queue is empty"),
+            _ => Next::Busy(Why::QueueEmpty),
         }
     }
 

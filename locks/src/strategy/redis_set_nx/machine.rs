@@ -7,7 +7,7 @@ use crate::setup::Setup;
 use crate::strategy::epochs::EpochStatement;
 use crate::strategy::lease::{AcquireReply, Defects, LeaseMachine, LeaseStrategy, LockRequest};
 use crate::strategy::redis_keys::{KeyAction, KeyLockCommand, read_acquire_reply};
-use crate::strategy::{Param, Reply, Session};
+use crate::strategy::{Param, Reply, Session, Why};
 
 pub type RedisSetNx = LeaseMachine<SetNxCommands>;
 
@@ -93,14 +93,14 @@ impl LeaseStrategy for SetNxCommands {
         match reply {
             // The variant `look-then-take` starts with a GET: nil means that the lock is free.
             Reply::Redis(Param::Null) if self.is(LOOK_THEN_TAKE) => AcquireReply::Granted(None),
-            Reply::Redis(_) if self.is(LOOK_THEN_TAKE) => AcquireReply::NotGranted("busy"),
+            Reply::Redis(_) if self.is(LOOK_THEN_TAKE) => AcquireReply::NotGranted(Why::Busy),
             reply => read_acquire_reply(reply),
         }
     }
 
     fn read_confirm_reply(&self, reply: &Reply) -> AcquireReply {
         match reply {
-            Reply::Redis(Param::Int(0)) if self.is(WAIT_1) => AcquireReply::NotGranted("the lock was not replicated"),
+            Reply::Redis(Param::Int(0)) if self.is(WAIT_1) => AcquireReply::NotGranted(Why::NotReplicated),
             reply => read_acquire_reply(reply),
         }
     }

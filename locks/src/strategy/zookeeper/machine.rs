@@ -4,14 +4,12 @@ use super::*;
 use crate::ids::At;
 use crate::setup::Setup;
 use crate::strategy::recipe::{AcquireResult, Ending, Next, Recipe, RecipeMachine, lock_session, took_effect, values};
-use crate::strategy::{Param, Reply, SessionSpec};
+use crate::strategy::{Param, Reply, SessionSpec, Why};
 
 pub type ZooKeeper = RecipeMachine<NodeRecipe>;
 
 /// A waiter blocks this long at most, so that it notices when it is cancelled.
 const MAX_WAIT_MS: u64 = 1000;
-
-const EXPIRED: &str = "the session expired while waiting for the lock";
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct NodeRecipe {
@@ -32,12 +30,12 @@ impl NodeRecipe {
         let names =
             values(answer.reply).iter().filter_map(|name| if let Param::Text(name) = name { Some(name) } else { None });
         if !names.clone().any(|name| *name == self.node) && self.mutant != Some(OLD_NODE) {
-            return Next::Failed(EXPIRED);
+            return Next::Failed(Why::SessionExpired);
         }
         match names.filter(|name| parse_node(name) < parse_node(&self.node)).max_by_key(|name| parse_node(name)) {
             Some(before) => {
                 self.before.clone_from(before);
-                Next::Busy("busy")
+                Next::Busy(Why::Busy)
             }
             None => Next::Granted { since: answer.sent, epoch: Some(self.zxid), slot: None },
         }
@@ -91,11 +89,11 @@ impl Recipe for NodeRecipe {
             (ZnodeAction::Look, ..) if self.mutant == Some(OLD_NODE) => {
                 ZnodeAction::Connect { timeout_ms: self.lease_ms }
             }
-            (ZnodeAction::Wait { .. }, Some(true), _) => return Next::Busy("busy"),
+            (ZnodeAction::Wait { .. }, Some(true), _) => return Next::Busy(Why::Busy),
             // The watched node is gone, or the connection was lost. The session may still exist, so list the nodes
             // again.
             (ZnodeAction::Wait { .. } | ZnodeAction::WaitForAny { .. }, ..) => ZnodeAction::Look,
-            (_, Some(false), _) => return Next::Failed(EXPIRED),
+            (_, Some(false), _) => return Next::Failed(Why::SessionExpired),
             _ => return Next::after_error(answer.reply),
         })
     }

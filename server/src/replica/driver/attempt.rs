@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use locks::event::{Kind, WorkEnd};
+use locks::event::{Kind, Why, WorkEnd};
 use locks::ids::{AttemptId, Gate, LockName, Slot, Token};
 use locks::machine::{Outcome, TaskState};
 use locks::strategy::{Input, Strategy};
@@ -11,11 +11,6 @@ use super::{Driver, DueSlot};
 use crate::replica::context::Context;
 use crate::replica::gates::Waiting;
 use crate::replica::handler::RunningHandler;
-
-/// The reason logged when a slot is skipped because the previous slot is still running.
-const STILL_RUNNING: &str = "previous slot still running";
-/// The reason logged when a slot is skipped because the replica noticed it too late.
-const MISSED: &str = "missed: the replica was stopped, or its clock was set ahead";
 
 pub(super) struct RunningAttempt {
     pub(super) id: AttemptId,
@@ -49,7 +44,7 @@ impl<S: Strategy> Driver<S> {
     pub(super) fn start_attempt(&mut self, due: DueSlot) {
         let attempt = self.new_attempt(due);
         if self.attempt.is_some() {
-            return self.log_finished(attempt, Outcome::Skipped, STILL_RUNNING);
+            return self.log_finished(attempt, Outcome::Skipped, Why::StillRunning);
         }
         self.pass_finished();
         let RunningAttempt { id, slot, lock, .. } = &attempt;
@@ -67,7 +62,7 @@ impl<S: Strategy> Driver<S> {
     /// Logs a missed slot as an attempt with the outcome `skipped`.
     pub(super) fn log_missed(&mut self, slot: Slot, lock: LockName) {
         let attempt = self.new_attempt(DueSlot { slot, lock, by_timer: true, work_ms: 0 });
-        self.log_finished(attempt, Outcome::Skipped, MISSED);
+        self.log_finished(attempt, Outcome::Skipped, Why::Missed);
     }
 
     fn new_attempt(&self, DueSlot { slot, lock, by_timer, work_ms }: DueSlot) -> RunningAttempt {
@@ -104,7 +99,7 @@ impl<S: Strategy> Driver<S> {
     }
 
     /// Finishes the attempt as the strategy has decided.
-    pub(super) fn finish(&mut self, id: AttemptId, outcome: Outcome, why: &'static str) {
+    pub(super) fn finish(&mut self, id: AttemptId, outcome: Outcome, why: Why) {
         let Some(attempt) = self.attempt.take_if(|attempt| attempt.id == id) else { return };
         self.log_finished(attempt, outcome, why);
         if self.gates.closed_at(&Gate::Done, false) {
@@ -112,12 +107,12 @@ impl<S: Strategy> Driver<S> {
         }
     }
 
-    fn log_finished(&mut self, mut attempt: RunningAttempt, outcome: Outcome, why: &'static str) {
+    fn log_finished(&mut self, mut attempt: RunningAttempt, outcome: Outcome, why: Why) {
         if let Some(state) = outcome.state() {
             attempt.set_state(&self.context, state);
         }
         let RunningAttempt { id, slot, lock, epoch, .. } = attempt;
-        self.context.emit(Kind::Finished { attempt: id.clone(), slot: slot.clone(), outcome, why: why.to_owned() });
+        self.context.emit(Kind::Finished { attempt: id.clone(), slot: slot.clone(), outcome, why: why.into() });
         self.audit.record(&id, &lock, &slot, outcome, epoch);
     }
 

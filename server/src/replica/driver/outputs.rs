@@ -196,7 +196,7 @@ impl<S: Strategy> Driver<S> {
                 let context = self.context.clone();
                 if let Some(current) = self.current_attempt(&attempt) {
                     let (attempt, lock) = (attempt.clone(), current.lock.clone());
-                    context.emit(Kind::Left { attempt, lock, why: why.to_owned() });
+                    context.emit(Kind::Left { attempt, lock, why: why.into() });
                     current.set_state(&context, TaskState::Releasing);
                 }
                 self.inputs.push_back(Input::Left { attempt });

@@ -16,13 +16,12 @@ use std::pin::pin;
 use std::rc::Rc;
 use std::time::Duration;
 
-use locks::event::Kind;
+use locks::event::{Kind, LoggedWhy, Why};
 use locks::ids::Endpoint;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use super::context::Context;
-use crate::protocol::session::NOT_NEEDED;
 
 /// The protocol-specific part of a session, implemented for each store and the bank.
 pub(super) trait Client: 'static {
@@ -183,7 +182,7 @@ impl<C: Client> SessionTask<C> {
             }
             let why = self.serve(conn).await;
             let is_needed = why.is_some();
-            let why = why.unwrap_or_else(|| NOT_NEEDED.to_owned());
+            let why = why.map_or(Why::NotNeeded.into(), LoggedWhy::Other);
             self.context.emit(Kind::SessionClosed {
                 endpoint: self.spec.endpoint,
                 session: self.spec.name.clone(),

@@ -10,9 +10,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use locks::action::{Action, Advance, Fire, RoleStep, Wait};
-use locks::event::{Event, Kind};
+use locks::event::{Event, Kind, LoggedWhy, Why};
 use locks::ids::{AttemptId, Gate, Slot};
-use locks::machine::{LockState, Outcome};
+use locks::machine::LockState;
 use locks::role::{Role, Roles};
 use locks::scenario::LIMIT_MS;
 use locks::setup::{Gated, Setup, SetupChange};
@@ -64,7 +64,7 @@ pub(super) fn steps(events: &[&Event], setup: &Setup, refused: &BTreeSet<u32>) -
 /// Maps each slot fired by a timer to the replicas that ran it. Omits replicas that only reported the slot as missed.
 fn timers<'a>(events: &[&'a Event]) -> BTreeMap<&'a Slot, BTreeSet<String>> {
     let is_missed = |kind: &'a Kind| match kind {
-        Kind::Finished { attempt, outcome: Outcome::Skipped, why, .. } if why.starts_with("missed") => Some(attempt),
+        Kind::Finished { attempt, why: LoggedWhy::Known(Why::Missed), .. } => Some(attempt),
         _ => None,
     };
     let missed: BTreeSet<&AttemptId> = events.iter().filter_map(|event| is_missed(&event.kind)).collect();

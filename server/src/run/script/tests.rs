@@ -60,7 +60,10 @@ impl Log {
     }
 
     fn finished(&mut self, at_ms: u64, replica: &str, outcome: Outcome) {
-        self.record(at_ms, Kind::Finished { attempt: attempt(replica), slot: slot(), outcome, why: String::new() });
+        self.record(
+            at_ms,
+            Kind::Finished { attempt: attempt(replica), slot: slot(), outcome, why: String::new().into() },
+        );
     }
 
     /// Logs that the learner stepped a replica from breakpoint `passed` to breakpoint `reached`.
