@@ -113,7 +113,7 @@ fn dead_replica_is_shown_as_dead() {
     log.kill(1500.0, "A");
     assert!(html(&log.events, SETTLE, "A").contains(">dead<"));
     let trace = Trace::of(&log.events, SETTLE);
-    assert_eq!(trace.by_replica["A"].process, "dead");
+    assert_eq!(trace.by_replica["A"].process, Some(locks::event::ProcessState::Gone));
 }
 
 #[test]

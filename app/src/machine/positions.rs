@@ -1,5 +1,6 @@
 //! Decides what the state machine diagram highlights: each replica's current state, and the selected replica's path.
 
+use locks::event::ProcessState;
 use locks::strategy::{self, Info, Mutant};
 
 use super::graph::END;
@@ -54,7 +55,7 @@ impl Positions {
             .trace
             .by_replica
             .iter()
-            .filter(|(_, replica_trace)| replica_trace.process != "dead")
+            .filter(|(_, replica_trace)| replica_trace.process != Some(ProcessState::Gone))
             .map(|(name, _)| name);
         living.filter(|name| self.state_of(name) == key && self.uses_this_machine(name)).cloned().collect()
     }
@@ -88,9 +89,9 @@ impl Positions {
             END => "idle again",
             key => key,
         };
-        let status = match self.trace.by_replica.get(replica).map(|replica_trace| replica_trace.process) {
-            Some("dead") => "dead".to_owned(),
-            Some("stopped") => format!("{state}, stopped"),
+        let status = match self.trace.by_replica.get(replica).and_then(|replica_trace| replica_trace.process) {
+            Some(ProcessState::Gone) => "dead".to_owned(),
+            Some(ProcessState::Stopped) => format!("{state}, stopped"),
             _ => state.to_owned(),
         };
         if self.uses_this_machine(replica) {

@@ -35,8 +35,7 @@ pub struct AttemptPath {
 /// A replica's process state, and the path of its latest attempt through the state machine.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ReplicaTrace {
-    /// `stopped` or `dead`, or empty if the process runs.
-    pub process: &'static str,
+    pub process: Option<ProcessState>,
     /// The state transitions of the replica's latest attempt. `None` if the replica has made no attempt yet.
     pub attempt_path: Option<AttemptPath>,
 }
@@ -70,11 +69,9 @@ impl Trace {
             (_, Kind::Set { setup, .. }) => self.setup = Setup::clone(setup),
             (_, Kind::Process { process: ProcessName::Replica(name), state, .. }) => {
                 let replica_trace = self.by_replica.entry(name.clone()).or_default();
-                match state {
-                    ProcessState::Started => *replica_trace = ReplicaTrace::default(),
-                    ProcessState::Stopped => replica_trace.process = "stopped",
-                    ProcessState::Continued => replica_trace.process = "",
-                    ProcessState::Gone => replica_trace.process = "dead",
+                replica_trace.process = Some(*state);
+                if *state == ProcessState::Started {
+                    replica_trace.attempt_path = None;
                 }
             }
             (Source::Replica { name, .. }, Kind::SlotDue { attempt, slot, .. }) if slot.schedule == schedule => {

@@ -15,8 +15,6 @@ pub(crate) const ROOT: Root<Decision> = Root { id: "decision", view: form };
 /// The maximum length of a field, in characters, chosen so that the printed guide fits on one page.
 pub const MAX_CHARS: usize = 200;
 const PATH: &str = "/lesson/guide";
-const SAVING: &str = "Saving …";
-const NOT_SAVED: &str = "Not saved.";
 /// The shortest time between two automatic saves.
 const SAVE_INTERVAL: Duration = Duration::from_millis(300);
 
@@ -109,8 +107,15 @@ impl Decision {
     }
 }
 
+#[derive(Clone, PartialEq)]
+enum SaveStatus {
+    Saving,
+    Failed(String),
+    Note(&'static str),
+}
+
 fn form(decision: Decision) -> AnyView {
-    let (decision, status) = (RwSignal::new(decision), RwSignal::new(String::new()));
+    let (decision, status) = (RwSignal::new(decision), RwSignal::new(SaveStatus::Note("")));
     save_while_typing(decision, status);
     let copy = move |_| {
         leptos::task::spawn_local(async move {
@@ -119,8 +124,13 @@ fn form(decision: Decision) -> AnyView {
             let write = || wasm_bindgen_futures::JsFuture::from(window().navigator().clipboard().write_text(&text));
             let is_copied = window().is_secure_context() && write().await.is_ok();
             let refused = "The browser blocks access to the clipboard. Select the paragraph and copy it yourself.";
-            status.set(if is_copied { "Copied." } else { refused }.to_owned());
+            status.set(SaveStatus::Note(if is_copied { "Copied." } else { refused }));
         });
+    };
+    let status_text = move || match status.get() {
+        SaveStatus::Saving => "Saving …".to_owned(),
+        SaveStatus::Failed(error) => format!("Not saved. {error}"),
+        SaveStatus::Note(text) => text.to_owned(),
     };
     view! {
         <form method="post" action=PATH>
@@ -130,7 +140,7 @@ fn form(decision: Decision) -> AnyView {
                 <button class="btn btn-main without-scripts">"Save"</button>
                 <button type="button" class="btn btn-main with-scripts" on:click=|_| _ = window().print()>"Print my guide"</button>
                 <button type="button" class="btn with-scripts" on:click=copy>"Copy the paragraph"</button>
-                <span class="muted" role="status">{status}</span>
+                <span class="muted" role="status">{status_text}</span>
             </p>
         </form>
     }
@@ -158,7 +168,7 @@ fn input(field: &'static Field, decision: RwSignal<Decision>) -> AnyView {
 
 /// Autosaves the form and retries on failure. Only one request is in flight at a time, so older text cannot overwrite
 /// newer text.
-fn save_while_typing(decision: RwSignal<Decision>, status: RwSignal<String>) {
+fn save_while_typing(decision: RwSignal<Decision>, status: RwSignal<SaveStatus>) {
     let (saved, is_saving) = (StoredValue::new(decision.get_untracked()), RwSignal::new(false));
     Effect::new(move |_| {
         // Save with a beacon when the page closes, because the browser then aborts ordinary requests.
@@ -174,12 +184,12 @@ fn save_while_typing(decision: RwSignal<Decision>, status: RwSignal<String>) {
     });
     Effect::new(move |_| {
         let current = decision.get();
-        if !status.read_untracked().starts_with(NOT_SAVED) {
+        if !matches!(*status.read_untracked(), SaveStatus::Failed(_)) {
             if current != saved.get_value() {
-                status.set(SAVING.to_owned());
-            } else if !is_saving.get() && *status.read_untracked() == SAVING {
+                status.set(SaveStatus::Saving);
+            } else if !is_saving.get() && *status.read_untracked() == SaveStatus::Saving {
                 // Nothing to save: the learner undid the change before it was sent.
-                status.set("Saved.".to_owned());
+                status.set(SaveStatus::Note("Saved."));
             }
         }
         if is_saving.get() || current == saved.get_value() {
@@ -189,9 +199,9 @@ fn save_while_typing(decision: RwSignal<Decision>, status: RwSignal<String>) {
         leptos::task::spawn_local(async move {
             let result = http::send("POST", PATH, Body::Form(&current.0.clone().into_iter().collect())).await;
             status.set(match &result {
-                Ok(_) if current == decision.get_untracked() => "Saved.".to_owned(),
-                Ok(_) => SAVING.to_owned(),
-                Err(why) => format!("{NOT_SAVED} {}. {}", why.title, why.detail),
+                Ok(_) if current == decision.get_untracked() => SaveStatus::Note("Saved."),
+                Ok(_) => SaveStatus::Saving,
+                Err(why) => SaveStatus::Failed(format!("{}. {}", why.title, why.detail)),
             });
             let pause = result.map_or(SAVE_INTERVAL * 10, |_| {
                 saved.set_value(current);

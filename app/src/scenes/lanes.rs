@@ -2,7 +2,7 @@
 //! readable, whether they are a millisecond or three seconds apart.
 
 use locks::ids::Slot;
-use locks::lesson::film::{Frame, NO_FAULTS_TEXT, Node, ReplicaLane, StoreLane};
+use locks::lesson::film::{Frame, Node, ReplicaLane, StoreLane};
 use locks::lesson::scene::Detail;
 
 use crate::stage::view::{hue, words};
@@ -158,8 +158,7 @@ fn store_lane(shown: &[Frame], store: &StoreLane) -> Lane {
 }
 
 fn links_lane(shown: &[Frame], status_text: &str) -> Lane {
-    let class =
-        |frame: &Frame| if matches!(frame.links.as_deref(), None | Some(NO_FAULTS_TEXT)) { "free" } else { "cut" };
+    let class = |frame: &Frame| if frame.has_link_fault { "cut" } else { "free" };
     Lane {
         id: "links".to_owned(),
         marks: bars(shown, |frame| LaneSymbol { class: class(frame).to_owned(), label: String::new() }),

@@ -41,12 +41,18 @@ pub fn turns<'a>(events: impl IntoIterator<Item = &'a Event>) -> Vec<Turn> {
         match &event.kind {
             Kind::GateReached { attempt, gate, text, params } => {
                 let send = |name: &str| Some(Gate::Send(Some(name.to_owned())));
-                let (next, command, until) = match gate.to_string().as_str() {
-                    "send:look" => ("look at the lock", command(text, params), send("acquire")),
-                    "send:acquire" => ("take the lock", command(text, params), Some(Gate::Effect)),
-                    "effect" => ("pay", String::new(), send("release")),
-                    "send:release" => ("give the lock back", String::new(), Some(Gate::Done)),
-                    "done" => ("nothing, it has finished", String::new(), None),
+                let (next, command, until) = match gate {
+                    Gate::Send(Some(name)) if name == "look" => {
+                        ("look at the lock", command(text, params), send("acquire"))
+                    }
+                    Gate::Send(Some(name)) if name == "acquire" => {
+                        ("take the lock", command(text, params), Some(Gate::Effect))
+                    }
+                    Gate::Effect => ("pay", String::new(), send("release")),
+                    Gate::Send(Some(name)) if name == "release" => {
+                        ("give the lock back", String::new(), Some(Gate::Done))
+                    }
+                    Gate::Done => ("nothing, it has finished", String::new(), None),
                     _ => continue,
                 };
                 let turn = turns.entry(&attempt.replica).or_default();

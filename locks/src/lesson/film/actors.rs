@@ -5,20 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::links::LinkState;
 use super::store::StoreState;
-use super::{BankLane, Frame, Highlight, NO_ANSWER, NO_ANSWER_FROM_BANK, Payment, ReplicaLane};
-use crate::event::{EffectAnswer, Event, Fault, Kind, Param, ProcessName, ProcessState, Reply, Source};
-use crate::ids::Slot;
+use super::{BankLane, Frame, Highlight, Payment, ReplicaLane, Status};
+use crate::event::{EffectAnswer, Event, Fault, Kind, LoggedWhy, Param, ProcessName, ProcessState, Reply, Source, Why};
+use crate::ids::{Gate, Slot};
 use crate::machine::Outcome;
-
-/// The status text of a replica after the store has refused it the lock.
-const TAKEN: &str = "was told that the lock is taken";
-const LOOKS: &str = "asks whether the lock is free";
-const ASKS: &str = "asks for the lock";
-const WORKS: &str = "works, and believes that it has the lock";
-const PAYS: &str = "sends its payment";
-const STOPS_WAITING: &str = "stops, because its lease is ending; the bank has not answered";
-const RELEASES_IN_CASE: &str = "releases the lock as a precaution";
-const FINDS_LOCK_LOST: &str = "finds out that it had already lost the lock";
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Actors {
@@ -55,7 +45,7 @@ impl Actors {
             Kind::Process { process: ProcessName::Replica(name), state, .. } => self.change_process(name, *state),
             Kind::FaultBegan { what: Fault::Kill { process: ProcessName::Replica(name) }, .. } => {
                 self.granted.remove(name);
-                *self.replica(name) = ReplicaLane { is_dead: true, status_text: "is dead".to_owned(), ..idle(name) };
+                *self.replica(name) = ReplicaLane { is_dead: true, status: other("is dead"), ..idle(name) };
             }
             Kind::SlotFired { to, .. } => to.iter().for_each(|name| self.change_replica(name, &event.kind)),
             Kind::EffectSettled { attempt, slot, answer, .. } => self.payments.push(Payment {
@@ -90,7 +80,7 @@ impl Actors {
         match state {
             ProcessState::Stopped => {
                 replica.is_stopped = true;
-                replica.status_text = if replica.is_about_to_pay {
+                replica.status = other(if replica.is_about_to_pay {
                     "is paused after its last check"
                 } else if is_granted && !replica.is_inside {
                     replica.is_asking = false;
@@ -99,15 +89,14 @@ impl Actors {
                     "is paused while it asks for the lock"
                 } else {
                     "is paused"
-                }
-                .to_owned();
+                });
             }
             ProcessState::Continued => {
                 replica.is_stopped = false;
-                replica.status_text = "wakes up".to_owned();
+                replica.status = other("wakes up");
             }
             ProcessState::Started if replica.is_dead => {
-                *replica = ReplicaLane { status_text: "is started again".to_owned(), ..idle(name) }
+                *replica = ReplicaLane { status: other("is started again"), ..idle(name) }
             }
             ProcessState::Started | ProcessState::Gone => {}
         }
@@ -123,7 +112,7 @@ impl Actors {
             Kind::Answered { name: command, reply, .. } if command == "release" => {
                 let has_freed = matches!(reply, Reply::Redis(Param::Int(1..)) | Reply::Rows { affected: 1.., .. });
                 if let Some(holder) = self.late_releases.remove(name).filter(|_| has_freed) {
-                    self.replica(name).status_text = format!("has freed {holder}'s lock");
+                    self.replica(name).status = other(format!("has freed {holder}'s lock"));
                     return self.highlight(name, format!("freed {holder}'s lock"));
                 }
             }
@@ -135,85 +124,87 @@ impl Actors {
         let has_single_lease = self.store.has_lease && !is_quorum;
         let (is_granted, has_link_fault) = (self.granted.contains_key(name), self.links.has_fault());
         let replica = self.replica(name);
-        let status_text = match kind {
+        let status = match kind {
             Kind::SlotFired { slot, .. } | Kind::SlotDue { slot, .. } => {
                 replica.slot = Some(slot.clone());
                 replica.has_finished = false;
-                "has a slot to work on"
+                other("has a slot to work on")
             }
             Kind::Sent { command, .. } => match command.name.as_str() {
                 "look" if !replica.is_asking => {
                     replica.is_asking = true;
-                    LOOKS
+                    Status::Looks
                 }
                 "acquire" if replica.was_told_free => {
                     replica.was_told_free = false;
-                    "takes the lock"
+                    other("takes the lock")
                 }
-                // Once a replica has been told that the lock is taken, its status text stays `TAKEN` while it retries.
-                "acquire" if !replica.is_inside && replica.status_text != TAKEN => {
+                // Once a replica has been told that the lock is taken, its status stays `Taken` while it retries.
+                "acquire" if !replica.is_inside && replica.status != Status::Taken => {
                     replica.is_asking = true;
-                    ASKS
+                    Status::Asks
                 }
-                "release" if replica.status_text == NO_ANSWER && !is_granted => RELEASES_IN_CASE,
-                "release" if !replica.is_asking => "gives the lock back",
+                "release" if replica.status == Status::NoAnswer && !is_granted => Status::ReleasesInCase,
+                "release" if !replica.is_asking => other("gives the lock back"),
                 _ => return,
             },
             Kind::Answered { name, reply, .. } => match (name.as_str(), reply) {
                 ("look", Reply::Redis(Param::Null)) => {
                     replica.was_told_free = true;
-                    "was told that the lock is free"
+                    other("was told that the lock is free")
                 }
-                ("look", Reply::Redis(_)) => TAKEN,
+                ("look", Reply::Redis(_)) => Status::Taken,
                 ("acquire" | "effect", Reply::Unknown) if !is_quorum => {
                     replica.is_asking = false;
-                    NO_ANSWER
+                    Status::NoAnswer
                 }
-                ("acquire", reply) if !is_quorum && is_busy(reply) => TAKEN,
+                ("acquire", reply) if !is_quorum && is_busy(reply) => Status::Taken,
                 ("release", Reply::Redis(Param::Int(0)) | Reply::Rows { affected: 0, .. })
                     if has_single_lease && is_granted =>
                 {
-                    FINDS_LOCK_LOST
+                    Status::FindsLockLost
                 }
                 _ => return,
             },
             Kind::Entered { .. } => {
                 (replica.is_inside, replica.is_asking) = (true, false);
-                if has_lock { WORKS } else { "works" }
+                if has_lock { Status::Works } else { other("works") }
             }
-            Kind::GateReached { gate, .. } if replica.is_inside && gate.to_string() == "effect" => {
+            Kind::GateReached { gate: Gate::Effect, .. } if replica.is_inside => {
                 replica.is_about_to_pay = true;
-                "is about to pay"
+                other("is about to pay")
             }
-            Kind::StopAsked { .. } if replica.is_inside && !replica.is_about_to_pay => "can no longer trust its lock",
+            Kind::StopAsked { .. } if replica.is_inside && !replica.is_about_to_pay => {
+                other("can no longer trust its lock")
+            }
             Kind::EffectSent { .. } => {
                 replica.is_about_to_pay = false;
-                PAYS
+                Status::Pays
             }
-            Kind::EffectAnswered { answer: EffectAnswer::Unknown, .. } => NO_ANSWER_FROM_BANK,
+            Kind::EffectAnswered { answer: EffectAnswer::Unknown, .. } => Status::NoAnswerFromBank,
             Kind::Left { why, .. } => {
                 (replica.is_inside, replica.is_about_to_pay) = (false, false);
-                if has_link_fault && replica.status_text == PAYS && why == "grant expired" {
-                    STOPS_WAITING
+                if has_link_fault && replica.status == Status::Pays && *why == Why::GrantExpired.into() {
+                    Status::StopsWaiting
                 } else {
-                    "stops working"
+                    other("stops working")
                 }
             }
             Kind::Finished { outcome, why, .. } => {
                 (replica.is_inside, replica.is_asking) = (false, false);
                 replica.has_finished = true;
-                replica.status_text = end(*outcome, why);
+                replica.status = other(end(*outcome, why));
                 return;
             }
             _ => return,
         };
-        replica.status_text = status_text.to_owned();
-        let highlight = match status_text {
-            NO_ANSWER => "timed out",
-            NO_ANSWER_FROM_BANK => "its payment timed out",
-            STOPS_WAITING => "its lease ended before the bank answered",
-            RELEASES_IN_CASE => "sent a release, just in case",
-            FINDS_LOCK_LOST => "its release answered 0: no change",
+        replica.status = status;
+        let highlight = match replica.status {
+            Status::NoAnswer => "timed out",
+            Status::NoAnswerFromBank => "its payment timed out",
+            Status::StopsWaiting => "its lease ended before the bank answered",
+            Status::ReleasesInCase => "sent a release, just in case",
+            Status::FindsLockLost => "its release answered 0: no change",
             _ => return,
         };
         self.highlight(name, highlight.to_owned());
@@ -221,13 +212,15 @@ impl Actors {
 
     /// Builds the frame that shows the state after `event`. `at_us` is the time since the run's first slot was fired.
     pub(super) fn frame(&self, event: &Event, at_us: u64) -> Frame {
-        let in_words = |replica| if self.store.is_claim() { with_claim_wording(replica) } else { replica };
+        let in_words =
+            |lane: ReplicaLane| ReplicaLane { status_text: lane.status.text(self.store.is_claim()).to_owned(), ..lane };
         Frame {
             seq: event.seq,
             at_us,
             replicas: self.replicas.values().cloned().map(in_words).collect(),
             store: self.store.lane(),
             links: self.links.lane(self.store.is_quorum()),
+            has_link_fault: self.links.has_fault(),
             bank: self.bank(),
             epochs: self.granted.iter().filter_map(|(name, epoch)| Some((name.clone(), (*epoch)?))).collect(),
             lease_left_us: self.store.lease_left_us(event.at_us),
@@ -263,19 +256,11 @@ impl Actors {
 }
 
 fn idle(name: &str) -> ReplicaLane {
-    ReplicaLane { name: name.to_owned(), status_text: "has nothing to do".to_owned(), ..ReplicaLane::default() }
+    ReplicaLane { name: name.to_owned(), ..ReplicaLane::default() }
 }
 
-/// Rewords a replica's status to say "claim" instead of "lock". The lesson uses "claim" for a lock on a single slot.
-fn with_claim_wording(replica: ReplicaLane) -> ReplicaLane {
-    let status_text = match replica.status_text.as_str() {
-        LOOKS => "checks whether the slot is claimed",
-        ASKS => "tries to claim the slot",
-        TAKEN => "was told that the slot is claimed",
-        WORKS => "works on the slot that it claimed",
-        _ => return replica,
-    };
-    ReplicaLane { status_text: status_text.to_owned(), ..replica }
+fn other(text: impl Into<String>) -> Status {
+    Status::Other(text.into())
 }
 
 fn is_busy(reply: &Reply) -> bool {
@@ -283,24 +268,22 @@ fn is_busy(reply: &Reply) -> bool {
 }
 
 /// Describes an attempt's outcome in words that follow the replica's name, such as "skips the slot".
-fn end(outcome: Outcome, why: &str) -> String {
-    match outcome {
-        Outcome::Executed => "is done".to_owned(),
-        Outcome::Skipped => match why {
-            "busy" | "no quorum" => "skips the slot".to_owned(),
-            "grant expired before entering" | "granted too late" => {
-                "sees that its lease has ended, and does not start".to_owned()
-            }
-            "already done" => "skips the slot, because it is done".to_owned(),
-            why => format!("skips the slot: {why}"),
-        },
-        Outcome::Lost if why == "grant expired" => "ran out of time, and has not paid".to_owned(),
-        Outcome::Lost => "has lost the lock, and stops without paying".to_owned(),
-        Outcome::Failed => match why {
-            "effect unanswered" => "gives up, because the bank did not answer".to_owned(),
-            "effect rejected" => "gives up, because the bank refused the payment".to_owned(),
-            why => format!("gives up: {why}"),
-        },
-        Outcome::Open => "was interrupted".to_owned(),
-    }
+fn end(outcome: Outcome, why: &LoggedWhy) -> String {
+    use LoggedWhy::Known;
+    let text = match (outcome, why) {
+        (Outcome::Executed, _) => "is done",
+        (Outcome::Skipped, Known(Why::Busy | Why::NoQuorum)) => "skips the slot",
+        (Outcome::Skipped, Known(Why::ExpiredBeforeEntering | Why::GrantedTooLate)) => {
+            "sees that its lease has ended, and does not start"
+        }
+        (Outcome::Skipped, Known(Why::AlreadyDone)) => "skips the slot, because it is done",
+        (Outcome::Skipped, _) => return format!("skips the slot: {why}"),
+        (Outcome::Lost, Known(Why::GrantExpired)) => "ran out of time, and has not paid",
+        (Outcome::Lost, _) => "has lost the lock, and stops without paying",
+        (Outcome::Failed, Known(Why::EffectUnanswered)) => "gives up, because the bank did not answer",
+        (Outcome::Failed, Known(Why::EffectRejected)) => "gives up, because the bank refused the payment",
+        (Outcome::Failed, _) => return format!("gives up: {why}"),
+        (Outcome::Open, _) => "was interrupted",
+    };
+    text.to_owned()
 }

@@ -6,9 +6,6 @@ use crate::action::Direction;
 use crate::event::{Fault, Kind};
 use crate::ids::Endpoint;
 
-/// The network's status text after all network faults have ended.
-pub const NO_FAULTS_TEXT: &str = "all links work";
-
 #[derive(Clone, Debug, Default)]
 pub(super) struct LinkState {
     /// The active network faults, by fault number. Each is described by a phrase, such as "A cannot reach", and an
@@ -41,7 +38,7 @@ impl LinkState {
             grouped.entry(what).or_default().insert(*endpoint);
         }
         let facts: Vec<String> = grouped.iter().map(|(what, to)| format!("{what} {}", names(to, has_nodes))).collect();
-        self.was_disturbed.then(|| if facts.is_empty() { NO_FAULTS_TEXT.to_owned() } else { facts.join(", ") })
+        self.was_disturbed.then(|| if facts.is_empty() { "all links work".to_owned() } else { facts.join(", ") })
     }
 }
 

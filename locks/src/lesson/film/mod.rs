@@ -13,17 +13,11 @@ mod tests;
 
 use std::collections::BTreeMap;
 
-pub use links::NO_FAULTS_TEXT;
 use serde::{Deserialize, Serialize};
 pub use store::{Node, StoreLane};
 
 use crate::event::{Event, Kind};
 use crate::ids::Slot;
-
-/// The status text of a replica after a store command timed out.
-pub const NO_ANSWER: &str = "got no answer";
-/// The status text of a replica after its payment timed out.
-pub const NO_ANSWER_FROM_BANK: &str = "got no answer from the bank";
 
 /// Changes to several connections or Redis nodes within this time are merged into one animation frame.
 const SAME_ACTION_US: u64 = 50_000;
@@ -40,6 +34,7 @@ pub struct Frame {
     pub store: Option<StoreLane>,
     /// A description of the active network faults, or `None` if the run has had none so far.
     pub links: Option<String>,
+    pub has_link_fault: bool,
     pub bank: BankLane,
     /// The epoch of each replica's grant, by the replica's name.
     pub epochs: BTreeMap<String, u64>,
@@ -79,8 +74,53 @@ pub struct ReplicaLane {
     pub has_finished: bool,
     pub is_stopped: bool,
     pub is_dead: bool,
+    #[serde(skip)]
+    pub status: Status,
     /// The status text that follows the replica's name, such as "asks for the lock".
     pub status_text: String,
+}
+
+/// What a replica did or heard last.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub enum Status {
+    #[default]
+    Idle,
+    Looks,
+    Asks,
+    Taken,
+    Works,
+    Pays,
+    NoAnswer,
+    NoAnswerFromBank,
+    StopsWaiting,
+    ReleasesInCase,
+    FindsLockLost,
+    /// A status that is only displayed.
+    Other(String),
+}
+
+impl Status {
+    /// The lesson says "claim" instead of "lock" for a lock on a single slot.
+    fn text(&self, is_claim: bool) -> &str {
+        match self {
+            Status::Idle => "has nothing to do",
+            Status::Looks if is_claim => "checks whether the slot is claimed",
+            Status::Looks => "asks whether the lock is free",
+            Status::Asks if is_claim => "tries to claim the slot",
+            Status::Asks => "asks for the lock",
+            Status::Taken if is_claim => "was told that the slot is claimed",
+            Status::Taken => "was told that the lock is taken",
+            Status::Works if is_claim => "works on the slot that it claimed",
+            Status::Works => "works, and believes that it has the lock",
+            Status::Pays => "sends its payment",
+            Status::NoAnswer => "got no answer",
+            Status::NoAnswerFromBank => "got no answer from the bank",
+            Status::StopsWaiting => "stops, because its lease is ending; the bank has not answered",
+            Status::ReleasesInCase => "releases the lock as a precaution",
+            Status::FindsLockLost => "finds out that it had already lost the lock",
+            Status::Other(text) => text,
+        }
+    }
 }
 
 /// What an animation frame shows about the bank.

@@ -1,6 +1,6 @@
 //! Step 4 shows the rows and keys that a replica writes for one slot, and what a replica can conclude from a timeout.
 
-use super::film::{self, Film, Frame};
+use super::film::{Film, Frame, Status};
 use super::record::{AttemptRecord, Command};
 use super::scene::{self, Detail, Stop};
 use super::{Check, DONE_ONLY, Evaluation, Record, RunResult, Scene, Step, Task};
@@ -30,16 +30,15 @@ const SCENES: &[Scene] = &[
 
 /// Whether A's request has timed out although the store granted A the lock.
 fn timed_out_but_granted(frame: &Frame) -> bool {
-    frame.is_holder("A") && frame.replica("A").is_some_and(|a| a.status_text == film::NO_ANSWER)
+    frame.is_holder("A") && frame.replica("A").is_some_and(|a| a.status == Status::NoAnswer)
 }
 
 /// Summarizes whether one of A's requests timed out, and whether that request succeeded anyway.
 fn answers(film: &Film, record: &Record) -> RunResult {
-    let with_status = |status_text: &str| {
-        film.frames.iter().find(|frame| frame.replica("A").is_some_and(|a| a.status_text == status_text))
-    };
+    let with_status =
+        |status: Status| film.frames.iter().find(|frame| frame.replica("A").is_some_and(|a| a.status == status));
     let held = |frame: &Frame| frame.store.as_ref().is_some_and(|store| !store.holders.is_empty());
-    let note = match (with_status(film::NO_ANSWER), with_status(film::NO_ANSWER_FROM_BANK)) {
+    let note = match (with_status(Status::NoAnswer), with_status(Status::NoAnswerFromBank)) {
         (Some(frame), _) if held(frame) => "A got no reply, but had the lock",
         (Some(_), _) if film.frames.iter().any(held) => "A got no reply, and got the lock later",
         (None, Some(frame)) if frame.bank.paid_by("A").next().is_some() => "A got no reply, but had paid",

@@ -117,7 +117,9 @@ fn label<'a>(view: &MapView<'a>, link: &Link) -> Option<MapLabel<'a>> {
         (None, _) => MapLabel {
             icon: Some(icon),
             text: match what {
-                "held" => format!("requests held {}", since_text(since)),
+                _ if link.cut_us.is_none() && link.requests_us.is_some() => {
+                    format!("requests held {}", since_text(since))
+                }
                 _ if small => since_text(since),
                 what => format!("{what} {}", since_text(since)),
             },
