@@ -230,6 +230,7 @@ fn quorum_is_shown_per_node() {
             text: "SET $1 $2 NX PX $3".to_owned(),
             params: vec![Param::Text(key.clone()), Param::Text(token.to_owned()), Param::Int(1500)],
             timeout_ms: 100,
+            binding: None,
         };
         log.replica(1001.0, name, Kind::Sent { attempt: Some(go.id), lock: sample::SETTLE.to_owned(), command });
     }

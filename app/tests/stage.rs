@@ -485,6 +485,7 @@ fn try_of_five(log: &mut Log, at_ms: f64, go: &sample::SampleAttempt, answers: [
         text: "SET $1 $2 NX PX $3".to_owned(),
         params: Vec::new(),
         timeout_ms: 100,
+        binding: None,
     };
     let (attempt, lock) = (Some(go.id.clone()), SETTLE.to_owned());
     for n in 1..=5 {

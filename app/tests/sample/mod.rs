@@ -160,6 +160,7 @@ impl Log {
                             .to_owned(),
                     params: vec![Param::Text(lock.clone()), Param::Text(token.clone()), Param::Int(1500)],
                     timeout_ms: 200,
+                    binding: None,
                 },
             },
         );

@@ -1,7 +1,7 @@
 //! The commands that strategies send to stores, and the replies, as they appear in the event log.
 
 use borsh::{BorshDeserialize, BorshSerialize};
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::ids::{At, CommandId, Endpoint, LockName};
 
@@ -18,6 +18,32 @@ pub struct StoreCommand {
     pub text: String,
     pub params: Vec<Param>,
     pub timeout_ms: u64,
+    /// What the sender's lock is bound to. `None` if others can change it, as they can a row or a key.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub binding: Option<Binding>,
+}
+
+/// Something that holds a lock, and that only its owner can end.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Binding {
+    Transaction,
+    /// A session of Postgres or ZooKeeper, or a worker's registration at a Redis queue.
+    Session,
+}
+
+/// Reads a command from a log. Older logs have no `binding`, so it is recovered from the commands that they contain.
+pub(super) fn read<'de, D: Deserializer<'de>>(from: D) -> Result<StoreCommand, D::Error> {
+    let command = <StoreCommand as Deserialize>::deserialize(from)?;
+    let recovered = match (command.to, command.name.as_str(), command.text.as_str()) {
+        (Endpoint::Postgres, "begin", _) | (_, "release" | "rollback", "commit" | "rollback") => {
+            Some(Binding::Transaction)
+        }
+        (Endpoint::Redis(_) | Endpoint::ZooKeeper, "begin", _) => Some(Binding::Session),
+        (_, "acquire", text) if text.contains("pg_try_advisory_lock") => Some(Binding::Session),
+        _ => None,
+    };
+    Ok(StoreCommand { binding: command.binding.or(recovered), ..command })
 }
 
 /// A parameter of a command, or a value of a reply.

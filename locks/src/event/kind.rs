@@ -185,7 +185,7 @@ pub enum Kind {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         attempt: Option<AttemptId>,
         lock: LockName,
-        #[serde(flatten)]
+        #[serde(flatten, deserialize_with = "super::command::read")]
         command: StoreCommand,
     },
     /// A command was answered, or timed out.

@@ -13,21 +13,47 @@ use borsh::{BorshDeserialize, BorshSerialize};
 
 use super::catalog::Catalogs;
 use crate::action::{Action, Direction};
-use crate::event::{EffectAnswer, Event, Fault, Kind, Param, ProcessName, Reply};
+use crate::event::{Binding, EffectAnswer, Event, Fault, Kind, Param, ProcessName, Reply};
 use crate::ids::{AttemptId, CommandId, Endpoint, Slot};
 use crate::log_model::{Attempt, FaultSpan, Faults, Moment, Processes, SettledEffect, token_in};
 
-/// Commands that take a lock.
-const TAKES_LOCK: [&str; 2] = ["acquire", "rescue"];
-/// Commands that extend a grant or set its expiry.
-const CHANGES_GRANT: [&str; 2] = ["renew", "expire"];
-/// Commands that end a grant.
-const ENDS_GRANT: [&str; 3] = ["release", "complete", "rollback"];
+/// The commands that take a lock (`Acquire`, `Rescue`), change a grant (`Renew`, `Expire`) or end it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, BorshSerialize, BorshDeserialize)]
+pub(super) enum Verb {
+    #[default]
+    Acquire,
+    Rescue,
+    Renew,
+    Expire,
+    Release,
+    Complete,
+    Rollback,
+}
+
+impl Verb {
+    fn of(name: &str) -> Option<Verb> {
+        use Verb::*;
+        [Acquire, Rescue, Renew, Expire, Release, Complete, Rollback].into_iter().find(|verb| verb.name() == name)
+    }
+
+    /// The command's name in the log.
+    pub fn name(self) -> &'static str {
+        ["acquire", "rescue", "renew", "expire", "release", "complete", "rollback"][self as usize]
+    }
+
+    fn takes_lock(self) -> bool {
+        matches!(self, Verb::Acquire | Verb::Rescue)
+    }
+
+    fn ends_grant(self) -> bool {
+        matches!(self, Verb::Release | Verb::Complete | Verb::Rollback)
+    }
+}
 
 /// A command that takes a lock, or changes or ends a grant.
 #[derive(Clone, Debug, Default, PartialEq, BorshSerialize, BorshDeserialize)]
 pub(super) struct Command {
-    pub name: String,
+    pub verb: Verb,
     /// The store to which the command was sent.
     pub to: Option<Endpoint>,
     pub sent: Option<Moment>,
@@ -43,23 +69,20 @@ pub(super) struct Command {
     /// Whether the command ends the sender's own transaction. Such a command reports no affected rows, and cannot
     /// release another attempt's lock.
     ends_transaction: bool,
+    /// The id of the etcd lease that the command names. Such a command affects only the keys of this lease.
+    pub lease: Option<u64>,
 }
 
 impl Command {
     /// Whether the command may have changed another attempt's grant. A command that carries an owner token cannot do
     /// so, because the store checks the token.
     pub fn can_be_foreign(&self) -> bool {
-        !self.ends_transaction
-            && !self.has_token
-            && (CHANGES_GRANT.contains(&self.name.as_str()) || self.can_end_grant())
+        !self.ends_transaction && !self.has_token && !self.verb.takes_lock()
     }
 
+    /// Whether the command takes the lock if it takes effect. With an etcd lease, it only joins the waiting queue.
     pub fn can_take_lock(&self) -> bool {
-        TAKES_LOCK.contains(&self.name.as_str())
-    }
-
-    fn can_end_grant(&self) -> bool {
-        ENDS_GRANT.contains(&self.name.as_str())
+        self.verb.takes_lock() && self.lease.is_none()
     }
 
     /// Estimates when the store executed the command. Uses the time at which the proxy forwarded it, or else the
@@ -80,7 +103,7 @@ pub(super) struct AttemptFacts {
     pub began_us: u64,
     /// Whether the latest acquire command timed out, and no later `look` command confirmed the grant.
     pub is_grant_unconfirmed: bool,
-    /// Whether the attempt's lock is bound to its own transaction, session or lease, which no other attempt can end.
+    /// Whether the attempt's lock is bound to its own transaction or session, which no other attempt can end.
     pub is_session_bound: bool,
     pub has_sent_effect: bool,
     /// Whether the attempt's slot had already been removed from the schedule. A replica with an outdated timer still
@@ -118,7 +141,7 @@ impl AttemptFacts {
     }
 
     fn releases(&self, since_us: u64) -> impl Iterator<Item = (&Command, Moment)> {
-        let effective = self.commands.values().filter(|command| command.took_effect && command.can_end_grant());
+        let effective = self.commands.values().filter(|command| command.took_effect && command.verb.ends_grant());
         let executed = effective.filter_map(|command| Some((&**command, command.executed()?)));
         executed.filter(move |(_, at)| at.at_us >= since_us)
     }
@@ -229,18 +252,18 @@ impl Facts {
             Kind::EffectAnswered { attempt, answer, .. } if *answer != EffectAnswer::Unknown => {
                 self.attempt_mut(attempt, at).is_effect_settled = true;
             }
-            Kind::Sent { attempt: Some(attempt), command, .. } if command.name == "begin" => {
-                self.attempt_mut(attempt, at).is_session_bound = true;
-            }
             Kind::Sent { attempt: Some(attempt), command, .. } => {
-                if command.text.contains("pg_try_advisory_lock") {
+                if command.binding.is_some() {
                     self.attempt_mut(attempt, at).is_session_bound = true;
                 }
                 if let Some(known) = self.command_mut(attempt, command.command, &command.name, at) {
                     known.sent = Some(at);
                     known.to = Some(command.to);
                     known.has_token = command.params.iter().any(|param| token_in(param).is_some());
-                    known.ends_transaction = ["commit", "rollback"].contains(&command.text.as_str());
+                    known.ends_transaction = command.binding == Some(Binding::Transaction) && known.verb.ends_grant();
+                    if let (Endpoint::Etcd, Some(Param::Text(id))) = (command.to, command.params.last()) {
+                        known.lease = id.parse().ok();
+                    }
                 }
             }
             Kind::Answered { attempt: Some(attempt), command, name, reply, .. } => {
@@ -249,7 +272,7 @@ impl Facts {
                 if name == "look" && matches!(reply, Reply::Rows { .. }) {
                     self.attempt_mut(attempt, at).is_grant_unconfirmed = false;
                 }
-                if TAKES_LOCK.contains(&name.as_str()) {
+                if Verb::of(name).is_some_and(Verb::takes_lock) {
                     self.attempt_mut(attempt, at).is_grant_unconfirmed = *reply == Reply::Unknown;
                 }
                 if let Some(known) = self.command_mut(attempt, *command, name, at) {
@@ -283,13 +306,9 @@ impl Facts {
 
     /// Gets or creates a command's record. `None` if the command cannot acquire, change or end a grant.
     fn command_mut(&mut self, id: &AttemptId, command: CommandId, name: &str, at: Moment) -> Option<&mut Command> {
-        if ![&TAKES_LOCK[..], &CHANGES_GRANT, &ENDS_GRANT].iter().any(|names| names.contains(&name)) {
-            return None;
-        }
+        let verb = Verb::of(name)?;
         let command = self.attempt_mut(id, at).commands.entry(command).or_default();
-        if command.name.is_empty() {
-            name.clone_into(&mut command.name);
-        }
+        command.verb = verb;
         Some(command)
     }
 }

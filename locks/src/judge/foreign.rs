@@ -43,7 +43,7 @@ pub(super) fn find(view: &View) -> Vec<Finding> {
 
 fn acquisitions<'a>(view: &View<'a>) -> Acquisitions<'a> {
     let mut acquisitions = Acquisitions::new();
-    // Skip locks that are bound to a transaction, session or etcd lease, because no other attempt can change them.
+    // Skip locks that are bound to a transaction or session, because no other attempt can change them.
     for (id, attempt) in view.facts.attempts.iter().filter(|(_, attempt)| !attempt.is_session_bound) {
         let attempt = &**attempt;
         let Some(lock) = attempt.lock.as_deref() else { continue };
@@ -87,11 +87,14 @@ fn judge(id: &AttemptId, lock: &str, command: &Command, acquisitions: &[Acquisit
     if held.id == id || has_ended(executed.at_us) {
         return None;
     }
+    if command.lease.is_some() && held.attempt.commands.values().all(|own| own.lease != command.lease) {
+        return None;
+    }
     // Ignore keys that were not part of a grant. Deleting such a key harms no lock holder.
     let grant = held.attempt.granted.as_ref().filter(|grant| grant.nodes.contains(&store))?;
     let certain = last.certain && held.at.is_before(&executed) && !has_ended(executed.until_us);
     let (foreign, holder) = names(id, held.id);
-    let text = format!("{foreign}'s {} took effect on {holder}'s grant of {lock}", command.name);
+    let text = format!("{foreign}'s {} took effect on {holder}'s grant of {lock}", command.verb.name());
     let events = [Some(grant.at), command.passed.or(command.sent), command.answered];
     let events = events.into_iter().flatten().map(|at| at.seq).collect();
     Some(Finding { events, certain, from_us: executed.at_us, until_us: executed.until_us, text })

@@ -143,6 +143,7 @@ impl Log {
             text: String::new(),
             params: vec![Param::Null],
             timeout_ms: 200,
+            binding: None,
         };
         self.add(ms, by(attempt), Kind::Sent { attempt: Some(id(attempt)), lock: lock.clone(), command: sent });
         for direction in [Direction::Request, Direction::Reply] {

@@ -1,5 +1,6 @@
 //! Static facts about a strategy, which the web UI, the scenario parser and the lock observer need without running it.
 
+use crate::event::Binding;
 use crate::ids::{Endpoint, LockName, Slot};
 use crate::setup::Setup;
 
@@ -106,6 +107,16 @@ pub enum LockAt {
     EtcdQueue,
     /// The node with the lowest number under `/locks/NAME` in ZooKeeper.
     ZooKeeperQueue,
+}
+
+impl LockAt {
+    pub fn binding(self) -> Option<Binding> {
+        match self {
+            LockAt::RowLock | LockAt::JobRow => Some(Binding::Transaction),
+            LockAt::Advisory | LockAt::Queue | LockAt::ZooKeeperQueue => Some(Binding::Session),
+            _ => None,
+        }
+    }
 }
 
 /// Where a grant's epoch (its fencing token) comes from. Granted epochs are stored in the table `lock_epochs`.

@@ -249,6 +249,7 @@ impl Lab {
             text: wire.text.to_owned(),
             params: wire.params,
             timeout_ms,
+            binding: None,
         };
         let lock = "s".to_owned();
         self.record(name, Kind::Sent { attempt: attempt.clone(), lock: lock.clone(), command: stored });

@@ -181,6 +181,7 @@ impl Evidence {
             text: text.to_owned(),
             params,
             timeout_ms,
+            binding: None,
         };
         let lock = self.lock.clone();
         self.replica(replica, Kind::Sent { attempt: None, lock, command });

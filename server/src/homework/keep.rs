@@ -192,6 +192,7 @@ impl Log {
             text: format!("{what}, for {LEASE} ticks"),
             params: Vec::new(),
             timeout_ms: 0,
+            binding: None,
         };
         self.by(name, Kind::Sent { attempt: Some(attempt(name)), lock: SCHEDULE.to_owned(), command });
     }

@@ -87,6 +87,7 @@ impl Audit {
                 text: INSERT.to_owned(),
                 params: params.clone(),
                 timeout_ms: u64::try_from(self.timeout.as_millis()).unwrap_or(u64::MAX),
+                binding: None,
             },
         });
         let (context, attempt, lock) = (self.context.clone(), attempt.clone(), lock.clone());

@@ -244,6 +244,7 @@ mod tests {
                 text: String::new(),
                 params: Vec::new(),
                 timeout_ms: 200,
+                binding: None,
             },
         }
     }

@@ -78,6 +78,18 @@ fn refused_release_and_release_of_the_own_grant_are_not_foreign() {
     assert_eq!(log.verdict().foreign_releases, []);
 }
 
+/// B holds the lock under lease 2, and C waits behind it. A's release names its own lease, B's lease, or the lock.
+#[test]
+fn release_in_etcd_is_foreign_if_it_reaches_the_holders_key() {
+    for (target, foreign) in [("1", 0), ("2", 1), ("s", 1)] {
+        let mut log = Log::default();
+        log.due(1, "A.1.1", 1).due(1, "C.1.1", 1).etcd(10, "begin", "B.1.1", "60").etcd(20, "acquire", "B.1.1", "2");
+        log.granted(30, "B.1.1", None, Some(900)).at(Endpoint::Etcd);
+        log.etcd(40, "acquire", "C.1.1", "3").etcd(50, "renew", "C.1.1", "3").etcd(60, "release", "A.1.1", target);
+        assert_eq!(texts(&log.verdict().foreign_releases), ["A's release took effect on B's grant of s"][..foreign]);
+    }
+}
+
 /// A locks Redis node 1, and B locks the other four. Then A releases node 1.
 #[test]
 fn release_at_a_node_outside_the_holders_quorum_is_not_foreign() {

@@ -12,7 +12,7 @@ mod size;
 use super::*;
 use crate::action::{Action, Direction};
 use crate::event::{
-    EffectAnswer, EndReason, Fault, Kind, Param, ProcessName, ProcessState, Reply, Source, StoreCommand,
+    Binding, EffectAnswer, EndReason, Fault, Kind, Param, ProcessName, ProcessState, Reply, Source, StoreCommand,
 };
 use crate::ids::{CommandId, Endpoint, SinkName, Token};
 
@@ -136,7 +136,8 @@ impl Log {
         affected: u64,
     ) -> &mut Self {
         // A row lock is released by a commit, so the log names that command `release`.
-        let (name, text) = if name == "commit" { ("release", name) } else { (name, "") };
+        let binding = matches!(name, "begin" | "commit").then_some(Binding::Transaction);
+        let name = if name == "commit" { "release" } else { name };
         let (attempt_id, lock, name) = (id(attempt), "s".to_owned(), name.to_owned());
         let command = CommandId(self.events.len() as u32);
         let sent = StoreCommand {
@@ -144,9 +145,10 @@ impl Log {
             name: name.clone(),
             to,
             session: "s/lock".to_owned(),
-            text: text.to_owned(),
+            text: String::new(),
             params: vec![Param::Null],
             timeout_ms: 200,
+            binding,
         };
         self.add(
             ms[0],
@@ -167,6 +169,16 @@ impl Log {
         let reply = Reply::Rows { affected, row: Vec::new() };
         let kind = Kind::Answered { attempt: Some(attempt_id), lock, command, name, reply, took_us: 1 };
         self.add(ms[1], by(attempt), kind)
+    }
+
+    /// Logs a successful command to etcd, with its last parameter.
+    fn etcd(&mut self, ms: u64, name: &str, attempt: &str, param: &str) -> &mut Self {
+        let sent = self.events.len();
+        self.command_to(Endpoint::Etcd, name, attempt, [ms, ms + 2], Some(ms + 1), 1);
+        let Kind::Sent { command, .. } = &mut self.events[sent].kind else { unreachable!() };
+        command.params = vec![Param::Text(param.to_owned())];
+        command.binding = None;
+        self
     }
 
     fn ended(&mut self, ms: u64) -> &mut Self {

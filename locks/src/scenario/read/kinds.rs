@@ -26,7 +26,7 @@ pub(super) const KINDS: &[(&str, &[&str])] = &[
     ("strategy", &["attempt", "schedule", "from", "on", "to", "timer_ms"]),
     ("gate_reached", &["attempt", "gate", "text", "params"]),
     ("gate_passed", &["attempt", "gate"]),
-    ("sent", &["attempt", "lock", "command", "name", "to", "session", "text", "params", "timeout_ms"]),
+    ("sent", &["attempt", "lock", "command", "name", "to", "session", "text", "params", "timeout_ms", "binding"]),
     ("answered", &["attempt", "lock", "command", "name", "reply", "took_us"]),
     ("granted", &["attempt", "lock", "token", "epoch", "trusted_until_us", "nodes"]),
     ("extended", &["attempt", "trusted_until_us"]),

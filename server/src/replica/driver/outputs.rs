@@ -242,6 +242,7 @@ impl<S: Strategy> Driver<S> {
                 text: request.clone().unwrap_or_else(|| wire.text.to_owned()),
                 params: params.clone(),
                 timeout_ms,
+                binding: S::info().lock_at.binding(),
             },
         });
         let sent = lease_time_at(sent_us);
