@@ -507,6 +507,31 @@ fn try_of_five(log: &mut Log, at_ms: f64, go: &sample::SampleAttempt, answers: [
 }
 
 #[test]
+fn waiter_in_etcd_or_zookeeper_is_busy_while_another_is_in_front() {
+    let text = |text: &str| Param::Text(text.to_owned());
+    let etcd = |now, first| vec![Param::Int(now), text("token"), Param::Int(first)];
+    let zookeeper = [vec![text("a-1"), Param::Int(8)], vec![text("b-0"), text("a-1")], vec![text("a-1")]];
+    for (strategy, rows, busy) in
+        [("etcd-lease", [etcd(8, 7), etcd(9, 7), etcd(10, 8)], 2), ("zookeeper", zookeeper, 1)]
+    {
+        let mut log = Log::new(Setup { strategy: strategy.into(), ..Setup::live() });
+        let a = log.due(1000.0, "A", SETTLE);
+        for (name, row) in ["acquire", "look", "look"].into_iter().zip(rows) {
+            let kind = Kind::Answered {
+                attempt: Some(a.id.clone()),
+                lock: SETTLE.to_owned(),
+                command: locks::ids::CommandId(1),
+                name: name.to_owned(),
+                reply: Reply::Rows { affected: 1, row },
+                took_us: 1,
+            };
+            log.replica(1001.0, "A", kind);
+        }
+        assert_eq!(Stage::of(&log.events).replicas["A"].attempts[SETTLE].busy, busy, "{strategy}");
+    }
+}
+
+#[test]
 fn quorum_request_counts_as_one_try_and_the_winner_is_not_busy() {
     let mut log = Log::new(Setup { strategy: "redlock".into(), ..Setup::live() });
     let (a, b) = (log.due(1000.0, "A", SETTLE), log.due(1000.0, "B", SETTLE));

@@ -217,9 +217,13 @@ impl Stage {
                     }
                 }
             }
-            Kind::Answered { attempt: Some(id), name, reply, .. } if name == "acquire" => {
+            Kind::Answered { attempt: Some(id), name, reply, .. } if name == "acquire" || name == "look" => {
+                let lock_at = self.strategy().map(|info| info.lock_at);
+                let has_queue = matches!(lock_at, Some(LockAt::EtcdQueue | LockAt::ZooKeeperQueue));
                 let Some(attempt) = self.attempt_mut(id) else { return };
-                if attempt.record_reply(reply) {
+                if (name == "acquire" && attempt.record_reply(reply))
+                    || (has_queue && attempt.record_place(name, reply))
+                {
                     self.track.add_busy(id, at);
                 }
             }

@@ -100,6 +100,8 @@ pub struct AttemptView {
     is_asking: bool,
     /// Whether any store replied "busy" in the current acquire round.
     is_busy: bool,
+    /// The attempt's place in a waiting queue: the revision of its etcd key, or the name of its ZooKeeper node.
+    place: Option<Param>,
     pub gate: Option<Gate>,
     /// The command or effect that the attempt will send when it continues from its breakpoint.
     pub next_command: String,
@@ -130,6 +132,7 @@ impl AttemptView {
             busy: 0,
             is_asking: false,
             is_busy: false,
+            place: None,
             gate: None,
             next_command: String::new(),
             grant: None,
@@ -181,6 +184,22 @@ impl AttemptView {
         let is_first = means_busy(reply) && !std::mem::replace(&mut self.is_busy, true);
         self.busy += u32::from(is_first);
         is_first
+    }
+
+    /// Record a reply of a store that keeps a waiting queue. Such a store never refuses a request: the lock is busy if
+    /// the reply shows another waiter in front. Returns true in that case.
+    pub(super) fn record_place(&mut self, name: &str, reply: &Reply) -> bool {
+        let Reply::Rows { affected: 1.., row } = reply else { return false };
+        if name == "acquire" {
+            self.place = row.first().cloned();
+        }
+        let is_behind = match (&self.place, row.as_slice()) {
+            (Some(Param::Int(own)), [_, _, Param::Int(first)]) => first < own,
+            (Some(own), [_, behind @ ..]) => name == "look" && behind.contains(own),
+            _ => false,
+        };
+        self.busy += u32::from(is_behind);
+        is_behind
     }
 
     /// Clears the "busy" flag of the current acquire round, because a quorum granted the lock after all. Returns
