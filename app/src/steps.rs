@@ -38,7 +38,7 @@ pub fn next_steps(stage: &Stage, schedule: &str) -> Vec<NextStep> {
             (Process::Stopped, ..) => ("stopped".to_owned(), "Continue the replica first."),
             (Process::Dead, ..) => ("dead".to_owned(), "Start the replica first."),
             (_, Some(attempt), Some(gate)) => (format!("at gate {gate}"), attempt.next_command.as_str()),
-            (_, Some(attempt), None) if attempt.outcome.is_none() => {
+            (_, Some(attempt), None) if attempt.finished.is_none() => {
                 (attempt.machine.clone(), "The replica is running. Wait until it pauses at its next gate.")
             }
             _ => ("no slot".to_owned(), "Fire a slot: f"),

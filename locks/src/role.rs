@@ -1,13 +1,14 @@
 //! Computes each replica's role (holder, waiter or idle) from the event log. When the lab replays a recorded fault in
 //! another run, it picks the target by role, because a different replica may hold the lock there.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
 
 use crate::event::{Event, Kind, ProcessName, ProcessState};
-use crate::ids::{AttemptId, Gate, LockName};
+use crate::ids::AttemptId;
+use crate::log_model::Attempt;
 use crate::setup::Setup;
 use crate::strategy;
 
@@ -37,35 +38,21 @@ impl Role {
     }
 }
 
-/// An attempt that holds a lock or waits for it. This includes a holder whose process was killed.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Contender {
-    pub schedule: String,
-    pub lock: LockName,
-    /// When the attempt got the lock, in microseconds. `None` while it is waiting.
-    pub held_us: Option<u64>,
-    /// The time until which the replica believes that it holds the lock. `None` if the lock does not expire.
-    pub trusted_until_us: Option<u64>,
-    /// True from the grant of the lock until the attempt enters its critical section or stops at a breakpoint.
-    pub is_entering: bool,
-    /// Whether the replica's process was killed. The store may keep its lock until the lease expires.
-    pub is_gone: bool,
-}
-
-impl Contender {
-    /// Returns the time at which the attempt's lease expires. For a lock without a lease, returns the grant time plus
-    /// `setup.lease_ms`.
-    pub fn lease_over_us(&self, setup: &Setup) -> Option<u64> {
-        let has_lease = strategy::info(&setup.strategy.strategy).is_some_and(|info| info.has_lease);
-        let usual_us = self.held_us?.saturating_add(setup.lease_ms.saturating_mul(1000));
-        Some(self.trusted_until_us.filter(|_| has_lease).unwrap_or(usual_us))
-    }
+/// Returns the time at which the attempt's lease expires. For a lock without a lease, returns the grant time plus
+/// `setup.lease_ms`.
+pub fn lease_over_us(attempt: &Attempt, setup: &Setup) -> Option<u64> {
+    let has_lease = strategy::info(&setup.strategy.strategy).is_some_and(|info| info.has_lease);
+    let usual_us = attempt.held_us()?.saturating_add(setup.lease_ms.saturating_mul(1000));
+    Some(attempt.trusted_until_us().filter(|_| has_lease).unwrap_or(usual_us))
 }
 
 /// Tracks each replica's role (holder, waiter or idle) as events are added.
 #[derive(Clone, Debug, Default)]
 pub struct Roles {
-    parts: BTreeMap<AttemptId, Contender>,
+    /// The attempts that hold a lock or wait for it.
+    parts: BTreeMap<AttemptId, Attempt>,
+    /// The holders whose process was killed. The store may keep their lock until the lease expires.
+    killed: BTreeSet<AttemptId>,
 }
 
 impl Roles {
@@ -77,45 +64,19 @@ impl Roles {
 
     pub fn push(&mut self, event: &Event) {
         match &event.kind {
-            Kind::SlotDue { attempt, slot, lock, .. } | Kind::SlotTaken { attempt, slot, lock } => {
-                let part = Contender {
-                    schedule: slot.schedule.clone(),
-                    lock: lock.clone(),
-                    held_us: None,
-                    trusted_until_us: None,
-                    is_entering: false,
-                    is_gone: false,
-                };
-                self.parts.insert(attempt.clone(), part);
+            Kind::SlotDue { attempt, .. } | Kind::SlotTaken { attempt, .. } => {
+                self.parts.entry(attempt.clone()).or_default().apply(event);
             }
-            Kind::Granted { attempt, trusted_until_us, .. } => {
-                if let Some(part) = self.parts.get_mut(attempt) {
-                    part.held_us = Some(event.at_us);
-                    part.trusted_until_us = *trusted_until_us;
-                    part.is_entering = true;
-                }
-            }
-            Kind::Extended { attempt, trusted_until_us } => {
-                if let Some(part) = self.parts.get_mut(attempt) {
-                    part.trusted_until_us = Some(*trusted_until_us);
-                }
-            }
-            // Without a lock there is no grant. Every replica that reaches the critical section counts as a holder.
-            Kind::Entered { attempt, .. } | Kind::GateReached { attempt, gate: Gate::Enter, .. } => {
-                if let Some(part) = self.parts.get_mut(attempt) {
-                    part.held_us.get_or_insert(event.at_us);
-                    part.is_entering = false;
-                }
-            }
-            Kind::Finished { attempt, .. } => {
-                self.parts.remove(attempt);
-            }
+            Kind::Finished { attempt, .. } => drop(self.parts.remove(attempt)),
             Kind::Process { process: ProcessName::Replica(name), state: ProcessState::Gone, .. } => {
-                self.parts.retain(|attempt, part| attempt.replica != *name || part.held_us.is_some());
-                let own = self.parts.iter_mut().filter(|(attempt, _)| attempt.replica == *name);
-                own.for_each(|(_, part)| part.is_gone = true);
+                self.parts.retain(|attempt, part| attempt.replica != *name || part.held_us().is_some());
+                self.killed.extend(self.parts.keys().filter(|attempt| attempt.replica == *name).cloned());
             }
-            _ => {}
+            kind => {
+                if let Some(part) = kind.attempt().and_then(|attempt| self.parts.get_mut(attempt)) {
+                    part.apply(event);
+                }
+            }
         }
     }
 
@@ -123,22 +84,22 @@ impl Roles {
     pub fn parts<'a, 'n>(
         &'a self,
         replica: &'n str,
-    ) -> impl Iterator<Item = (&'a AttemptId, &'a Contender)> + use<'a, 'n> {
+    ) -> impl Iterator<Item = (&'a AttemptId, &'a Attempt)> + use<'a, 'n> {
         self.parts.iter().filter(move |(attempt, _)| attempt.replica == replica)
     }
 
     /// Finds the replica's attempt that holds or awaits the lock of `schedule`, or any lock if `schedule` is `None`.
     /// Prefers the attempt with the most recent grant.
-    pub fn part(&self, replica: &str, schedule: Option<&str>) -> Option<(&AttemptId, &Contender)> {
-        let mine = self.parts(replica).filter(|(_, part)| !part.is_gone);
-        mine.filter(|(_, part)| schedule.is_none_or(|schedule| part.schedule == schedule))
-            .max_by_key(|(_, part)| part.held_us)
+    pub fn part(&self, replica: &str, schedule: Option<&str>) -> Option<(&AttemptId, &Attempt)> {
+        let mine = self.parts(replica).filter(|(attempt, _)| !self.killed.contains(attempt));
+        mine.filter(|(_, part)| schedule.is_none() || part.schedule() == schedule)
+            .max_by_key(|(_, part)| part.held_us())
     }
 
     /// Returns the replica's role for the lock of `schedule`, or for any lock if `schedule` is `None`.
     pub fn role(&self, replica: &str, schedule: Option<&str>) -> Role {
         match self.part(replica, schedule) {
-            Some((_, part)) if part.held_us.is_some() => Role::Holder,
+            Some((_, part)) if part.held_us().is_some() => Role::Holder,
             Some(_) => Role::Waiter,
             None => Role::Idle,
         }
@@ -147,14 +108,16 @@ impl Roles {
     /// Whether the replica has `role` and a fault can be injected now. A holder qualifies only once it has entered its
     /// critical section. If it were paused earlier, it would never enter, and the run would miss the case under test.
     pub fn is_target(&self, replica: &str, schedule: Option<&str>, role: Role) -> bool {
-        self.role(replica, schedule) == role && !self.part(replica, schedule).is_some_and(|(_, part)| part.is_entering)
+        let is_entering =
+            |part: &Attempt| part.granted.is_some() && part.at_enter_us.is_none() && part.entered.is_none();
+        self.role(replica, schedule) == role && !self.part(replica, schedule).is_some_and(|(_, part)| is_entering(part))
     }
 
     /// If `attempt` is waiting for a lock, returns the attempt that holds this lock.
     pub fn holder_before(&self, attempt: &AttemptId) -> Option<&AttemptId> {
-        let waiting = self.parts.get(attempt).filter(|part| part.held_us.is_none())?;
-        let holds = |(other, part): &(&AttemptId, &Contender)| {
-            *other != attempt && part.lock == waiting.lock && part.held_us.is_some()
+        let waiting = self.parts.get(attempt).filter(|part| part.held_us().is_none())?;
+        let holds = |(other, part): &(&AttemptId, &Attempt)| {
+            *other != attempt && part.lock == waiting.lock && part.held_us().is_some()
         };
         self.parts.iter().find(holds).map(|(other, _)| other)
     }
@@ -164,7 +127,7 @@ impl Roles {
 mod tests {
     use super::*;
     use crate::event::Source;
-    use crate::ids::Slot;
+    use crate::ids::{Gate, Slot};
     use crate::machine::Outcome;
 
     fn under(strategy: &str) -> Setup {
@@ -231,7 +194,7 @@ mod tests {
         let roles = Roles::of(&[due(1, "A.1.1"), due(1, "B.1.1"), entered(2, "A.1.1"), entered(3, "B.1.1")]);
         assert_eq!([roles.role("A", None), roles.role("B", None)], [Role::Holder; 2]);
         let (_, part) = roles.part("A", None).unwrap();
-        assert_eq!(part.lease_over_us(&under("none")), Some(5_002), "the time that a lease would have taken");
+        assert_eq!(lease_over_us(part, &under("none")), Some(5_002), "the time that a lease would have taken");
     }
 
     #[test]
@@ -245,7 +208,7 @@ mod tests {
         let roles = Roles::of(&[due(1, "A.1.1"), granted(2, "A.1.1", Some(9)), event(3, gone)]);
         assert_eq!(roles.role("A", None), Role::Idle);
         let (_, part) = roles.parts("A").next().unwrap();
-        assert_eq!(part.lease_over_us(&under("pg-lease")), Some(9));
-        assert_eq!(part.lease_over_us(&under("pg-row-lock")), Some(5_002), "a row lock's time limit is not a lease");
+        assert_eq!(lease_over_us(part, &under("pg-lease")), Some(9));
+        assert_eq!(lease_over_us(part, &under("pg-row-lock")), Some(5_002), "a row lock's time limit is not a lease");
     }
 }

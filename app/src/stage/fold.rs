@@ -3,15 +3,14 @@
 use locks::action::Action;
 use locks::event::{Blame, Event, Kind, ProcessName, ProcessState, Source};
 use locks::ids::{AttemptId, Endpoint, Slot};
-use locks::log_model::LockReading;
-use locks::machine::TaskState;
+use locks::log_model::{LockReading, Moment};
 use locks::setup::{Setup, StrategyName};
 use locks::strategy::LockAt;
 
 use super::replica::{AttemptView, Process, Replica};
 use super::setup_period::SetupPeriod;
 use super::track::{Cause, CauseKind};
-use super::{Stage, replica, track, view};
+use super::{Stage, track, view};
 
 impl Stage {
     /// Apply the next event. Events that were already applied are ignored, so a stream may repeat some of them.
@@ -115,7 +114,7 @@ impl Stage {
             }
             ProcessState::Gone => {
                 replica.set_process(Process::Dead, at);
-                replica.end_attempts(at);
+                replica.end_attempts(Moment::of(event));
                 let leaving = replica.leaving;
                 self.track.end_stop(name, at);
                 self.track.end_replica(name, at);
@@ -149,12 +148,12 @@ impl Stage {
 
     fn push_replica_event(&mut self, event: &Event, name: &str, incarnation: u32) {
         let at = event.at_us;
-        let machine = match &event.kind {
-            Kind::Sent { attempt: Some(id), .. } | Kind::EffectSent { attempt: id, .. } => {
-                self.attempt_mut(id).map(|attempt| attempt.machine.clone())
-            }
-            _ => None,
-        };
+        let mut machine = None;
+        if let Some(attempt) = event.kind.attempt().and_then(|id| self.attempt_mut(id)) {
+            attempt.apply(event);
+            machine =
+                matches!(event.kind, Kind::Sent { .. } | Kind::EffectSent { .. }).then(|| attempt.machine.clone());
+        }
         self.wire.push_replica_event(event, name, incarnation, machine);
         self.topology.push_replica_event(event, name, incarnation);
         match &event.kind {
@@ -176,45 +175,17 @@ impl Stage {
                 let is_busy = replica
                     .attempts
                     .get(&slot.schedule)
-                    .is_some_and(|old| old.outcome.is_none() && old.id.incarnation == attempt.incarnation);
+                    .is_some_and(|old| old.finished.is_none() && old.id.incarnation == attempt.incarnation);
                 if !is_busy {
                     let new = AttemptView::new(attempt.clone(), slot.clone(), lock.clone(), at);
                     replica.attempts.insert(slot.schedule.clone(), new);
                 }
             }
-            Kind::SlotTaken { attempt, slot, lock } => {
-                if let Some(attempt) = self.attempt_mut(attempt) {
-                    (attempt.slot, attempt.lock) = (slot.clone(), lock.clone());
-                }
-            }
-            Kind::Task { attempt, to, .. } => {
-                if let Some(attempt) = self.attempt_mut(attempt) {
-                    attempt.move_to(*to, at);
-                }
-            }
-            Kind::Strategy { attempt: Some(attempt), to, .. } => {
-                if let Some(attempt) = self.attempt_mut(attempt) {
-                    attempt.machine.clone_from(to);
-                }
-            }
-            Kind::GateReached { attempt, gate, text, params } => {
-                if let Some(attempt) = self.attempt_mut(attempt) {
-                    attempt.gate = Some(gate.clone());
-                    attempt.next_command = view::rows::command(text, params);
-                }
-            }
-            Kind::GatePassed { attempt, .. } => {
-                if let Some(attempt) = self.attempt_mut(attempt) {
-                    attempt.gate = None;
-                }
-            }
-            Kind::Sent { attempt: Some(id), command, .. } => {
+            Kind::Sent { attempt: Some(id), command, .. } if command.name == "acquire" => {
                 let Some(attempt) = self.attempt_mut(id) else { return };
-                if command.name == "acquire" {
+                if attempt.record_request() {
                     let schedule = attempt.slot.schedule.clone();
-                    if attempt.record_request() {
-                        self.track.begin_wait(id, schedule, at);
-                    }
+                    self.track.begin_wait(id, schedule, at);
                 }
             }
             Kind::Answered { attempt: Some(id), name, reply, .. } if name == "acquire" || name == "look" => {
@@ -227,31 +198,14 @@ impl Stage {
                     self.track.add_busy(id, at);
                 }
             }
-            Kind::Granted { attempt: id, token, epoch, trusted_until_us, .. } => {
-                if let Some(attempt) = self.attempt_mut(id) {
-                    attempt.grant = Some(replica::Grant {
-                        at_us: at,
-                        token: token.clone(),
-                        epoch: *epoch,
-                        trusted_until_us: *trusted_until_us,
-                    });
-                    if attempt.clear_busy() {
-                        self.track.clear_last_busy(id);
-                    }
+            Kind::Granted { attempt: id, .. } => {
+                if self.attempt_mut(id).is_some_and(AttemptView::clear_busy) {
+                    self.track.clear_last_busy(id);
                 }
                 self.track.end_wait(id, at);
             }
-            Kind::Extended { attempt, trusted_until_us } => {
-                if let Some(grant) = self.attempt_mut(attempt).and_then(|attempt| attempt.grant.as_mut()) {
-                    grant.trusted_until_us = Some(*trusted_until_us);
-                }
-            }
             Kind::Entered { attempt: id, lock, epoch } => {
                 let Some(attempt) = self.attempt_mut(id) else { return };
-                attempt.entered_us = Some(at);
-                // Show the task as running now, although the replica reports `Running` only in its next event. This is
-                // needed because clicking an overlap moves the playhead to this `Entered` event.
-                attempt.move_to(TaskState::Running, at);
                 let (schedule, began_us) = (attempt.slot.schedule.clone(), attempt.began_us);
                 let elsewhere = began_us < self.store_us;
                 let is_hidden =
@@ -269,32 +223,11 @@ impl Stage {
                     is_hidden,
                 });
             }
-            Kind::EffectSent { attempt: id, slot, epoch, .. } => {
-                if let Some(attempt) = self.attempt_mut(id) {
-                    attempt.effect_sent_us = Some(at);
-                }
-                self.track.send_effect(id, slot, *epoch, at);
-            }
-            Kind::EffectAnswered { attempt: id, answer, .. } => {
-                if let Some(attempt) = self.attempt_mut(id) {
-                    attempt.effect = Some(answer.clone());
-                }
-                self.track.end_effect(id);
-            }
-            Kind::Left { attempt: id, why, .. } => {
-                if let Some(attempt) = self.attempt_mut(id) {
-                    attempt.left_us = Some(at);
-                    attempt.left_why = why.to_string();
-                }
-                self.track.end_section(id, at);
-            }
+            Kind::EffectSent { attempt: id, slot, epoch, .. } => self.track.send_effect(id, slot, *epoch, at),
+            Kind::EffectAnswered { attempt: id, .. } => self.track.end_effect(id),
+            Kind::Left { attempt: id, .. } => self.track.end_section(id, at),
             Kind::Trouble { problem } => self.trouble = Some((event.seq, problem.clone())),
-            Kind::Finished { attempt: id, outcome, why, .. } => {
-                if let Some(attempt) = self.attempt_mut(id) {
-                    attempt.finish(*outcome, &why.to_string(), at);
-                }
-                self.track.end_wait(id, at);
-            }
+            Kind::Finished { attempt: id, .. } => self.track.end_wait(id, at),
             _ => {}
         }
     }

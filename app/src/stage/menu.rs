@@ -116,7 +116,7 @@ fn replica_entries(stage: &Stage, name: &str) -> Vec<Entry> {
     if process != Process::Dead {
         list.extend(act(Action::Kill));
     }
-    let has_attempt = replica.attempts.values().any(|attempt| attempt.outcome.is_none());
+    let has_attempt = replica.attempts.values().any(|attempt| attempt.finished.is_none());
     if has_attempt && !matches!(process, Process::Dead | Process::Stopped) {
         list.extend(act(Action::Cancel));
     }

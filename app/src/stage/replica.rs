@@ -1,17 +1,18 @@
 //! Replicas: the state of their processes, and what they believe about their latest attempts.
 //!
-//! Attempts are tracked separately from [`locks::log_model`], because the UI needs an attempt's state at one moment,
-//! and treats a kill as the end of the attempt. Only the latest attempt of each cron schedule is kept, because this
-//! state is copied into every page and every checkpoint.
+//! Only the latest attempt of each cron schedule is kept, because this state is copied into every page and every
+//! checkpoint. A kill counts as the end of the attempt's critical section.
 
 use std::collections::BTreeMap;
+use std::ops::Deref;
 
 use borsh::{BorshDeserialize, BorshSerialize};
 
-use locks::event::{EffectAnswer, Param, Reply, Schedule};
+use locks::event::{Event, Kind, Param, Reply, Schedule};
 use locks::ids::{AttemptId, Gate, LockName, Slot, Token};
 use locks::judge::Job;
-use locks::machine::{Outcome, TaskState};
+use locks::log_model::{Attempt, Moment};
+use locks::machine::TaskState;
 
 /// The state of a process.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
@@ -25,7 +26,7 @@ pub enum Process {
     Dead,
 }
 
-#[derive(Clone, Debug, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
+#[derive(Clone, Debug, Default, PartialEq, BorshSerialize, BorshDeserialize)]
 pub struct Replica {
     /// Counts how many times the replica's process has been started.
     pub incarnation: u32,
@@ -50,11 +51,11 @@ impl Replica {
     }
 
     /// Ends all open critical sections. Called when the replica's process is killed.
-    pub(super) fn end_attempts(&mut self, at_us: u64) {
+    pub(super) fn end_attempts(&mut self, at: Moment) {
         for attempt in self.attempts.values_mut() {
             if attempt.is_inside() {
-                attempt.left_us = Some(at_us);
-                "killed".clone_into(&mut attempt.left_why);
+                attempt.attempt.left = Some(at);
+                "killed".clone_into(&mut attempt.why);
             }
             attempt.gate = None;
         }
@@ -66,21 +67,12 @@ impl Replica {
     }
 }
 
-/// A lock grant that a replica believes it holds.
-#[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
-pub struct Grant {
-    /// When the lock was granted, in microseconds.
-    pub at_us: u64,
-    pub token: Token,
-    pub epoch: Option<u64>,
-    /// When the replica stops trusting the grant, in microseconds. `None` if the grant does not expire.
-    pub trusted_until_us: Option<u64>,
-}
-
-/// An attempt as its replica sees it. Times are in microseconds.
-#[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
+/// An attempt as its replica sees it. Times are in microseconds. Dereferences to the [`Attempt`].
+#[derive(Clone, Debug, PartialEq, BorshSerialize, BorshDeserialize)]
 pub struct AttemptView {
+    attempt: Attempt,
     pub id: AttemptId,
+    /// The slot and the lock are always known here, unlike in [`Attempt`].
     pub slot: Slot,
     /// The lock that the attempt competes for.
     pub lock: LockName,
@@ -105,21 +97,23 @@ pub struct AttemptView {
     pub gate: Option<Gate>,
     /// The command or effect that the attempt will send when it continues from its breakpoint.
     pub next_command: String,
-    pub grant: Option<Grant>,
-    pub entered_us: Option<u64>,
-    pub left_us: Option<u64>,
-    pub left_why: String,
-    pub effect_sent_us: Option<u64>,
-    /// Whether the receiver accepted or rejected the attempt's effect. `None` until the answer arrives.
-    pub effect: Option<EffectAnswer>,
-    pub outcome: Option<Outcome>,
-    /// The reason for the outcome, in a few words.
+    pub token: Option<Token>,
+    /// The reason for the outcome, or before that for leaving the critical section, in a few words.
     pub why: String,
+}
+
+impl Deref for AttemptView {
+    type Target = Attempt;
+
+    fn deref(&self) -> &Attempt {
+        &self.attempt
+    }
 }
 
 impl AttemptView {
     pub(super) fn new(id: AttemptId, slot: Slot, lock: LockName, at_us: u64) -> AttemptView {
         AttemptView {
+            attempt: Attempt::default(),
             id,
             slot,
             lock,
@@ -135,13 +129,7 @@ impl AttemptView {
             place: None,
             gate: None,
             next_command: String::new(),
-            grant: None,
-            entered_us: None,
-            left_us: None,
-            left_why: String::new(),
-            effect_sent_us: None,
-            effect: None,
-            outcome: None,
+            token: None,
             why: String::new(),
         }
     }
@@ -150,8 +138,7 @@ impl AttemptView {
     /// old to show that the attempt has lost the lock. If the strategy has no lock, entering the critical section
     /// counts as the grant.
     pub fn had_grant_at(&self, read_us: u64) -> bool {
-        let granted_us = self.grant.as_ref().map(|grant| grant.at_us);
-        read_us >= granted_us.or(self.entered_us).unwrap_or(self.since_us)
+        read_us >= self.granted_us().or(self.entered_us()).unwrap_or(self.since_us)
     }
 
     /// Whether both attempts work on the same job, even under different lock names. The verdict uses the same rule to
@@ -160,12 +147,28 @@ impl AttemptView {
         Job::of_lock(&self.lock).collides(Job::of_lock(&other.lock))
     }
 
-    pub fn is_inside(&self) -> bool {
-        self.entered_us.is_some() && self.left_us.is_none()
-    }
-
-    pub fn epoch(&self) -> Option<u64> {
-        self.grant.as_ref().and_then(|grant| grant.epoch)
+    pub(super) fn apply(&mut self, event: &Event) {
+        self.attempt.apply(event);
+        match &event.kind {
+            Kind::SlotTaken { slot, lock, .. } => (self.slot, self.lock) = (slot.clone(), lock.clone()),
+            Kind::Task { to, .. } => self.move_to(*to, event.at_us),
+            Kind::Strategy { to, .. } => self.machine.clone_from(to),
+            Kind::GateReached { gate, text, params, .. } => {
+                self.gate = Some(gate.clone());
+                self.next_command = super::view::rows::command(text, params);
+            }
+            Kind::GatePassed { .. } => self.gate = None,
+            Kind::Granted { token, .. } => self.token = Some(token.clone()),
+            // Show the task as running now, although the replica reports `Running` only in its next event. This is
+            // needed because clicking an overlap moves the playhead to this `Entered` event.
+            Kind::Entered { .. } => self.move_to(TaskState::Running, event.at_us),
+            Kind::Left { why, .. } => self.why = why.to_string(),
+            Kind::Finished { outcome, why, .. } => {
+                self.why = why.to_string();
+                self.move_to(outcome.state().unwrap_or(self.state), event.at_us);
+            }
+            _ => {}
+        }
     }
 
     /// Record an acquire request. Returns true for the attempt's very first request.
@@ -210,19 +213,11 @@ impl AttemptView {
         outvoted
     }
 
-    pub(super) fn move_to(&mut self, state: TaskState, at_us: u64) {
+    fn move_to(&mut self, state: TaskState, at_us: u64) {
         if self.state != state {
             self.state = state;
             self.path.push(state);
             self.since_us = at_us;
-        }
-    }
-
-    pub(super) fn finish(&mut self, outcome: Outcome, why: &str, at_us: u64) {
-        self.outcome = Some(outcome);
-        why.clone_into(&mut self.why);
-        if let Some(state) = outcome.state() {
-            self.move_to(state, at_us);
         }
     }
 }

@@ -388,6 +388,32 @@ pub enum Kind {
     },
 }
 
+impl Kind {
+    /// The attempt that a replica or a sink reports on.
+    pub fn attempt(&self) -> Option<&AttemptId> {
+        match self {
+            Kind::Sent { attempt, .. } | Kind::Answered { attempt, .. } | Kind::Strategy { attempt, .. } => {
+                attempt.as_ref()
+            }
+            Kind::SlotDue { attempt, .. }
+            | Kind::SlotTaken { attempt, .. }
+            | Kind::Task { attempt, .. }
+            | Kind::GateReached { attempt, .. }
+            | Kind::GatePassed { attempt, .. }
+            | Kind::Granted { attempt, .. }
+            | Kind::Extended { attempt, .. }
+            | Kind::Entered { attempt, .. }
+            | Kind::WorkEnded { attempt, .. }
+            | Kind::EffectSent { attempt, .. }
+            | Kind::EffectAnswered { attempt, .. }
+            | Kind::EffectSettled { attempt, .. }
+            | Kind::Left { attempt, .. }
+            | Kind::Finished { attempt, .. } => Some(attempt),
+            _ => None,
+        }
+    }
+}
+
 /// Why a run ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(rename_all = "snake_case")]

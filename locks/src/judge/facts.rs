@@ -105,15 +105,11 @@ pub(super) struct AttemptFacts {
     pub is_grant_unconfirmed: bool,
     /// Whether the attempt's lock is bound to its own transaction or session, which no other attempt can end.
     pub is_session_bound: bool,
-    pub has_sent_effect: bool,
     /// Whether the attempt's slot had already been removed from the schedule. A replica with an outdated timer still
     /// starts such an attempt.
     pub is_slot_removed: bool,
-    /// Whether the sink has accepted or rejected the attempt's effect.
-    pub is_effect_settled: bool,
-    /// The number of breakpoints at which the attempt waits. There can be two, because the lease renewal and the job's
-    /// work can each wait at a breakpoint.
-    pub gates: u32,
+    /// Whether the sink has reported that it rejected the attempt's effect.
+    is_effect_rejected: bool,
     /// The attempt's lock commands. Boxed to save memory: a map reserves room for unused entries, and the browser keeps
     /// many copies of these facts.
     pub commands: BTreeMap<CommandId, Box<Command>>,
@@ -146,10 +142,15 @@ impl AttemptFacts {
         executed.filter(move |(_, at)| at.at_us >= since_us)
     }
 
+    /// Whether the attempt sent an effect that the sink has neither answered nor rejected.
+    pub fn has_unsettled_effect(&self) -> bool {
+        let is_answered = !matches!(self.effect_answer, None | Some(EffectAnswer::Unknown));
+        self.effect_sent_us.is_some() && !is_answered && !self.is_effect_rejected
+    }
+
     /// Whether the replica's own deadline for the grant had passed before `at_us`.
     pub fn has_expired(&self, at_us: u64) -> bool {
-        let trusted_until_us = self.granted.as_ref().and_then(|grant| grant.trusted_until_us);
-        trusted_until_us.is_some_and(|until_us| until_us < at_us)
+        self.trusted_until_us().is_some_and(|until_us| until_us < at_us)
     }
 
     /// Whether the attempt's grant had expired or been released before `at_us`.
@@ -221,7 +222,7 @@ impl Facts {
                 if let Some(due) = self.attempt_mut(attempt, at).slot.clone() {
                     self.fired.entry(due).or_insert(FiredSlot { at_us: event.at_us, replicas: u32::MAX });
                 }
-                self.apply_to_attempt(&event.kind, at);
+                self.apply_to_attempt(event, at);
             }
             Kind::StepBegan { action: Action::Reset, .. } => self.resets_us.push(event.at_us),
             Kind::SlotFired { slot, to, .. } => {
@@ -232,26 +233,13 @@ impl Facts {
             Kind::EffectSettled { answer: EffectAnswer::Accepted, .. } => {
                 self.accepted.extend(SettledEffect::of(event));
             }
-            Kind::EffectSettled { attempt, .. } => self.attempt_mut(attempt, at).is_effect_settled = true,
-            kind => self.apply_to_attempt(kind, at),
+            Kind::EffectSettled { attempt, .. } => self.attempt_mut(attempt, at).is_effect_rejected = true,
+            _ => self.apply_to_attempt(event, at),
         }
     }
 
-    fn apply_to_attempt(&mut self, kind: &Kind, at: Moment) {
-        if let Some(id) = Attempt::changed_by(kind) {
-            self.attempt_mut(id, at).attempt.apply(kind, at);
-            return;
-        }
-        match kind {
-            Kind::GateReached { attempt, .. } => self.attempt_mut(attempt, at).gates += 1,
-            Kind::GatePassed { attempt, .. } => {
-                let attempt = self.attempt_mut(attempt, at);
-                attempt.gates = attempt.gates.saturating_sub(1);
-            }
-            Kind::EffectSent { attempt, .. } => self.attempt_mut(attempt, at).has_sent_effect = true,
-            Kind::EffectAnswered { attempt, answer, .. } if *answer != EffectAnswer::Unknown => {
-                self.attempt_mut(attempt, at).is_effect_settled = true;
-            }
+    fn apply_to_attempt(&mut self, event: &Event, at: Moment) {
+        match &event.kind {
             Kind::Sent { attempt: Some(attempt), command, .. } => {
                 if command.binding.is_some() {
                     self.attempt_mut(attempt, at).is_session_bound = true;
@@ -293,7 +281,12 @@ impl Facts {
                     known.passed = Some(at);
                 }
             }
-            _ => {}
+            Kind::Task { .. } | Kind::Strategy { .. } | Kind::WorkEnded { .. } => {}
+            kind => {
+                if let Some(id) = kind.attempt() {
+                    self.attempt_mut(id, at).attempt.apply(event);
+                }
+            }
         }
     }
 

@@ -2,7 +2,8 @@
 //! command's time is when the proxy forwarded it, not when the replica sent it.
 //!
 //! Each store is judged separately, because a command affects only one store. A command from that store's latest holder
-//! is never foreign. Neither is a command with a token, because the store rejects a token that does not match.
+//! is never foreign. Neither is a command with a token, because the store rejects a token that does not match, nor
+//! one that names another etcd lease than the holder's.
 
 use std::collections::BTreeMap;
 

@@ -233,7 +233,7 @@ pub struct Finding {
 
 impl Finding {
     /// The sequence number of the finding's last event.
-    fn completed_by(&self) -> u64 {
+    pub fn completed_by(&self) -> u64 {
         self.events.last().copied().unwrap_or_default()
     }
 }

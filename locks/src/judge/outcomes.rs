@@ -18,7 +18,7 @@ pub(super) fn by_replica(view: &View) -> BTreeMap<String, Vec<Outcome>> {
         if attempt.finished.is_some_and(|(_, finished)| finished.at_us < view.done_us) {
             continue;
         }
-        let outcome = attempt.finished.map_or(Outcome::Open, |(outcome, _)| outcome);
+        let outcome = attempt.outcome().unwrap_or(Outcome::Open);
         by_replica.entry(&id.replica).or_default().insert((slot.fire_ms, slot, id), outcome);
     }
     let outcomes =
@@ -61,7 +61,7 @@ pub(super) fn slots_without_effect(view: &View) -> (Vec<Slot>, Vec<Slot>) {
         attempts.total += 1;
         let gone = facts.processes.of_attempt(id).and_then(|process| process.gone);
         // An effect that was sent can arrive even if its sender is gone.
-        let is_unsettled = attempt.has_sent_effect && !attempt.is_effect_settled;
+        let is_unsettled = attempt.has_unsettled_effect();
         attempts.has_unsettled_effect |= is_unsettled;
         let may_arrive = is_unsettled && facts.can_still_arrive(GRACE_US);
         match attempt.finished.map(|(_, finished)| finished).or(gone).filter(|_| !may_arrive) {

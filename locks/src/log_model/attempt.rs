@@ -4,8 +4,8 @@
 use borsh::{BorshDeserialize, BorshSerialize};
 
 use super::Moment;
-use crate::event::Kind;
-use crate::ids::{AttemptId, Endpoint, LockName, Slot};
+use crate::event::{EffectAnswer, Event, Kind};
+use crate::ids::{Endpoint, Gate, LockName, Slot};
 use crate::machine::Outcome;
 
 /// The lock that an attempt was granted.
@@ -27,8 +27,16 @@ pub struct Attempt {
     /// The lock for which the attempt competes.
     pub lock: Option<LockName>,
     pub granted: Option<Grant>,
+    /// The number of breakpoints at which the attempt waits. There can be two, because the lease renewal and the job's
+    /// work can each wait at a breakpoint.
+    pub gates: u32,
+    /// When the attempt reached the breakpoint `enter`, in microseconds.
+    pub at_enter_us: Option<u64>,
     /// When the attempt entered its critical section.
     pub entered: Option<Moment>,
+    pub effect_sent_us: Option<u64>,
+    /// The answer to the attempt's effect, as the replica received it.
+    pub effect_answer: Option<EffectAnswer>,
     /// When the attempt left its critical section.
     pub left: Option<Moment>,
     pub finished: Option<(Outcome, Moment)>,
@@ -39,25 +47,48 @@ impl Attempt {
         self.granted.as_ref()?.epoch
     }
 
-    /// Returns the id of the attempt that the event affects. The caller should then call [`Attempt::apply`] on that
-    /// attempt.
-    pub fn changed_by(kind: &Kind) -> Option<&AttemptId> {
-        match kind {
-            Kind::SlotDue { attempt, .. }
-            | Kind::SlotTaken { attempt, .. }
-            | Kind::Granted { attempt, .. }
-            | Kind::Extended { attempt, .. }
-            | Kind::Entered { attempt, .. }
-            | Kind::Left { attempt, .. }
-            | Kind::Finished { attempt, .. } => Some(attempt),
-            _ => None,
-        }
+    pub fn trusted_until_us(&self) -> Option<u64> {
+        self.granted.as_ref()?.trusted_until_us
+    }
+
+    /// When the attempt got the lock. Without a lock there is no grant, so reaching the critical section counts.
+    pub fn held_us(&self) -> Option<u64> {
+        self.granted_us().or(self.at_enter_us).or(self.entered_us())
+    }
+
+    pub fn granted_us(&self) -> Option<u64> {
+        self.granted.as_ref().map(|grant| grant.at.at_us)
+    }
+
+    pub fn entered_us(&self) -> Option<u64> {
+        self.entered.map(|at| at.at_us)
+    }
+
+    pub fn finished_us(&self) -> Option<u64> {
+        self.finished.map(|(_, at)| at.at_us)
+    }
+
+    pub fn left_us(&self) -> Option<u64> {
+        self.left.map(|at| at.at_us)
+    }
+
+    pub fn is_inside(&self) -> bool {
+        self.entered.is_some() && self.left.is_none()
+    }
+
+    pub fn outcome(&self) -> Option<Outcome> {
+        self.finished.map(|(outcome, _)| outcome)
+    }
+
+    pub fn schedule(&self) -> Option<&str> {
+        self.slot.as_ref().map(|slot| slot.schedule.as_str())
     }
 
     /// Updates the attempt from one of its events. A log segment may begin after the attempt's `SlotDue` event, so the
     /// slot and the lock are also read from some later events.
-    pub fn apply(&mut self, kind: &Kind, at: Moment) {
-        match kind {
+    pub fn apply(&mut self, event: &Event) {
+        let at = Moment::of(event);
+        match &event.kind {
             Kind::SlotDue { slot, lock, .. } | Kind::SlotTaken { slot, lock, .. } => {
                 self.slot = Some(slot.clone());
                 self.lock = Some(lock.clone());
@@ -76,6 +107,13 @@ impl Attempt {
                 self.lock = Some(lock.clone());
                 self.entered = Some(at);
             }
+            Kind::GateReached { gate, .. } => {
+                self.gates += 1;
+                self.at_enter_us = self.at_enter_us.or((*gate == Gate::Enter).then_some(at.at_us));
+            }
+            Kind::GatePassed { .. } => self.gates = self.gates.saturating_sub(1),
+            Kind::EffectSent { .. } => self.effect_sent_us = Some(at.at_us),
+            Kind::EffectAnswered { answer, .. } => self.effect_answer = Some(answer.clone()),
             Kind::Left { .. } => self.left = Some(at),
             Kind::Finished { slot, outcome, .. } => {
                 self.slot = Some(slot.clone());

@@ -1,7 +1,7 @@
 //! Tracks attempts, replica processes and faults by reading a log one event at a time.
 //!
-//! The judge and the lesson's task checks both build on these types. Events may arrive late (by seconds, if a replica
-//! is paused), so nothing here depends on the order in which events of different sources arrive.
+//! Whatever follows attempts builds on these types. Events may arrive late (by seconds, if a replica is paused), so
+//! nothing here depends on the order in which events of different sources arrive.
 //!
 //! - [`Attempt`]: slot, lock, grant, critical section and outcome of one attempt.
 //! - [`Processes`]: the processes of all replicas.

@@ -1,12 +1,13 @@
 //! Determines from the event log which replicas were hit by faults. Runs of one scenario under several strategies are
 //! comparable only if each fault hits a replica in the same role, such as the lock holder.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use locks::action::{Action, Advance};
 use locks::event::{Event, Fault, Kind, ProcessName};
 use locks::ids::{AttemptId, Gate};
+use locks::log_model::Attempt;
 use locks::role::{Role, Roles};
 use locks::strategy::{self, LockAt};
 
@@ -48,10 +49,7 @@ struct Reader {
     has_lock: bool,
     /// The action of the scenario step that is in progress.
     current: Option<Action>,
-    /// All attempts that ever had the lock.
-    holders: BTreeSet<AttemptId>,
-    /// Every replica's attempts to run the job, oldest first.
-    attempts: Vec<AttemptId>,
+    attempts: BTreeMap<AttemptId, Attempt>,
     /// Lock holders that the current step is about to pause or kill. Each is moved to `stopped` when its fault begins.
     targets: Vec<AttemptId>,
     /// Holders that were paused or killed, with the time at which their process had certainly stopped.
@@ -80,13 +78,6 @@ impl Reader {
                 let targets = self.targets.extract_if(.., |attempt| attempt.replica == *name);
                 self.stopped.extend(targets.map(|attempt| (attempt, until_us)));
             }
-            Kind::SlotDue { attempt, .. } => self.attempts.push(attempt.clone()),
-            Kind::Granted { attempt, .. } | Kind::Entered { attempt, .. } => {
-                self.holders.insert(attempt.clone());
-            }
-            Kind::GateReached { attempt, gate: Gate::Enter, .. } => {
-                self.holders.insert(attempt.clone());
-            }
             Kind::Left { attempt, .. } => {
                 let until_us =
                     self.stopped.iter().find(|(stopped, _)| stopped == attempt).map(|(_, until_us)| *until_us);
@@ -99,6 +90,9 @@ impl Reader {
             _ => {}
         }
         self.roles.push(event);
+        if let Some(id) = event.kind.attempt() {
+            self.attempts.entry(id.clone()).or_default().apply(event);
+        }
     }
 
     fn record_fault(&mut self, action: &Action) {
@@ -114,7 +108,7 @@ impl Reader {
             if !self.hits.faults.contains(&text) {
                 self.hits.faults.push(text);
             }
-            let part = self.roles.part(name, None).filter(|(_, part)| part.held_us.is_some());
+            let part = self.roles.part(name, None).filter(|(_, part)| part.held_us().is_some());
             if matches!(action, Action::Pause(_) | Action::Kill(_)) {
                 self.targets.extend(part.map(|(attempt, _)| attempt.clone()));
             }
@@ -128,8 +122,8 @@ impl Reader {
             return;
         }
         for name in names {
-            let newest = self.attempts.iter().rfind(|attempt| attempt.replica == *name);
-            if newest.is_some_and(|attempt| !self.holders.contains(attempt)) {
+            let newest = self.attempts.iter().rfind(|(id, _)| id.replica == *name);
+            if newest.is_some_and(|(_, attempt)| attempt.held_us().is_none()) {
                 self.hits.locked_out.insert(name.clone());
             }
         }

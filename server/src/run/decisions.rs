@@ -52,7 +52,7 @@ impl Position {
         let replicas = at_rest.map(|(name, replica)| {
             let waits = replica.attempts.values().map(|one| {
                 let gates = one.at.iter().map(|(gate, _)| gate.clone()).collect();
-                (gates, one.outcome)
+                (gates, one.progress.outcome())
             });
             (name.clone(), waits.collect())
         });

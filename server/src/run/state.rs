@@ -2,15 +2,14 @@
 //! the store last reported about each lock. The runner, the actions and the observer read this state instead of keeping
 //! their own.
 //!
-//! [`RunState`] does not use [`locks::log_model`], which keeps the full history of every attempt. `RunState` applies
-//! events in arrival order, and tracks only processes and active attempts. It also numbers each stop at a breakpoint,
-//! and remembers the work duration that was configured when each slot fired.
+//! [`RunState`] applies events in arrival order, and keeps only processes and active attempts. It also numbers each
+//! stop at a breakpoint, and remembers the work duration that was configured when each slot fired.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 
 use locks::event::{Event, Kind, ProcessName, ProcessState, Schedule, Source, Why};
 use locks::ids::{AttemptId, Endpoint, Gate, LockName, Slot, Token};
-use locks::log_model::token_in;
+use locks::log_model::{Attempt, token_in};
 use locks::machine::{LockState, Outcome};
 use locks::setup::Setup;
 use locks::strategy::LockAt;
@@ -80,11 +79,9 @@ pub struct SessionState {
     pub opened_us: u64,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct AttemptState {
-    pub slot: Slot,
-    /// The lock that the attempt competes for.
-    pub lock: LockName,
+    pub progress: Attempt,
     /// The breakpoints at which the attempt is stopped, oldest first, each with the stop's id. There can be two,
     /// because lease renewal runs concurrently and has its own breakpoint.
     pub at: VecDeque<(Gate, u64)>,
@@ -92,7 +89,6 @@ pub struct AttemptState {
     work_us: u64,
     /// When the job is due to finish, as an event timestamp in microseconds. `None` if the job is not running.
     pub works_until_us: Option<u64>,
-    pub outcome: Option<Outcome>,
 }
 
 /// What the store last reported about a lock.
@@ -128,12 +124,12 @@ impl ReplicaState {
     /// Whether the replica has nothing to do: each of its attempts has finished or is stopped at a breakpoint.
     pub fn is_idle(&self) -> bool {
         self.fired.is_empty()
-            && self.attempts.values().all(|attempt| attempt.outcome.is_some() || !attempt.at.is_empty())
+            && self.attempts.values().all(|attempt| attempt.progress.finished.is_some() || !attempt.at.is_empty())
     }
 
     /// Whether the replica has a pending slot or an unfinished attempt.
     pub fn has_next(&self) -> bool {
-        !self.fired.is_empty() || self.attempts.values().any(|attempt| attempt.outcome.is_none())
+        !self.fired.is_empty() || self.attempts.values().any(|attempt| attempt.progress.finished.is_none())
     }
 }
 
@@ -229,7 +225,7 @@ impl RunState {
                     }
                 }
             }
-            Kind::SlotDue { attempt, slot, lock, .. } => {
+            Kind::SlotDue { attempt, slot, .. } => {
                 // Use the work duration that was configured when the slot fired.
                 let work_us = match replica.fired.iter().position(|fired| fired.slot == *slot) {
                     Some(at) => replica.fired.remove(at).work_us,
@@ -237,54 +233,27 @@ impl RunState {
                 };
                 // Forget this schedule's finished attempts. Once a new slot is due, they no longer wait at the
                 // breakpoint `done`.
-                replica.attempts.retain(|_, old| old.outcome.is_none() || old.slot.schedule != slot.schedule);
-                let new = AttemptState {
-                    slot: slot.clone(),
-                    lock: lock.clone(),
-                    at: VecDeque::new(),
-                    work_us,
-                    works_until_us: None,
-                    outcome: None,
-                };
-                replica.attempts.insert(attempt.clone(), new);
+                replica.attempts.retain(|_, old| {
+                    old.progress.finished.is_none() || old.progress.schedule() != Some(&slot.schedule)
+                });
+                replica.attempts.insert(attempt.clone(), AttemptState { work_us, ..AttemptState::default() });
             }
-            Kind::SlotTaken { attempt, slot, lock } => {
-                if let Some(attempt) = replica.attempts.get_mut(attempt) {
-                    (attempt.slot, attempt.lock) = (slot.clone(), lock.clone());
-                }
-            }
-            Kind::GateReached { attempt, gate, .. } => {
-                self.gates += 1;
-                if let Some(attempt) = replica.attempts.get_mut(attempt) {
-                    attempt.at.push_back((gate.clone(), self.gates));
-                }
-            }
-            Kind::GatePassed { attempt, gate } => {
-                if let Some(attempt) = replica.attempts.get_mut(attempt)
-                    && let Some(place) = attempt.at.iter().position(|(at, _)| at == gate)
-                {
+            Kind::GateReached { .. } => self.gates += 1,
+            Kind::GatePassed { attempt, gate: Gate::Done } => drop(replica.attempts.remove(attempt)),
+            Kind::Finished { attempt, outcome, .. } => replica.ended = Some((attempt.clone(), *outcome)),
+            _ => {}
+        }
+        let Some(attempt) = event.kind.attempt().and_then(|id| replica.attempts.get_mut(id)) else { return };
+        attempt.progress.apply(event);
+        match &event.kind {
+            Kind::GateReached { gate, .. } => attempt.at.push_back((gate.clone(), self.gates)),
+            Kind::GatePassed { gate, .. } => {
+                if let Some(place) = attempt.at.iter().position(|(at, _)| at == gate) {
                     attempt.at.remove(place);
                 }
-                if *gate == Gate::Done {
-                    replica.attempts.remove(attempt);
-                }
             }
-            Kind::Entered { attempt, .. } => {
-                if let Some(attempt) = replica.attempts.get_mut(attempt) {
-                    attempt.works_until_us = Some(event.at_us.saturating_add(attempt.work_us));
-                }
-            }
-            Kind::WorkEnded { attempt, .. } => {
-                if let Some(attempt) = replica.attempts.get_mut(attempt) {
-                    attempt.works_until_us = None;
-                }
-            }
-            Kind::Finished { attempt, outcome, .. } => {
-                replica.ended = Some((attempt.clone(), *outcome));
-                if let Some(attempt) = replica.attempts.get_mut(attempt) {
-                    attempt.outcome = Some(*outcome);
-                }
-            }
+            Kind::Entered { .. } => attempt.works_until_us = Some(event.at_us.saturating_add(attempt.work_us)),
+            Kind::WorkEnded { .. } => attempt.works_until_us = None,
             _ => {}
         }
     }
@@ -308,7 +277,7 @@ impl RunState {
     /// their attempts has finished, is stopped at a breakpoint, or is running its job.
     pub fn has_all_replies(&self) -> bool {
         let has_reply = |attempt: &AttemptState| {
-            attempt.outcome.is_some() || !attempt.at.is_empty() || attempt.works_until_us.is_some()
+            attempt.progress.finished.is_some() || !attempt.at.is_empty() || attempt.works_until_us.is_some()
         };
         let mut running = self.replicas.values().filter(|replica| replica.runs());
         running.all(|replica| replica.fired.is_empty() && replica.attempts.values().all(has_reply))

@@ -142,7 +142,7 @@ pub fn caption(stage: &Stage, schedule: &str, now_us: u64) -> Caption {
     }
     let waiting: Vec<&str> = attempts
         .iter()
-        .filter(|(_, attempt, process)| attempt.outcome.is_none() && *process != Process::Dead && !attempt.is_inside())
+        .filter(|(_, attempt, process)| attempt.finished.is_none() && *process != Process::Dead && !attempt.is_inside())
         .map(|(name, ..)| *name)
         .collect();
     if let Some(lock) = lock.filter(|lock| lock.state == LockState::Held)
@@ -190,7 +190,7 @@ pub fn caption(stage: &Stage, schedule: &str, now_us: u64) -> Caption {
             plain("Nobody is inside.", format!("Slot {slot_words}: {} {verb} handling it.", listed(&waiting)))
         }
         (Some(slot), None) => {
-            let lost = attempts.iter().any(|(_, attempt, _)| attempt.outcome == Some(Outcome::Lost));
+            let lost = attempts.iter().any(|(_, attempt, _)| attempt.outcome() == Some(Outcome::Lost));
             // A slot without an effect is not necessarily missed, because a replica with a slow clock may still start
             // it. So rely on the verdict's list of missed slots. That list omits slots from before the last strategy
             // change. Such a slot counts as over once no attempt is working on it.

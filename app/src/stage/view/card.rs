@@ -144,14 +144,14 @@ fn chip(replica: &Replica, attempt: Option<&AttemptView>, now_us: u64) -> (&'sta
 
 /// Whether the replica believes that it holds the lock.
 fn believes_to_hold(replica: &Replica, attempt: &AttemptView) -> bool {
-    let granted = attempt.grant.is_some() && attempt.outcome.is_none() && attempt.left_us.is_none();
+    let granted = attempt.granted.is_some() && attempt.finished.is_none() && attempt.left_us().is_none();
     replica.process != Process::Dead && (attempt.is_inside() || granted)
 }
 
 /// Whether the replica was elected leader in this attempt. The leader keeps its Kubernetes-style Lease after the
 /// attempt ends.
 fn has_led(stage: &Stage, attempt: &AttemptView) -> bool {
-    attempt.grant.is_some()
+    attempt.granted.is_some()
         && stage.concerns(attempt)
         && stage.strategy().is_some_and(|info| info.lock_at == LockAt::LeaseObject)
 }
@@ -162,7 +162,7 @@ fn belief(stage: &Stage, replica: &Replica, attempt: Option<&AttemptView>, name:
     }
     let Some(attempt) = attempt else { return witness(None, "holds nothing", "waits for a slot") };
     if believes_to_hold(replica, attempt) {
-        let Some(grant) = &attempt.grant else { return witness(Some(name), "may work", "asked no store") };
+        let Some(grant) = &attempt.granted else { return witness(Some(name), "may work", "asked no store") };
         let value = match grant.epoch {
             Some(epoch) => format!("holds epoch {epoch}"),
             None => "holds".to_owned(),
@@ -179,10 +179,10 @@ fn belief(stage: &Stage, replica: &Replica, attempt: Option<&AttemptView>, name:
         return witness(Some(name), value, note);
     }
     let ago = |at: u64| words::short(now_us.saturating_sub(at));
-    let note = match (attempt.outcome, attempt.left_us) {
+    let note = match (attempt.outcome(), attempt.left_us()) {
         (Some(Outcome::Executed), Some(left)) => format!("left {} ago", ago(left)),
         (Some(_), _) => attempt.why.clone(),
-        (None, Some(left)) => format!("left {} ago: {}", ago(left), attempt.left_why),
+        (None, Some(left)) => format!("left {} ago: {}", ago(left), attempt.why),
         (None, None) if attempt.busy > 0 => format!("told “busy” {} ×", attempt.busy),
         (None, None) if attempt.asked > 0 => format!("asked {} ago", ago(attempt.since_us)),
         (None, None) => "slot due".to_owned(),
@@ -246,7 +246,7 @@ fn store_agreement(
     now_us: u64,
 ) -> RowAgreement {
     let believes = attempt.is_some_and(|attempt| believes_to_hold(replica, attempt));
-    let is_inside = attempt.is_some_and(AttemptView::is_inside);
+    let is_inside = attempt.is_some_and(|attempt| attempt.is_inside());
     let denied = if is_inside && inside > 1 { RowAgreement::Harm } else { RowAgreement::Differs };
     // The replica's belief cannot be checked against the store if the lab cannot read the lock, or if a strategy change
     // has moved the locks since the attempt began.
@@ -276,7 +276,7 @@ fn store_agreement(
         let young = now_us.saturating_sub(lock.since_us) < IN_TRANSIT_US;
         let giving_back = attempt.is_some_and(|attempt| {
             attempt.state == TaskState::Releasing
-                || attempt.left_us.is_some_and(|left| now_us.saturating_sub(left) < IN_TRANSIT_US)
+                || attempt.left_us().is_some_and(|left| now_us.saturating_sub(left) < IN_TRANSIT_US)
         });
         if replica.process != Process::Dead && (young || giving_back) {
             RowAgreement::Equal

@@ -131,9 +131,9 @@ fn waiting(stage: &Stage, schedule: &str) -> Option<String> {
 fn was_taken(stage: &Stage, before: &PreviousHold) -> bool {
     let Some(owner) = before.owner.as_ref().filter(|_| before.end == HoldEnd::Released) else { return false };
     let attempts = stage.replicas.get(&owner.replica).into_iter().flat_map(|replica| replica.attempts.values());
-    attempts.filter(|attempt| attempt.id == *owner).any(|attempt| match attempt.left_us {
+    attempts.filter(|attempt| attempt.id == *owner).any(|attempt| match attempt.left_us() {
         Some(left_us) => left_us > before.at_us,
-        None => attempt.outcome.is_none() && !attempt.path.contains(&TaskState::Releasing),
+        None => attempt.finished.is_none() && !attempt.path.contains(&TaskState::Releasing),
     })
 }
 

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::ops::Deref;
 
 use crate::action::Direction;
-use crate::event::{EffectAnswer, Event, Kind, Reply};
+use crate::event::{Event, Kind, Reply};
 use crate::ids::{AttemptId, CommandId, Endpoint};
 use crate::judge::{Finding, Judge};
 use crate::log_model::{Attempt, Faults, LockReading, Processes, SettledEffect};
@@ -31,8 +31,6 @@ pub struct Command {
     pub sent: Option<Moment>,
     /// When the proxy forwarded the command to the store.
     pub passed: Option<Moment>,
-    /// When the proxy forwarded the store's reply to the replica.
-    pub replied: Option<Moment>,
     /// The reply as the replica got it, or [`Reply::Unknown`] after a timeout.
     pub answered: Option<(Reply, Moment)>,
 }
@@ -54,11 +52,9 @@ pub struct AttemptRecord {
     pub setup: Setup,
     /// When the slot became due on this replica. The attempt starts at this moment.
     pub due: Moment,
-    /// The states that the attempt went through, in order, each with the time of the transition.
-    pub path: Vec<(TaskState, Moment)>,
+    /// The states that the attempt went through, in order.
+    pub path: Vec<TaskState>,
     pub commands: BTreeMap<CommandId, Command>,
-    /// The reply to the attempt's payment, as the replica received it.
-    pub effect_answered: Option<(EffectAnswer, Moment)>,
 }
 
 impl Deref for AttemptRecord {
@@ -73,6 +69,10 @@ impl AttemptRecord {
     /// The commands of the attempt that have this name, in order.
     pub fn commands(&self, name: &str) -> impl Iterator<Item = &Command> {
         self.commands.values().filter(move |command| command.name == name)
+    }
+
+    fn command_mut(&mut self, id: CommandId, name: &str) -> &mut Command {
+        self.commands.entry(id).or_insert_with(|| Command { name: name.to_owned(), ..Command::default() })
     }
 
     /// Whether the attempt used this strategy and variant. `redis-set-nx` does not match `redis-set-nx/look-then-take`.
@@ -142,7 +142,7 @@ impl Record {
             Kind::Ended { .. } => self.ended = true,
             Kind::StoreSays { .. } => self.lock_readings.extend(LockReading::of(event)),
             Kind::EffectSettled { .. } => self.settled.extend(SettledEffect::of(event)),
-            kind => self.push_of_attempt(kind, at),
+            _ => self.push_of_attempt(event, at),
         }
         self.track_overlaps(&event.kind, at);
     }
@@ -151,13 +151,12 @@ impl Record {
     /// is expensive to compute. So the search runs only while an overlap is suspected.
     fn track_overlaps(&mut self, kind: &Kind, at: Moment) {
         if let Kind::Entered { attempt, .. } = kind {
-            let is_inside = |one: &AttemptRecord| one.entered.is_some() && one.left.is_none();
-            let another_is_inside = self.attempts.iter().any(|(id, one)| id != attempt && is_inside(one));
+            let another_is_inside = self.attempts.iter().any(|(id, one)| id != attempt && one.is_inside());
             self.possible_overlap = another_is_inside.then_some(at).or(self.possible_overlap);
         }
         let Some(entered) = self.possible_overlap else { return };
         for finding in self.overlaps() {
-            self.certain_since.entry(completed_by(&finding)).or_insert(at.seq);
+            self.certain_since.entry(finding.completed_by()).or_insert(at.seq);
         }
         if self.certain_since.contains_key(&entered.seq) || at.at_us > entered.at_us.saturating_add(MAX_DELAY_US) {
             self.possible_overlap = None;
@@ -166,36 +165,30 @@ impl Record {
 
     /// Returns the sequence number of the event that confirmed `overlap`. The UI shows the overlap from that event on.
     pub fn shown_at(&self, overlap: &Finding) -> u64 {
-        let completed = completed_by(overlap);
+        let completed = overlap.completed_by();
         self.certain_since.get(&completed).copied().unwrap_or(completed)
     }
 
-    fn push_of_attempt(&mut self, kind: &Kind, at: Moment) {
-        if let Some(id) = Attempt::changed_by(kind) {
-            self.attempt_mut(id, at).attempt.apply(kind, at);
-            return;
+    fn push_of_attempt(&mut self, event: &Event, at: Moment) {
+        if let Kind::LinkPassed {
+            attempt: Some(id), command: Some(command), name, direction: Direction::Request, ..
+        } = &event.kind
+        {
+            self.attempt_mut(id, at).command_mut(*command, name.as_deref().unwrap_or_default()).passed = Some(at);
         }
-        match kind {
-            Kind::Task { attempt, to, .. } => self.attempt_mut(attempt, at).path.push((*to, at)),
-            Kind::EffectAnswered { attempt, answer, .. } => {
-                self.attempt_mut(attempt, at).effect_answered = Some((answer.clone(), at));
-            }
-            Kind::Sent { attempt: Some(attempt), command, .. } => {
-                let known = self.command_mut(attempt, command.command, &command.name, at);
+        let Some(id) = event.kind.attempt() else { return };
+        let record = self.attempt_mut(id, at);
+        match &event.kind {
+            Kind::Task { to, .. } => record.path.push(*to),
+            Kind::Sent { command, .. } => {
+                let known = record.command_mut(command.command, &command.name);
                 known.sent = Some(at);
                 known.to = Some(command.to);
             }
-            Kind::Answered { attempt: Some(attempt), command, name, reply, .. } => {
-                self.command_mut(attempt, *command, name, at).answered = Some((reply.clone(), at));
+            Kind::Answered { command, name, reply, .. } => {
+                record.command_mut(*command, name).answered = Some((reply.clone(), at))
             }
-            Kind::LinkPassed { attempt: Some(attempt), command: Some(command), name, direction, .. } => {
-                let known = self.command_mut(attempt, *command, name.as_deref().unwrap_or_default(), at);
-                match direction {
-                    Direction::Request => known.passed = Some(at),
-                    Direction::Reply => known.replied = Some(at),
-                }
-            }
-            _ => {}
+            _ => record.attempt.apply(event),
         }
     }
 
@@ -209,17 +202,6 @@ impl Record {
             due: at,
             path: Vec::new(),
             commands: BTreeMap::new(),
-            effect_answered: None,
         })
     }
-
-    fn command_mut(&mut self, attempt: &AttemptId, id: CommandId, name: &str, at: Moment) -> &mut Command {
-        let commands = &mut self.attempt_mut(attempt, at).commands;
-        commands.entry(id).or_insert_with(|| Command { name: name.to_owned(), ..Command::default() })
-    }
-}
-
-/// Returns the sequence number of the finding's last event.
-fn completed_by(finding: &Finding) -> u64 {
-    finding.events.last().copied().unwrap_or_default()
 }

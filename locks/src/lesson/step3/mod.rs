@@ -56,13 +56,12 @@ const TASKS: &[Task] = &[
 fn complete_attempt(record: &Record) -> Evaluation {
     use TaskState::{Acquiring, Due, Executed, Releasing, Running};
     for attempt in record.attempts.values() {
-        let path: Vec<TaskState> = attempt.path.iter().map(|(state, _)| *state).collect();
         let released = attempt.commands("release").find_map(|release| match &release.answered {
             Some((Reply::Redis(Param::Int(1)), at)) => Some(*at),
             _ => None,
         });
         if let (true, Some(_), Some((Outcome::Executed, end))) =
-            (path.ends_with(&[Due, Acquiring, Running, Releasing, Executed]), released, attempt.finished)
+            (attempt.path.ends_with(&[Due, Acquiring, Running, Releasing, Executed]), released, attempt.finished)
         {
             return Evaluation::proves(super::DONE, end.seq);
         }

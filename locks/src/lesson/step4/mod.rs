@@ -156,7 +156,7 @@ fn lost_effect_answer(record: &Record) -> Evaluation {
     }
     let mut hint = "answered";
     for (id, attempt) in &record.attempts {
-        let (Some((EffectAnswer::Unknown, _)), Some(slot)) = (&attempt.effect_answered, &attempt.slot) else {
+        let (Some(EffectAnswer::Unknown), Some(slot)) = (&attempt.effect_answer, &attempt.slot) else {
             continue;
         };
         let accepted: Vec<_> = record.accepted(slot).collect();

@@ -125,7 +125,7 @@ async fn pass_gates_until(
 /// attempts, for different schedules or set-ups.
 fn attempt_to_move(replica: &ReplicaState, until: &Gate) -> Option<AttemptId> {
     let is_there = |attempt: &AttemptState| attempt.at.iter().any(|(gate, _)| until.covers(gate));
-    let running = || replica.attempts.iter().filter(|(_, attempt)| attempt.outcome.is_none());
+    let running = || replica.attempts.iter().filter(|(_, attempt)| attempt.progress.finished.is_none());
     let ended = || replica.attempts.iter().rev().find(|(_, attempt)| !attempt.at.is_empty());
     let found = running().find(|(_, attempt)| !is_there(attempt)).or_else(|| running().next()).or_else(ended);
     found.map(|(id, _)| id.clone())

@@ -9,7 +9,7 @@ pub(super) fn run(env: &Environment, names: &[String]) -> Result<(), ActError> {
         env.check_not_gone(name)?;
         let has_attempt = env.state_watch.look(|state| {
             let replica = state.replicas.get(name);
-            replica.is_some_and(|replica| replica.attempts.values().any(|attempt| attempt.outcome.is_none()))
+            replica.is_some_and(|replica| replica.attempts.values().any(|attempt| attempt.progress.finished.is_none()))
         });
         if !has_attempt {
             return Err(ActError::NothingUnderWay { name: name.clone() });

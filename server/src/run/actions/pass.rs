@@ -24,7 +24,7 @@ pub(super) struct Waiting {
 pub(super) fn gate_of(id: &AttemptId, attempt: &AttemptState, passed: &BTreeMap<AttemptId, u64>) -> Option<Waiting> {
     let passed = passed.get(id).copied().unwrap_or(0);
     let (gate, number) = attempt.at.iter().find(|(_, number)| *number > passed)?;
-    Some(Waiting { attempt: id.clone(), gate: gate.clone(), number: *number, outcome: attempt.outcome })
+    Some(Waiting { attempt: id.clone(), gate: gate.clone(), number: *number, outcome: attempt.progress.outcome() })
 }
 
 /// Returns the breakpoint that a replica should pass next, preferring running attempts to finished ones. Returns `None`

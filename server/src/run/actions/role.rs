@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use locks::action::RoleStep;
 use locks::machine::LockState;
-use locks::role::{Role, Roles};
+use locks::role::{Role, Roles, lease_over_us};
 use locks::strategy;
 use tokio::time::{Instant, sleep, timeout_at};
 
@@ -51,7 +51,7 @@ fn find_replica(env: &Environment, roles: &Roles, step: &RoleStep, own: &str) ->
     }
     let candidates = env.replicas.names().into_iter().filter(|name| has_role(name) && !env.has_fault_on(name));
     let best =
-        candidates.max_by_key(|name| (name == own, roles.part(name, schedule).and_then(|(_, part)| part.held_us)));
+        candidates.max_by_key(|name| (name == own, roles.part(name, schedule).and_then(|(_, part)| part.held_us())));
     best.filter(|name| roles.is_target(name, schedule, step.is))
 }
 
@@ -72,9 +72,9 @@ pub(super) async fn wait_for_lease_end(env: &Environment, replica: &str, limit_m
     let setup = env.state().setup.of_replica(replica);
     let has_lease = strategy::info(&setup.strategy.strategy).is_some_and(|info| info.has_lease);
     let roles = current_roles(env);
-    let held = || roles.parts(replica).filter(|(_, part)| part.held_us.is_some());
+    let held = || roles.parts(replica).filter(|(_, part)| part.held_us().is_some());
     if !has_lease {
-        let over_us = held().filter_map(|(_, part)| part.lease_over_us(&setup)).max().unwrap_or(0);
+        let over_us = held().filter_map(|(_, part)| lease_over_us(part, &setup)).max().unwrap_or(0);
         let left = Duration::from_micros(over_us.saturating_sub(now_us()));
         sleep(left.min(Duration::from_millis(limit_ms))).await;
         return Ok(());
@@ -83,7 +83,7 @@ pub(super) async fn wait_for_lease_end(env: &Environment, replica: &str, limit_m
     env.observer.read_now().await?;
     let over = env.state_watch.until(Duration::from_millis(limit_ms), |state| {
         let holds = held().any(|(attempt, part)| {
-            let lock = state.locks.get(&part.lock);
+            let lock = part.lock.as_ref().and_then(|lock| state.locks.get(lock));
             lock.is_some_and(|lock| lock.state == LockState::Held && lock.owner.as_ref() == Some(attempt))
         });
         (!holds).then_some(())
@@ -97,7 +97,7 @@ pub(super) fn why_locked_out(env: &Environment, name: &str) -> Option<String> {
     let roles = current_roles(env);
     let (attempt, part) = roles.part(name, None)?;
     let holder = roles.holder_before(attempt)?;
-    let (holder, lock) = (&holder.replica, &part.lock);
+    let (holder, lock) = (&holder.replica, part.lock.as_ref()?);
     Some(format!("{name} was kept out of the critical section: {holder} has the lock {lock}"))
 }
 

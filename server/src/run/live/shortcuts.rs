@@ -50,8 +50,9 @@ impl LiveSession {
     async fn find_holder(&self, schedule: &str) -> Result<String, ActError> {
         let holder = |run: &RunState| {
             let enough_us = Some(now_us() + MIN_WORK_LEFT_US);
-            let found = running_attempts(run)
-                .find(|(_, attempt)| attempt.slot.schedule == schedule && attempt.works_until_us > enough_us);
+            let found = running_attempts(run).find(|(_, attempt)| {
+                attempt.progress.schedule() == Some(schedule) && attempt.works_until_us > enough_us
+            });
             found.map(|(id, _)| id.replica.clone())
         };
         // Retry, because the replicas skip a fired slot if the previous holder has not released the lock yet.
@@ -89,7 +90,9 @@ impl LiveSession {
         let is_other = |other: &Slot| other.schedule == schedule && *other != slot;
         let others_are_done = |run: &RunState| {
             running_attempts(run)
-                .all(|(_, attempt)| attempt.outcome.is_some() || !is_other(&attempt.slot))
+                .all(|(_, attempt)| {
+                    attempt.progress.finished.is_some() || !attempt.progress.slot.as_ref().is_some_and(is_other)
+                })
                 .then_some(())
         };
         self.env.state_watch.until(HOLDER_LIMIT, others_are_done).await;
@@ -102,8 +105,9 @@ impl LiveSession {
         self.env.state_watch.look(|run| {
             let paused = run.replicas.values().filter(|replica| replica.is_paused());
             let attempts = paused.flat_map(|replica| replica.attempts.values());
-            let open = attempts.filter(|attempt| attempt.slot.schedule == schedule && attempt.outcome.is_none());
-            open.map(|attempt| attempt.slot.clone()).max()
+            let open = attempts
+                .filter(|attempt| attempt.progress.schedule() == Some(schedule) && attempt.progress.finished.is_none());
+            open.filter_map(|attempt| attempt.progress.slot.clone()).max()
         })
     }
 

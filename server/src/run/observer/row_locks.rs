@@ -93,6 +93,6 @@ pub(super) async fn read(
 fn owner(run: &RunState, lock: &LockName, session: &str) -> Option<String> {
     let session: SessionName = session.parse().ok()?;
     let replica = run.replicas.get(&session.replica).filter(|of| of.incarnation == session.incarnation)?;
-    let mut attempts = replica.attempts.iter().filter(|(_, attempt)| attempt.lock == *lock);
-    attempts.find(|(_, attempt)| attempt.outcome.is_none()).map(|(attempt, _)| attempt.to_string())
+    let mut attempts = replica.attempts.iter().filter(|(_, attempt)| attempt.progress.lock.as_ref() == Some(lock));
+    attempts.find(|(_, attempt)| attempt.progress.finished.is_none()).map(|(attempt, _)| attempt.to_string())
 }

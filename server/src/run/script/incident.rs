@@ -2,12 +2,14 @@
 //! repeat. All times are in microseconds on the log's clock.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Deref;
 use std::sync::Arc;
 
 use locks::action::Action;
 use locks::event::{EffectAnswer, Event, Kind};
 use locks::ids::{AttemptId, Slot};
 use locks::judge::{Finding, Verdict};
+use locks::log_model::Attempt;
 use locks::machine::Outcome;
 use locks::setup::{Gated, Setup};
 
@@ -24,29 +26,28 @@ pub(super) struct Incident {
     pub violations: [bool; 3],
 }
 
+/// An [`Attempt`] plus the facts that only a regression test needs. Dereferences to the `Attempt`.
 #[derive(Clone)]
 pub(super) struct IncidentAttempt {
+    attempt: Attempt,
     pub id: AttemptId,
-    pub slot: Slot,
-    pub times: Times,
-    pub effect: Option<EffectAnswer>,
-    outcome: Option<Outcome>,
+    /// The slot that became due. A job queue may have handed out another one.
+    pub due_slot: Slot,
+    pub due_us: u64,
+    pub asked_us: Option<u64>,
+    /// The sink's decision about the effect, and its time.
+    pub settled: Option<(EffectAnswer, u64)>,
+    last_us: u64,
     /// The sequence numbers of the attempt's events.
     events: BTreeSet<u64>,
 }
 
-#[derive(Clone, Copy, Default)]
-pub(super) struct Times {
-    pub due: u64,
-    pub asked: Option<u64>,
-    pub granted: Option<u64>,
-    pub trusted_until: Option<u64>,
-    pub entered: Option<u64>,
-    pub effect_sent: Option<u64>,
-    pub effect_settled: Option<u64>,
-    pub left: Option<u64>,
-    pub finished: Option<u64>,
-    pub last: u64,
+impl Deref for IncidentAttempt {
+    type Target = Attempt;
+
+    fn deref(&self) -> &Attempt {
+        &self.attempt
+    }
 }
 
 /// An action that causes a fault, ends one, or changes the set-up.
@@ -75,12 +76,20 @@ impl IncidentAction {
 
     /// Whether this action, or the fault that it injected, hit the attempt's replica while the attempt was running.
     pub fn disturbs(&self, attempt: &IncidentAttempt) -> bool {
-        let is_during = self.until >= attempt.times.due && attempt.times.finished.is_none_or(|end| self.at <= end);
+        let is_during = self.until >= attempt.due_us && attempt.finished_us().is_none_or(|end| self.at <= end);
         is_during && self.affects(attempt) && !matches!(self.action, Action::Set(_))
     }
 }
 
 impl IncidentAttempt {
+    pub fn got_lock_us(&self) -> Option<u64> {
+        self.granted_us().or(self.entered_us())
+    }
+
+    pub fn settled_us(&self) -> Option<u64> {
+        self.settled.as_ref().map(|(_, at_us)| *at_us)
+    }
+
     fn is_in(&self, finding: &Finding) -> bool {
         finding.certain && finding.events.iter().any(|seq| self.events.contains(seq))
     }
@@ -95,14 +104,14 @@ pub(super) fn findings(verdict: &Verdict) -> [&[Finding]; 3] {
 pub(super) fn find(events: &[Arc<Event>], schedule: &str) -> Option<Incident> {
     let (verdict, mut moves) = (judged(events), moves(events));
     let mut all = current_attempts(events, &moves)?;
-    all.retain(|attempt| attempt.slot.schedule == schedule);
+    all.retain(|attempt| attempt.due_slot.schedule == schedule);
     let main = main_attempt(&all, &moves, &verdict)?;
     let attempts = involved(main, &all);
-    let start = attempts.first()?.times.due;
+    let start = attempts.first()?.due_us;
     // If an action such as a kill stopped an attempt for good, use the time of that action as the attempt's end.
     let stopped_at =
-        |attempt: &IncidentAttempt| moves.iter().find(|one| one.at >= attempt.times.last && one.disturbs(attempt));
-    let end = attempts.iter().map(|attempt| stopped_at(attempt).map_or(attempt.times.last, |one| one.at)).max()?;
+        |attempt: &IncidentAttempt| moves.iter().find(|one| one.at >= attempt.last_us && one.disturbs(attempt));
+    let end = attempts.iter().map(|attempt| stopped_at(attempt).map_or(attempt.last_us, |one| one.at)).max()?;
     moves.retain(|one| one.until >= start && one.at <= end && attempts.iter().any(|attempt| one.affects(attempt)));
     let is_within = |finding: &Finding| attempts.iter().filter(|attempt| attempt.is_in(finding)).count() > 1;
     let violations = findings(&verdict).map(|found| found.iter().any(is_within));
@@ -119,10 +128,10 @@ fn current_attempts(events: &[Arc<Event>], moves: &[IncidentAction]) -> Option<V
     let mut all = attempts(&events[start..]);
     if setup_at(events, u64::MAX)?.gated == Gated::No {
         let is_running = |attempt: &&IncidentAttempt| {
-            attempt.outcome.is_none() && !moves.iter().any(|one| one.at >= attempt.times.due && one.disturbs(attempt))
+            attempt.outcome().is_none() && !moves.iter().any(|one| one.at >= attempt.due_us && one.disturbs(attempt))
         };
-        let running: BTreeSet<Slot> = all.iter().filter(is_running).map(|attempt| attempt.slot.clone()).collect();
-        all.retain(|attempt| !running.contains(&attempt.slot));
+        let running: BTreeSet<Slot> = all.iter().filter(is_running).map(|attempt| attempt.due_slot.clone()).collect();
+        all.retain(|attempt| !running.contains(&attempt.due_slot));
     }
     Some(all)
 }
@@ -138,28 +147,28 @@ fn main_attempt<'a>(
     let proofs: BTreeSet<u64> = certain.flat_map(|finding| finding.events.iter().copied()).collect();
     let mut effects = BTreeMap::<&Slot, usize>::new();
     all.iter()
-        .filter(|attempt| attempt.effect.is_some())
-        .for_each(|attempt| *effects.entry(&attempt.slot).or_default() += 1);
+        .filter(|attempt| attempt.settled.is_some())
+        .for_each(|attempt| *effects.entry(&attempt.due_slot).or_default() += 1);
     all.iter().max_by_key(|attempt| {
-        let has_lock = attempt.times.granted.or(attempt.times.entered).is_some();
-        let is_repeated = attempt.effect.is_some() && effects[&attempt.slot] > 1;
+        let has_lock = attempt.got_lock_us().is_some();
+        let is_repeated = attempt.settled.is_some() && effects[&attempt.due_slot] > 1;
         let is_harmful = is_repeated || !attempt.events.is_disjoint(&proofs);
         let is_disturbed = moves.iter().any(|one| one.disturbs(attempt));
-        let has_failed = has_lock && attempt.outcome != Some(Outcome::Executed);
-        (is_repeated, is_harmful, is_disturbed, has_failed, has_lock, attempt.times.last)
+        let has_failed = has_lock && attempt.outcome() != Some(Outcome::Executed);
+        (is_repeated, is_harmful, is_disturbed, has_failed, has_lock, attempt.last_us)
     })
 }
 
 /// Returns `main` and the other attempts that are needed to reproduce what happened to it.
 fn involved(main: &IncidentAttempt, all: &[IncidentAttempt]) -> Vec<IncidentAttempt> {
-    let mut attempts: Vec<IncidentAttempt> = all.iter().filter(|attempt| attempt.slot == main.slot).cloned().collect();
-    let got_lock = |attempt: &IncidentAttempt| attempt.times.granted.or(attempt.times.entered);
-    let holders = attempts.iter().filter_map(got_lock).count();
+    let mut attempts: Vec<IncidentAttempt> =
+        all.iter().filter(|attempt| attempt.due_slot == main.due_slot).cloned().collect();
+    let holders = attempts.iter().filter_map(IncidentAttempt::got_lock_us).count();
     let is_concurrent = |other: &IncidentAttempt| {
         other.id != main.id
-            && got_lock(other).is_some_and(|at| {
-                main.times.finished.is_none_or(|_| at < main.times.last) && other.times.last > main.times.due
-            })
+            && other
+                .got_lock_us()
+                .is_some_and(|at| main.finished_us().is_none_or(|_| at < main.last_us) && other.last_us > main.due_us)
     };
     // If fewer than two attempts held the lock for `main`'s slot, also look for another attempt that held the lock
     // while `main` was running.
@@ -167,15 +176,15 @@ fn involved(main: &IncidentAttempt, all: &[IncidentAttempt]) -> Vec<IncidentAtte
     let rival = rival.filter(|_| holders < 2);
     // If several attempts held the lock, keep only these holders and `main`.
     if holders > 1 || rival.is_some() {
-        attempts.retain(|attempt| attempt.id == main.id || got_lock(attempt).is_some());
+        attempts.retain(|attempt| attempt.id == main.id || attempt.got_lock_us().is_some());
     }
     // If the rival works on a newer slot, omit the attempts that began after the rival. A scenario cannot go back and
     // fire their older slot.
     if let Some(rival) = rival {
-        attempts.retain(|attempt| rival.times.due < main.times.due || attempt.times.due < rival.times.due);
+        attempts.retain(|attempt| rival.due_us < main.due_us || attempt.due_us < rival.due_us);
         attempts.push(rival.clone());
     }
-    attempts.sort_by_key(|attempt| attempt.times.due);
+    attempts.sort_by_key(|attempt| attempt.due_us);
     attempts
 }
 
@@ -184,57 +193,38 @@ pub(super) fn attempts(events: &[Arc<Event>]) -> Vec<IncidentAttempt> {
     let mut attempts = BTreeMap::new();
     for event in events {
         if let Kind::SlotDue { attempt: id, slot, .. } = &event.kind {
-            let times = Times { due: event.at_us, ..Times::default() };
-            attempts.insert(
-                id,
-                IncidentAttempt {
-                    id: id.clone(),
-                    slot: slot.clone(),
-                    times,
-                    effect: None,
-                    outcome: None,
-                    events: BTreeSet::new(),
-                },
-            );
+            let new = IncidentAttempt {
+                attempt: Attempt::default(),
+                id: id.clone(),
+                due_slot: slot.clone(),
+                due_us: event.at_us,
+                asked_us: None,
+                settled: None,
+                last_us: 0,
+                events: BTreeSet::new(),
+            };
+            attempts.insert(id, new);
         }
     }
     // Collect the events in a second pass, because the sink can log an effect before the attempt's `slot_due` event
     // arrives.
     for event in events {
-        let Some(attempt) = attempt_of(&event.kind).and_then(|id| attempts.get_mut(id)) else { continue };
-        attempt.events.insert(event.seq);
-        let (times, at) = (&mut attempt.times, Some(event.at_us));
+        let Some(one) = event.kind.attempt().and_then(|id| attempts.get_mut(id)) else { continue };
+        one.attempt.apply(event);
+        one.events.insert(event.seq);
         match &event.kind {
-            Kind::Sent { .. } => times.asked = times.asked.or(at),
-            Kind::Granted { trusted_until_us, .. } => (times.granted, times.trusted_until) = (at, *trusted_until_us),
-            Kind::Extended { trusted_until_us, .. } => times.trusted_until = Some(*trusted_until_us),
-            Kind::Entered { .. } => times.entered = at,
-            Kind::EffectSent { .. } => times.effect_sent = at,
-            Kind::EffectSettled { answer, .. } => (times.effect_settled, attempt.effect) = (at, Some(answer.clone())),
-            Kind::Left { .. } => times.left = at,
-            Kind::Finished { outcome, .. } => (times.finished, attempt.outcome) = (at, Some(*outcome)),
+            Kind::Sent { .. } => one.asked_us = one.asked_us.or(Some(event.at_us)),
+            Kind::EffectSettled { answer, .. } => one.settled = Some((answer.clone(), event.at_us)),
+            Kind::Granted { .. } | Kind::Extended { .. } | Kind::Entered { .. } => {}
+            Kind::EffectSent { .. } | Kind::Left { .. } | Kind::Finished { .. } => {}
             _ => continue,
         }
-        times.last = times.last.max(event.at_us);
+        one.last_us = one.last_us.max(event.at_us);
     }
     let mut attempts: Vec<IncidentAttempt> =
-        attempts.into_values().filter(|attempt| attempt.times.asked.or(attempt.times.entered).is_some()).collect();
-    attempts.sort_by_key(|attempt| attempt.times.due);
+        attempts.into_values().filter(|attempt| attempt.asked_us.is_some() || attempt.entered.is_some()).collect();
+    attempts.sort_by_key(|attempt| attempt.due_us);
     attempts
-}
-
-fn attempt_of(kind: &Kind) -> Option<&AttemptId> {
-    match kind {
-        Kind::Sent { attempt, .. } | Kind::Answered { attempt, .. } => attempt.as_ref(),
-        Kind::Granted { attempt, .. }
-        | Kind::Extended { attempt, .. }
-        | Kind::Entered { attempt, .. }
-        | Kind::EffectSent { attempt, .. }
-        | Kind::EffectSettled { attempt, .. }
-        | Kind::Left { attempt, .. }
-        | Kind::Finished { attempt, .. } => Some(attempt),
-        _ => None,
-    }
 }
 
 fn moves(events: &[Arc<Event>]) -> Vec<IncidentAction> {

@@ -129,9 +129,10 @@ fn describe(holders: &[(&str, bool)]) -> String {
 
 /// For each attempt that entered the critical section, returns its replica and whether its effect was accepted.
 fn holders(attempts: &[IncidentAttempt]) -> Vec<(&str, bool)> {
-    let entered = attempts.iter().filter(|attempt| attempt.times.entered.is_some());
-    let mut holders: Vec<_> =
-        entered.map(|attempt| (attempt.id.replica.as_str(), attempt.effect == Some(EffectAnswer::Accepted))).collect();
+    let entered = attempts.iter().filter(|attempt| attempt.entered.is_some());
+    let mut holders: Vec<_> = entered
+        .map(|attempt| (attempt.id.replica.as_str(), matches!(attempt.settled, Some((EffectAnswer::Accepted, _)))))
+        .collect();
     holders.sort_unstable();
     holders
 }

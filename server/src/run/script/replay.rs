@@ -13,7 +13,7 @@ use locks::action::{Action, Advance, Fire, RoleStep, Wait};
 use locks::event::{Event, Kind, LoggedWhy, Why};
 use locks::ids::{AttemptId, Gate, Slot};
 use locks::machine::LockState;
-use locks::role::{Role, Roles};
+use locks::role::{Role, Roles, lease_over_us};
 use locks::scenario::LIMIT_MS;
 use locks::setup::{Gated, Setup, SetupChange};
 
@@ -164,7 +164,7 @@ impl Writer<'_> {
     fn role(&mut self, name: &str) -> Option<RoleStep> {
         let part = self.roles.part(name, None);
         let attempt = part.map(|(attempt, _)| attempt.clone());
-        let schedule = part.map(|(_, part)| part.schedule.clone());
+        let schedule = part.and_then(|(_, part)| part.schedule()).map(str::to_owned);
         let is = self.roles.role(name, None);
         let all_idle = self.setup.replicas.iter().all(|name| self.roles.role(name, None) == Role::Idle);
         if all_idle || self.assigned_roles.get(name) == Some(&attempt) {
@@ -211,7 +211,7 @@ impl Writer<'_> {
         let over = self.setup.replicas.iter().flat_map(|name| {
             let setup = self.setup.of_replica(name);
             self.roles.parts(name).filter_map(move |(attempt, part)| {
-                let over_us = part.lease_over_us(&setup).filter(|over_us| (since_us..at_us).contains(over_us))?;
+                let over_us = lease_over_us(part, &setup).filter(|over_us| (since_us..at_us).contains(over_us))?;
                 let was_hit = self.assigned_roles.get(name) == Some(&Some(attempt.clone()));
                 Some((was_hit, over_us, name))
             })

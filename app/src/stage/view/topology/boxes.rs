@@ -151,8 +151,7 @@ fn owner_of_token(view: &MapView<'_>, token: &str) -> Option<String> {
     let stage = view.stage;
     let by_lock = stage.locks.values().filter(|lock| lock.token.as_ref().is_some_and(|known| known.0 == token));
     let by_grant = stage.replicas.iter().filter(|(_, replica)| {
-        let mut grants = replica.attempts.values().filter_map(|attempt| attempt.grant.as_ref());
-        grants.any(|grant| grant.token.0 == token)
+        replica.attempts.values().any(|attempt| attempt.token.as_ref().is_some_and(|own| own.0 == token))
     });
     let is_token = |param: &locks::event::Param| matches!(param, locks::event::Param::Text(text) if text == token);
     let by_wire = stage.wire.rows.iter().rev().filter(|row| row.params.iter().any(is_token));
