@@ -1,7 +1,6 @@
 //! Provides the web page that `src/main.rs` embeds, so that `aegis serve` works from any folder.
 //!
-//! - With `AEGIS_PAGE`, the page is the content of that folder (an absolute path). The scripts set it, and fill the
-//!   folder while the library compiles.
+//! - With `AEGIS_PAGE`, the page is the content of that folder (an absolute path). The scripts set it.
 //! - Otherwise a release build compiles and packs the page itself, for example during `cargo install`.
 //! - A debug build contains no page. It serves the one in `AEGIS_SITE` or `target/site`.
 
@@ -61,7 +60,9 @@ fn page_folder() -> Result<PathBuf, Box<dyn Error>> {
         return Ok(built.into());
     }
     let root = PathBuf::from(variable("CARGO_MANIFEST_DIR")?).join("..");
-    for source in ["Cargo.toml", "Cargo.lock", "app", "frontend", "locks", "style", "scripts/bundle"] {
+    for source in
+        ["Cargo.toml", "Cargo.lock", "app", "frontend", "crates/film", "crates/locks", "style", "scripts/bundle"]
+    {
         instruct_cargo("rerun-if-changed", root.join(source).display());
     }
     build(&root, &out.join("page-target"), &page)?;
@@ -85,16 +86,16 @@ fn build(root: &Path, target_dir: &Path, page: &Path) -> Result<(), Box<dyn Erro
     // Server and frontend must agree on Leptos' `erase_components`, or hydration fails. `cargo install` ignores the
     // repository's cargo configuration, so copy the setting from the server's build.
     let flags = if env::var_os("CARGO_CFG_ERASE_COMPONENTS").is_some() { "--cfg\u{1f}erase_components" } else { "" };
-    run(cargo("build").env("CARGO_ENCODED_RUSTFLAGS", flags).args([
-        "--package",
-        "frontend",
-        "--profile",
-        "wasm-release",
-        "--target",
-        TARGET,
-    ]))?;
-    let wasm = target_dir.join(TARGET).join("wasm-release/frontend.wasm");
-    run(cargo("run").args(["--profile", "pack", "--package", "bundle", "--example", "pack", "--"]).arg(wasm).arg(page))
+    // A server without optimisation gets a page that is quick to build.
+    let (profile, config): (_, &[_]) = match variable("OPT_LEVEL")? == "0" {
+        true => ("quick", &["--config", ".cargo/quick-wasm.toml"]),
+        false => ("wasm-release", &[]),
+    };
+    let frontend = ["--package", "frontend", "--target", TARGET, "--profile", profile];
+    run(cargo("build").env("CARGO_ENCODED_RUSTFLAGS", flags).args(frontend).args(config))?;
+    let wasm = target_dir.join(TARGET).join(profile).join("frontend.wasm");
+    let pack = ["--profile", "quick", "--package", "bundle", "--example", "pack", "--"];
+    run(cargo("run").args(pack).arg(wasm).arg(page).arg("--compress"))
 }
 
 /// Runs a build command. Cargo shows its output only if the build script fails.

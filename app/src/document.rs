@@ -4,12 +4,14 @@
 
 use leptos::prelude::*;
 
-use crate::components::run_view;
-use crate::data::{ComparedRun, MovesPage, PageProblem, QueuePage, RunLine, RunPage};
+use crate::run::components::run_view;
+use crate::run::data::{ComparedRun, MovesPage, QueuePage, RunLine, RunPage};
+use crate::ui::problem::{self, PageProblem};
+use crate::ui::{frame, missing};
 use crate::homework::{self, HomeworkPage};
-use crate::lesson::LessonPage;
+use crate::lesson::pages::LessonPage;
 use crate::matrix::MatrixPage;
-use crate::page;
+use crate::run::page;
 
 pub enum Page {
     /// `/`: the start page.
@@ -60,9 +62,9 @@ impl Page {
                 ("/runs", "Two runs", page::compare::choose::page(&run, &others).to_html())
             }
             Page::Moves(moves) => ("/lab", "Moves", page::moves::page(moves).to_html()),
-            Page::Queue(queue) => ("/lab", "Waiting for a lab", crate::queue::ROOT.render(queue).to_html()),
-            Page::Missing => ("", "Not found", page::missing::page().to_html()),
-            Page::Problem(problem) => ("", "Not shown", page::problem::page(problem).to_html()),
+            Page::Queue(queue) => ("/lab", "Waiting for a lab", crate::run::page::queue::ROOT.render(queue).to_html()),
+            Page::Missing => ("", "Not found", missing::page().to_html()),
+            Page::Problem(problem) => ("", "Not shown", problem::page(problem).to_html()),
         }
     }
 }
@@ -85,7 +87,7 @@ pub fn document(page: Page) -> String {
     owner.with(|| {
         let (here, title, main) = page.parts();
         let title = if title.is_empty() { "Aegis".to_owned() } else { format!("{title} · Aegis") };
-        let (bar, help) = (page::frame::bar(here).to_html(), page::help::dialog().to_html());
+        let (bar, help) = (frame::bar(here).to_html(), page::help::dialog().to_html());
         format!("{HEAD}<title>{title}</title>{program}</head><body>{bar}{main}{help}</body></html>")
     })
 }

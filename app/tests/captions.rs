@@ -1,18 +1,17 @@
 //! Tests that a run's one-sentence caption agrees with the violation counts in its verdict.
 
-use crate::sample;
-
 use std::collections::BTreeMap;
 
 use locks::event::Kind;
 use locks::machine::{Outcome, TaskState};
 use locks::setup::{ReplicaSetup, Setup, SetupChange};
-
-use app::stage::Stage;
-use app::stage::view::caption::{Caption, caption};
-use app::stage::view::figures::{figures, pending};
-use app::stage::view::timeline::{ShownSchedules, overlap_periods};
+use app::run::stage::Stage;
+use app::run::stage::view::caption::{Caption, caption};
+use app::run::stage::view::figures::{figures, pending};
+use app::run::stage::view::timeline::{ShownSchedules, overlap_periods};
 use sample::{Log, SETTLE};
+
+use crate::sample;
 
 fn caption_of(log: &Log) -> (Stage, Caption) {
     let stage = Stage::of(&log.events);

@@ -1,15 +1,15 @@
 //! Tests of the panel that compares guards. The panel must agree with the log on which effects were accepted or
 //! rejected.
 
-use crate::sample;
-use crate::stage::page;
-
-use app::stage::Stage;
-use app::stage::view::guard_panel::{GuardDecision, GuardPanel, guard_panel};
+use app::run::stage::Stage;
+use app::run::stage::view::guard_panel::{GuardDecision, GuardPanel, guard_panel};
 use locks::event::EffectAnswer;
 use locks::guard::Guard;
 use locks::setup::{Setup, SetupChange};
 use sample::{Log, SETTLE, SampleAttempt, collision, dead_holder, paused_holder, rejected_effect, settle_slot};
+
+use crate::sample;
+use crate::stage::page;
 
 fn guard_panel_of(log: &Log) -> Option<GuardPanel> {
     let stage = Stage::of(&log.events);

@@ -1,7 +1,7 @@
 //! Tests of what the lock panel says about the previous holder.
 
-use app::stage::Stage;
-use app::stage::view::lock_card::lock_card;
+use app::run::stage::Stage;
+use app::run::stage::view::lock_card::lock_card;
 use locks::event::{Kind, Source};
 use locks::ids::{Endpoint, Token};
 use locks::machine::LockState;

@@ -1,11 +1,11 @@
 //! Tests of the strategy's state diagram: each replica's current state, and the selected replica's path.
 
-use crate::sample;
-
-use app::machine::{Positions, Trace, html};
+use app::run::machine::{Positions, Trace, html};
 use locks::event::{Event, Kind};
 use locks::setup::{Setup, SetupChange};
 use sample::{Log, SETTLE, SampleAttempt};
+
+use crate::sample;
 
 fn moves(log: &mut Log, at_ms: f64, go: &SampleAttempt, states: &[&str]) {
     for (i, two) in states.windows(2).enumerate() {

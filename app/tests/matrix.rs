@@ -7,8 +7,8 @@ use std::sync::Arc;
 use app::matrix::{
     Cell, CellName, Expected, MatrixPage, MatrixQuery, Measured, OpenedCell, PendingRun, Prediction, Race, Row, Score,
 };
-use app::picture::strip::{RaceScale, strip};
-use app::picture::timeline::{FinishedRun, active_period};
+use app::run::picture::strip::{RaceScale, strip};
+use app::run::picture::timeline::{FinishedRun, active_period};
 use app::{Page, document};
 use locks::matrix::{Coverage, Figures, Limit};
 

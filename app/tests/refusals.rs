@@ -1,6 +1,6 @@
 //! Tests of how the page shows an action that the server refused.
 
-use app::stage::Stage;
+use app::run::stage::Stage;
 use locks::action::Action;
 use locks::event::{Blame, Kind, Problem, Source};
 use locks::setup::Setup;

@@ -1,26 +1,25 @@
 //! Tests of the `Stage` state computed from sample logs, and of the views rendered from that state.
 
-use crate::sample;
-
 use locks::event::{EffectAnswer, Kind, Param, Reply, Source};
 use locks::guard::Guard;
 use locks::ids::{Endpoint, Token};
 use locks::machine::{LockState, Outcome, TaskState};
 use locks::packed::{pack_text, unpack_text};
 use locks::setup::{Setup, SetupChange};
-
-use app::data::RunPage;
-use app::stage::Stage;
-use app::stage::history::History;
-use app::stage::replica::Process;
-use app::stage::setup_period::{listed, setup_periods};
-use app::stage::view::caption::{caption, strategy_note};
-use app::stage::view::card::{Card, RowAgreement, card};
-use app::stage::view::figures::{duplicates, figures};
-use app::stage::view::lock_card::{Transition, lock_card};
-use app::stage::view::rows;
+use app::run::data::RunPage;
+use app::run::stage::Stage;
+use app::run::stage::history::History;
+use app::run::stage::replica::Process;
+use app::run::stage::setup_period::{listed, setup_periods};
+use app::run::stage::view::caption::{caption, strategy_note};
+use app::run::stage::view::card::{Card, RowAgreement, card};
+use app::run::stage::view::figures::{duplicates, figures};
+use app::run::stage::view::lock_card::{Transition, lock_card};
+use app::run::stage::view::rows;
 use app::{Page, document};
 use sample::{Log, SETTLE, collision, dead_holder, paused_holder, rejected_effect};
+
+use crate::sample;
 
 fn at_end(log: &Log) -> (Stage, u64) {
     let stage = Stage::of(&log.events);

@@ -1,13 +1,13 @@
 //! Tests of the step-by-step panel, in which the learner advances replicas manually.
 
-use crate::sample;
-
-use app::stage::Stage;
-use app::steps::{MoveHistory, html};
+use app::run::stage::Stage;
+use app::run::steps::{MoveHistory, html};
 use locks::event::{Kind, Param};
 use locks::ids::Gate;
 use locks::setup::{Gated, Setup};
 use sample::{Log, SETTLE};
+
+use crate::sample;
 
 #[test]
 fn panel_shows_the_next_step_of_each_replica() {

@@ -1,12 +1,12 @@
 //! Tests which shapes the timeline draws, and where.
 
-use crate::sample;
-
-use app::stage::Stage;
-use app::stage::view::timeline::{Lanes, ShownSchedules, background, marks, overlap_periods, scale, table};
+use app::run::stage::Stage;
+use app::run::stage::view::timeline::{Lanes, ShownSchedules, background, marks, overlap_periods, scale, table};
 use locks::machine::{Outcome, TaskState};
 use locks::setup::Setup;
 use sample::{Log, SETTLE, collision, paused_holder, rejected_effect};
+
+use crate::sample;
 
 const WIDTH: f64 = 1314.0;
 const ZOOM: f64 = 300.0;
@@ -220,8 +220,8 @@ fn stale_effect_is_marked_in_picture_and_table() {
 /// while they are selected.
 #[test]
 fn delayed_message_is_always_drawn_and_a_quick_one_only_if_selected() {
-    use app::stage::view::timeline::scheduled;
-    use app::stage::wire::Wire;
+    use app::run::stage::view::timeline::scheduled;
+    use app::run::stage::wire::Wire;
     use locks::action::Direction;
     use locks::event::{Kind, Source};
     use locks::ids::Endpoint;

@@ -1,21 +1,20 @@
 //! Tests of the topology map: the state of links, stores and messages, the layout, and the menus.
 
-use crate::sample;
-
 use locks::action::{Action, Direction, Links};
 use locks::event::{EffectAnswer, Fault, Kind, ProcessName, ProcessState, Reply, Source};
 use locks::ids::{CommandId, Endpoint};
 use locks::setup::Setup;
-
-use app::stage::Stage;
-use app::stage::history::History;
-use app::stage::menu::{Entry, EntryKind, Target, entries};
-use app::stage::replica::Process;
-use app::stage::topology::{Packet, Recovery};
-use app::stage::view::topology::geometry::Geometry;
-use app::stage::view::topology::packets::{self, place};
-use app::stage::view::topology::{MapView, boxes, links, targets};
+use app::run::stage::Stage;
+use app::run::stage::history::History;
+use app::run::stage::menu::{Entry, EntryKind, Target, entries};
+use app::run::stage::replica::Process;
+use app::run::stage::topology::{Packet, Recovery};
+use app::run::stage::view::topology::geometry::Geometry;
+use app::run::stage::view::topology::packets::{self, place};
+use app::run::stage::view::topology::{MapView, boxes, links, targets};
 use sample::{Log, SETTLE, SampleAttempt, paused_holder, rejected_effect};
+
+use crate::sample;
 
 const POSTGRES: Endpoint = Endpoint::Postgres;
 
@@ -225,7 +224,7 @@ fn late_effect_is_marked_stale_until_it_is_accepted() {
     assert!(svg.contains(">stale<") && svg.contains("epoch 8"), "{svg}");
     let packet = &mut stage.topology.packets[0];
     packet.passed_us = Some(packet.sent_us);
-    packet.answer = Some(app::stage::wire::WireReply::Sink(EffectAnswer::Accepted));
+    packet.answer = Some(app::run::stage::wire::WireReply::Sink(EffectAnswer::Accepted));
     assert!(!drawn(&stage, packets::svg, 1000).contains(">stale<"));
 }
 
@@ -355,7 +354,7 @@ fn targets_are_parsed_back_and_offer_valid_actions() {
         all_actions(&entries(&stage, &target), &mut actions);
         assert!(!actions.is_empty());
         for action in actions {
-            Action::read_json(&action).unwrap_or_else(|problem| panic!("{action}: {problem}"));
+            scenario::action::read_json(&action).unwrap_or_else(|problem| panic!("{action}: {problem}"));
         }
     }
 }

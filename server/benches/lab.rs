@@ -43,8 +43,8 @@ use std::process::ExitCode;
 use std::rc::Rc;
 use std::time::Duration;
 
-use server::lab::{Lab, LabConfig};
-use server::output;
+use engine::lab::{Lab, LabConfig};
+use engine::output;
 use tokio::task::LocalSet;
 
 use table::{Contention, Figure, Table};
@@ -92,7 +92,7 @@ fn requested_parts() -> Vec<String> {
 
 /// The program to measure.
 fn aegis() -> PathBuf {
-    PathBuf::from(env!("CARGO_BIN_EXE_aegis"))
+    std::env::var_os("AEGIS_BENCH_PROGRAM").unwrap_or(env!("CARGO_BIN_EXE_aegis").into()).into()
 }
 
 fn lab_config(data: PathBuf) -> LabConfig {

@@ -1,46 +1,21 @@
-//! The server of the lab, behind the program `aegis`: processes, stores, links, runs, grading and HTTP.
+//! The program `aegis`: what it adds to the `engine` for the people who use it.
 //!
-//! The modules form layers. They must not import each other in a circle, which a test checks.
-//!
-//! | layer, from the bottom | modules |
+//! | module, from the bottom | content |
 //! |---|---|
-//! | basics | `clock`, `output`, `text`, `protocol`, `wire`, `migrations` |
-//! | processes and stores | `warden`, `bank`, `stores`, `error` |
-//! | replicas and their surroundings | `adapter`, `replica`, `link`, `address`, `arena` |
-//! | the lab of one process | `data_dir`, `control`, `lab`, `own` |
-//! | runs, and what is built on them | `run`, `matrix`, `homework`, `lesson` |
-//! | commands | `cli` calls `http`, `doctor`, `cases` and the others; `command` and `shutdown` are shared by them |
+//! | [`control`] | the control plane: the database of learners' data |
+//! | [`live`] | the runs that learners control in the browser |
+//! | [`matrix`] | the matrix page and the reports of `aegis matrix` |
+//! | [`grader`] | runs learners' answers to the homework |
+//! | [`tutor`] | leads a learner through the lesson |
+//! | [`site`], [`http`] | the files of the page, and the routes |
+//! | [`cli`] | the commands |
 
-mod adapter;
-mod address;
-pub mod arena;
-pub mod bank;
-pub mod cases;
 pub mod cli;
-pub mod clock;
-mod command;
 pub mod control;
-pub mod data_dir;
-pub mod doctor;
-pub mod error;
-pub mod homework;
+pub mod grader;
 pub mod http;
-pub mod lab;
-pub mod lesson;
-pub mod link;
+pub mod live;
 pub mod matrix;
-pub mod migrations;
-#[cfg(test)]
-mod module_cycles;
-pub mod output;
-pub mod own;
-pub mod protocol;
-pub mod replica;
-pub mod run;
-mod schedule;
 mod shutdown;
 pub mod site;
-pub mod stores;
-mod text;
-pub mod warden;
-pub mod wire;
+pub mod tutor;

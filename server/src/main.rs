@@ -4,8 +4,8 @@ use std::process::ExitCode;
 
 use include_dir::{Dir, include_dir};
 
-/// The embedded browser assets (see `build.rs`). They are embedded in the binary crate, so that the server library and
-/// the assets can be built in parallel.
+/// The embedded browser assets (see `build.rs`). They are embedded in the binary crate, so that a change to the page
+/// does not recompile the server library.
 static PAGE: Dir<'_> = include_dir!("$EMBEDDED_PAGE");
 
 fn main() -> ExitCode {

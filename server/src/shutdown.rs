@@ -3,11 +3,10 @@
 
 use std::io;
 
+use engine::output;
+use engine::warden::processes;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio_util::sync::CancellationToken;
-
-use crate::output;
-use crate::warden::processes;
 
 pub struct Shutdown {
     interrupt: Signal,

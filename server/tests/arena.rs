@@ -1,17 +1,17 @@
 //! Tests of `Arena`, the set of stores for one run, against real Postgres and Redis processes.
 
-use crate::common;
-
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use common::{config, data_dir, lab, processes_of, until};
+use engine::arena::Arena;
+use engine::lab::Lab;
+use engine::link::Upstream;
 use locks::ids::Endpoint;
 use locks::setup::NodeSetup;
-use server::arena::Arena;
-use server::lab::Lab;
-use server::link::Upstream;
 use sqlx::{ConnectOptions, Connection, Row};
+
+use crate::common;
 
 async fn check_stores(arena: &Arena) {
     let mut postgres = arena.connect_postgres().await.unwrap();

@@ -3,26 +3,27 @@
 //!
 //! Every lease is either zero or one hour long, so results do not depend on how long a statement takes.
 
-use crate::common;
-
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::future::Future;
 
+use engine::arena::Arena;
 use locks::event::{Param, Reply};
 use locks::ids::{At, AttemptId, Token};
-use locks::strategy::{Op, Wire, pg_claim, pg_row_lock};
+use locks::strategy::{pg_claim, pg_row_lock};
 use pg_claim::{ClaimAction, ClaimRow, ClaimStatement, ClaimTables, Claimer, CompletionCheck, FinalState, SlotState};
 use pg_row_lock::{RowLockAction, RowLockStatement, RowLockTables};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::select;
 use proptest::test_runner::{Config, TestCaseError, TestRunner};
-use server::arena::Arena;
 use sqlx::postgres::PgRow;
 use sqlx::{Column, Connection, Either, Executor, PgConnection, Row, TypeInfo, ValueRef};
+use strategies::{Op, Wire};
 use tokio::runtime::Runtime;
 use tokio_stream::StreamExt;
+
+use crate::common;
 
 const HOUR_MS: u64 = 3_600_000;
 

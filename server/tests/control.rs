@@ -1,15 +1,16 @@
 //! Tests of the control plane: its data survives a restart, and only one server can open it at a time.
 
-use crate::common;
-
 use chrono::{DateTime, Utc};
 use common::{config, data_dir, lab, processes_of, until, until_async};
+use engine::error::LabError;
+use engine::lab::Lab;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde_json::json;
+use server::control::Control;
 use server::control::runs::StoredRun;
-use server::error::LabError;
-use server::lab::Lab;
+
+use crate::common;
 
 fn run(id: &str, owner: Option<&str>, ended_ms: i64) -> StoredRun {
     let at = |ms| DateTime::<Utc>::from_timestamp_millis(ms).unwrap();
@@ -36,7 +37,7 @@ fn run(id: &str, owner: Option<&str>, ended_ms: i64) -> StoredRun {
 async fn runs_and_progress_survive_a_restart_of_the_lab() {
     let data = data_dir();
     let first = lab(data.path()).await;
-    let control = first.control().await.unwrap();
+    let control = Control::of(&first).await.unwrap();
     until_async("the control plane answers", async || control.ping().await.is_ok()).await;
     control.touch_learner("ann").await.unwrap();
     control.set_progress("ann", "step", &json!(1)).await.unwrap();
@@ -53,7 +54,7 @@ async fn runs_and_progress_survive_a_restart_of_the_lab() {
     assert_eq!(processes_of(data.path()), []);
 
     let second = lab(data.path()).await;
-    let control = second.control().await.unwrap();
+    let control = Control::of(&second).await.unwrap();
     assert_eq!(control.progress("ann").await.unwrap(), [("step".to_owned(), json!(2))]);
     assert_eq!(control.load_run("1").await.unwrap().as_ref(), Some(&runs[0]));
     assert!(control.load_log("1").await.unwrap().unwrap() == log);
@@ -69,9 +70,9 @@ async fn runs_and_progress_survive_a_restart_of_the_lab() {
 async fn second_server_cannot_use_the_control_plane_but_can_run_scenarios() {
     let data = data_dir();
     let first = lab(data.path()).await;
-    first.control().await.unwrap();
+    Control::of(&first).await.unwrap();
     let second = lab(data.path()).await;
-    let Err(error) = second.control().await else { panic!("two servers share a control plane") };
+    let Err(error) = Control::of(&second).await else { panic!("two servers share a control plane") };
     assert!(matches!(error, LabError::ControlBusy { .. }));
     assert!(error.to_string().contains("another `aegis serve` is using"), "{error}");
     let arena = second.arena(&Default::default()).await.unwrap();
@@ -79,7 +80,7 @@ async fn second_server_cannot_use_the_control_plane_but_can_run_scenarios() {
     arena.close().await;
     first.close().await;
     // The first lab has closed, so the second lab can now open the control plane's database.
-    assert_eq!(second.control().await.unwrap().progress("ann").await.unwrap(), []);
+    assert_eq!(Control::of(&second).await.unwrap().progress("ann").await.unwrap(), []);
     second.close().await;
 }
 
@@ -92,8 +93,8 @@ async fn database_url_replaces_the_private_postgres() {
     let mut beside = arena.connect_postgres().await.unwrap();
     sqlx::query("create database control").execute(&mut beside).await.unwrap();
     let url = arena.postgres_options().database("control").to_url_lossy().to_string();
-    let guest = Lab::open(server::lab::LabConfig { database_url: Some(url), ..config(data.path()) }).await.unwrap();
-    let control = guest.control().await.unwrap();
+    let guest = Lab::open(engine::lab::LabConfig { database_url: Some(url), ..config(data.path()) }).await.unwrap();
+    let control = Control::of(&guest).await.unwrap();
     control.save_run(&run("1", None, 0), "").await.unwrap();
     assert_eq!(control.load_log("1").await.unwrap().as_deref(), Some(""));
     assert!(!data.path().join("control").exists());
@@ -106,7 +107,7 @@ async fn database_url_replaces_the_private_postgres() {
 async fn crashed_control_plane_is_restarted_with_its_data() {
     let data = data_dir();
     let lab = lab(data.path()).await;
-    let control = lab.control().await.unwrap();
+    let control = Control::of(&lab).await.unwrap();
     control.save_run(&run("1", Some("ann"), 0), "{}\n").await.unwrap();
     let folder = data.path().join("control");
     let postmaster = || {

@@ -4,19 +4,19 @@
 use std::collections::BTreeMap;
 use std::process::Command;
 
+use engine::link::{Links, Upstream};
+use engine::stores::coordinators::etcd::{Etcd, entries};
+use engine::stores::coordinators::zookeeper::ZooKeeper;
+use engine::stores::programs::{Postgres, find_redis};
 use locks::ids::{At, AttemptId, Endpoint, Slot, Token};
-use locks::strategy::etcd_lease::EtcdAction;
-use locks::strategy::k8s_lease::{LeaseObjectAction, LeaseSpec};
-use locks::strategy::recipe::{Action, Request};
-use locks::strategy::zookeeper::ZnodeAction;
-use locks::strategy::{Param, Reply, Wire};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use serde_json::{Value, json};
-use server::link::{Links, Upstream};
-use server::stores::coordinators::etcd::{Etcd, entries};
-use server::stores::coordinators::zookeeper::ZooKeeper;
-use server::stores::programs::{Postgres, find_redis};
+use strategies::etcd_lease::EtcdAction;
+use strategies::k8s_lease::{LeaseObjectAction, LeaseSpec};
+use strategies::recipe::{Action, Request};
+use strategies::zookeeper::ZnodeAction;
+use strategies::{Param, Reply, Wire};
 
 use crate::common::{OwnArena, aegis, data_dir};
 use crate::shared_stores::addresses;

@@ -1,11 +1,12 @@
 //! Tests that a server with one open lab stays within its limit on the number of processes. The bank's Postgres
 //! backends are not counted, because their number depends on how many payments arrive at the same time.
 
+use engine::lab::{Lab, LabConfig};
 use locks::event::Kind;
 use locks::setup::Setup;
-use server::lab::{Lab, LabConfig};
-use server::run::live::{Limits, Sessions};
-use server::run::store::RunStore;
+use server::control::Control;
+use server::control::archive::RunStore;
+use server::live::{Limits, Sessions};
 
 use crate::common::{config, data_dir, processes_of, until};
 
@@ -24,7 +25,7 @@ async fn a_server_with_a_lab_under_pg_lease_has_at_most_28_processes() {
 async fn check_processes(setup: Setup, most: usize) {
     let data = data_dir();
     let lab = Lab::open(LabConfig { no_spare_arena: false, ..config(data.path()) }).await.unwrap();
-    lab.control().await.unwrap();
+    Control::of(&lab).await.unwrap();
     let sessions = Sessions::new(lab.clone(), RunStore::new(lab.clone()), Limits::default());
     let live = sessions.open_with("learner-1", setup).await.unwrap();
     let _watching = live.watch();

@@ -2,17 +2,17 @@
 //! must fail the expected test case for the expected reason. The samples are in
 //! `locks/src/homework/{exercise}/answers.toml`.
 
-use crate::common;
-use crate::homework_files::replay_difference;
-
 use std::sync::Arc;
 
 use common::{Part, data_dir, grade, lab};
+use course::homework::{Exercise, Graded};
+use engine::lab::Lab;
+use engine::stores::programs::find_redis;
 use futures_util::{StreamExt, future, stream};
-use locks::homework::{Exercise, Graded};
 use serde::Deserialize;
-use server::lab::Lab;
-use server::stores::programs::find_redis;
+
+use crate::common;
+use crate::homework_files::replay_difference;
 
 /// Defines the tests of each exercise that runs on a store. There are tests per exercise, and not a loop, because each
 /// takes minutes.
@@ -22,7 +22,7 @@ macro_rules! test_store_exercises {
             use super::*;
 
             const ANSWERS: &str = include_str!(concat!(
-                env!("CARGO_MANIFEST_DIR"), "/../locks/src/homework/", stringify!($slug), "/answers.toml"
+                env!("CARGO_MANIFEST_DIR"), "/../crates/course/src/homework/", stringify!($slug), "/answers.toml"
             ));
 
             #[tokio::test(flavor = "multi_thread")]
@@ -39,7 +39,7 @@ macro_rules! test_store_exercises {
 
         #[test]
         fn no_exercise_is_missing() {
-            let exercises = locks::homework::EXERCISES.into_iter();
+            let exercises = course::homework::EXERCISES.into_iter();
             let on_stores = exercises.filter(|exercise| exercise.language.needs_sandbox());
             assert_eq!(on_stores.map(|exercise| exercise.slug).collect::<Vec<_>>(), [$(stringify!($slug)),*]);
         }
@@ -90,7 +90,7 @@ struct Case {
 }
 
 async fn check_answers(slug: &str, answers: &str, part: Part) {
-    let exercise = locks::homework::exercise(slug).unwrap();
+    let exercise = course::homework::exercise(slug).unwrap();
     let folder = data_dir();
     let lab = lab(folder.path()).await;
     let Answers { starter, right, wrong } = toml::from_str(answers).unwrap();
@@ -169,13 +169,13 @@ async fn a_failed_random_series_is_reduced_to_the_steps_that_matter() {
         ("renew", "'PEXPIRE', KEYS[1]", "'PEXPIRE', 'lock:settle'"),
         ("pay", "returning customer", "returning lower(customer)"),
     ] {
-        let exercise = locks::homework::exercise(slug).unwrap();
+        let exercise = course::homework::exercise(slug).unwrap();
         let graded = grade(&lab, exercise, exercise.model.replace(right, wrong).as_bytes()).await;
         let Graded::Failed(failure) = graded else { panic!("{graded:?}") };
         assert!(failure.title.contains("reduced from"), "{}", failure.title);
         let count = failure.steps.matches("[[step]]").count();
         assert!(count <= 4, "{}", failure.steps);
-        assert_eq!(app::homework::replay::steps(failure.evidence.iter()).unwrap().len(), count);
+        assert_eq!(app::run::test_case::steps(failure.evidence.iter()).unwrap().len(), count);
     }
     lab.close().await;
 }

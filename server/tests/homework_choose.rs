@@ -1,10 +1,10 @@
 //! Grades sample submissions for the exercises `choose` and `redlock` against real stores.
 
-use crate::common;
-
 use common::{Part, data_dir, lab};
+use course::homework::{Graded, choose, exercise};
 use futures_util::{StreamExt, stream};
-use locks::homework::{Graded, choose, exercise};
+
+use crate::common;
 
 /// Returns the model answer to the exercise `choose`, with the settings for question number `story` replaced.
 fn with(story: usize, strategy: &str, guard: &str, lease_ms: u64, renew: bool) -> String {
@@ -71,7 +71,7 @@ async fn a_wrong_timeout_is_shown_in_a_run_on_real_nodes() {
     let lab = lab(data.path()).await;
     let exercise = exercise("redlock").unwrap();
     for (timeout_ms, reason) in [(1500, "nothing left"), (20, "live nodes given up")] {
-        let text = locks::homework::redlock::EXERCISE.model.replace("= 100", &format!("= {timeout_ms}"));
+        let text = course::homework::redlock::EXERCISE.model.replace("= 100", &format!("= {timeout_ms}"));
         match common::grade(&lab, exercise, text.as_bytes()).await {
             Graded::Failed(failure) => {
                 assert_eq!(failure.reason, reason);

@@ -2,20 +2,21 @@
 //! violation. `homework.rs` checks this for every wrong sample submission, with the scenario exported from its
 //! stored run.
 
-use crate::common;
-
 use std::path::Path;
 use std::process::Command;
 use std::sync::Arc;
 
 use common::{aegis, data_dir, grade, lab};
-use locks::homework::{Failure, Graded, exercise};
-use locks::scenario::{Problem, Scenario};
-use server::homework::run_scenario;
-use server::lab::Lab;
-use server::run::runner::{Finished, Outcome};
-use server::run::script::of_log;
+use course::homework::{Failure, Graded, exercise};
+use engine::lab::Lab;
+use engine::run::runner::{Finished, Outcome};
+use engine::run::script::of_log;
+use scenario::{Problem, Scenario};
+use server::grader::run_scenario;
 use tokio_util::sync::CancellationToken;
+
+use crate::common;
+use crate::homework::test_store_exercises;
 
 async fn run(lab: &Lab, scenario: &Scenario) -> Finished {
     run_scenario(lab, scenario, None, &CancellationToken::new()).await

@@ -1,16 +1,16 @@
 //! Tests of hostile submissions: endless loops, huge outputs, forbidden functions. Each must end quickly with a clear
 //! result, leave no process, file or folder behind, and not affect the next submission.
 
-use crate::common;
-
 use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use common::{data_dir, grade, lab, processes_of};
-use locks::homework::{Exercise, Graded, exercise};
+use course::homework::{Exercise, Graded, exercise};
+use engine::lab::Lab;
 use serde::Deserialize;
-use server::lab::Lab;
+
+use crate::common;
 
 /// The time limit of each submission. Long enough for a busy machine, but well below the grader's total limit of 90 s.
 const LIMIT: Duration = Duration::from_secs(45);

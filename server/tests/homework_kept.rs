@@ -1,12 +1,13 @@
 //! Tests that homework drafts, submissions and grades are stored, and that a failed submission is saved as a run.
 
-use crate::common;
-
-use app::stage::Stage;
+use app::run::stage::Stage;
 use common::{data_dir, grade, lab};
-use locks::homework::{Graded, exercise};
-use server::homework::store_submission;
-use server::run::store::RunStore;
+use course::homework::{Graded, exercise};
+use server::control::Control;
+use server::control::archive::RunStore;
+use server::grader::store_submission;
+
+use crate::common;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_failure_is_stored_as_a_run() {
@@ -26,7 +27,7 @@ async fn a_failure_is_stored_as_a_run() {
     assert_eq!((stage.trouble.map(|(seq, _)| seq), stage.replicas.len()), (Some(failure.at), 3));
     assert_eq!(stage.wire.rows.len(), 1, "the command that A sent");
     let tag = format!("homework/release/{}", failure.schedule);
-    let stored = lab.control().await.unwrap().load_run(&run).await.unwrap().unwrap();
+    let stored = Control::of(&lab).await.unwrap().load_run(&run).await.unwrap().unwrap();
     assert_eq!((stored.tag, stored.owner), (Some(tag), Some("ann".to_owned())));
     assert_eq!(
         run_store.list("ann").await.unwrap()[0].counted,
@@ -34,7 +35,7 @@ async fn a_failure_is_stored_as_a_run() {
         "no replica entered, so zero overlaps mean nothing"
     );
 
-    let control = lab.control().await.unwrap();
+    let control = Control::of(&lab).await.unwrap();
     assert_eq!(control.submission("ann", id).await.unwrap().unwrap().graded, stored_result);
     assert!(control.submission("bob", id).await.unwrap().is_none(), "the submission belongs to another learner");
     // Deleting the run keeps the submission's grade.
@@ -48,7 +49,7 @@ async fn a_failure_is_stored_as_a_run() {
 async fn the_best_answer_is_the_first_with_the_lowest_score() {
     let folder = data_dir();
     let lab = lab(folder.path()).await;
-    let control = lab.control().await.unwrap();
+    let control = Control::of(&lab).await.unwrap();
     control.save_draft("ann", "break", "one").await.unwrap();
     control.save_draft("ann", "break", "two\0").await.unwrap();
     assert_eq!(control.draft("ann", "break").await.unwrap().unwrap().text, "two\u{fffd}");

@@ -1,10 +1,10 @@
 //! Grades sample submissions for the exercise `break`. A submission is a list of actions to run against real replicas.
 
-use crate::common;
-
 use common::{Part, data_dir, lab};
+use course::homework::{Graded, break_it, exercise};
 use futures_util::{StreamExt, stream};
-use locks::homework::{Graded, break_it, exercise};
+
+use crate::common;
 
 /// Returns the model answer to the exercise `break`, optionally with other actions for part 1 or part 2.
 fn with(part1: Option<&str>, part2: Option<&str>) -> String {

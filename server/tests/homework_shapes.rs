@@ -1,10 +1,10 @@
 //! Tests that the exercise `choose` accepts correct submissions that differ from the model answer. Also checks
 //! submissions for `redlock` against real Redis nodes.
 
-use crate::common;
-
 use common::{data_dir, grade, lab};
-use locks::homework::{Graded, choose, exercise, redlock};
+use course::homework::{Graded, choose, exercise, redlock};
+
+use crate::common;
 
 /// The answer to one question of the exercise: lock strategy, guard, lease in milliseconds, and whether to renew it.
 type Choice = (&'static str, &'static str, u64, bool);

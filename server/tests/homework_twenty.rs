@@ -4,13 +4,13 @@
 // The test prints how long each exercise took.
 #![allow(clippy::print_stdout)]
 
-use crate::common;
-
 use std::time::Instant;
 
 use common::{data_dir, lab};
-use locks::homework::{EXERCISES, Language};
-use server::homework::grade;
+use course::homework::{EXERCISES, Language};
+use server::grader::grade;
+
+use crate::common;
 
 const REPEATS: usize = 20;
 

@@ -12,15 +12,15 @@ use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use chrome::Chrome;
+use course::homework::{EXERCISES, release};
 use fantoccini::Locator;
-use locks::homework::{EXERCISES, release};
 use nix::unistd::{User, getuid};
 use tempfile::TempDir;
 
 use crate::common::learner::{Learner, form};
 use crate::common::served::Served;
 use crate::common::until;
+use chrome::{Chrome, DEFAULT_TIMEOUT};
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the packages and a browser: scripts/test --all runs it"]

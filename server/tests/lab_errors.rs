@@ -1,18 +1,19 @@
 //! Tests that problems with the local installation or configuration produce helpful error messages.
 
-use crate::common;
-
 use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader, Write};
 use std::net::TcpListener;
 use std::path::Path;
 
 use common::{config, data_dir, lab, processes_of, until};
+use engine::error::LabError;
+use engine::lab::{Lab, LabConfig};
 use locks::setup::NodeSetup;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
-use server::error::LabError;
-use server::lab::{Lab, LabConfig};
+use server::control::Control;
+
+use crate::common;
 
 async fn refusal(config: LabConfig) -> String {
     match Lab::open(config).await {
@@ -100,11 +101,11 @@ async fn a_deep_data_folder_works() {
     arena.connect_postgres().await.unwrap();
     arena.connect_redis(5).await.unwrap();
     let sockets = match arena.upstream(locks::ids::Endpoint::Postgres) {
-        Some(server::link::Upstream::Unix(path)) => path.parent().unwrap().to_owned(),
+        Some(engine::link::Upstream::Unix(path)) => path.parent().unwrap().to_owned(),
         other => panic!("{other:?}"),
     };
     arena.close().await;
-    assert_eq!(lab.control().await.unwrap().progress("ann").await.unwrap(), []);
+    assert_eq!(Control::of(&lab).await.unwrap().progress("ann").await.unwrap(), []);
     lab.close().await;
     drop(arena);
     assert!(!sockets.exists(), "{} still exists", sockets.display());

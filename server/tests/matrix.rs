@@ -1,16 +1,16 @@
 //! Tests of `aegis matrix` on real stores.
 
-use crate::common;
-
 use std::path::Path;
 use std::process::Command;
 
+use crate::common;
+use engine::matrix::cell::Cell;
+use engine::matrix::faults;
 use locks::guard::Guard;
 use locks::strategy;
 use serde_json::{Value, json};
+use server::control::Control;
 use server::control::matrix::MeasuredRow;
-use server::matrix::cell::Cell;
-use server::matrix::faults;
 use server::matrix::outdated::is_current;
 
 fn matrix(data: &Path, options: &str) -> Command {
@@ -71,7 +71,7 @@ fn lock_that_holds_for_a_limited_time_has_a_limit() {
 async fn stored_result_counts_as_covered_only_with_the_current_script_and_without_a_limit() {
     let data = common::data_dir();
     let lab = common::lab(data.path()).await;
-    let control = lab.control().await.unwrap();
+    let control = Control::of(&lab).await.unwrap();
     let fault = faults::find("pause-past-lease").unwrap();
     let cell = Cell::new(fault, "pg-lease".into(), Some(Guard::CurrentEpoch));
     let today = cell.trial().unwrap().unwrap().hash();

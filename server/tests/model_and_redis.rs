@@ -4,16 +4,11 @@
 //!
 //! Every lease is either zero or one hour long, so results do not depend on how long a command takes.
 
-use crate::common;
-
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 
 use locks::event::{Param, Reply};
 use locks::ids::{At, Endpoint, Token};
-use locks::strategy::epochs::EpochStatement;
-use locks::strategy::redis_keys::{KeyAction, KeyCommand, KeyLockCommand, KeyLockModel};
-use locks::strategy::{Language, Op};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::select;
@@ -21,6 +16,11 @@ use proptest::test_runner::{Config, TestCaseError, TestRunner};
 use redis::Value;
 use redis::aio::MultiplexedConnection;
 use sqlx::{Connection, Row};
+use strategies::epochs::EpochStatement;
+use strategies::redis_keys::{KeyAction, KeyCommand, KeyLockCommand, KeyLockModel};
+use strategies::{Language, Op};
+
+use crate::common;
 
 const HOUR_MS: u64 = 3_600_000;
 const NODES: [u8; 2] = [1, 2];

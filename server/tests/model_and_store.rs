@@ -5,21 +5,22 @@
 //! Every lease is either zero or one hour long, and every clock is either exact or two hours off. So results do not
 //! depend on how long a statement takes.
 
-use crate::common;
-
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use locks::event::{Param, Reply};
 use locks::ids::{At, AttemptId, Token};
-use locks::strategy::pg_lease::{LeaseAction, LeaseRow, LeaseStatement, LeaseTables};
-use locks::strategy::{Op, info};
+use locks::strategy::info;
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::select;
 use proptest::test_runner::{Config, TestCaseError, TestRunner};
 use sqlx::{Connection, PgConnection, Row};
+use strategies::Op;
+use strategies::pg_lease::{LeaseAction, LeaseRow, LeaseStatement, LeaseTables};
+
+use crate::common;
 
 const HOUR_MS: u64 = 3_600_000;
 

@@ -1,10 +1,10 @@
 //! Tests that the example in `docs/scenarios.md` behaves as that document describes.
 
-use crate::common;
-
+use engine::run::runner::{Outcome, run};
 use locks::guard::Guard;
-use locks::scenario::{FORMAT, Scenario};
-use server::run::runner::{Outcome, run};
+use scenario::{FORMAT, Scenario};
+
+use crate::common;
 
 fn example() -> Scenario {
     let (_, from_example) = FORMAT.split_once("## Example").unwrap();

@@ -1,16 +1,16 @@
 //! Tests of the scenario files in `server/scenarios`. Every file must parse and meet its expectations. Every broken
 //! variant of a strategy must fail a scenario. Every variant that improves a strategy must be needed by a scenario.
 
-use crate::common;
-
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use locks::scenario::{Problem, Scenario};
 use locks::setup::StrategyName;
 use locks::strategy::{self, Mutant};
+use scenario::{Problem, Scenario};
 use serde_json::Value;
+
+use crate::common;
 
 /// How many scenarios run in parallel. Runs mostly sleep, so this can exceed the number of cores.
 const JOBS: usize = 10;

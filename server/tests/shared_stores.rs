@@ -1,18 +1,18 @@
 //! Tests of runs that share external stores (`AEGIS_POSTGRES_URL`, `AEGIS_REDIS_URLS`). Each run gets its own database
 //! and key prefix (an arena). A second lab provides the stores.
 
-use crate::common;
-
 use std::collections::BTreeMap;
 
 use common::{config, data_dir};
+use engine::arena::Arena;
+use engine::lab::{Lab, LabConfig};
+use engine::link::Upstream;
+use engine::run::runner::{Outcome, run};
 use locks::ids::Endpoint;
-use locks::scenario::Scenario;
-use server::arena::Arena;
-use server::lab::{Lab, LabConfig};
-use server::link::Upstream;
-use server::run::runner::{Outcome, run};
+use scenario::Scenario;
 use sqlx::{ConnectOptions, Connection};
+
+use crate::common;
 
 /// The URLs of the Postgres and of the Redis nodes.
 pub fn addresses(host: &Arena) -> (String, Vec<String>) {
@@ -161,7 +161,7 @@ async fn faults_on_store_processes_are_not_applicable() {
         [[step]]\nadvance = { replica = \"A\", until = \"done\" }\n\
         [expect]\noutcomes = { A = [\"executed\"] }\n";
     let finished = run(&guest, &scenario(restart), None).await;
-    assert_eq!(finished.outcome, Outcome::Held, "{}", server::run::report::text("test", &finished));
+    assert_eq!(finished.outcome, Outcome::Held, "{}", server::cli::run_report::text("test", &finished));
     for step in ["postgres = \"pause\"", "node = { pause = \"redis-1\" }", "failover = \"redis-1\""] {
         let finished = run(&guest, &scenario(&format!("[[step]]\n{step}\n")), None).await;
         let is = matches!(&finished.outcome, Outcome::NotApplicable(text) if text.starts_with("not applicable here"));

@@ -1,7 +1,5 @@
 //! Data of earlier releases can still be opened. See `stored-v1/README.md` and `stored-v2/README.md`.
 
-use crate::common;
-
 use std::path::PathBuf;
 use std::process::Command;
 
@@ -10,10 +8,12 @@ use common::served::{Served, serve};
 use common::{OwnArena, data_dir, until};
 use locks::event::Event;
 use locks::judge;
-use locks::scenario::Scenario;
+use scenario::Scenario;
 use serde_json::Value;
 use server::control::Control;
 use sqlx::{AssertSqlSafe, ConnectOptions, Connection};
+
+use crate::common;
 
 fn stored(name: &str) -> String {
     let path = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests").join(name);
@@ -98,7 +98,7 @@ async fn data_of_the_first_release_is_complete() {
     assert!(listed[0]["counted"]["effects_per_slot"].as_u64() > Some(1), "{listed}");
 
     // Check that the homework submissions and drafts of the old release are still there.
-    assert!(learner.page("/homework").contains(&format!("1 of {} passed", locks::homework::EXERCISES.len())));
+    assert!(learner.page("/homework").contains(&format!("1 of {} passed", course::homework::EXERCISES.len())));
     assert!(
         learner.page("/homework/release").contains("return redis.call(&quot;DEL&quot;, KEYS[1]) else return 0 end")
     );
@@ -129,7 +129,7 @@ async fn data_of_the_second_release_is_complete() {
     }
     let cells = json(&learners[3].page("/api/matrix"))["cells"].take();
     assert_eq!(cells.as_array().unwrap().iter().filter(|cell| !cell["measured"].is_null()).count(), 12);
-    assert!(learners[4].page("/homework").contains(&format!("3 of {} passed", locks::homework::EXERCISES.len())));
+    assert!(learners[4].page("/homework").contains(&format!("3 of {} passed", course::homework::EXERCISES.len())));
     check_export(&learners[2], "c33093cc49a162be590b69359d937816", "stored-v2/run.json.gz");
     drop(served);
     arena.close().await;

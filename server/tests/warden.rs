@@ -1,8 +1,6 @@
 //! Tests of the process supervisor (warden). No store or replica may outlive the lab, even if paused, whether the
 //! server or the supervisor dies first.
 
-use crate::common;
-
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{BufRead, BufReader};
@@ -12,12 +10,15 @@ use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 use common::{aegis, data_dir, lab, processes_of, until};
+use engine::warden::limits::ResourceLimits;
+use engine::warden::{Exit, Io, Spawn, Spawned, Warden, WardenError};
 use locks::ids::Endpoint;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
-use server::warden::limits::ResourceLimits;
-use server::warden::{Exit, Io, Spawn, Spawned, Warden, WardenError};
+use server::control::Control;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
+
+use crate::common;
 
 /// Time limit for processes to end. Long enough for a busy machine.
 const LIMIT: Duration = Duration::from_secs(30);
@@ -140,7 +141,7 @@ async fn server_to_kill() {
     let Ok(data) = std::env::var("TEST_DATA_DIR") else { return };
     let lab = lab(Path::new(&data)).await;
     let arena = lab.arena(&BTreeMap::new()).await.unwrap();
-    lab.control().await.unwrap().set_progress("learner", "step", &serde_json::json!(3)).await.unwrap();
+    Control::of(&lab).await.unwrap().set_progress("learner", "step", &serde_json::json!(3)).await.unwrap();
     let busy = [
         "select pg_sleep(1000)",
         "do $$ begin loop end loop; end $$",
@@ -253,7 +254,7 @@ async fn the_next_lab_kills_what_the_warden_could_not() {
     let lab = lab(data.path()).await;
     assert_eq!(std::fs::read_dir(data.path().join("labs")).unwrap().count(), 2, "its own folder and the lock");
     // The database that stores learners' progress must recover without losing data.
-    let progress = lab.control().await.unwrap().progress("learner").await.unwrap();
+    let progress = Control::of(&lab).await.unwrap().progress("learner").await.unwrap();
     assert_eq!(progress, [("step".to_owned(), serde_json::json!(3))]);
     lab.close().await;
     until("nothing of the lab is left", || processes_of(data.path()).is_empty()).await;

@@ -9,9 +9,9 @@
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
-use locks::homework::{EXERCISES, Exercise};
+use course::homework::{EXERCISES, Exercise};
 
-use crate::lesson::markup::{Markup, inline};
+use crate::ui::markup::{Markup, inline};
 
 #[derive(Debug, Default)]
 pub struct Text {
@@ -56,7 +56,7 @@ impl Text {
 
 pub(super) fn read(slug: &str, source: &str) -> (Text, Vec<String>) {
     let (mut text, mut problems) = (Text::default(), Vec::new());
-    let title = locks::homework::exercise(slug).map(|exercise| exercise.title);
+    let title = course::homework::exercise(slug).map(|exercise| exercise.title);
     let mut lines = source.lines();
     if lines.next().and_then(|line| line.strip_prefix("# ")) != title {
         problems.push(format!("the first line must be `# {}`", title.unwrap_or("the exercise's title")));

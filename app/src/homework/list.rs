@@ -1,12 +1,12 @@
 //! The list of exercises with the learner's progress (`/homework`).
 
+use course::homework::{EXERCISES, Exercise, Language};
 use leptos::prelude::*;
-use locks::homework::{EXERCISES, Exercise, Language};
 
 use super::content::Text;
 use super::state::{ExerciseProgress, HomeworkProgress, Passed};
 use super::view::number_mark;
-use crate::scenes::import::PROGRESS;
+use crate::ui::import::PROGRESS;
 
 pub(crate) fn main(progress: &HomeworkProgress) -> AnyView {
     let next = progress.next().map(|next| {

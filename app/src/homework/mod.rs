@@ -21,7 +21,6 @@ mod indent;
 pub(crate) mod list;
 #[cfg(feature = "ssr")]
 pub mod page;
-pub mod replay;
 #[cfg(feature = "ssr")]
 mod result;
 mod session;

@@ -1,17 +1,17 @@
 //! Prepares the data of an exercise's page from the exercise and the learner's submissions.
 
+use course::homework::{EXERCISES, Exercise};
 use leptos::prelude::*;
-use locks::homework::{EXERCISES, Exercise};
 
 use super::content::Text;
 use super::data::{AttemptLine, ExerciseData, ExerciseLink, Grading, Results, Solution, Task};
 use super::list::written_in;
-use super::replay::StepLine;
+use crate::run::test_case::StepLine;
 use super::result;
 use super::state::{HomeworkProgress, SubmissionView};
 use super::view::{ROOT, changed_parts};
-use crate::components::static_html;
-use crate::stage::view::words;
+use crate::ui::static_html;
+use crate::ui::words;
 
 #[derive(Clone, Debug)]
 pub struct ExercisePage {

@@ -1,13 +1,13 @@
 //! Builds the text of the report on a graded submission.
 
-use locks::homework::{EXERCISES, Failure, Graded, Language, Mistake};
+use course::homework::{EXERCISES, Failure, Graded, Language, Mistake};
 
 use super::content::Text;
 use super::data::{Counterexample, Evidence, Report, ResultKind, belongs_to};
 use super::page::ExercisePage;
 use super::state::SubmissionView;
 use super::trace;
-use crate::stage::view::words;
+use crate::ui::words;
 
 pub(super) fn report(page: &ExercisePage, attempt: &SubmissionView) -> Report {
     let base = Report { number: attempt.number, name: attempt.name(), text: attempt.text.clone(), ..Report::default() };

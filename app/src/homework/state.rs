@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use locks::homework::{EXERCISES, Exercise, Graded};
+use course::homework::{EXERCISES, Exercise, Graded};
 
 /// The learner's progress with one exercise.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

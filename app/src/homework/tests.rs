@@ -1,12 +1,12 @@
 //! Tests the wording of the exercise texts and the rendering of the homework pages.
 
-use locks::homework::{EXERCISES, Exercise, Failure, Graded, Mistake, exercise};
+use course::homework::{EXERCISES, Exercise, Failure, Graded, Mistake, exercise};
 
 use super::content::{self, Text};
 use super::data::{Grading, RunningSchedule};
 use super::page::{self, ExercisePage};
 use super::state::{ExerciseProgress, HomeworkProgress, Passed, SubmissionView};
-use crate::components::static_html;
+use crate::ui::static_html;
 
 fn shown(slug: &str, text: &str, graded: Option<Graded>) -> ExercisePage {
     let exercise = exercise(slug).unwrap();
@@ -109,7 +109,7 @@ fn each_result_is_shown_with_its_own_words() {
 #[test]
 fn a_violation_of_keep_is_shown_as_picture_and_table() {
     let starter = exercise("keep").unwrap().starter;
-    let graded = locks::homework::keep::grade(starter);
+    let graded = course::homework::keep::grade(starter);
     let html = render(&shown("keep", starter, Some(graded)));
     assert!(html.contains("<svg width=\"472\"") && html.contains("8 moves"), "{html}");
     assert_eq!(html.matches("<td class=\"num\">").count(), 16, "eight moves, with number and tick");

@@ -3,16 +3,16 @@
 
 use std::fmt::Write;
 
+use course::homework::keep::explain::{TraceLine, trace_lines};
+use course::homework::keep::search::{self, Trace, search};
+use course::homework::keep::state::{Phase, Row, State};
+use course::homework::keep::table::Table;
 use leptos::prelude::*;
-use locks::homework::keep::explain::{TraceLine, trace_lines};
-use locks::homework::keep::search::{self, Trace, search};
-use locks::homework::keep::state::{Phase, Row, State};
-use locks::homework::keep::table::Table;
 
 use super::view::with_code;
-use crate::components::badge::Badge;
-use crate::components::static_html;
-use crate::html::escaped;
+use crate::ui::badge::Badge;
+use crate::ui::static_html;
+use crate::ui::html::escaped;
 
 /// The width of one move's column, in pixels.
 const COLUMN_WIDTH: usize = 58;

@@ -1,72 +1,10 @@
-//! The texts and pages of the guided lesson. Server only: the parts that the browser hydrates are in `scenes`.
+//! The pages of the lesson.
 //!
 //! | module | what it holds |
 //! |---|---|
-//! | [`content`] | the parsed texts of all steps, and the glossary |
-//! | `read` | parses a step's text: Markdown with embeds for scenes, questions and tasks |
-//! | `markup` | converts Markdown to HTML |
-//! | [`state`] | the learner's answers and proofs |
-//! | `agenda`, [`step`], [`guide`], `glossary`, [`systems`], [`certificate`] | the pages |
+//! | [`scenes`] | a step as scenes: predict, watch, answer, keep |
+//! | `pages` | the texts, and the pages around the scenes; server only |
 
-mod agenda;
-pub mod certificate;
-pub mod content;
-mod glossary;
-pub mod guide;
-pub(crate) mod markup;
-mod read;
-pub mod state;
-pub mod step;
-pub mod systems;
-#[cfg(test)]
-mod tests;
-
-pub use content::{Lesson, Text};
-use leptos::prelude::AnyView;
-pub use state::{LessonProgress, ProofAt};
-
-use crate::scenes::data::{ScenePage, StepProgress};
-
-#[derive(Clone, Debug)]
-pub enum LessonPage {
-    /// The list of lesson steps, at `/lesson`.
-    Agenda(Vec<StepProgress>),
-    /// One lesson step, at `/lesson/{n}`.
-    Step(Box<ScenePage>),
-    /// The printable summary of the learner's decision and results, at `/lesson/guide`.
-    Guide(Box<guide::Guide>),
-    /// The definitions of terms, at `/lesson/glossary`.
-    Glossary,
-    /// The comparison of locks in real systems, at `/systems`.
-    Systems,
-    /// The printable list of completed tasks, at `/lesson/certificate`.
-    Certificate(Box<certificate::CertificateData>),
-}
-
-impl LessonPage {
-    pub(crate) fn title(&self) -> &'static str {
-        match self {
-            LessonPage::Agenda(_) | LessonPage::Step(_) => "Lesson",
-            LessonPage::Guide(_) => "Your decision",
-            LessonPage::Glossary => "Glossary",
-            LessonPage::Systems => "Real systems",
-            LessonPage::Certificate(_) => "What was proved",
-        }
-    }
-
-    /// Whether the page needs the WebAssembly program.
-    pub(crate) fn is_interactive(&self) -> bool {
-        !matches!(self, LessonPage::Glossary | LessonPage::Systems | LessonPage::Certificate(_))
-    }
-
-    pub(crate) fn main(self) -> AnyView {
-        match self {
-            LessonPage::Agenda(steps) => agenda::main(&steps),
-            LessonPage::Step(page) => step::main(*page),
-            LessonPage::Guide(guide) => guide::main(*guide),
-            LessonPage::Glossary => glossary::main(),
-            LessonPage::Systems => systems::main(),
-            LessonPage::Certificate(proved) => certificate::main(&proved),
-        }
-    }
-}
+#[cfg(feature = "ssr")]
+pub mod pages;
+pub mod scenes;

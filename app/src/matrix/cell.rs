@@ -4,7 +4,7 @@ use locks::matrix::{Coverage, Limit};
 use serde::{Deserialize, Serialize};
 
 use super::{Cell, Measured, PendingRun, Prediction, Row};
-use crate::page::agreement::Agreement;
+use crate::ui::agreement::Agreement;
 
 pub(super) const NOT_APPLICABLE: &str = "this fault does not apply to this strategy";
 

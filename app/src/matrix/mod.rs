@@ -14,8 +14,8 @@
 use locks::matrix::{Coverage, Figures, Limit};
 use serde::{Deserialize, Serialize};
 
-use crate::picture::{Picture, Timeline};
-use crate::root::Root;
+use crate::run::picture::{Picture, Timeline};
+use crate::ui::root::Root;
 
 mod cell;
 mod focus;

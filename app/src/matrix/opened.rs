@@ -5,8 +5,8 @@ use locks::judge::Finding;
 
 use super::cell::coverage_text;
 use super::{Cell, CellName, Expected, Measured, OpenedCell, Row};
-use crate::picture::timeline::FinishedRun;
-use crate::stage::Stage;
+use crate::run::picture::timeline::FinishedRun;
+use crate::run::stage::Stage;
 
 /// The width of the timeline in the details panel, in pixels.
 const TIMELINE_WIDTH: f64 = 306.0;

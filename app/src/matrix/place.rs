@@ -4,6 +4,7 @@ use std::fmt;
 use std::str::FromStr;
 
 use locks::guard::Guard;
+use locks::guard::guard_name;
 use serde::{Deserialize, Serialize};
 
 /// The name of a cell: its strategy and its fault, such as `redlock/clock-jump`.
@@ -50,11 +51,6 @@ pub struct MatrixQuery {
     pub race: Option<String>,
     /// The strategy to display on narrow screens, which fit only one column.
     pub strategy: Option<String>,
-}
-
-/// The name of a guard, or `none`.
-pub fn guard_name(guard: Option<Guard>) -> String {
-    guard.map_or_else(|| "none".to_owned(), |guard| guard.to_string())
 }
 
 impl MatrixQuery {

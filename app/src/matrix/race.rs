@@ -8,10 +8,10 @@ use locks::strategy::{self, LockAt};
 
 use super::cell::NOT_APPLICABLE;
 use super::{Cell, CellState, Measured, PendingRun, Race, RaceLine, RacePictures, RaceVerdict};
-use crate::picture::strip::{RaceScale, lane_names, strip};
-use crate::picture::timeline::FinishedRun;
-use crate::stage::Stage;
-use crate::stage::view::words;
+use crate::run::picture::strip::{RaceScale, lane_names, strip};
+use crate::run::picture::timeline::FinishedRun;
+use crate::run::stage::Stage;
+use crate::ui::words;
 
 /// The width of each strategy's timeline on a wide screen and on a phone, in pixels.
 const WIDTHS: [f64; 2] = [1032.0, 326.0];

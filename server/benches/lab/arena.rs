@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use server::arena::Arena;
-use server::lab::Lab;
+use engine::arena::Arena;
+use engine::lab::Lab;
 
 use crate::Failure;
 use crate::figures::{Samples, seconds};

@@ -4,8 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use engine::clock::now_us;
 use serde_json::Value;
-use server::clock::now_us;
 
 use crate::Failure;
 use crate::figures::{Samples, milliseconds};

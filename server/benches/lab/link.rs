@@ -1,8 +1,8 @@
 //! Measures the latency that the lab's TCP proxy adds to a SQL statement.
 
+use engine::arena::Arena;
+use engine::link::cost;
 use locks::ids::Endpoint;
-use server::arena::Arena;
-use server::link::cost;
 
 use crate::Failure;
 use crate::figures::microseconds;

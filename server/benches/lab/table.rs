@@ -4,7 +4,7 @@
 use std::fs;
 use std::time::Duration;
 
-use server::output;
+use engine::output;
 use tokio::task::spawn_local;
 use tokio::time::timeout;
 

@@ -5,20 +5,19 @@ use std::fs::{self, File};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use engine::data_dir::{DataDir, kill_left_over, try_lock};
+use engine::error::LabError;
+use engine::stores::cluster::{Cluster, DATABASE, LAB_LOGINS, PostgresLauncher, shut_down};
+use engine::stores::programs::Postgres;
+use engine::stores::sockets::{self, Sockets};
+use engine::stores::{at, private_folder};
+use engine::warden::limits::ResourceLimits;
+use engine::warden::{Process, User, Warden};
 use sqlx::postgres::PgConnectOptions;
 use sqlx::{AssertSqlSafe, ConnectOptions, Connection};
 use tokio::sync::watch;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
-
-use crate::data_dir::{DataDir, kill_left_over, try_lock};
-use crate::error::LabError;
-use crate::stores::cluster::{Cluster, DATABASE, LAB_LOGINS, PostgresLauncher, shut_down};
-use crate::stores::programs::Postgres;
-use crate::stores::sockets::{self, Sockets};
-use crate::stores::{at, private_folder};
-use crate::warden::limits::ResourceLimits;
-use crate::warden::{Process, User, Warden};
 
 /// The control plane's Postgres settings. All durability settings keep their defaults.
 const SETTINGS: &str = "\
@@ -148,7 +147,7 @@ impl Embedded {
             sqlx::query(AssertSqlSafe(format!("create database {DATABASE}"))).execute(&mut connection).await?;
             connection.close().await?;
             // Write the password file last. A cluster without this file counts as incomplete and is recreated.
-            at(&password_file, crate::stores::write_secret(&password_file, &cluster.password))?;
+            at(&password_file, engine::stores::write_secret(&password_file, &cluster.password))?;
         }
         let (process, stopping) = (watch::Sender::new(process), CancellationToken::new());
         let supervisor = Arc::new(Supervisor { cluster, launcher, process, stopping });

@@ -2,11 +2,11 @@
 //! test is stored as a run.
 
 use chrono::{DateTime, Utc};
-use locks::homework::Graded;
+use course::homework::Graded;
+use engine::error::LabError;
 use serde_json::Value;
 
 use super::Control;
-use crate::error::LabError;
 
 /// The last saved draft of an exercise.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 
 use chrono::{DateTime, Utc};
-use locks::homework::Graded;
+use course::homework::Graded;
+use engine::error::LabError;
 use serde::{Deserialize, Serialize};
 use sqlx::PgConnection;
 use sqlx::types::Json;
 
 use super::Control;
 use super::homework::{score, storable_result};
-use crate::error::LabError;
 
 /// The maximum number of submissions per exercise in a progress file. An export keeps the best and the latest ones.
 pub const MAX_SUBMISSIONS: usize = 20;

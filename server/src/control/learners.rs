@@ -1,9 +1,9 @@
 //! Learners and their progress.
 
+use engine::error::LabError;
 use serde_json::Value;
 
 use super::Control;
-use crate::error::LabError;
 
 impl Control {
     /// Create the learner if needed, and update when they were last seen.

@@ -1,7 +1,8 @@
 //! Stores learners' answers to lesson questions, and the evidence that they completed lesson tasks.
 
 use chrono::{DateTime, Utc};
-use locks::lesson::Cell;
+use course::lesson::Cell;
+use engine::error::LabError;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -11,7 +12,6 @@ use sqlx::query::Query;
 
 use super::Control;
 use super::homework_file::{self, SavedHomework};
-use crate::error::LabError;
 
 /// A learner's answer to a question.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

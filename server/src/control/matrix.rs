@@ -1,10 +1,10 @@
 //! Stores the failure matrix (which lock strategy survives which fault): learners' predictions and measured results.
 
 use chrono::{DateTime, Utc};
+use engine::error::LabError;
 use serde_json::Value;
 
 use super::Control;
-use crate::error::LabError;
 
 /// A learner's prediction for one cell of the failure matrix.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -4,6 +4,7 @@
 //!
 //! | module | content |
 //! |---|---|
+//! | [`archive`] | saves, lists and opens finished runs |
 //! | `cluster` | the private Postgres |
 //! | [`homework`] | drafts and submissions |
 //! | [`learners`] | learners and progress |
@@ -22,6 +23,7 @@ macro_rules! from_row {
     };
 }
 
+pub mod archive;
 mod cluster;
 pub mod homework;
 pub mod homework_file;
@@ -30,21 +32,21 @@ pub mod lesson;
 pub mod matrix;
 pub mod runs;
 
-use std::sync::LazyLock;
+use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
+use engine::address;
+use engine::error::LabError;
+use engine::lab::Lab;
 use sqlx::migrate::Migrator;
 use sqlx::postgres::{PgConnectOptions, PgPoolOptions};
 use sqlx::{ConnectOptions, Connection, PgPool};
+use tokio::sync::OnceCell;
 use tokio::time::timeout;
 
-pub(crate) use cluster::EmbeddedConfig;
+use cluster::{Embedded, EmbeddedConfig};
 
-use crate::address;
-use crate::error::LabError;
-use cluster::Embedded;
-
-static MIGRATIONS: LazyLock<Migrator> = LazyLock::new(|| crate::migrations::embedded("control"));
+static MIGRATIONS: LazyLock<Migrator> = LazyLock::new(|| engine::migrations::embedded("control"));
 
 const ACQUIRE_LIMIT: Duration = Duration::from_secs(5);
 /// Connections are closed after this time without use, because each one is a Postgres process.
@@ -62,6 +64,24 @@ pub struct Control {
 }
 
 impl Control {
+    /// Returns the lab's control plane, and starts it at the first call. It closes with the lab.
+    pub async fn of(lab: &Lab) -> Result<Arc<Control>, LabError> {
+        let start = async || {
+            let control = Arc::new(match &lab.config().database_url {
+                Some(url) => Control::at(url).await?,
+                None => {
+                    let config =
+                        EmbeddedConfig { warden: lab.warden(), user: lab.store_user(), data_dir: lab.data_dir() };
+                    Control::embedded(config).await?
+                }
+            });
+            let closing = control.clone();
+            lab.before_close(async move { closing.close().await }).await;
+            Ok(control)
+        };
+        lab.extension::<OnceCell<Arc<Control>>>().get_or_try_init(start).await.cloned()
+    }
+
     pub async fn at(url: &str) -> Result<Control, LabError> {
         let options = address::postgres(DATABASE_URL, url)?;
         let pool = open(options).await.map_err(|error| address::no_answer(DATABASE_URL, url, error))?;
@@ -69,7 +89,7 @@ impl Control {
     }
 
     /// Start a private Postgres in the data folder.
-    pub(crate) async fn embedded(config: EmbeddedConfig<'_>) -> Result<Control, LabError> {
+    async fn embedded(config: EmbeddedConfig<'_>) -> Result<Control, LabError> {
         let embedded = Embedded::start(config).await?;
         match open(embedded.options()).await {
             Ok(pool) => Ok(Control { pool, embedded: Some(embedded) }),

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use chrono::{DateTime, Utc};
+use engine::error::LabError;
 use serde_json::Value;
 
 use super::Control;
-use crate::error::LabError;
 
 /// An event log is stored in chunks of about this size.
 const PART_BYTES: usize = 1 << 20;

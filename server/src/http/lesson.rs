@@ -14,18 +14,19 @@
 use std::collections::BTreeMap;
 
 use app::Page;
-use app::lesson::LessonPage;
-use app::lesson::certificate::CertificateData;
-use app::lesson::step::fragment;
-use app::scenes::data::LearnerState;
-use app::scenes::decision::Decision;
+use app::lesson::pages::LessonPage;
+use app::lesson::pages::certificate::CertificateData;
+use app::lesson::pages::step::fragment;
+use app::lesson::scenes::data::LearnerState;
+use app::lesson::scenes::decision::Decision;
 use axum::body::Bytes;
 use axum::extract::{DefaultBodyLimit, Path, Query, State};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{Html, IntoResponse, Redirect, Response};
 use axum::routing::{get, post};
 use axum::{Form, Json, Router};
-use locks::lesson::Step;
+use course::lesson::Step;
+use engine::text;
 
 use super::App;
 use super::homework::homework_progress;
@@ -33,9 +34,8 @@ use super::learner::Learner;
 use super::live::rate_limited;
 use super::pages::{problem, show};
 use super::problem::ApiError;
-use crate::lesson::TutorError;
-use crate::lesson::progress;
-use crate::text;
+use crate::tutor::TutorError;
+use crate::tutor::progress;
 
 /// The rate limit for the lesson's `POST` requests, per IP address.
 const PER_SECOND: u64 = 10;
@@ -153,7 +153,7 @@ async fn parts(State(app): State<App>, Path(step): Path<String>, learner: Learne
 }
 
 fn find_step(number: &str) -> Result<&'static Step, TutorError> {
-    progress::number(number).and_then(locks::lesson::step).ok_or(TutorError::NoStep)
+    progress::number(number).and_then(course::lesson::step).ok_or(TutorError::NoStep)
 }
 
 fn wants_json(headers: &HeaderMap) -> bool {

@@ -19,7 +19,7 @@ use tower::Service;
 const HEADER_LIMIT: Duration = Duration::from_secs(10);
 
 /// Serves until `shutdown` is cancelled. Then refuses new connections, and waits until open requests are answered.
-pub(super) async fn serve(mut listener: TcpListener, router: Router, shutdown: &CancellationToken) {
+pub async fn serve(mut listener: TcpListener, router: Router, shutdown: &CancellationToken) {
     let mut http = http1::Builder::new();
     http.timer(TokioTimer::new()).header_read_timeout(HEADER_LIMIT);
     let connections = GracefulShutdown::new();

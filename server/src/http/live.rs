@@ -9,6 +9,7 @@ use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::response::IntoResponse;
 use axum::routing::post;
+use engine::run::ActError;
 use locks::action::{Action, Advance};
 use locks::event::Blame;
 use serde::Deserialize;
@@ -20,8 +21,7 @@ use tower_governor::governor::GovernorConfigBuilder;
 use super::App;
 use super::learner::Learner;
 use super::problem::ApiError;
-use crate::run::ActError;
-use crate::run::live::{DecisionSummary, LiveSession, OpenError};
+use crate::live::{DecisionSummary, LiveSession, OpenError};
 
 /// The rate limit for actions from one IP address.
 const PER_SECOND: u64 = 20;
@@ -58,7 +58,7 @@ async fn act(
     Json(body): Json<Value>,
 ) -> Result<(StatusCode, Json<Value>), ApiError> {
     let live = owned(&app, &id, &learner)?;
-    let action = Action::read_json(&body).map_err(|problem| ApiError::Bad(problem.to_string()))?;
+    let action = scenario::action::read_json(&body).map_err(|problem| ApiError::Bad(problem.to_string()))?;
     if let Some(why) = only_in_files(&action) {
         return Err(ApiError::Bad(why.to_owned()));
     }

@@ -16,7 +16,7 @@
 //! | `GET /api/matrix/events` | an event stream that notifies of changes |
 
 use app::Page;
-use app::lesson::LessonPage;
+use app::lesson::pages::LessonPage;
 use app::matrix::{CellName, MatrixPage, MatrixQuery};
 use axum::extract::{Path, Query, State};
 use axum::http::{StatusCode, header};

@@ -33,13 +33,13 @@
 //! | `GET /healthz`, `/metrics` | monitoring |
 
 mod headers;
-mod homework;
+pub mod homework;
 mod learner;
 mod lesson;
-mod listen;
+pub mod listen;
 mod live;
 mod matrix;
-mod metrics;
+pub mod metrics;
 pub mod origin;
 mod pages;
 pub mod problem;
@@ -48,8 +48,7 @@ mod rejections;
 mod runs;
 mod schedules;
 mod search;
-pub mod serve;
-mod sse;
+pub mod sse;
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -61,6 +60,7 @@ use axum::extract::{DefaultBodyLimit, Request, State};
 use axum::http::StatusCode;
 use axum::middleware::{from_fn, from_fn_with_state, map_request};
 use axum::routing::{any, get};
+use engine::lab::Lab;
 use tokio_util::sync::CancellationToken;
 use tower_http::catch_panic::CatchPanicLayer;
 use tower_http::compression::CompressionLayer;
@@ -69,12 +69,11 @@ use tower_http::services::ServeDir;
 use tower_http::timeout::{TimeoutBody, TimeoutLayer};
 use tower_http::trace::TraceLayer;
 
-use crate::lab::Lab;
-use crate::lesson::Tutor;
+use crate::control::archive::RunStore;
+use crate::live::Sessions;
 use crate::matrix::board::Board;
 use crate::matrix::queue::MatrixQueue;
-use crate::run::live::Sessions;
-use crate::run::store::RunStore;
+use crate::tutor::Tutor;
 
 /// The longest request body in bytes. Imports have their own limits.
 const BODY_LIMIT: usize = 64 * 1024;
@@ -107,7 +106,7 @@ pub struct App {
     streams: sse::Streams,
 }
 
-fn router(app: App) -> Router {
+pub fn router(app: App) -> Router {
     // Serve static files for paths that match no route. If no file matches either, render the 404 page.
     let site = ServeDir::new(&app.site)
         .append_index_html_on_directories(false)

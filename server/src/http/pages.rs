@@ -2,14 +2,16 @@
 
 use std::time::Duration;
 
-use app::data::{ComparedRun, Heading, MovesPage, PageProblem, QueuePage, RunPage};
-use app::stage::Stage;
+use app::run::data::{ComparedRun, Heading, MovesPage, QueuePage, RunPage};
+use app::ui::problem::PageProblem;
+use app::run::stage::Stage;
 use app::{Page, document};
 use axum::extract::{Path, Query, State};
 use axum::http::{StatusCode, header};
 use axum::response::{Html, IntoResponse, Redirect, Response};
 use axum::routing::{MethodRouter, get, post};
 use axum::{Form, Json, Router};
+use engine::run::decisions;
 use locks::action::Action;
 use locks::event::{Blame, Kind};
 use locks::setup::{Gated, Setup};
@@ -21,8 +23,7 @@ use super::learner::Learner;
 use super::live::{only_in_files, owned};
 use super::problem::ApiError;
 use super::runs::{is_owner, named_events};
-use crate::run::decisions;
-use crate::run::live::OpenError;
+use crate::live::OpenError;
 
 /// The lock's lease duration in a step-by-step session. It is long, so that it does not expire while the learner
 /// thinks.

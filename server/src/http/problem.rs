@@ -9,7 +9,7 @@ use axum::response::{IntoResponse, Response};
 use locks::event::Blame;
 use serde::Serialize;
 
-use crate::run::store::RunStoreError;
+use crate::control::archive::RunStoreError;
 
 #[derive(Debug, thiserror::Error)]
 pub enum ApiError {

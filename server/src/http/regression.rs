@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
-use app::data::TestFile;
+use app::run::data::TestFile;
 use axum::extract::{Path, Query, State};
 use axum::routing::post;
 use axum::{Json, Router};
+use engine::run::script::regression::{self, RegressionError};
 use serde::Deserialize;
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
@@ -13,7 +14,6 @@ use tokio::time::timeout;
 use super::App;
 use super::problem::ApiError;
 use super::runs::named_events;
-use crate::run::script::regression::{self, RegressionError};
 
 /// The timeout for each of two phases: waiting for other regression tests to finish, and running this one.
 const LIMIT: Duration = Duration::from_secs(60);

@@ -3,6 +3,9 @@
 
 use std::sync::Arc;
 
+use app::run::data::MAX_NAME_CHARS;
+use app::run::stage::Stage;
+use app::run::steps::MoveHistory;
 use axum::Json;
 use axum::Router;
 use axum::body::Bytes;
@@ -10,23 +13,19 @@ use axum::extract::{DefaultBodyLimit, FromRequest, Path, Query, Request, State};
 use axum::http::{StatusCode, header};
 use axum::response::{Html, IntoResponse, Response};
 use axum::routing::{delete, get, post, put};
+use engine::run::export::{Export, ImportError};
+use engine::run::log::{Log, end_copy, new_run_id};
+use engine::run::script;
+use engine::text;
 use locks::event::{EndReason, Event};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use tokio::sync::Semaphore;
 
-use app::data::MAX_NAME_CHARS;
-use app::stage::Stage;
-use app::steps::MoveHistory;
-
 use super::App;
 use super::learner::Learner;
 use super::problem::ApiError;
-use crate::run::export::{Export, ImportError};
-use crate::run::live;
-use crate::run::log::{Log, end_copy, new_run_id};
-use crate::run::script;
-use crate::text;
+use crate::live;
 
 /// The maximum number of events in one response.
 const PAGE: usize = 5_000;
@@ -129,7 +128,7 @@ async fn machine(
     let log = find_log(&app, &id).await?;
     let events = log.page(0, usize::try_from(position.at).unwrap_or(usize::MAX));
     let events = events.iter().map(|event| &**event);
-    Ok(Html(app::machine::html(events, &position.schedule, &position.replica)))
+    Ok(Html(app::run::machine::html(events, &position.schedule, &position.replica)))
 }
 
 /// Renders each replica's next step as HTML, as of the requested event.
@@ -141,7 +140,7 @@ async fn steps(
     let log = find_log(&app, &id).await?;
     let events = log.page(0, usize::try_from(position.at).unwrap_or(usize::MAX));
     let stage = Stage::of(events.iter().map(Arc::as_ref));
-    Ok(Html(app::steps::html(&stage, &position.schedule, move_history(&app, &id).await)))
+    Ok(Html(app::run::steps::html(&stage, &position.schedule, move_history(&app, &id).await)))
 }
 
 /// Returns the undo history of a live run, or `null` if the run has ended.

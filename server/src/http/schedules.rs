@@ -4,13 +4,14 @@ use axum::body::Bytes;
 use axum::extract::Query;
 use axum::routing::post;
 use axum::{Form, Json, Router};
-use locks::catalog::timetable::{self, InvalidSchedule, Timetable};
-use locks::catalog::{Imported, Schedule, crontab};
+use engine::text;
+use locks::catalog::{Imported, Schedule};
+use scenario::cron::crontab;
+use scenario::cron::timetable::{self, InvalidSchedule, Timetable};
 use serde::Deserialize;
 
 use super::App;
 use super::problem::ApiError;
-use crate::text;
 
 pub fn router() -> Router<App> {
     Router::new().route("/api/schedules/preview", post(preview)).route("/api/schedules/crontab", post(read_crontab))

@@ -4,12 +4,14 @@
 
 use std::time::{Duration, Instant};
 
-use app::data::{RealRun, SearchReport};
+use app::run::data::{RealRun, SearchReport};
 use axum::extract::{Path, State};
 use axum::routing::post;
 use axum::{Json, Router};
-use locks::search::{Harm, Scope, SearchError, search};
+use engine::run::script::counterexample;
+use locks::harm::Harm;
 use locks::setup::{Setup, SetupChange};
+use strategies::search::{Scope, SearchError, search};
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
@@ -17,7 +19,6 @@ use tokio_util::sync::CancellationToken;
 use super::App;
 use super::learner::Learner;
 use super::problem::ApiError;
-use crate::run::script::counterexample;
 
 const QUEUE_LIMIT: Duration = Duration::from_secs(60);
 const SEARCH_LIMIT: Duration = Duration::from_secs(10);

@@ -16,6 +16,7 @@ use axum::http::{HeaderMap, StatusCode};
 use axum::response::sse::{Event as Message, KeepAlive, Sse};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
+use engine::run::log::Log;
 use prometheus_client::metrics::gauge::Gauge;
 use serde::Deserialize;
 use tokio::sync::watch;
@@ -25,8 +26,7 @@ use tokio_util::sync::CancellationToken;
 use super::App;
 use super::learner::Learner;
 use super::problem::ApiError;
-use crate::run::live::WatchGuard;
-use crate::run::log::Log;
+use crate::live::WatchGuard;
 
 /// The maximum number of events in one message.
 const BATCH: usize = 500;

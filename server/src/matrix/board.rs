@@ -4,32 +4,33 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use app::matrix::place::guard_name;
 use app::matrix::{
     Cell, CellName, Expected, MatrixPage, MatrixQuery, Measured, OpenedCell, PendingRun, Prediction, Race, Row, Score,
 };
-use app::picture::timeline::FinishedRun;
-use app::stage::view::words;
+use app::run::picture::timeline::FinishedRun;
+use app::ui::words;
+use engine::error::LabError;
+use engine::lab::Lab;
+use engine::matrix::cell;
+use engine::matrix::expected;
+use engine::matrix::faults::{self, Fault};
+use engine::own;
+use engine::run::script;
 use locks::guard::Guard;
-use locks::scenario::Scenario;
+use locks::guard::guard_name;
 use locks::setup::StrategyName;
 use locks::strategy::{self, Info};
+use scenario::Scenario;
 use serde_json::{Value, json};
 
-use super::cell;
-use super::expected;
-use super::faults::{self, Fault};
 use super::job::{Job, Script, refusal};
 use super::outdated;
 use super::queue::{Key, MatrixQueue, coverage};
 use super::report::Matrix;
+use crate::control::Control;
+use crate::control::archive::{RunStore, RunStoreError};
 use crate::control::matrix::MeasuredRow;
-use crate::error::LabError;
-use crate::lab::Lab;
-use crate::own;
-use crate::run::live::Sessions;
-use crate::run::script;
-use crate::run::store::{RunStore, RunStoreError};
+use crate::live::Sessions;
 
 /// The fault on which the matrix page compares the strategies by default.
 const DEFAULT_RACE: &str = "pause-past-lease";
@@ -152,7 +153,7 @@ impl Board {
         covered: bool,
     ) -> Result<(), BoardError> {
         self.job(name, guard)?;
-        let control = self.lab.control().await?;
+        let control = Control::of(&self.lab).await?;
         let stored = control.predict(learner, &name.fault, &name.strategy, &guard_name(guard), covered).await?;
         stored.then_some(()).ok_or(BoardError::AlreadyShown)
     }
@@ -232,7 +233,7 @@ impl Board {
     }
 
     async fn learner_data(&self, learner: &str) -> Result<LearnerData, LabError> {
-        let control = self.lab.control().await?;
+        let control = Control::of(&self.lab).await?;
         // Read the jobs before the results: a job that ends in between is then shown as running, not as missing.
         let pending_run = self.queue.pending_run(learner);
         let predictions = control.predictions(learner).await?.into_iter().map(|row| {
@@ -342,10 +343,10 @@ impl Board {
         if !stem.chars().all(|c| c.is_ascii_alphanumeric() || "-_.".contains(c)) {
             return Err(RunStoreError::NotFound.into());
         }
-        let file = super::cli::default_folder(&self.lab).join(format!("{stem}.json"));
+        let file = super::report::default_folder(&self.lab).join(format!("{stem}.json"));
         let json = tokio::fs::read(file).await.map_err(|_| RunStoreError::NotFound)?;
         let export =
-            crate::run::export::Export::read(&json).map_err(|error| RunStoreError::Broken(error.to_string()))?;
+            engine::run::export::Export::read(&json).map_err(|error| RunStoreError::Broken(error.to_string()))?;
         Ok(self.run_store.save(Some(learner), &export.events).await?)
     }
 

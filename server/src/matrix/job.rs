@@ -2,14 +2,13 @@
 
 use std::sync::Arc;
 
+use engine::matrix::cell::{Cell, CellError, Trial};
+use engine::matrix::faults::Fault;
+use engine::run::log::RunId;
 use locks::action::{Action, Assert, Wait};
 use locks::guard::Guard;
-use locks::scenario::{Expect, Scenario};
 use locks::setup::{SetupChange, StrategyName};
-
-use super::cell::{Cell, CellError, Trial};
-use super::faults::Fault;
-use crate::run::log::RunId;
+use scenario::{Expect, Scenario};
 
 /// The maximum total duration of a scenario's `wait` steps in a strategy comparison. Kept short, because the learner
 /// watches the runs.
@@ -52,7 +51,7 @@ pub struct Job {
 impl Job {
     /// The scenario to run, or `None` if the fault does not apply to the strategy. `own` is the user-supplied lock, if
     /// the strategy is not built in.
-    pub fn trial(&self, own: Option<Arc<crate::own::OwnLock>>) -> Result<Option<Trial>, CellError> {
+    pub fn trial(&self, own: Option<Arc<engine::own::OwnLock>>) -> Result<Option<Trial>, CellError> {
         match &self.script {
             Script::Fault(fault) => Cell { own, ..Cell::new(fault, self.strategy.clone(), self.guard) }.trial(),
             Script::Run { id, scenario } => {
@@ -132,7 +131,7 @@ pub fn refusal(scenario: &Scenario) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
-    use locks::scenario::Step;
+    use scenario::Step;
 
     use super::*;
 

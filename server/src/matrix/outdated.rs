@@ -3,11 +3,10 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, LazyLock, Mutex, PoisonError};
 
+use engine::matrix::cell::Cell;
+use engine::matrix::faults;
+use engine::own::OwnLock;
 use locks::guard::Guard;
-
-use super::cell::Cell;
-use super::faults;
-use crate::own::OwnLock;
 
 type Key = (&'static str, String, Option<Guard>);
 

@@ -6,21 +6,22 @@ use std::num::NonZeroUsize;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use app::matrix::PendingRun;
-use app::matrix::place::guard_name;
+use engine::error::LabError;
+use engine::lab::Lab;
+use engine::matrix::cell::{CellError, Trial, TrialResult};
+use engine::matrix::hits::Hits;
+use engine::own;
 use locks::guard::Guard;
+use locks::guard::guard_name;
 use locks::matrix::Coverage;
 use tokio::sync::{Semaphore, watch};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use super::cell::{CellError, Trial, TrialResult};
-use super::hits::Hits;
 use super::job::{Job, Script};
+use crate::control::Control;
+use crate::control::archive::{RunStore, RunStoreError};
 use crate::control::matrix::MeasuredRow;
-use crate::error::LabError;
-use crate::lab::Lab;
-use crate::own;
-use crate::run::store::{RunStore, RunStoreError};
 
 /// Concurrent matrix jobs per CPU core. A job mostly sleeps, so one core can handle several. The number is lower than
 /// in `aegis matrix`, to leave CPU time for serving pages.
@@ -210,7 +211,7 @@ impl Shared {
             Err(CellError::Interrupted) => return Ok(()),
             Err(error) => MeasuredRow { why: Some(error.to_string()), ..row },
         };
-        Ok(self.lab.control().await?.save_measured(&key.learner, &row).await?)
+        Ok(Control::of(&self.lab).await?.save_measured(&key.learner, &row).await?)
     }
 
     /// Saves the event logs from `result`, and returns `row` with the measurements filled in.

@@ -1,18 +1,19 @@
 //! Formats the output of `aegis matrix` as one JSON object or as Markdown: one table per guard, followed by the details
 //! of all unexpected, outdated and inconclusive cells.
 
+use std::path::PathBuf;
 use std::fmt::{self, Write};
 use std::sync::Arc;
 
-use app::matrix::place::guard_name;
+use engine::lab::Lab;
+use engine::matrix::cell::Measured;
+use engine::matrix::faults::{self, Fault};
+use engine::own::OwnLock;
 use locks::guard::Guard;
+use locks::guard::guard_name;
 use locks::matrix::{Coverage, Figures, Limit};
 use locks::setup::StrategyName;
 use serde_json::{Value, json};
-
-use super::cell::Measured;
-use super::faults::{self, Fault};
-use crate::own::OwnLock;
 
 /// The measured cells, in the order of rows and columns.
 #[derive(Default)]
@@ -160,7 +161,7 @@ impl Matrix {
                 rows.push(row);
             }
         }
-        writeln!(out, "{}", crate::output::table(&rows))
+        writeln!(out, "{}", engine::output::table(&rows))
     }
 
     pub fn json(&self) -> Value {
@@ -247,4 +248,9 @@ fn harm(figures: &Figures) -> String {
         parts.push("adapter failed".to_owned());
     }
     parts.join(", ")
+}
+
+/// The folder for recorded runs if `--record` is not given.
+pub fn default_folder(lab: &Lab) -> PathBuf {
+    lab.data_dir().root().join("matrix")
 }

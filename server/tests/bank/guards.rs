@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
+use engine::link::Links;
+use engine::protocol::bank::BankReply;
 use locks::action::Direction;
 use locks::event::EffectAnswer;
 use locks::guard::Guard::{self, CurrentEpoch, MaxSeen, UniqueSlot};
 use locks::ids::Endpoint;
-use server::link::Links;
-use server::protocol::bank::BankReply;
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 
@@ -15,7 +15,7 @@ use crate::bank::harness::{Harness, LIMIT, effect, post};
 
 const ACCEPTED: Option<Guard> = None;
 
-async fn settle(harness: &mut Harness, settlement: &server::protocol::bank::Settlement) -> Option<Guard> {
+async fn settle(harness: &mut Harness, settlement: &engine::protocol::bank::Settlement) -> Option<Guard> {
     let reply = harness.send(settlement).await.expect("the bank should answer");
     let settled = harness.next_settled().await;
     assert_eq!(settled.answer, reply.effect_answer(), "the bank reports the answer that it has sent");

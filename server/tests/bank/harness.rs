@@ -2,10 +2,12 @@
 
 use std::time::Duration;
 
+use engine::arena::Arena;
+use engine::bank::{Bank, Settled, database_of};
+use engine::lab::Lab;
+use engine::protocol::bank::{BankReply, SETTLEMENTS_PATH, Settlement};
 use locks::guard::Guard;
 use locks::ids::{AttemptId, Slot, Token};
-use server::bank::{Bank, Settled, database_of};
-use server::protocol::bank::{BankReply, SETTLEMENTS_PATH, Settlement};
 use sqlx::{AssertSqlSafe, ConnectOptions, PgConnection};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;

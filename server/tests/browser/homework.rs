@@ -3,8 +3,8 @@
 
 use std::time::Duration;
 
+use course::homework::{keep, redlock, release};
 use fantoccini::Locator;
-use locks::homework::{keep, redlock, release};
 use serde_json::json;
 
 use crate::chrome::Chrome;
@@ -23,7 +23,7 @@ async fn table_exercise_fails_then_passes() {
     let chrome = Chrome::open(1440, 900).await;
     chrome.client.goto(&format!("{}/homework", lab.url)).await.unwrap();
     let listed =
-        format!("return document.querySelectorAll('.agenda-l li').length === {}", locks::homework::EXERCISES.len());
+        format!("return document.querySelectorAll('.agenda-l li').length === {}", course::homework::EXERCISES.len());
     chrome.until("the list", &listed).await;
     chrome.save_screenshot("homework-list").await;
     chrome.press("Keep it, or let go").await;
@@ -217,7 +217,7 @@ async fn all_other_exercises_fail_then_pass() {
         if slug == "lease" {
             check_run_of_sessions(&chrome).await;
         }
-        chrome.write(locks::homework::exercise(slug).unwrap().model).await;
+        chrome.write(course::homework::exercise(slug).unwrap().model).await;
         chrome.press("Grade").await;
         let passed = "return document.querySelector('#h-result .chip-solid')?.textContent === 'Passed'";
         chrome.until_within(GRADING_LIMIT, &format!("{slug} passed"), passed).await;

@@ -3,7 +3,7 @@
 use std::ops::Deref;
 use std::time::Duration;
 
-use app::scenes::data::Question;
+use app::lesson::scenes::data::Question;
 use serde_json::Value;
 
 use crate::chrome::Chrome;

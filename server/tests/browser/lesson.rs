@@ -1,8 +1,8 @@
 //! Tests of features that all lesson steps share: term definitions, explanations and forms without JavaScript. Also
 //! tests the guide at the end of the lesson.
 
-use app::lesson::Lesson;
-use app::scenes::decision::MAX_CHARS;
+use app::lesson::pages::Lesson;
+use app::lesson::scenes::decision::MAX_CHARS;
 use serde_json::{Map, Value, json};
 
 use crate::common::served::Served;

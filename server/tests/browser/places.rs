@@ -8,7 +8,7 @@ use crate::chrome::Chrome;
 use crate::common::served::Served;
 
 /// A recorded run, imported so that the list of runs is not empty.
-const RECORDED: &str = include_str!("../../../app/src/page/start/collision.json");
+const RECORDED: &str = include_str!("../../../app/src/run/page/start/collision.json");
 /// Time limit for measuring a cell of the matrix.
 const MEASURE_LIMIT: Duration = Duration::from_secs(90);
 
@@ -35,8 +35,8 @@ pub async fn places(chrome: &Chrome, lab: &Served) -> Vec<TestPage> {
     chrome.client.goto(&format!("{}/runs", lab.url)).await.unwrap();
     let (a, b) = (import(chrome).await, import(chrome).await);
     measure(chrome, "none/two-at-once").await;
-    submit(chrome, "keep", locks::homework::keep::EXERCISE.starter).await;
-    submit(chrome, "redlock", locks::homework::redlock::EXERCISE.model).await;
+    submit(chrome, "keep", course::homework::keep::EXERCISE.starter).await;
+    submit(chrome, "redlock", course::homework::redlock::EXERCISE.model).await;
     let place = |name, path: String, whole| TestPage { name, path, whole, first: "", refused: false };
     let refused = |name, path: &str| TestPage { refused: true, ..place(name, path.to_owned(), HEADING) };
     vec![

@@ -46,7 +46,7 @@ async fn visitor_waits_for_a_lab_and_keeps_a_named_run() {
     chrome.press("End run").await;
     chrome.client.wait().for_element(Locator::Css(".run-h .tally")).await.expect("the stored run should open");
 
-    let mut cell: Value = serde_json::from_str(include_str!("../../../app/src/page/start/collision.json")).unwrap();
+    let mut cell: Value = serde_json::from_str(include_str!("../../../app/src/run/page/start/collision.json")).unwrap();
     cell["events"][0]["tag"] = json!("matrix/two-at-once/none/none");
     chrome.fetched("/api/runs/import", "POST", &cell.to_string()).await;
     chrome.client.goto(&format!("{}/runs", lab.url)).await.unwrap();

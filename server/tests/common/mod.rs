@@ -13,9 +13,9 @@ use std::process::Command;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use locks::homework::{Exercise, Graded};
-use server::arena::Arena;
-use server::lab::{Lab, LabConfig};
+use course::homework::{Exercise, Graded};
+use engine::arena::Arena;
+use engine::lab::{Lab, LabConfig};
 
 /// Time limit for anything that a test waits for. Long enough for a busy machine.
 pub const LIMIT: Duration = Duration::from_secs(150);
@@ -119,7 +119,7 @@ pub fn output_with_status(command: &mut Command, status: i32) -> String {
 pub async fn grade(lab: &Arc<Lab>, exercise: &'static Exercise, submission: &[u8]) -> Graded {
     let mut tries = 1;
     loop {
-        match server::homework::grade(lab, exercise, submission).await {
+        match server::grader::grade(lab, exercise, submission).await {
             Graded::LabFailed { .. } if tries < TRIES => tries += 1,
             graded => return graded,
         }

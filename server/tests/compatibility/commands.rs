@@ -4,7 +4,7 @@ use std::fs;
 use std::net::TcpListener;
 use std::process::Command;
 
-use locks::homework::release;
+use course::homework::release;
 use nix::sys::signal::Signal;
 
 use crate::common::served::Served;

@@ -1,8 +1,8 @@
 //! Tests of the homework's pages: grading, stored results, drafts, and refused submissions.
 
-use locks::homework::{EXERCISES, keep, redlock};
-use locks::scenario::Scenario;
+use course::homework::{EXERCISES, keep, redlock};
 use nix::sys::signal::Signal;
+use scenario::Scenario;
 
 use crate::common::learner::{self, FORM, Learner};
 use crate::common::served::{Answer, Served};
@@ -79,7 +79,7 @@ fn wrong_invalid_and_right_answers_are_graded_and_stored() {
 fn failed_schedule_can_be_opened_as_a_run() {
     let lab = Served::start();
     let learner = Learner::new(&lab);
-    let wrong = learner.grade("release", locks::homework::release::EXERCISE.starter);
+    let wrong = learner.grade("release", course::homework::release::EXERCISE.starter);
     assert!(wrong.contains("class=\"viol-chip\"") && wrong.contains("Open at event #"), "{wrong}");
     let link = wrong.split("href=\"").find(|rest| rest.starts_with("/runs/") && rest.contains("?at=")).unwrap();
     let run = learner.page(link.split('"').next().unwrap());
@@ -89,7 +89,7 @@ fn failed_schedule_can_be_opened_as_a_run() {
     let file = learner.page(file.split('"').next().unwrap());
     let scenario = Scenario::parse(&file).unwrap();
     assert_eq!(scenario.homework.unwrap().schedule, "3");
-    let right = learner.grade("release", locks::homework::release::EXERCISE.model);
+    let right = learner.grade("release", course::homework::release::EXERCISE.model);
     assert!(right.contains("No violation in 2"), "{right}");
 }
 

@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use locks::scenario::{Bound, Scenario};
+use scenario::{Bound, Scenario};
 use serde_json::{Value, json};
 
 use crate::common::learner::Learner;

@@ -18,7 +18,7 @@ fn every_page_is_complete_and_has_a_content_security_policy() {
         ("/lesson/certificate", 200),
         ("/no", 404),
     ];
-    let steps = locks::lesson::STEPS.iter().map(|step| (format!("/lesson/{}", step.number), 200));
+    let steps = course::lesson::STEPS.iter().map(|step| (format!("/lesson/{}", step.number), 200));
     for (path, status) in cases.map(|(path, status)| (path.to_owned(), status)).into_iter().chain(steps) {
         let answer = lab.get(&path);
         assert_eq!(answer.status, status, "{path}");
@@ -63,7 +63,7 @@ fn health_and_metrics_are_available() {
 
 /// Import the run that the start page replays, and return its id.
 fn imported(lab: &Served, headers: &[(&str, &str)]) -> String {
-    let file = include_str!("../../../app/src/page/start/collision.json");
+    let file = include_str!("../../../app/src/run/page/start/collision.json");
     let made = lab.ask("POST", "/api/runs/import", headers, file);
     assert_eq!(made.status, 201, "{}", made.body);
     made.body.split('"').nth(3).unwrap().to_owned()

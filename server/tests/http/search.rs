@@ -1,7 +1,7 @@
 //! Tests of the feature "How can this break?", which searches for an interleaving that breaks a lock. They use real
 //! stores.
 
-use app::data::SearchReport;
+use app::run::data::SearchReport;
 use serde_json::{Value, json};
 
 use crate::common::learner::Learner;

@@ -3,9 +3,9 @@
 
 use std::io::ErrorKind;
 
+use engine::link::{LinkError, Upstream};
 use locks::action::Direction;
 use locks::ids::Endpoint;
-use server::link::{LinkError, Upstream};
 use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;
 

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
+use engine::link::Delay;
 use locks::action::Direction;
 use proptest::prelude::*;
-use server::link::Delay;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::{sleep, timeout};
 

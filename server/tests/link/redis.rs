@@ -5,9 +5,9 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
+use engine::link::{Links, Upstream};
 use locks::action::Direction;
 use locks::ids::Endpoint;
-use server::link::{Links, Upstream};
 use tokio::sync::mpsc;
 use tokio::time::{sleep, timeout};
 

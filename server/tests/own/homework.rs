@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use locks::homework::own_lock::EXERCISE;
+use course::homework::own_lock::EXERCISE;
 
 use super::Folder;
 use crate::common::learner::{Learner, form};

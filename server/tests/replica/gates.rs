@@ -1,10 +1,10 @@
 //! Tests of breakpoints (gates): where an attempt stops, how it resumes, and what the replica checks there.
 
+use engine::protocol::control::Control;
 use locks::event::{Kind, Reply};
 use locks::ids::Gate;
 use locks::machine::Outcome;
 use locks::setup::{Handler, Setup};
-use server::protocol::control::Control;
 
 use crate::replica::harness::Harness;
 

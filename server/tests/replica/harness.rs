@@ -3,15 +3,17 @@
 
 use std::time::Duration;
 
+use engine::arena::Arena;
+use engine::arena::replica::ReplicaProcess;
+use engine::bank::Bank;
+use engine::lab::Lab;
+use engine::link::{Links, Passed, Upstream};
+use engine::protocol::control::Control;
 use locks::event::{Kind, Line, Reply};
 use locks::guard::Guard;
 use locks::ids::{AttemptId, Gate, Slot};
 use locks::machine::Outcome;
 use locks::setup::Setup;
-use server::arena::replica::ReplicaProcess;
-use server::bank::Bank;
-use server::link::{Links, Passed, Upstream};
-use server::protocol::control::Control;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader, Lines};
 use tokio::net::unix::pipe;
 use tokio::sync::mpsc;
@@ -87,7 +89,7 @@ impl Harness {
 
 pub struct Replica {
     pub name: String,
-    pub process: server::warden::Process,
+    pub process: engine::warden::Process,
     stdin: pipe::Sender,
     lines: Lines<BufReader<pipe::Receiver>>,
     /// All events that were read so far.
@@ -180,7 +182,7 @@ impl Replica {
     /// Waits until the replica's own clock says that its latest lease has expired.
     pub async fn wait_until_grant_expires(&mut self) {
         self.wait_for(|kind| matches!(kind, Kind::Granted { .. })).await;
-        let left_us = self.trusted_until_us().saturating_sub(server::clock::now_us());
+        let left_us = self.trusted_until_us().saturating_sub(engine::clock::now_us());
         tokio::time::sleep(Duration::from_micros(left_us + 1)).await;
     }
 

@@ -104,7 +104,7 @@ async fn the_ledgers_guard_rejects_the_effect_of_an_expired_holder() {
     let (mut a, mut b) = (harness.replica("A", &setup).await, harness.replica("B", &setup).await);
     a.fire(1_000).await;
     a.advance_to(1, Gate::Effect).await;
-    until("A's lease is over", || server::clock::now_us() > a.events.last().unwrap().at_us + 3_500_000).await;
+    until("A's lease is over", || engine::clock::now_us() > a.events.last().unwrap().at_us + 3_500_000).await;
     b.fire(1_000).await;
     b.advance_to(1, Gate::Done).await;
     assert_eq!(b.outcome(1).await.0, Outcome::Executed);

@@ -3,11 +3,11 @@
 use std::io::Write;
 use std::process::{Command, Stdio};
 
+use engine::protocol::control::Control;
 use locks::event::{Kind, Line, Why};
 use locks::ids::Slot;
 use locks::machine::Outcome;
 use locks::setup::{Gated, Setup};
-use server::protocol::control::Control;
 
 use crate::common::aegis;
 use crate::replica::harness::{Harness, Replica, SCHEDULE};
@@ -112,7 +112,7 @@ async fn a_replica_releases_its_locks_on_shutdown() {
     a.send(&Control::Shutdown).await;
     a.wait_for_exit().await;
     assert_eq!(harness.query::<i64>("select count(*) from locks where token is not null").await, 0);
-    assert_eq!(a.process.exited().await, server::warden::Exit::Status(0));
+    assert_eq!(a.process.exited().await, engine::warden::Exit::Status(0));
     harness.close().await;
 }
 

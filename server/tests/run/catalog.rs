@@ -1,8 +1,8 @@
 //! Tests that change the catalog of schedules during a run.
 
+use engine::run::script;
 use locks::event::Kind;
-use locks::scenario::Scenario;
-use server::run::script;
+use scenario::Scenario;
 
 use super::{assert_held, run_text};
 

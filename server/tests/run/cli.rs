@@ -57,7 +57,7 @@ fn the_exit_status_shows_the_result() {
     assert_eq!(held.status, Some(0), "{}{}", held.out, held.errors);
     assert!(held.out.starts_with("HELD"), "{}", held.out);
     let export = std::fs::read(record.join("busy--pg-lease.json")).unwrap();
-    assert!(server::run::export::Export::read(&export).unwrap().verdict.overlaps.is_empty());
+    assert!(engine::run::export::Export::read(&export).unwrap().verdict.overlaps.is_empty());
 
     let mut piped = Command::new(aegis());
     piped.args(["run", "--data-dir"]).arg(data.path()).arg("-").stdin(Stdio::piped()).stdout(Stdio::piped());

@@ -1,9 +1,9 @@
 //! Tests that use breakpoints to force an order of events: replicas collide without a lock, a lease keeps a second
 //! replica out, and a lock holder is paused until its lease expires.
 
+use engine::run::runner::Outcome;
 use locks::event::{Kind, ProcessName, ProcessState, Reply};
 use locks::machine::LockState;
-use server::run::runner::Outcome;
 
 use super::{assert_held, count, run_text};
 
@@ -197,7 +197,7 @@ async fn the_lessons_race_for_one_claim_does_not_depend_on_who_reads_first() {
     for slow in ["A", "B"] {
         let delay =
             format!("[[step]]\ndelay = {{ replica = \"{slow}\", endpoint = \"postgres\", ms = 150 }}\n[[step]]");
-        let stage = locks::lesson::stage("m1").unwrap().replacen("[[step]]", &delay, 1);
+        let stage = course::lesson::stage("m1").unwrap().replacen("[[step]]", &delay, 1);
         let stage = stage.replace("[setup]", "[setup]\nstrategy = \"pg-claim\"");
         let expect = r#"outcomes = { A = ["executed"], B = ["skipped"] }"#;
         assert_held(&run_text(&format!("{stage}\n[expect]\n{expect}")).await);

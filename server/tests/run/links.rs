@@ -1,12 +1,12 @@
 //! Tests of network faults. Breakpoints in the replicas make sure that each fault hits the intended message.
 
+use engine::run::actions::step as execute;
+use engine::run::environment::{Environment, Plan};
 use locks::action::{Action, Direction, EventPattern, Wait};
 use locks::event::{EndReason, Kind};
 use locks::machine::LockState;
 use locks::setup::Setup;
 use serde_json::json;
-use server::run::actions::step as execute;
-use server::run::environment::{Environment, Plan};
 
 use super::common::{data_dir, lab};
 use super::{assert_held, run_text};

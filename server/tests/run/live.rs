@@ -3,16 +3,16 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use engine::lab::Lab;
+use engine::run::ActError;
+use engine::run::log::Log;
 use locks::action::{Action, Advance, Fire, Wait};
 use locks::event::{EndReason, Kind, ProcessName, ProcessState};
 use locks::ids::Gate;
-use locks::scenario::Scenario;
 use locks::setup::{Gated, Setup, SetupChange};
-use server::lab::Lab;
-use server::run::ActError;
-use server::run::live::{Limits, LiveSession, OpenError, Sessions};
-use server::run::log::Log;
-use server::run::store::RunStore;
+use scenario::Scenario;
+use server::control::archive::RunStore;
+use server::live::{Limits, LiveSession, OpenError, Sessions};
 use tokio::time::timeout;
 
 use super::common::{data_dir, lab, until};

@@ -21,11 +21,11 @@ mod time;
 use std::sync::Arc;
 use std::time::Duration;
 
+use engine::run::runner::{Finished, Outcome, run};
 use locks::action::{Action, Advance, Wait};
 use locks::event::{Event, Kind};
-use locks::scenario::{LIMIT_MS, Scenario};
 use locks::setup::Setup;
-use server::run::runner::{Finished, Outcome, run};
+use scenario::{LIMIT_MS, Scenario};
 
 /// The timeout for events that must happen. It is generous, because the tests run in parallel on a slow machine.
 const LIMIT: Duration = Duration::from_secs(60);
@@ -62,7 +62,7 @@ fn raise_default_limit(action: &mut Action) {
 
 /// Checks that all expectations held, and shows the report if not.
 fn assert_held(finished: &Finished) {
-    assert_eq!(finished.outcome, Outcome::Held, "{}", server::run::report::text("test", finished));
+    assert_eq!(finished.outcome, Outcome::Held, "{}", server::cli::run_report::text("test", finished));
 }
 
 fn count(events: &[Arc<Event>], matches: impl Fn(&Kind) -> bool) -> usize {

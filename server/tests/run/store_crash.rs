@@ -3,18 +3,18 @@
 
 use std::time::{Duration, Instant};
 
+use engine::run::ActError;
+use engine::run::log::Log;
+use engine::run::runner::{Outcome, run};
 use locks::action::{Action, Fire, PostgresAction};
 use locks::event::{Kind, ProcessName};
 use locks::ids::Endpoint;
-use locks::scenario::Scenario;
 use locks::setup::Setup;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
-use server::run::ActError;
-use server::run::live::{Limits, Sessions};
-use server::run::log::Log;
-use server::run::runner::{Outcome, run};
-use server::run::store::RunStore;
+use scenario::Scenario;
+use server::control::archive::RunStore;
+use server::live::{Limits, Sessions};
 
 use super::common::{data_dir, lab, processes_of, until};
 

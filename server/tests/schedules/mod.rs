@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::Command;
 
 use locks::catalog;
-use locks::catalog::timetable::{Timetable, parse_time};
+use scenario::cron::timetable::{Timetable, parse_time};
 use sha2::{Digest, Sha256};
 
 use crate::common;

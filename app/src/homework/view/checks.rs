@@ -3,7 +3,7 @@
 use leptos::prelude::*;
 
 use super::with_code;
-use crate::components::icons::Icon;
+use crate::ui::icons::Icon;
 use crate::homework::data::{ResultKind, belongs_to};
 use crate::homework::session::Session;
 

@@ -7,11 +7,11 @@ use leptos::prelude::*;
 use wasm_bindgen::prelude::wasm_bindgen;
 use web_sys::HtmlTextAreaElement;
 
-use crate::highlight;
+use crate::ui::highlight;
 use crate::homework::indent::{self, Key};
 use crate::homework::session::Session;
-use crate::html::escaped;
-use crate::stage::view::words;
+use crate::ui::html::escaped;
+use crate::ui::words;
 
 const MIN_ROWS: usize = 10;
 

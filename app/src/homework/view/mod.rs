@@ -4,9 +4,9 @@ use leptos::prelude::*;
 
 use super::data::{AttemptLine, ExerciseData, ExerciseLink, Solution};
 use super::session::Session;
-use crate::components::icons::Icon;
-use crate::highlight;
-use crate::root::Root;
+use crate::ui::icons::Icon;
+use crate::ui::highlight;
+use crate::ui::root::Root;
 
 mod checks;
 mod editor;

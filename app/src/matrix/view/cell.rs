@@ -5,11 +5,11 @@ use leptos::ev::KeyboardEvent;
 use leptos::prelude::*;
 use locks::matrix::Coverage;
 
-use crate::components::icons::Icon;
+use crate::ui::icons::Icon;
 use crate::matrix::cell::{NOT_APPLICABLE, coverage_text};
 use crate::matrix::state::MatrixState;
 use crate::matrix::{Cell, CellName, CellState, Measured, PendingRun, focus};
-use crate::page::agreement::{Agreement, AgreementSign};
+use crate::ui::agreement::{Agreement, AgreementSign};
 
 #[component]
 pub(super) fn TableCell(state: MatrixState, row: usize, column: usize) -> impl IntoView {

@@ -3,10 +3,10 @@
 
 use leptos::prelude::*;
 use locks::guard::Guard;
+use locks::guard::guard_name;
 
 use super::choice_link;
 use super::menu::LinkMenu;
-use crate::matrix::place::guard_name;
 use crate::matrix::state::MatrixState;
 use crate::matrix::{PendingRun, Score};
 

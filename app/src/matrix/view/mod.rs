@@ -5,7 +5,7 @@ use leptos::prelude::*;
 
 use super::state::MatrixState;
 use super::{MatrixPage, MatrixQuery};
-use crate::client::{self, http};
+use crate::ui::client::{self, http};
 
 mod cell;
 mod header;

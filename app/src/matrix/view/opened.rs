@@ -5,15 +5,15 @@ use leptos::prelude::*;
 use locks::matrix::{Coverage, Figures, Limit};
 
 use super::cell::{PredictButtons, coverage_icon, prediction_icon, prediction_text};
-use crate::components::icons::Icon;
+use crate::ui::icons::Icon;
 use crate::matrix::cell::coverage_text;
 use crate::matrix::state::MatrixState;
 use crate::matrix::{Cell, CellState, Expected, Measured, OpenedCell, PendingRun};
-use crate::page::agreement::{Agreement, AgreementSign};
-use crate::page::short_id;
-use crate::picture::Timeline;
-use crate::picture::view::{LaneNames, SvgPicture};
-use crate::stage::view::words;
+use crate::ui::agreement::{Agreement, AgreementSign};
+use crate::run::page::short_id;
+use crate::run::picture::Timeline;
+use crate::run::picture::view::{LaneNames, SvgPicture};
+use crate::ui::words;
 
 #[component]
 pub(super) fn CellDetails(state: MatrixState, opened: OpenedCell) -> impl IntoView {

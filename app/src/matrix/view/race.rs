@@ -6,11 +6,11 @@ use leptos::prelude::*;
 use super::cell::coverage_icon;
 use super::choice_link;
 use super::menu::LinkMenu;
-use crate::components::icons::Icon;
+use crate::ui::icons::Icon;
 use crate::matrix::state::MatrixState;
 use crate::matrix::{Cell, Measured, RaceLine, RacePictures, RaceVerdict};
-use crate::picture::Picture;
-use crate::picture::view::SvgPicture;
+use crate::run::picture::Picture;
+use crate::run::picture::view::SvgPicture;
 
 const RACE_BUTTON_ID: &str = "race-button";
 

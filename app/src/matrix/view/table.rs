@@ -1,14 +1,14 @@
 //! The table of faults and strategies. Its rows and columns are fixed; only the content of the cells changes.
 
 use leptos::prelude::*;
+use locks::guard::guard_name;
 
 use super::cell::TableCell;
-use crate::components::icons::Icon;
+use crate::ui::icons::Icon;
 use crate::matrix::Row;
 use crate::matrix::cell::ColumnTotals;
-use crate::matrix::place::guard_name;
 use crate::matrix::state::MatrixState;
-use crate::page::agreement::{Agreement, AgreementSign};
+use crate::ui::agreement::{Agreement, AgreementSign};
 
 #[component]
 pub(super) fn MatrixTable(state: MatrixState) -> impl IntoView {

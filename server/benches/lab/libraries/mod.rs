@@ -6,12 +6,12 @@ use std::path::PathBuf;
 use std::process::Stdio;
 use std::time::{Duration, Instant};
 
+use engine::arena::Arena;
+use engine::lab::Lab;
+use engine::link::{Links, Upstream};
+use engine::protocol::adapter::Addresses;
 use locks::ids::Endpoint;
-use server::arena::Arena;
-use server::lab::Lab;
-use server::link::{Links, Upstream};
-use server::own::gallery;
-use server::protocol::adapter::Addresses;
+use server::cli::gallery;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::process::Command;
 use tokio::sync::mpsc;

@@ -6,13 +6,13 @@ use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 use std::time::{Duration, Instant};
 
+use engine::arena::Arena;
+use engine::link::Links;
 use futures_util::future::join_all;
 use locks::event::{Param, StoreCommand};
 use locks::ids::Endpoint;
 use redis::aio::MultiplexedConnection;
 use redis::{AsyncConnectionConfig, Cmd, RedisConnectionInfo, Script, Value};
-use server::arena::Arena;
-use server::link::Links;
 use sqlx::postgres::{PgArguments, PgConnectOptions, PgRow, PgSslMode};
 use sqlx::{Arguments, ConnectOptions, Either, Executor, PgConnection, SqlSafeStr};
 use tokio::net::TcpStream;

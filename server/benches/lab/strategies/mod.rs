@@ -8,11 +8,11 @@ mod replica;
 
 use std::time::{Duration, Instant};
 
+use engine::arena::Arena;
+use engine::link::Links;
 use futures_util::future::join_all;
 use locks::ids::{Endpoint, Slot};
 use locks::strategy::{self, LockAt};
-use server::arena::Arena;
-use server::link::Links;
 use tokio::sync::mpsc;
 
 use crate::Failure;

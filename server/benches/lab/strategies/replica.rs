@@ -3,14 +3,14 @@
 
 use std::time::Duration;
 
+use engine::arena::Arena;
+use engine::arena::replica::ReplicaProcess;
+use engine::link::Links;
+use engine::protocol::control::Control;
 use locks::event::{Kind, Line};
 use locks::ids::{SinkName, Slot};
 use locks::setup::{Gated, Setup};
 use locks::strategy;
-use server::arena::Arena;
-use server::arena::replica::ReplicaProcess;
-use server::link::Links;
-use server::protocol::control::Control;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader, Lines};
 use tokio::net::unix::pipe;
 use tokio::time::{sleep, timeout};
@@ -25,7 +25,7 @@ const EVENT_TIMEOUT: Duration = Duration::from_secs(10);
 const READ_DELAY: Duration = Duration::from_millis(8);
 
 pub(crate) struct Replica {
-    process: server::warden::Process,
+    process: engine::warden::Process,
     stdin: pipe::Sender,
     lines: Lines<BufReader<pipe::Receiver>>,
     strategy: &'static str,

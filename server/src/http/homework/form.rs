@@ -1,7 +1,7 @@
 //! Parses the homework form. Unlike the usual form parsers, it never replaces invalid characters, because the exact
 //! text is graded. It refuses text that is not UTF-8, contains NUL, or is too long for the exercise.
 
-use locks::homework::Exercise;
+use course::homework::Exercise;
 
 #[derive(Debug, PartialEq, Eq)]
 pub struct HomeworkForm {
@@ -85,7 +85,7 @@ mod tests {
     use super::*;
 
     fn release() -> &'static Exercise {
-        locks::homework::exercise("release").unwrap()
+        course::homework::exercise("release").unwrap()
     }
 
     #[test]

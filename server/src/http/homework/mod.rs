@@ -19,7 +19,7 @@ pub use submissions::Submissions;
 use app::Page;
 use app::homework::content::Text;
 use app::homework::data::{Grading, Results};
-use app::homework::replay;
+use app::run::test_case;
 use app::homework::{ExercisePage, ExerciseProgress, HomeworkPage, HomeworkProgress, Passed, SubmissionView};
 use axum::body::Bytes;
 use axum::extract::{Path, Query, State};
@@ -27,7 +27,8 @@ use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{Html, IntoResponse, Redirect, Response};
 use axum::routing::{get, post, put};
 use axum::{Json, Router};
-use locks::homework::{Exercise, Graded, exercise};
+use course::homework::{Exercise, Graded, exercise};
+use engine::error::LabError;
 use serde::Deserialize;
 
 use self::submissions::SubmitError;
@@ -36,8 +37,8 @@ use super::learner::Learner;
 use super::live::rate_limited;
 use super::pages::{problem, show};
 use super::problem::ApiError;
+use crate::control::Control;
 use crate::control::homework::{ExerciseSummary as Row, Submission};
-use crate::error::LabError;
 
 /// How many submissions one IP address may send in a burst. After that, it may send one every `SUBMISSION_MS`.
 const SUBMISSIONS: u32 = 12;
@@ -194,7 +195,7 @@ async fn with_steps(app: &App, mut page: ExercisePage) -> ExercisePage {
         && let Some(run) = &failure.run
         && let Ok(log) = app.run_store.log(run).await
     {
-        page.steps = replay::steps(log.after(0).iter().map(|event| &**event)).unwrap_or_default();
+        page.steps = test_case::steps(log.after(0).iter().map(|event| &**event)).unwrap_or_default();
     }
     page
 }

@@ -6,14 +6,14 @@ use std::collections::btree_map::Entry;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use app::homework::data::Grading;
-use locks::homework::Exercise;
+use course::homework::Exercise;
+use engine::error::LabError;
+use engine::lab::Lab;
 use tokio::task::JoinHandle;
 
 use crate::control::Control;
-use crate::error::LabError;
-use crate::homework::{self, Progress};
-use crate::lab::Lab;
-use crate::run::store::{RunStore, RunStoreError};
+use crate::control::archive::{RunStore, RunStoreError};
+use crate::grader::{self, Progress};
 
 pub struct Submissions {
     lab: Arc<Lab>,
@@ -47,8 +47,8 @@ impl Submissions {
         Submissions { lab, grading: Mutex::default() }
     }
 
-    pub async fn control(&self) -> Result<&Control, LabError> {
-        self.lab.control().await
+    pub async fn control(&self) -> Result<Arc<Control>, LabError> {
+        Control::of(&self.lab).await
     }
 
     /// Returns `None` unless the learner's submission to this exercise is being graded.
@@ -76,8 +76,8 @@ impl Submissions {
         let guard = GradingGuard(self.clone(), learner.to_owned());
         Ok(tokio::spawn(async move {
             let (lab, learner) = (&guard.0.lab, &guard.1);
-            let graded = homework::grade_with_progress(lab, exercise, text.as_bytes(), &progress).await;
-            let stored = homework::store_submission(lab, &run_store, learner, exercise, &text, graded).await;
+            let graded = grader::grade_with_progress(lab, exercise, text.as_bytes(), &progress).await;
+            let stored = grader::store_submission(lab, &run_store, learner, exercise, &text, graded).await;
             drop(guard);
             stored.map(drop).inspect_err(|error| tracing::error!(%error, "a homework result could not be stored"))
         }))

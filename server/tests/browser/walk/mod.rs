@@ -5,7 +5,7 @@ mod editor;
 mod matrix;
 mod scenes;
 
-use app::lesson::Lesson;
+use app::lesson::pages::Lesson;
 
 use crate::common::served::Served;
 use crate::device::InputDevice;

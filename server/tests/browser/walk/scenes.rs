@@ -1,7 +1,7 @@
 //! Drives each run of a lesson scene as a learner would: predict the result, watch the run or step through it, answer
 //! the question at which playback pauses, and see the result.
 
-use app::scenes::data::{Question, SceneData};
+use app::lesson::scenes::data::{Question, SceneData};
 
 use crate::learner::Learner;
 

@@ -1,0 +1,99 @@
+//! The printable certificate. It lists the learner's completed tasks and the runs that prove them.
+
+use std::collections::BTreeSet;
+
+use course::homework::EXERCISES;
+use course::lesson::{Check, STEPS, Step};
+use leptos::prelude::*;
+
+use super::content::Lesson;
+use super::state::{LessonProgress, ProofAt};
+use crate::ui::icons::Icon;
+use crate::homework::{HomeworkProgress, Passed, passed_summary_line};
+use crate::ui::words;
+
+#[derive(Clone, Debug, Default)]
+pub struct CertificateData {
+    pub progress: LessonProgress,
+    /// The ids of the runs that still exist on this server. The certificate links only to these.
+    pub here: BTreeSet<String>,
+    pub homework: HomeworkProgress,
+    /// The current time, in milliseconds since the Unix epoch.
+    pub at_ms: i64,
+}
+
+pub(super) fn main(data: &CertificateData) -> AnyView {
+    let steps = data.progress.steps();
+    let tasks: usize = steps.iter().map(|step| step.tasks).sum();
+    let done: usize = steps.iter().map(|step| step.done).sum();
+    let passed = data.homework.passed();
+    let says = format!(
+        "You completed {done} of {tasks} tasks of the guided lesson and {passed} of {} homework exercises, as of {} \
+         (UTC). If you completed a task in a run, the proof is an event in that run's log. The run and the event are \
+         named below the task. Proofs that were imported from a file are not checked.",
+        EXERCISES.len(),
+        words::date(data.at_ms)
+    );
+    let nothing = || view! { <p>"Nothing yet."</p> <p><a class="btn btn-main" href="/lesson">"To the lesson"</a></p> };
+    view! {
+        <main id="main" class="plain cert">
+            <h1>"What was proved"</h1>
+            <p class="ink2">{says}</p>
+            {(done + passed == 0).then(nothing)}
+            {STEPS.iter().map(|step| tasks_of(step, data)).collect_view()}
+            {homework(&data.homework)}
+            <p class="muted">"The verdict “No violation” applies only to the runs named here."</p>
+        </main>
+    }
+    .into_any()
+}
+
+/// A list with a tick before each item. `None` if there are no items.
+fn section(title: String, items: impl Iterator<Item = AnyView>) -> Option<AnyView> {
+    let items: Vec<_> = items.map(|item| view! { <li><Icon name="check" /> <div>{item}</div></li> }).collect();
+    (!items.is_empty()).then(|| view! { <section><h2>{title}</h2> <ul>{items}</ul></section> }.into_any())
+}
+
+fn tasks_of(step: &Step, data: &CertificateData) -> Option<AnyView> {
+    let done = step.tasks.iter().filter(|task| data.progress.is_done(step.number, task));
+    let items = done.filter_map(|task| {
+        let text = Lesson::step(step.number)?.task(task.id)?;
+        let proofs = task.marks.iter().filter_map(|mark| {
+            let source = evidence(data, data.progress.proof(step.number, task.id, mark)?, task.check);
+            let mark = text.marks.get(*mark).map(|html| view! { ": " <span inner_html=html.clone()></span> });
+            Some(view! { <p class="ev num">{source} {mark}</p> })
+        });
+        Some(view! { <p>{text.title.clone()}</p> {proofs.collect_view()} }.into_any())
+    });
+    section(format!("{}. {}", step.number, step.title()), items)
+}
+
+/// The exercises that the learner passed.
+fn homework(homework_progress: &HomeworkProgress) -> Option<AnyView> {
+    let items = EXERCISES.into_iter().filter_map(|exercise| {
+        let Passed { at_ms, schedules, best, score } = homework_progress.of(exercise).passed?;
+        let path = format!("/homework/{}", exercise.slug);
+        let answer = match best {
+            Some(number) => view! { <a href=format!("{path}?attempt={number}#h-result")>"the answer"</a> }.into_any(),
+            None => "an answer".into_any(),
+        };
+        let line = passed_summary_line(schedules, score);
+        let line = format!(" {}, first on {}", line.trim_end_matches('.'), words::date(at_ms));
+        Some(view! { <p><a href=path>{exercise.title}</a></p> <p class="ev num">{answer} {line}</p> }.into_any())
+    });
+    section("Homework".to_owned(), items)
+}
+
+fn evidence(data: &CertificateData, ProofAt { run, event }: &ProofAt, check: Check) -> AnyView {
+    let id = view! { <code>{run.clone()}</code> };
+    match (event, check) {
+        (0, Check::Log(_)) => "completed, but the id of the run was not saved".into_any(),
+        (0, Check::Matrix(_)) => "predicted or measured on the failure matrix".into_any(),
+        (0, Check::OwnRuns(_)) => "by running your own scenario".into_any(),
+        (0, Check::Quiz(_)) => "answered in the quiz".into_any(),
+        _ if data.here.contains(run) => {
+            view! { "run " <a href=format!("/runs/{run}?at={event}")>{id}</a> {format!(", event #{event}")} }.into_any()
+        }
+        _ => view! { "run " {id} {format!(", event #{event}; not on this server")} }.into_any(),
+    }
+}

@@ -1,0 +1,114 @@
+//! The parsed texts of the lesson. They are parsed once, when a page first needs them.
+//!
+//! Tests check that every text parses. If parsing fails anyway, the page shows an error instead of partial content.
+
+use std::collections::BTreeMap;
+use std::sync::LazyLock;
+
+use course::lesson::{GLOSSARY, STEPS};
+
+use crate::ui::markup::Claim;
+use super::read;
+use crate::lesson::scenes::data::{Activity, Question, SceneData, ScenePage};
+
+/// The texts of all steps, and the glossary.
+#[derive(Debug)]
+pub struct Lesson {
+    /// The steps' texts, by the step's number.
+    pub steps: BTreeMap<u8, Text>,
+    /// The terms in the order of the glossary.
+    pub terms: Vec<Term>,
+}
+
+#[derive(Clone, Debug)]
+pub struct Term {
+    pub word: String,
+    /// The term's definition, as HTML.
+    pub html: String,
+}
+
+/// The parsed text of one lesson step.
+#[derive(Debug, Default)]
+pub struct Text {
+    /// The step's page, without the learner's progress.
+    pub page: ScenePage,
+    pub tasks: Vec<TaskText>,
+    /// The questions that this lesson step adds to the printable summary page, as HTML. May be empty.
+    pub guide: String,
+    /// The text's claims about which strategy covers which fault.
+    pub claims: Vec<Claim>,
+}
+
+#[derive(Clone, Debug, Default)]
+pub struct TaskText {
+    /// The task's letter, which matches the id of its `course::lesson::Task`.
+    pub id: String,
+    pub title: String,
+    /// The hints for each situation that the learner can be in. The key is the situation's name, which the task's check
+    /// returns. Each entry has three hints, from vague to specific. The key `*` is the fallback.
+    pub hints: BTreeMap<String, [String; 3]>,
+    /// The description of each subgoal of the task, by the subgoal's name.
+    pub marks: BTreeMap<String, String>,
+}
+
+static ALL: LazyLock<Result<Lesson, Vec<String>>> = LazyLock::new(|| {
+    let mut problems = Vec::new();
+    let (terms, found) = read::glossary(GLOSSARY);
+    problems.extend(found.into_iter().map(|problem| format!("glossary.md: {problem}")));
+    let known: Vec<String> = terms.iter().map(|term| term.word.clone()).collect();
+    let mut steps = BTreeMap::new();
+    for step in STEPS {
+        let (text, found) = read::step(step, step.text, &known);
+        problems.extend(found.into_iter().map(|problem| format!("step{}/text.md: {problem}", step.number)));
+        steps.insert(step.number, text);
+    }
+    if problems.is_empty() { Ok(Lesson { steps, terms }) } else { Err(problems) }
+});
+
+impl Lesson {
+    /// Returns the parsed lesson, or the list of parse errors.
+    pub fn get() -> Result<&'static Lesson, &'static [String]> {
+        ALL.as_ref().map_err(Vec::as_slice)
+    }
+
+    pub fn step(number: u8) -> Option<&'static Text> {
+        Lesson::get().ok()?.steps.get(&number)
+    }
+
+    pub fn terms() -> &'static [Term] {
+        Lesson::get().map_or(&[], |lesson| &lesson.terms)
+    }
+}
+
+impl Text {
+    pub fn task(&self, id: &str) -> Option<&TaskText> {
+        self.tasks.iter().find(|task| task.id == id)
+    }
+
+    pub fn scene(&self, id: &str) -> Option<&SceneData> {
+        self.page.scenes.iter().find(|scene| scene.id == id)
+    }
+
+    /// Finds the lesson scene that runs a scenario. `stage` is the scenario's name.
+    pub fn scene_of(&self, stage: &str) -> Option<&SceneData> {
+        self.page.scenes.iter().find(|scene| scene.runs.iter().any(|run| run.stage == stage))
+    }
+
+    /// All predictions, key questions and quiz questions.
+    pub fn questions(&self) -> impl Iterator<Item = &Question> {
+        self.page.scenes.iter().flat_map(|scene| scene.prediction.iter().chain(&scene.key)).chain(self.quiz())
+    }
+
+    pub fn quiz(&self) -> impl Iterator<Item = &Question> {
+        self.page.scenes.iter().flat_map(|scene| match &scene.activity {
+            Some(Activity::Quiz(questions)) => questions.as_slice(),
+            _ => &[],
+        })
+    }
+}
+
+impl TaskText {
+    pub fn hints(&self, key: &str) -> Option<&[String; 3]> {
+        self.hints.get(key).or_else(|| self.hints.get("*"))
+    }
+}

@@ -1,0 +1,287 @@
+//! Parses the text of a step: Markdown with embeds. The first line is `# Title`, followed by a question as a quote
+//! (`>`). An embed begins with `:::kind words` and ends with `:::`. Each parser below documents the syntax of its
+//! embed. Unknown embeds, terms and lines are errors.
+
+use course::lesson::{Check, Step};
+
+use super::content::{TaskText, Term, Text};
+use crate::ui::markup::{Markup, inline};
+use crate::lesson::scenes::data::{Activity, Choice, Question, RunData, SceneData};
+
+struct Reader<'a> {
+    markup: Markup<'a>,
+    problems: Vec<String>,
+    text: Text,
+}
+
+/// Parses the glossary: headings `## word`, each followed by an explanation. Returns the terms and all problems.
+pub(super) fn glossary(text: &str) -> (Vec<Term>, Vec<String>) {
+    let words: Vec<String> = text.lines().filter_map(|line| line.strip_prefix("## ")).map(str::to_owned).collect();
+    let mut reader = Reader::new(&words);
+    let mut terms = Vec::new();
+    for section in text.split("\n## ").skip(1) {
+        let (word, rest) = section.split_once('\n').unwrap_or((section, ""));
+        let html = reader.line(rest);
+        if html.is_empty() {
+            reader.problems.push(format!("the term {word:?} has no explanation"));
+        }
+        terms.push(Term { word: word.trim().to_owned(), html });
+    }
+    (terms, reader.problems)
+}
+
+/// Parses a step's Markdown. Returns the parsed text and any errors.
+pub(super) fn step(step: &Step, text: &str, terms: &[String]) -> (Text, Vec<String>) {
+    let mut reader = Reader::new(terms);
+    let (title, rest) = text.split_once('\n').unwrap_or((text, ""));
+    let title = title.strip_prefix("# ").unwrap_or_else(|| {
+        reader.problems.push("the first line must be `# Title`".to_owned());
+        title
+    });
+    let (quoted, rest): (Vec<&str>, Vec<&str>) = {
+        let mut lines = rest.lines().skip_while(|line| line.is_empty()).peekable();
+        let mut quoted = Vec::new();
+        while let Some(line) = lines.next_if(|line| line.starts_with('>')) {
+            quoted.push(line.trim_start_matches('>').trim());
+        }
+        (quoted, lines.collect())
+    };
+    if quoted.is_empty() {
+        reader.problems.push("the title must be followed by a question, as `> …`".to_owned());
+    }
+    reader.text.page.step = step.number;
+    reader.text.page.title = title.trim().to_owned();
+    reader.text.page.question = reader.line(&quoted.join(" "));
+    reader.parts(step, &rest);
+    (reader.text, reader.problems)
+}
+
+/// Returns the names of all strategies and of their deliberately broken variants.
+fn strategy_names() -> Vec<String> {
+    let names = locks::strategy::ALL.iter().flat_map(|info| {
+        let variants = info.mutants.iter().map(|mutant| format!("{}/{}", info.name, mutant.name));
+        std::iter::once(info.name.to_owned()).chain(variants)
+    });
+    names.collect()
+}
+
+/// Splits a line at `|` into `N` trimmed columns. Missing columns are empty.
+fn columns<const N: usize>(line: &str) -> [&str; N] {
+    let mut columns = line.splitn(N, '|').map(str::trim);
+    std::array::from_fn(|_| columns.next().unwrap_or_default())
+}
+
+impl<'a> Reader<'a> {
+    fn new(terms: &'a [String]) -> Reader<'a> {
+        Reader { markup: Markup { terms }, problems: Vec::new(), text: Text::default() }
+    }
+
+    /// Converts Markdown paragraphs to HTML.
+    fn html(&mut self, text: &str) -> String {
+        self.markup.html(text, &mut self.problems, &mut self.text.claims)
+    }
+
+    /// Converts one line of Markdown to HTML, without the enclosing `<p>`.
+    fn line(&mut self, text: &str) -> String {
+        inline(&self.html(text))
+    }
+
+    fn parts(&mut self, step: &Step, lines: &[&str]) {
+        let mut prose: Vec<&str> = Vec::new();
+        let mut lines = lines.iter();
+        while let Some(line) = lines.next() {
+            let Some(head) = line.strip_prefix(":::") else {
+                prose.push(line);
+                continue;
+            };
+            self.prose(&std::mem::take(&mut prose).join("\n"));
+            let body: Vec<&str> = lines.by_ref().take_while(|line| **line != ":::").copied().collect();
+            let (kind, words) = head.split_once(' ').unwrap_or((head, ""));
+            self.embed(step, kind, words, &body);
+        }
+        self.prose(&prose.join("\n"));
+    }
+
+    fn embed(&mut self, step: &Step, kind: &str, words: &str, body: &[&str]) {
+        match kind {
+            "scene" => self.scene(step, words, body),
+            "activity" => self.activity(step, words, body),
+            "prediction" | "key" => self.scene_question(kind, words, body),
+            "task" => self.task(words, body),
+            "explain" => self.prose(&body.join("\n")),
+            "real" => self.prose(&format!("### In practice: {words}\n\n{}", body.join("\n"))),
+            "guide" => self.text.guide = self.html(&body.join("\n")),
+            "editor" => self.fill(Activity::Editor { example: body.join("\n") + "\n", strategies: strategy_names() }),
+            "quiz" => {
+                let questions = self.quiz(body);
+                self.fill(Activity::Quiz(questions));
+            }
+            other => self.problems.push(format!(
+                "unknown embed type {other:?}; use scene, activity, prediction, key, task, explain, real, guide, \
+                 editor or quiz"
+            )),
+        }
+    }
+
+    /// Text before the first scene is the introduction. All later text belongs to the explanation.
+    fn prose(&mut self, text: &str) {
+        let (html, page) = (self.html(text), &mut self.text.page);
+        if page.scenes.is_empty() { page.intro += &html } else { page.explanation += &html }
+    }
+
+    fn scene(&mut self, step: &Step, words: &str, body: &[&str]) {
+        let row = self.row(words, body);
+        let Some(rules) = step.scene(&row.id).filter(|_| !row.runs.is_empty()) else {
+            let id = row.id;
+            return self.problems.push(format!(
+                "scene {id:?} must be listed in its lesson step's `SCENES`, and must have a line `+ scenario | label`"
+            ));
+        };
+        let look = rules.stop.map_or("", |stop| stop.look).to_owned();
+        self.text.page.scenes.push(SceneData { look, is_by_hand: rules.is_by_hand, detail: rules.detail, ..row });
+    }
+
+    /// Parses an `:::activity` embed: a matrix, editor or quiz task. The embed's id is the task's letter.
+    fn activity(&mut self, step: &Step, words: &str, body: &[&str]) {
+        let row = self.row(words, body);
+        let activity = match step.task(&row.id).map(|task| task.check) {
+            Some(Check::Matrix(_)) => Activity::Matrix,
+            Some(Check::OwnRuns(_)) => Activity::Editor { example: String::new(), strategies: Vec::new() },
+            Some(Check::Quiz(_)) => Activity::Quiz(Vec::new()),
+            Some(Check::Log(_)) | None => {
+                return self.problems.push(format!(
+                    "the id of activity {:?} must match the id of a matrix, editor or quiz task",
+                    row.id
+                ));
+            }
+        };
+        // Links open in a new tab, so that the task stays on the screen.
+        let html = row.html.replace("<a href=", "<a target=\"_blank\" href=");
+        self.text.page.scenes.push(SceneData { html, activity: Some(activity), ..row });
+    }
+
+    /// Copies the body of an `:::editor` or `:::quiz` block into every activity of that kind parsed so far.
+    fn fill(&mut self, content: Activity) {
+        for activity in self.text.page.scenes.iter_mut().filter_map(|scene| scene.activity.as_mut()) {
+            if std::mem::discriminant(activity) == std::mem::discriminant(&content) {
+                activity.clone_from(&content);
+            }
+        }
+    }
+
+    /// Parses a scene or activity. The header is `id | title`. The body has a description, one
+    /// `+ scenario | label | explanation` line per run, and `= text` for the conclusion.
+    fn row(&mut self, words: &str, body: &[&str]) -> SceneData {
+        let [id, title] = columns(words).map(str::to_owned);
+        let (mut prose, mut after, mut runs) = (Vec::new(), Vec::new(), Vec::new());
+        for line in body {
+            if let Some([stage, label, after]) = line.strip_prefix("+ ").map(columns) {
+                runs.push(RunData { stage: stage.to_owned(), label: label.to_owned(), after: self.html(after) });
+            } else if let Some(text) = line.strip_prefix("= ") {
+                after.push(text);
+            } else {
+                prose.push(*line);
+            }
+        }
+        let (html, after) = (self.html(&prose.join("\n")), self.html(&after.join("\n")));
+        if title.is_empty() || html.is_empty() || after.is_empty() || runs.iter().any(|run| run.label.is_empty()) {
+            self.problems.push(format!(
+                "scene or activity {id:?} must have a title, a text, a label for each run, and a conclusion (`= text`)"
+            ));
+        }
+        SceneData { id, title, html, runs, after, ..SceneData::default() }
+    }
+
+    /// Parses a question that is asked before a run (`prediction`) or during playback (`key`). The header is
+    /// `id [several] in scene [about run]`.
+    fn scene_question(&mut self, kind: &str, words: &str, body: &[&str]) {
+        let (words, run) = words.split_once(" about ").map_or((words, None), |(words, run)| (words, Some(run)));
+        let (head, scene) = words.split_once(" in ").unwrap_or((words, ""));
+        let id = head.trim_end_matches(" several");
+        let question = Some(Question { several: id != head, ..self.question(id.to_owned(), body) });
+        match self.text.page.scenes.iter_mut().find(|other| other.id == scene) {
+            Some(scene) if kind == "key" => scene.key = question,
+            Some(scene) if run.is_some_and(|run| scene.runs.iter().all(|other| other.stage != run)) => {
+                self.problems.push(format!("prediction {id:?}: `about` must name a run of scene {:?}", scene.id));
+            }
+            Some(scene) => (scene.prediction, scene.predicted_run) = (question, run.map(str::to_owned)),
+            None => self
+                .problems
+                .push(format!("question {id:?} must name an earlier scene in its header: `{id} in <scene>`")),
+        }
+    }
+
+    /// Parses the body of a question: its text, a line `- value | text | note` per choice (`- value * | …` if it is
+    /// right; the note is optional), `= text` for the explanation, and `? text` for a hint.
+    fn question(&mut self, id: String, body: &[&str]) -> Question {
+        let (mut asked, mut after, mut choices, mut hint) = (Vec::new(), Vec::new(), Vec::new(), String::new());
+        for line in body {
+            if let Some(choice) = line.strip_prefix("- ") {
+                let (value, text) = choice.split_once('|').unwrap_or((choice, ""));
+                let (value, right) = match value.trim().strip_suffix('*') {
+                    Some(value) => (value.trim(), true),
+                    None => (value.trim(), false),
+                };
+                if text.trim().is_empty() {
+                    self.problems.push(format!("question {id}: a choice must be `- value | text`, not {line:?}"));
+                }
+                let (text, note) = text.split_once('|').unwrap_or((text, ""));
+                let (html, note) = (self.line(text.trim()), self.line(note.trim()));
+                choices.push(Choice { value: value.to_owned(), html, note, right });
+            } else if let Some(text) = line.strip_prefix("? ") {
+                hint = self.line(text);
+            } else if let Some(text) = line.strip_prefix("= ") {
+                after.push(text);
+            } else {
+                asked.push(*line);
+            }
+        }
+        // A question needs no overall explanation if every choice has its own note.
+        let is_explained = !after.is_empty() || choices.iter().all(|choice| !choice.note.is_empty());
+        if id.is_empty() || asked.is_empty() || !is_explained {
+            self.problems.push(format!("question {id:?} lacks its name, its text or its explanation (`= text`)"));
+        }
+        let (html, after) = (self.line(&asked.join("\n")), self.line(&after.join("\n")));
+        Question { id, html, choices, several: false, hint, after }
+    }
+
+    /// Parses a quiz. Each question is `? question`, followed by its choices and `= explanation`.
+    fn quiz(&mut self, body: &[&str]) -> Vec<Question> {
+        let mut questions: Vec<Vec<&str>> = Vec::new();
+        for line in body.iter().filter(|line| !line.trim().is_empty()) {
+            match (line.strip_prefix("? "), questions.last_mut()) {
+                (Some(asked), _) => questions.push(vec![asked]),
+                (None, Some(question)) => question.push(line),
+                (None, None) => self.problems.push(format!("a quiz must begin with `? question`, not {line:?}")),
+            }
+        }
+        (1..).zip(questions).map(|(n, body)| self.question(format!("quiz-{n}"), &body)).collect()
+    }
+
+    /// Parses a task. The header is `letter | title`. Each body line is either three hints, from vague to specific
+    /// (`? key :: hint :: hint :: hint`), or the description of a subgoal (`% name | text`).
+    fn task(&mut self, words: &str, body: &[&str]) {
+        let [id, title] = columns(words).map(str::to_owned);
+        let mut task = TaskText { id, title, ..TaskText::default() };
+        for line in body {
+            if let Some(words) = line.strip_prefix("? ") {
+                let mut parts = words.split(" :: ").map(str::trim);
+                let key = parts.next().unwrap_or_default().to_owned();
+                let hints: Vec<String> = parts.map(|text| self.line(text)).collect();
+                match <[String; 3]>::try_from(hints) {
+                    Ok(hints) => drop(task.hints.insert(key, hints)),
+                    Err(_) => self.problems.push(format!("task {}: {key:?} must have three hints", task.id)),
+                }
+            } else if let Some((mark, text)) = line.strip_prefix("% ").and_then(|words| words.split_once('|')) {
+                let html = self.line(text.trim());
+                task.marks.insert(mark.trim().to_owned(), html);
+            } else {
+                self.problems.push(format!("task {}: a line must begin with `?` or `%`, not {line:?}", task.id));
+            }
+        }
+        if task.id.is_empty() || task.title.is_empty() {
+            self.problems.push(format!("task {:?} must have a header of the form `letter | title`", task.id));
+        }
+        self.text.tasks.push(task);
+    }
+}

@@ -1,0 +1,46 @@
+//! The page `/systems`: the families of locks, the real systems in each, and the strategies' commands side by side.
+
+use leptos::prelude::*;
+use locks::strategy::{self, Info, LockAt};
+
+use crate::ui::markup::Claim;
+use crate::ui::markup::Markup;
+
+/// Returns the page's HTML, its claims about which strategy covers which fault, and any markup errors.
+pub fn text() -> (String, Vec<Claim>, Vec<String>) {
+    let (mut claims, mut problems) = (Vec::new(), Vec::new());
+    let html = Markup { terms: &[] }.html(include_str!("systems.md"), &mut problems, &mut claims);
+    (html, claims, problems)
+}
+
+pub(super) fn main() -> AnyView {
+    let rows = strategy::ALL.iter().copied().filter(|info| !info.uses.is_empty()).map(commands).collect_view();
+    let headings = ["Strategy", "Acquire", "Hold", "Release"].map(|name| view! { <th scope="col">{name}</th> });
+    view! {
+        <main id="main" class="plain systems">
+            <h1>"The locks of real systems"</h1>
+            <div class="systems-text" inner_html=text().0></div>
+            <div class="scroll-x" tabindex="0" role="group" aria-label="Commands of each strategy">
+                <table class="systems-commands">
+                    <thead><tr>{headings.collect_view()}</tr></thead>
+                    <tbody>{rows}</tbody>
+                </table>
+            </div>
+        </main>
+    }
+    .into_any()
+}
+
+fn commands(info: &'static Info) -> AnyView {
+    let acquire: &[&str] = match info.lock_at {
+        LockAt::ZooKeeperQueue => &["begin", "acquire", "look", "wait"],
+        _ => &["begin", "acquire"],
+    };
+    let hold = info
+        .command(None, "renew")
+        .unwrap_or("-- Keep the connection open.\n-- The lab sets an idle timeout of three leases.");
+    let release = info.command(None, "complete").unwrap_or(info.text_of(None, "release"));
+    let texts = [info.texts(None, acquire).join("\n\n"), hold.to_owned(), release.to_owned()];
+    let cells = texts.map(|text| view! { <td><pre>{text}</pre></td> }).collect_view();
+    view! { <tr><th scope="row"><code>{info.name}</code></th>{cells}</tr> }.into_any()
+}

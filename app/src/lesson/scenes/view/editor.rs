@@ -1,0 +1,111 @@
+//! The editor in which the learner writes and runs a scenario.
+
+use leptos::html;
+use leptos::prelude::*;
+
+use super::controls::{MAIN, QUIET, submit};
+use crate::ui::icons::Icon;
+use crate::ui::html::escaped;
+use crate::lesson::scenes::data::{OwnRun, OwnState};
+use crate::ui::import::import_button;
+use crate::lesson::scenes::state::SceneState;
+
+/// The key of the draft in the browser's local storage.
+const DRAFT: &str = "own";
+
+pub(super) fn editor(state: SceneState, example: String, strategies: Vec<String>) -> AnyView {
+    let own = Memo::new(move |_| state.learned.read().own.clone());
+    let (script, strategy) = match own.get_untracked() {
+        Some(own) => (own.script, own.strategy),
+        None => (example.clone(), "pg-lease".to_owned()),
+    };
+    let field = NodeRef::<html::Textarea>::new();
+    Effect::new(move |_| {
+        if let Some((field, draft)) = field.get().zip(storage().and_then(|storage| storage.get_item(DRAFT).ok()?)) {
+            field.set_value(&draft);
+        }
+    });
+    let restore = move |_| {
+        save_draft(&example);
+        field.get_untracked().inspect(|field| field.set_value(&example));
+    };
+    view! {
+        <form id="editor" class="panel own" method="post" action=state.address()>
+            <header class="film-h">
+                <h2><label for="own-t">"Your scenario"</label></h2>
+                <span class="grow"></span>
+                {submit(QUIET, "save", "own", "Save as file")}
+                {import_button("Import a run", "/api/runs/import", state.error, Callback::new(move |()| state.refresh()))}
+            </header>
+            <textarea
+                id="own-t"
+                class="code"
+                name="script"
+                required
+                spellcheck="false"
+                autocomplete="off"
+                node_ref=field
+                on:input=|event| save_draft(&event_target_value(&event))
+                inner_html=escaped(&script)
+            ></textarea>
+            <div id="l-own" class="own-r" role="status" tabindex="0">{move || outcome(own.get())}</div>
+            <p class="acts">
+                {strategy_list(strategies, &strategy)} {submit(MAIN, "run", "own", "Run it")}
+                <span class="grow"></span>
+                <button class=QUIET name="clear" formnovalidate on:click=restore>"Restore the example"</button>
+            </p>
+        </form>
+    }
+    .into_any()
+}
+
+fn strategy_list(strategies: Vec<String>, selected: &str) -> AnyView {
+    let options = strategies.iter().map(|name| {
+        view! { <option value=name.clone() selected={name == selected}>{name.clone()}</option> }
+    });
+    view! {
+        <label class="field">
+            <span>"Strategy"</span>
+            <select class="pick mono" name="strategy">{options.collect_view()}</select>
+        </label>
+    }
+    .into_any()
+}
+
+fn outcome(own: Option<OwnRun>) -> AnyView {
+    match own.map(|own| (own.strategy, own.state)) {
+        None | Some((_, OwnState::NotRun)) => {
+            view! { <p class="muted">"The verdict of your run will appear here."</p> }.into_any()
+        }
+        Some((strategy, OwnState::Runs)) => view! {
+            <p>{format!("Your scenario is running with the strategy {strategy}. The time limit is three minutes.")}</p>
+            <button class="btn" name="clear" formnovalidate>"Stop the run"</button>
+        }
+        .into_any(),
+        Some((_, OwnState::Refused(why))) => {
+            view! { <p class="b">"The scenario was not run."</p> <pre>{why}</pre> }.into_any()
+        }
+        Some((strategy, OwnState::Over { exit, outcome, checks, run })) => view! {
+            <p class="b">{format!("Under {strategy}: {outcome}.")}</p>
+            <ul>{checks.into_iter().map(expectation).collect_view()}</ul>
+            <p class="muted">{format!("In a terminal, “aegis run” would exit with status {exit}.")}</p>
+            {run.map(|run| view! { <a href=format!("/runs/{run}") target="_blank">"Watch the run in a new tab"</a> })}
+        }
+        .into_any(),
+    }
+}
+
+fn expectation((name, expected, observed, holds): (String, String, String, bool)) -> AnyView {
+    let (icon, verdict) = if holds { ("check", "held") } else { ("x", "failed") };
+    let text = format!(" {name} {verdict}: expected {expected}, observed {observed}");
+    view! { <li><Icon name=icon small=true /> {text}</li> }.into_any()
+}
+
+/// Returns `None` if the browser blocks local storage. In that case, a reload loses the draft.
+fn storage() -> Option<web_sys::Storage> {
+    window().local_storage().ok()?
+}
+
+fn save_draft(text: &str) {
+    _ = storage().map(|storage| storage.set_item(DRAFT, text));
+}

@@ -1,0 +1,156 @@
+//! Renders a strategy's state machine and marks each replica's current state. There are three layouts: a horizontal
+//! diagram, a vertical diagram and a list.
+
+use leptos::prelude::*;
+use locks::strategy::{self, Info};
+
+use crate::ui::badge::Badge;
+use super::event_link::EventLink;
+use crate::run::machine::{Arrow, Drawing, Orientation, Positions, Row, StateBox};
+use crate::ui::hue;
+
+/// The width available for replica badges inside a state's box, in pixels. Badges overlap if they do not fit.
+const BADGES_WIDTH: f64 = 44.0;
+
+/// Renders the state machine. Clicking a replica's button stores the replica's name in `selected`.
+#[component]
+pub(super) fn StateMachine(positions: Memo<Positions>, selected: RwSignal<Option<String>>) -> impl IntoView {
+    let strategy = Memo::new(move |_| positions.read().strategy);
+    let machine = move |info: &'static Info| {
+        let items = info.transitions.iter().map(|&transition| view! { <TransitionItem transition positions /> });
+        view! {
+            <div>
+                <ReplicaBar positions selected />
+                <div class="mach-a"><Diagram info orientation=Orientation::Across positions /></div>
+                <div class="mach-d"><Diagram info orientation=Orientation::Down positions /></div>
+                <ol class="mach-t">{items.collect_view()}</ol>
+            </div>
+        }
+    };
+    (move || strategy.get().and_then(strategy::info).map(machine)).into_any()
+}
+
+/// Renders the state machine as of the end of `events`, for the HTTP API. Returns an empty string if the run has no
+/// replica or its strategy is unknown.
+#[cfg(feature = "ssr")]
+pub fn html<'a>(events: impl IntoIterator<Item = &'a locks::event::Event>, schedule: &str, chosen: &str) -> String {
+    let positions = Positions::new(crate::run::machine::Trace::of(events, schedule), chosen);
+    if positions.strategy.is_none() {
+        return String::new();
+    }
+    crate::ui::static_html(|| {
+        let positions = Memo::new(move |_| positions.clone());
+        view! { <StateMachine positions selected=RwSignal::new(None) /> }.into_any()
+    })
+}
+
+/// Renders a button per replica, labelled with its current state. A click highlights that replica's path in the
+/// diagram.
+#[component]
+fn ReplicaBar(positions: Memo<Positions>, selected: RwSignal<Option<String>>) -> impl IntoView {
+    let button = move |name: String| {
+        let replica = StoredValue::new(name.clone());
+        let pressed = move || (positions.read().selected == *replica.read_value()).to_string();
+        view! {
+            <button class="btn btn-s who-b" aria-pressed=pressed on:click=move |_| selected.set(Some(replica.get_value()))>
+                <Badge name />
+                <span>{move || positions.read().status(&replica.read_value())}</span>
+            </button>
+        }
+    };
+    let variant = Memo::new(move |_| positions.read().variant());
+    view! {
+        <div class="tab-bar">
+            <For each=move || positions.read().replicas() key=String::clone children=button />
+            <span class="muted">
+                {move || positions.read().legend()}
+                {move || variant.get().map(|variant| view! { <span>" "<b>{variant.name}</b>{format!(": {}", variant.text)}</span> })}
+            </span>
+        </div>
+    }
+    .into_any()
+}
+
+/// Draws the diagram in two layers. The bottom layer has every transition in grey. The top layer highlights taken and
+/// hovered transitions, so grey lines never cover them.
+#[component]
+fn Diagram(info: &'static Info, orientation: Orientation, positions: Memo<Positions>) -> impl IntoView {
+    let Drawing { width, height, arrows, states } = Drawing::new(info.transitions, orientation);
+    let lines: String = arrows.iter().map(|arrow| arrow.line.as_str()).collect();
+    let heads: String = arrows.iter().map(|arrow| arrow.head.as_str()).collect();
+    let label = format!("State machine of {strategy}; its transitions are listed below", strategy = info.name);
+    view! {
+        <svg class="mach-svg" width=width height=height viewBox=format!("0 0 {width} {height}") role="img" aria-label=label>
+            <path d=lines class="sm-l"></path>
+            <path d=heads class="sm-h"></path>
+            {arrows.into_iter().map(|arrow| view! { <TransitionArrow arrow positions /> }).collect_view()}
+            {states.into_iter().map(|state| view! { <State state positions /> }).collect_view()}
+        </svg>
+    }
+    .into_any()
+}
+
+#[component]
+fn TransitionArrow(arrow: Arrow, positions: Memo<Positions>) -> impl IntoView {
+    let (from, on, to) = arrow.transition;
+    view! {
+        <g class=move || positions.read().transition_class(from, to)>
+            <path d=arrow.line.clone() class="sm-p"></path>
+            <path d=arrow.line class="sm-l took"></path>
+            <path d=arrow.head class="sm-h"></path>
+            <title>{format!("{from} → {to}: {on}")}</title>
+        </g>
+    }
+    .into_any()
+}
+
+#[component]
+fn State(state: StateBox, positions: Memo<Positions>) -> impl IntoView {
+    let StateBox { name, key, corner: (x, y), size: (width, height) } = state;
+    let replicas = Memo::new(move |_| positions.read().replicas_in(key));
+    let badges = move || {
+        let replicas = replicas.get();
+        let count = replicas.len() as f64;
+        let distance = (BADGES_WIDTH / count).min(14.0);
+        let first = (width - (count - 1.0) * distance) / 2.0;
+        let badge = |(index, name): (usize, String)| view! { <StateBadge name x=first + index as f64 * distance /> };
+        replicas.into_iter().enumerate().map(badge).collect_view()
+    };
+    view! {
+        <g class=move || positions.read().state_class(key) transform=format!("translate({x:.1} {y:.1})")>
+            <rect width=width height=height rx="5"></rect>
+            <text x=width / 2.0 y="13" text-anchor="middle">{name}</text>
+            {badges}
+        </g>
+    }
+    .into_any()
+}
+
+#[component]
+fn StateBadge(name: String, x: f64) -> impl IntoView {
+    let hue = hue(&name);
+    view! {
+        <g class="mb" transform=format!("translate({x:.1} 18)")>
+            <rect x="-6" width="12" height="12" rx="2" class=format!("f-{hue}")></rect>
+            <rect x="-6" width="12" height="12" rx="2" fill=format!("url(#h{hue})")></rect>
+            <text y="9.5" class=format!("i-{hue} h-{hue}") text-anchor="middle">{name}</text>
+        </g>
+    }
+    .into_any()
+}
+
+/// Renders a transition as a list item. A taken transition also shows a count and links to its latest event.
+#[component]
+fn TransitionItem(transition: Row, positions: Memo<Positions>) -> impl IntoView {
+    let (from, on, to) = transition;
+    let taken = Memo::new(move |_| positions.read().taken(from, to).map(|taken| (taken.seq, taken.times)));
+    let link = move || taken.get().map(|(seq, _)| view! { <EventLink seq /> });
+    let times = move || taken.get().filter(|(_, times)| *times > 1).map(|(_, times)| format!(" {times}×"));
+    view! {
+        <li class=move || positions.read().transition_class(from, to)>
+            <span class="n num">{link}{times}</span>
+            <span><b>{format!("{from} → {to}")}</b>{format!(" {on}")}</span>
+        </li>
+    }
+    .into_any()
+}

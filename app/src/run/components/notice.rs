@@ -1,0 +1,113 @@
+//! Notices: a refused action, a problem in the run, a lost connection, the end of a run. Each says what happened and
+//! what to do. Notices are overlays, so they do not shift the layout.
+
+use leptos::prelude::*;
+use locks::event::EndReason;
+use serde_json::json;
+
+use crate::ui::icons::Icon;
+use super::view_state::{Notice, Stream, ViewState, view_state};
+use crate::ui::words;
+
+#[component]
+pub(crate) fn Notices() -> impl IntoView {
+    let state = view_state();
+    let was_live = state.stream.get_untracked() != Stream::None;
+    let closed_seq = RwSignal::new(0_u64);
+    let trouble = Memo::new(move |_| state.with_live(|stage| stage.trouble.clone()));
+    let ended = Memo::new(move |_| state.with_live(|stage| stage.ended));
+    view! {
+        <div class="notices">
+            <PauseNotice />
+            {move || {
+                state.notice
+                    .get()
+                    .map(|Notice { title, detail }| message("oct", title, detail, Some(Box::new(move || state.notice.set(None)))))
+            }}
+            {move || {
+                state.confirmation
+                    .get()
+                    .map(|did| message("clock", did, "Press End to see the effect.".to_owned(), Some(Box::new(move || state.confirmation.set(None)))))
+            }}
+            {move || {
+                trouble
+                    .get()
+                    .filter(|(seq, _)| *seq > closed_seq.get())
+                    .map(|(seq, problem)| {
+                        let title = words::whose(problem.whose).to_owned();
+                        message("oct", title, problem.text, Some(Box::new(move || closed_seq.set(seq))))
+                    })
+            }}
+            {move || {
+                (state.stream.get() == Stream::Lost)
+                    .then(|| {
+                        let title = "The connection to the lab was lost".to_owned();
+                        let detail = "Reconnecting. If the server is still up, this page will load the missed events.";
+                        message("oct", title, detail.to_owned(), None)
+                    })
+            }}
+            {move || ended.get().filter(|_| was_live).and_then(|why| end_notice(state, why))}
+        </div>
+    }
+    .into_any()
+}
+
+fn end_notice(state: ViewState, why: EndReason) -> Option<AnyView> {
+    let latest = format!("/runs/{}/latest", state.id.get_value());
+    let (title, detail, next) = match (why, state.owner) {
+        (EndReason::Segment, owner) => (
+            "This run reached the maximum number of events and was saved",
+            "The lab continues as a new run.",
+            Some(if owner { "/lab".to_owned() } else { latest }),
+        ),
+        (EndReason::Closed | EndReason::Interrupted, true) => {
+            ("This run was closed", "You can find it under Runs.", Some("/lab".to_owned()))
+        }
+        (EndReason::Closed | EndReason::Interrupted, false) => ("This run has ended", "Its link keeps working.", None),
+        _ => return None,
+    };
+    let next = next.map(|href| view! { <a class="btn" href=href rel="external">"Go on"</a> });
+    Some(
+        view! { <div class="msg-b"><Icon name="clock" /><p class="b">{title}</p><p>{detail}</p>{next}</div> }
+            .into_any(),
+    )
+}
+
+/// Offers to start the timers again after the server has paused an idle lab.
+#[component]
+fn PauseNotice() -> impl IntoView {
+    let state = view_state();
+    let is_paused =
+        Memo::new(move |_| state.with_live(|stage| !stage.setup.cron && !stage.is_gated() && stage.ended.is_none()));
+    let go_on = move |_| state.act(json!({ "set": { "cron": true } }));
+    view! {
+        <Show when=move || is_paused.get()>
+            <div class="msg-b" role="status">
+                <Icon name="pause" />
+                <p class="b">"This run is paused"</p>
+                <p>"The lab was idle, so it stopped triggering jobs. Your set-up, stores and faults are unchanged."</p>
+                {state.owner.then(|| view! { <button class="btn btn-main" on:click=go_on>"Go on"</button> })}
+            </div>
+        </Show>
+    }
+    .into_any()
+}
+
+fn message(icon: &'static str, title: String, detail: String, close: Option<Box<dyn Fn() + Send + Sync>>) -> AnyView {
+    view! {
+        <div class="msg-b" role="alert">
+            <Icon name=icon />
+            <p class="b">{title}</p>
+            <p>{detail}</p>
+            {close
+                .map(|close| {
+                    view! {
+                        <button class="btn btn-s" on:click=move |_| close()>
+                            "Close"
+                        </button>
+                    }
+                })}
+        </div>
+    }
+    .into_any()
+}

@@ -1,0 +1,171 @@
+//! The data that pages are rendered from; the server loads it. A run is also embedded into its page, so that the
+//! browser starts from the same state without another request.
+
+use borsh::{BorshDeserialize, BorshSerialize};
+use locks::event::{EndReason, Event};
+use serde::{Deserialize, Serialize};
+
+use super::test_case::{self, StepLine};
+use super::stage::Stage;
+
+/// The data of a run's page: the run's state and the user's permissions.
+#[derive(Clone, Debug, PartialEq, BorshSerialize, BorshDeserialize)]
+pub struct RunPage {
+    pub id: String,
+    /// The run's state up to and including event number [`Stage::seq`]. The browser receives later events by stream.
+    pub stage: Stage,
+    /// Whether the run is still in progress. Only live runs have an event stream.
+    pub live: bool,
+    /// Whether the user may rename the run, and send actions to it while it is live.
+    pub owner: bool,
+    /// The event at which the playhead starts, or `None` for the end of the run. The query parameter `at` overrides it.
+    pub at: Option<u64>,
+    pub heading: Heading,
+}
+
+/// The content of the panel above the run view.
+#[derive(Clone, Debug, PartialEq, BorshSerialize, BorshDeserialize)]
+pub enum Heading {
+    None,
+    /// A notice that the learner's previous run was closed, and that this new run has the same settings.
+    NewLab {
+        previous_run: String,
+    },
+    /// Title, strategies and verdict of a run that has ended.
+    Verdict {
+        /// If the run is part of grading a homework exercise, the slug of that exercise.
+        exercise: Option<String>,
+    },
+    /// The steps of one homework test case. The run of a test case has no replicas, so most panels are hidden.
+    Homework {
+        exercise: Option<String>,
+        steps: Vec<StepLine>,
+    },
+}
+
+impl RunPage {
+    /// Compute a page from the whole log of a run.
+    pub fn new<'a>(id: String, events: impl Iterator<Item = &'a Event> + Clone, live: bool, owner: bool) -> RunPage {
+        let mut stage = Stage::default();
+        events.clone().for_each(|event| stage.push(event));
+        if live {
+            return RunPage { id, stage, live, owner, at: None, heading: Heading::None };
+        }
+        let at = stage.opening(events.clone());
+        let exercise = events.clone().next().and_then(test_case::exercise_of);
+        let heading = match test_case::steps(events) {
+            Some(steps) => Heading::Homework { exercise, steps },
+            None => Heading::Verdict { exercise },
+        };
+        RunPage { id, stage, live, owner, at, heading }
+    }
+}
+
+/// One side of a comparison: a run's id and final state.
+#[derive(Clone, Debug)]
+pub struct ComparedRun {
+    pub id: String,
+    pub stage: Stage,
+}
+
+/// The data of the `/lab/moves` page: the user's moves in a step-by-step run, decoded from the URL.
+#[derive(Clone, Debug)]
+pub struct MovesPage {
+    /// The run's settings, in the format of a scenario file.
+    pub setup: String,
+    /// The user's moves, still encoded as in the URL.
+    pub moves: String,
+    /// One short description per move.
+    pub lines: Vec<String>,
+}
+
+/// The data of the waiting page, which a learner sees while all lab instances are in use.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct QueuePage {
+    /// The learner's position in the waiting queue, starting at 1. It is 0 while the learner's lab is starting.
+    pub position: usize,
+    pub labs: usize,
+    /// The URL path that the waiting page requests once a lab becomes available.
+    pub path: String,
+    /// The form fields to post to `path`. If there are none, the request is a GET.
+    pub fields: Vec<(String, String)>,
+}
+
+/// A regression test, ready to download.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct TestFile {
+    pub name: String,
+    pub text: String,
+}
+
+/// The result of the model checker's search for one kind of violation, such as a double payment.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct SearchReport {
+    /// A sentence that says what the model checker found, or how far it searched without finding anything.
+    pub summary: String,
+    pub moves: Vec<String>,
+    /// Sentences that describe the limits of the search. They are the same for every kind of violation.
+    pub scope: Vec<String>,
+    /// The replay of the counterexample on real stores. `None` if the model checker found no counterexample.
+    pub real_run: Option<RealRun>,
+}
+
+/// The result of replaying the model checker's counterexample against real stores.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct RealRun {
+    /// `None` if the run could not start.
+    pub id: Option<String>,
+    pub confirms: bool,
+    /// A sentence that says what happened in the run, according to its log.
+    pub verdict: String,
+}
+
+pub const MAX_NAME_CHARS: usize = 100;
+
+/// One line of the list of runs.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct RunLine {
+    pub id: String,
+    /// The name of the run's scenario, or `live` for an interactive run.
+    pub name: String,
+    pub title: String,
+    /// The lesson step, exercise, failure matrix cell or strategy comparison that the run belongs to.
+    pub tag: Option<String>,
+    /// The names of all locking strategies and guards that the run used, in order of use.
+    pub strategy: String,
+    /// Start time, in milliseconds since the Unix epoch.
+    pub began_ms: i64,
+    pub events: u64,
+    /// Why the run ended. `None` while the run is live.
+    pub ended: Option<EndReason>,
+    /// The metrics computed from the event log. `None` if the log has not been checked yet. Also `None` for a homework
+    /// run without critical sections.
+    pub counted: Option<RunMetrics>,
+    /// Whether the run's verdict comes from the current version of the log checker (the judge).
+    pub judged: bool,
+}
+
+/// The metrics that the run list shows for each run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RunMetrics {
+    pub overlaps: u32,
+    /// The most effects (such as payments) that were accepted for one job occurrence. More than 1 means a duplicate.
+    pub effects_per_slot: u32,
+}
+
+/// The id of the element that holds a page's embedded data.
+pub(crate) const EMBEDDED: &str = "stage-data";
+
+/// Serialize a run into a `<script>` element, which [`embedded`] reads in the browser. The type `text/plain` prevents
+/// execution.
+#[cfg(feature = "ssr")]
+pub(crate) fn embed(page: &RunPage) -> String {
+    format!("<script type=\"text/plain\" id=\"{EMBEDDED}\">{}</script>", locks::packed::pack_text(page))
+}
+
+/// Read the run that this page embeds.
+#[cfg(feature = "hydrate")]
+pub(crate) fn embedded() -> Option<RunPage> {
+    let text = leptos::prelude::document().get_element_by_id(EMBEDDED)?.text_content()?;
+    locks::packed::unpack_text(&text).ok()
+}

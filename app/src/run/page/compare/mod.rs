@@ -1,0 +1,212 @@
+//! The page that compares two runs: their settings, verdicts and timelines. It works without JavaScript.
+
+use leptos::prelude::*;
+use locks::setup::Setup;
+use serde_json::Value;
+
+use super::short_id;
+use crate::run::data::ComparedRun;
+use crate::run::stage::setup_period;
+use crate::run::stage::view::figures::{Figure, whole_figures};
+
+pub(crate) mod choose;
+mod table;
+mod timelines;
+
+/// Renders the comparison page, `/runs/compare?run=ID&run=ID`.
+pub(crate) fn page(runs: [ComparedRun; 2]) -> AnyView {
+    view! {
+        <main id="main" class="mx cmp">
+            {heading(&runs)}
+            <section class="panel scroll-x" tabindex="0" aria-label="Set-ups and verdicts">
+                {table::table(&runs)}
+            </section>
+            {timelines::timelines(runs)}
+        </main>
+    }
+    .into_any()
+}
+
+fn heading(runs: &[ComparedRun; 2]) -> AnyView {
+    view! {
+        <header class="mx-h">
+            <div class="grow"><h1>"Two runs side by side"</h1><p class="ink2">{summary(runs)}</p></div>
+            <a class="btn" href=compare_href(&runs[1].id, &runs[0].id)>"Swap"</a>
+            <a class="btn" href="/runs">"All runs"</a>
+        </header>
+    }
+    .into_any()
+}
+
+fn compare_href(first: &str, second: &str) -> String {
+    format!("/runs/compare?run={first}&run={second}")
+}
+
+fn run_link(ComparedRun { id, stage }: &ComparedRun) -> AnyView {
+    view! { <a href=format!("/runs/{id}")>{stage.title.clone()}</a> " " <code class="muted">{short_id(id)}</code> }
+        .into_any()
+}
+
+/// Returns a sentence that says how many settings and metrics differ between the two runs.
+fn summary(runs: &[ComparedRun; 2]) -> String {
+    let figures = figure_pairs(runs).filter(|(a, b)| a.value != b.value).count();
+    let setups = setup_differences(&runs[0].stage.setup, &runs[1].stage.setup).len();
+    let count = |n: usize, one: &str| match n {
+        0 => format!("no {one}"),
+        1 => format!("one {one}"),
+        n => format!("{n} {one}s"),
+    };
+    let strategies = setup_period::listed(&runs[0].stage.history) != setup_period::listed(&runs[1].stage.history);
+    let strategy_or_guard = if strategies { "strategy or guard, in " } else { "" };
+    let (settings, metrics) = (count(setups, "setting"), count(figures, "metric"));
+    format!("The runs differ in {strategy_or_guard}{settings} and in {metrics}.")
+}
+
+fn figure_pairs(runs: &[ComparedRun; 2]) -> impl Iterator<Item = (Figure, Figure)> {
+    let [a, b] = runs.each_ref().map(|run| whole_figures(&run.stage));
+    a.into_iter().zip(b)
+}
+
+/// Returns the settings that differ, named as in scenario files. Strategy and guard are omitted because they have their
+/// own table row.
+fn setup_differences(a: &Setup, b: &Setup) -> Vec<(String, [String; 2])> {
+    let values = |setup: &Setup| match serde_json::to_value(setup) {
+        Ok(Value::Object(values)) => values,
+        _ => serde_json::Map::new(),
+    };
+    let (a, b) = (values(a), values(b));
+    let names = a.keys().filter(|name| !matches!(name.as_str(), "strategy" | "guard"));
+    let both = names.map(|name| (name, [a.get(name), b.get(name)]));
+    both.filter(|(_, [a, b])| a != b).map(|(name, both)| (name.clone(), both.map(as_text))).collect()
+}
+
+fn as_text(value: Option<&Value>) -> String {
+    match value {
+        None | Some(Value::Null) => "–".to_owned(),
+        Some(Value::String(text)) => text.clone(),
+        Some(Value::Bool(yes)) => if *yes { "yes" } else { "no" }.to_owned(),
+        Some(Value::Array(all)) if all.is_empty() => "none".to_owned(),
+        Some(Value::Array(all)) => all.iter().map(|one| as_text(Some(one))).collect::<Vec<_>>().join(", "),
+        Some(Value::Object(parts)) => {
+            let part = |(name, value): (&String, &Value)| match value {
+                Value::Array(all) if all.is_empty() => name.clone(),
+                value => format!("{name}: {}", as_text(Some(value))),
+            };
+            parts.iter().filter(|(_, value)| !value.is_null()).map(part).collect::<Vec<_>>().join(", ")
+        }
+        Some(other) => other.to_string(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use locks::event::{Event, Kind};
+    use locks::guard::Guard;
+    use locks::setup::Gated;
+    use serde::Deserialize;
+
+    use super::*;
+    use crate::run::data::RunLine;
+    use crate::run::stage::Stage;
+
+    /// The page's HTML without the markers that Leptos adds for hydration.
+    fn page(runs: [ComparedRun; 2]) -> String {
+        super::page(runs).to_html().replace("<!>", "")
+    }
+
+    fn choose(first: &ComparedRun, stored: &[RunLine]) -> String {
+        choose::page(first, stored).to_html()
+    }
+
+    #[derive(Deserialize)]
+    struct Recorded {
+        events: Vec<Event>,
+    }
+
+    /// Loads the start page's recorded run and applies `change` to its set-up.
+    fn run(id: &str, change: impl FnOnce(&mut Setup)) -> ComparedRun {
+        let mut recorded: Recorded = serde_json::from_str(include_str!("../start/collision.json")).unwrap();
+        let Kind::Began { setup, .. } = &mut recorded.events[0].kind else { panic!("the first event is not `Began`") };
+        change(setup);
+        ComparedRun { id: id.repeat(16), stage: Stage::of(&recorded.events) }
+    }
+
+    /// An imported log can contain arbitrary timestamps, and a huge time span must not inflate the page.
+    #[test]
+    fn huge_time_span_does_not_inflate_the_page() {
+        let mut recorded: Recorded = serde_json::from_str(include_str!("../start/collision.json")).unwrap();
+        let century_us = 1 << 52;
+        let apart = century_us / recorded.events.len() as u64;
+        for (event, nth) in recorded.events.iter_mut().zip(0..) {
+            event.at_us = nth * apart;
+        }
+        let long = || ComparedRun { id: "a1".repeat(16), stage: Stage::of(&recorded.events) };
+        let size = page([long(), run("b2", |_| ())]).len();
+        assert!(size < 1_000_000, "{size} bytes");
+    }
+
+    #[test]
+    fn unset_values_of_a_replica_are_left_out() {
+        let replicas = serde_json::json!({ "B": { "host": null, "work_ms": 200 } });
+        assert_eq!(as_text(Some(&replicas)), "B: work_ms: 200");
+    }
+
+    #[test]
+    fn only_differing_values_are_listed() {
+        let other = run("b2", |setup| {
+            setup.lease_ms = 9000;
+            setup.guard = vec![Guard::UniqueSlot];
+            setup.gated = Gated::Yes(vec!["look".to_owned()]);
+        });
+        let page = page([run("a1", |_| ()), other]);
+        let row = |name: &str, a: &str, b: &str| {
+            let is = format!("<th scope=\"row\">{name}</th><td class=\"b\">{a}</td>");
+            assert!(page.contains(&is), "{is} is not in {page}");
+            assert!(page.contains(&format!("<td class=\"b\">{b}</td>")), "{b} is not in {page}");
+        };
+        row("lease_ms", "3000", "9000");
+        row("gated", "yes", "yes: look");
+        row("strategies and guards", "none", "none, guard unique-slot");
+        assert!(!page.contains(">work_ms<"), "work_ms is equal in both runs");
+        assert!(page.contains("differ in strategy or guard, in 2 settings and in no metric"), "{page}");
+    }
+
+    #[test]
+    fn both_timelines_start_at_the_same_position_and_link_to_their_run() {
+        let page = page([run("a1", |_| ()), run("b2", |_| ())]);
+        let first_bars: Vec<&str> =
+            page.split("<svg width=").skip(1).filter(|svg| svg.contains("class=\"twice\"")).collect();
+        assert_eq!(first_bars.len(), 2);
+        assert_eq!(first_bars[0].split("class=\"twice\"").next(), first_bars[1].split("class=\"twice\"").next());
+        for id in ["a1", "b2"] {
+            assert!(
+                page.contains(&format!("href=\"/runs/{}\" class=\"btn btn-s\">Open the run", id.repeat(16))),
+                "{page}"
+            );
+        }
+        assert!(
+            page.contains("/runs/a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1?at="),
+            "a figure links to the event that proves it"
+        );
+    }
+
+    #[test]
+    fn first_run_is_not_offered_as_the_second() {
+        let line = |id: &str| RunLine {
+            id: id.repeat(16),
+            name: "live".to_owned(),
+            title: "A <session>".to_owned(),
+            strategy: "none".to_owned(),
+            began_ms: 0,
+            events: 9,
+            ended: None,
+            counted: None,
+            judged: true,
+            tag: None,
+        };
+        let page = choose(&run("a1", |_| ()), &[line("a1"), line("b2")]);
+        assert_eq!(page.matches("/runs/compare?run=").count(), 1);
+        assert!(page.contains("A &lt;session&gt;"));
+        assert!(choose(&run("a1", |_| ()), &[]).contains("No other run"));
+    }
+}

@@ -1,0 +1,87 @@
+//! The table with the set-ups and verdicts of two runs.
+
+use leptos::prelude::*;
+
+use super::{figure_pairs, run_link, setup_differences};
+use crate::ui::icons::Icon;
+use crate::run::data::ComparedRun;
+use crate::ui::agreement::{Agreement, AgreementSign};
+use crate::run::stage::view::figures::Figure;
+use crate::ui::words;
+use crate::run::stage::{Stage, setup_period};
+
+pub(super) fn table(runs: &[ComparedRun; 2]) -> AnyView {
+    let of_both = |value: fn(&Stage) -> String| runs.each_ref().map(|run| value(&run.stage));
+    let mut rows = vec![
+        group_heading("Set-up"),
+        setup_row("strategies and guards", of_both(|stage| setup_period::listed(&stage.history))),
+    ];
+    let differences = setup_differences(&runs[0].stage.setup, &runs[1].stage.setup);
+    rows.extend(differences.into_iter().map(|(name, values)| setup_row(&name, values)));
+    rows.extend([
+        plain_row("replicas at the end", of_both(|stage| stage.replicas.len().to_string())),
+        plain_row("duration", of_both(|stage| words::short(stage.at_us.saturating_sub(stage.origin_us)))),
+        plain_row("events", of_both(|stage| words::grouped(stage.seq))),
+        group_heading("Verdict of the whole run"),
+    ]);
+    rows.extend(figure_pairs(runs).map(|(a, b)| {
+        // Metric names are singular or plural depending on the value ("overlap", "overlaps"). If the two runs differ,
+        // use the plural.
+        let name = if a.name.len() >= b.name.len() { a.name } else { b.name };
+        let agreement = Agreement::between(&a.value, &b.value);
+        row(name, [figure_cell(&runs[0], a), figure_cell(&runs[1], b)], Some(agreement))
+    }));
+    view! {
+        <table class="cmp-t">
+            <caption class="sr">"Set-up and verdict of both runs"</caption>
+            <thead><tr><td></td>{column_heading(&runs[0])}<td></td>{column_heading(&runs[1])}</tr></thead>
+            <tbody>{rows}</tbody>
+        </table>
+    }
+    .into_any()
+}
+
+fn column_heading(run: &ComparedRun) -> AnyView {
+    let note = format!("{} UTC, {}", words::date(run.stage.wall_ms), run.stage.ended.map_or("live", words::ended));
+    view! { <th scope="col">{run_link(run)}<span class="muted">{note}</span></th> }.into_any()
+}
+
+fn group_heading(text: &'static str) -> AnyView {
+    view! { <tr class="grp"><th colspan="4" scope="rowgroup">{text}</th></tr> }.into_any()
+}
+
+/// Renders one setting of both runs, in bold if the values differ.
+fn setup_row(name: &str, values: [String; 2]) -> AnyView {
+    let agreement = Agreement::between(&values[0], &values[1]);
+    let class = if agreement == Agreement::Differs { "b" } else { "" };
+    row(name, values.map(|value| view! { <td class=class>{value}</td> }.into_any()), Some(agreement))
+}
+
+/// Renders one value of both runs, without highlighting differences.
+fn plain_row(name: &str, values: [String; 2]) -> AnyView {
+    row(name, values.map(|value| view! { <td>{value}</td> }.into_any()), None)
+}
+
+fn row(name: &str, [first, second]: [AnyView; 2], agreement: Option<Agreement>) -> AnyView {
+    view! {
+        <tr>
+            <th scope="row">{name.to_owned()}</th>
+            {first}
+            <td class="cmp-j">{agreement.map(|agreement| view! { <AgreementSign agreement /> })}</td>
+            {second}
+        </tr>
+    }
+    .into_any()
+}
+
+fn figure_cell(run: &ComparedRun, figure: Figure) -> AnyView {
+    let value = match figure.event {
+        Some(seq) => {
+            let title = format!("Show event #{seq}, the most recent occurrence");
+            view! { <a href=format!("/runs/{}?at={seq}", run.id) title=title>{figure.value}</a> }.into_any()
+        }
+        None => figure.value.into_any(),
+    };
+    let icon = figure.harm.then(|| view! { <Icon name="oct" small=true /> });
+    view! { <td class=if figure.harm { "num bad b" } else { "num" }>{icon}{value}</td> }.into_any()
+}

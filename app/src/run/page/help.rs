@@ -1,0 +1,112 @@
+//! The help dialog: keyboard shortcuts, the legend of the timeline, and a short glossary.
+
+use leptos::prelude::*;
+use locks::guard::Guard;
+use locks::setup::Handler;
+
+use crate::ui::icons::Icon;
+use crate::run::stage::view::figures;
+use crate::ui::words;
+
+const KEYS: [(&str, &str); 20] = [
+    ("f", "fire a slot: run the selected job on all replicas"),
+    ("1 … 9", "select a replica; in a step-by-step run, let it take one step; in the lesson, answer a question"),
+    ("z", "in a step-by-step run: undo the last step"),
+    ("p", "pause the selected replica (SIGSTOP)"),
+    ("c", "continue the selected replica (SIGCONT)"),
+    ("k", "kill the selected replica (SIGKILL)"),
+    ("s", "start the selected replica again"),
+    ("x", "cancel the selected replica's attempt"),
+    ("r", "remove the selected replica"),
+    ("← →", "one event back or forward"),
+    ("Home", "go to the start of the run"),
+    ("End", "go to the end of the run, and follow new events"),
+    ("Space", "play or stop the picture"),
+    ("+ −", "zoom the timeline"),
+    ("← ↑ → ↓", "on the matrix: move between cells"),
+    ("c n", "on the matrix: predict “covered” (c) or “not covered” (n)"),
+    ("Ctrl ↵", "in homework: grade your answer"),
+    ("Esc Tab", "in homework: leave the editor (Tab alone indents)"),
+    ("t", "switch between light and dark"),
+    ("?", "this help; Escape closes it"),
+];
+
+/// The timeline's legend: an SVG sample of each symbol, and its meaning. The samples use the timeline's CSS classes.
+const MARKS: [(&str, &str); 7] = [
+    (
+        r#"<rect y="1" width="26" height="10" rx="2.5" class="f-a"/><rect y="1" width="26" height="10" rx="2.5" fill="url(#ha)"/>"#,
+        "a replica is inside its critical section, and the store names it as the holder",
+    ),
+    (
+        r#"<rect x=".75" y="1.75" width="24.5" height="8.5" rx="2" class="hollow s-a"/><rect x=".75" y="1.75" width="24.5" height="8.5" rx="2" fill="url(#oa)"/>"#,
+        "a replica is inside its critical section, but the store does not name it as the holder",
+    ),
+    (
+        r#"<rect y="2" width="26" height="8" class="frost"/><rect y="2" width="26" height="8" fill="url(#fr)"/>"#,
+        "the process is stopped",
+    ),
+    (
+        r#"<path d="M1 6H25" class="wait s-b"/><circle cx="8" cy="6" r="3" class="busy s-b"/><circle cx="20" cy="6" r="3" class="busy s-b"/>"#,
+        "a replica waits for the lock; each ring is one “busy” reply",
+    ),
+    (
+        r#"<rect x="1" y="1" width="24" height="10" class="lk s-b"/><path d="M1 10.5H25" class="lk-base s-b"/>"#,
+        "a replica holds the lock, according to the store",
+    ),
+    (
+        r#"<path d="M8 1l5 5-5 5-5-5z" class="f-b s-b"/><path d="M20 1l5 5-5 5-5-5z" class="hollow s-a"/><path d="M17.500 8.500l5-5" class="open s-a"/>"#,
+        "a job’s effect that its receiver accepted (filled) or rejected (hollow)",
+    ),
+    (
+        r#"<rect y="1" width="26" height="10" class="viol-f"/><rect y="1" width="26" height="10" fill="url(#vi)"/>"#,
+        "a violation: two replicas are in the critical section at once",
+    ),
+];
+
+/// Returns the definitions that the help dialog gives for settings and metrics.
+fn terms() -> impl Iterator<Item = (String, &'static str)> {
+    let handlers = [Handler::Cooperative, Handler::Stubborn, Handler::Blocking];
+    let handlers =
+        handlers.map(|handler| (format!("handler {}", words::handler(handler)), words::handler_text(handler)));
+    let guards = Guard::ALL.map(|guard| (format!("guard {guard}"), words::guard_text(guard)));
+    let figures = [("renew", words::RENEW), ("takeover", figures::TAKEOVER), ("missed", figures::MISSED)];
+    let figures = figures.map(|(term, text)| (term.to_owned(), text));
+    handlers.into_iter().chain(guards).chain(figures)
+}
+
+/// Renders the help dialog. `frame.js` opens and closes it.
+pub(crate) fn dialog() -> AnyView {
+    let keys = KEYS.map(|(key, action)| view! { <dt><kbd>{key}</kbd></dt><dd>{action}</dd> }.into_any());
+    view! {
+        <dialog class="help" id="help" aria-labelledby="help-h">
+            <header class="panel-h">
+                <h2 id="help-h">"Keys and marks"</h2>
+                <span class="grow"></span>
+                <button class="btn btn-quiet btn-s btn-ic" id="help-x" aria-label="Close">
+                    <Icon name="x" />
+                </button>
+            </header>
+            <div class="help-b"><dl class="keys">{keys}</dl><MarksAndTerms /></div>
+        </dialog>
+    }
+    .into_any()
+}
+
+#[component]
+fn MarksAndTerms() -> impl IntoView {
+    let marks = MARKS.map(|(svg, meaning)| {
+        view! { <li><svg viewBox="0 0 26 12" aria-hidden="true" inner_html=svg></svg>{meaning}</li> }.into_any()
+    });
+    let terms = terms().map(|(term, meaning)| view! { <dt>{term}</dt><dd>{meaning}</dd> }.into_any());
+    view! {
+        <div class="help-m">
+            <p class="ink2">
+                "Bars show what a replica believes, blocks show who holds the lock in the store, and diamonds show a \
+                 job’s effects. A circle with =, ≠ or ? shows whether the two sides agree."
+            </p>
+            <ul class="swatches">{marks}</ul>
+            <dl class="terms">{terms.collect_view()}</dl>
+        </div>
+    }
+    .into_any()
+}

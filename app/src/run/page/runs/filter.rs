@@ -1,0 +1,26 @@
+//! Sorts runs into groups, and matches them against the text of the filter.
+
+use crate::run::data::RunLine;
+use crate::ui::words;
+
+/// The name of each group of runs, and the tag prefixes that put a run into that group.
+pub(super) const GROUPS: [(&str, &[&str]); 4] = [
+    ("Matrix", &["matrix/", "race/"]),
+    ("Lesson", &["lesson/"]),
+    ("Homework", &["homework/"]),
+    ("How can this break?", &["search/"]),
+];
+
+/// Returns the name of the run's group. `None` for runs started from the lab page or from a scenario file.
+pub(super) fn group_of(run: &RunLine) -> Option<&'static str> {
+    let tag = run.tag.as_ref()?;
+    GROUPS.iter().find(|(_, starts)| starts.iter().any(|start| tag.starts_with(start))).map(|(name, _)| *name)
+}
+
+/// Whether the run's name, strategies, tag, date or id contain every word of the filter.
+pub(super) fn matches(run: &RunLine, filter: &str) -> bool {
+    let RunLine { id, title, strategy, tag, .. } = run;
+    let text = format!("{title} {strategy} {} {}", tag.as_deref().unwrap_or_default(), words::date(run.began_ms))
+        .to_lowercase();
+    filter.to_lowercase().split_whitespace().all(|word| text.contains(word) || id.starts_with(word))
+}

@@ -1,0 +1,132 @@
+//! Shows a graded homework run as a list of steps, each with its replies and data changes. Such a run consists of
+//! database sessions in a sandbox, so there are no critical sections to draw.
+
+use std::collections::BTreeMap;
+
+use borsh::{BorshDeserialize, BorshSerialize};
+use locks::action::{Action, Wait};
+use locks::event::{Event, Kind, Param, Reply};
+use serde_json::Value;
+
+/// One step of a grading run, with its results.
+#[derive(Clone, Debug, PartialEq, BorshSerialize, BorshDeserialize)]
+pub struct Step {
+    /// The `seq` of the event that began this step of the grading run.
+    pub seq: u64,
+    /// The name of the database client that ran the step. `None` if the grader ran the step itself.
+    pub session: Option<String>,
+    pub action: String,
+    pub answers: Vec<String>,
+    pub changes: Vec<String>,
+    /// The exercise rule that the submission violated in this step, if any.
+    pub violation: Option<String>,
+}
+
+/// The steps of a run. `None` if the run does not belong to the homework.
+pub fn steps<'a>(events: impl Iterator<Item = &'a Event>) -> Option<Vec<Step>> {
+    let mut steps = Vec::<Step>::new();
+    for event in events {
+        match (&event.kind, steps.last_mut()) {
+            (Kind::Began { tag, .. }, _) => {
+                tag.as_ref().filter(|tag| tag.starts_with("homework/"))?;
+            }
+            (Kind::StepBegan { action, .. }, _) => steps.push(step(event.seq, action)),
+            (Kind::Answered { reply, .. }, Some(step)) => step.answers.push(answer(reply)),
+            (Kind::Outsider { answer, .. }, Some(step)) => step.answers.push(answer.clone()),
+            (Kind::Row { table, key, row }, Some(step)) => step.changes.push(row_change(table, key, row.as_ref())),
+            (Kind::Key { key, value, pttl_ms }, Some(step)) => {
+                step.changes.push(key_change(key, value.as_deref(), *pttl_ms));
+            }
+            (Kind::Trouble { problem }, Some(step)) => step.violation = Some(problem.text.clone()),
+            // A run with real replicas (only they log `SlotDue`) is shown as a timeline, not as a list of steps.
+            (Kind::SlotDue { .. }, _) => return None,
+            _ => {}
+        }
+    }
+    (!steps.is_empty()).then_some(steps)
+}
+
+fn step(seq: u64, action: &Action) -> Step {
+    let (session, action) = match action {
+        Action::Session(fields) => session_action(fields),
+        Action::Wait(Wait::Ms(ms)) => (None, format!("waits {ms} ms")),
+        Action::Wait(Wait::Blocked { replica, .. }) => {
+            (None, format!("waits until {replica} is blocked by a lock, or gets its reply"))
+        }
+        Action::Elapse { ms } => (None, format!("fast-forwards every lease by {ms} ms")),
+        Action::Sql(sql) => (None, sql.clone()),
+        Action::Redis { command, .. } => (None, command.clone()),
+        other => (None, scenario::action::to_toml_inline(other)),
+    };
+    Step { seq, session, action, answers: Vec::new(), changes: Vec::new(), violation: None }
+}
+
+fn session_action(fields: &BTreeMap<String, Value>) -> (Option<String>, String) {
+    let text = |name: &str| fields.get(name).and_then(Value::as_str).unwrap_or_default();
+    let with = fields.get("with").and_then(Value::as_array).map_or(&[][..], Vec::as_slice);
+    let with = with.iter().map(param).collect::<Vec<_>>().join(", ");
+    let what = match text("do") {
+        "begin" => "begins a transaction".to_owned(),
+        "commit" => "commits".to_owned(),
+        "rollback" => "rolls back".to_owned(),
+        "answer" => "waits for the reply to the request that it sent earlier".to_owned(),
+        "pass" => "passes the gate".to_owned(),
+        "submit" => format!("runs the submitted code with {with}"),
+        "send" if fields.contains_key("own") => format!("sends {}", text("sql")),
+        "send" if fields.contains_key("until") => {
+            let gate = text("until");
+            format!("sends the submitted code with {with}, and the code pauses at gate {gate}")
+        }
+        "send" => format!("sends the submitted code with {with}"),
+        _ => match fields.get("set").and_then(Value::as_object).and_then(|set| set.iter().next()) {
+            Some((name, value)) => format!("sets {name} to {}", param(value)),
+            None => String::new(),
+        },
+    };
+    (Some(text("replica").to_owned()), what)
+}
+
+fn param(value: &Value) -> String {
+    match value {
+        Value::String(text) => text.clone(),
+        Value::Object(clock) => match clock.get("clock_ms").and_then(Value::as_i64) {
+            Some(0) => "its clock".to_owned(),
+            Some(ms) => format!("its clock, {ms:+} ms off"),
+            None => value.to_string(),
+        },
+        other => other.to_string(),
+    }
+}
+
+fn answer(reply: &Reply) -> String {
+    match reply {
+        Reply::Rows { row, .. } if row.is_empty() => "no row".to_owned(),
+        Reply::Rows { row, .. } => format!("row {}", row.iter().map(shown_param).collect::<Vec<_>>().join(", ")),
+        Reply::Redis(param) => shown_param(param),
+        Reply::Refused { code, message } => format!("{code}: {message}"),
+        _ => "none".to_owned(),
+    }
+}
+
+fn shown_param(param: &Param) -> String {
+    match param {
+        Param::Null => "nil".to_owned(),
+        Param::Int(number) => number.to_string(),
+        Param::Text(text) => text.clone(),
+        other => format!("{other:?}"),
+    }
+}
+
+fn row_change(table: &str, key: &str, row: Option<&BTreeMap<String, Value>>) -> String {
+    let Some(row) = row else { return format!("{table} {key}: deleted") };
+    let columns = row.iter().map(|(name, value)| format!("{name} {}", param(value)));
+    format!("{table} {key}: {}", columns.collect::<Vec<_>>().join(", "))
+}
+
+fn key_change(key: &str, value: Option<&str>, pttl_ms: i64) -> String {
+    match (value, pttl_ms) {
+        (None, _) => format!("{key} does not exist"),
+        (Some(value), -1) => format!("{key} = {value}, without expiry"),
+        (Some(value), ms) => format!("{key} = {value}, expires in {ms} ms"),
+    }
+}

@@ -1,0 +1,74 @@
+//! The browser's connection to the server (requests and event streams), and helpers for the browser's own interfaces.
+//! These functions are not called when the server renders a page.
+
+use leptos::prelude::*;
+
+mod changes;
+pub(crate) mod http;
+
+pub(crate) use changes::on_change;
+
+/// Returns `performance.now()`, in milliseconds.
+pub(crate) fn performance_ms() -> f64 {
+    window().performance().map_or(0.0, |performance| performance.now())
+}
+
+pub(crate) async fn sleep(ms: i32) {
+    let timer = js_sys::Promise::new(&mut |resolve, _| {
+        _ = window().set_timeout_with_callback_and_timeout_and_arguments_0(&resolve, ms);
+    });
+    _ = wasm_bindgen_futures::JsFuture::from(timer).await;
+}
+
+/// Scrolls just far enough to show the first element that matches a CSS selector.
+pub(crate) fn reveal(selector: &str) {
+    if let Ok(Some(element)) = document().query_selector(selector) {
+        let options = web_sys::ScrollIntoViewOptions::new();
+        options.set_block(web_sys::ScrollLogicalPosition::Nearest);
+        element.scroll_into_view_with_scroll_into_view_options(&options);
+    }
+}
+
+pub(crate) fn prefers_reduced_motion() -> bool {
+    let query = window().match_media("(prefers-reduced-motion: reduce)");
+    query.ok().flatten().is_some_and(|query| query.matches())
+}
+
+/// Whether the page has one column, as on a phone.
+pub(crate) fn is_narrow() -> bool {
+    let query = window().match_media("(max-width: 1180px)");
+    query.ok().flatten().is_some_and(|query| query.matches())
+}
+
+/// Reads a query parameter from the page's URL.
+pub(crate) fn query_parameter(name: &str) -> Option<String> {
+    let search = window().location().search().ok()?;
+    web_sys::UrlSearchParams::new_with_str(&search).ok()?.get(name)
+}
+
+/// Keep a signal equal to the width of an element.
+pub(crate) fn track_width(element: &web_sys::HtmlElement, width: RwSignal<f64>) {
+    let element = element.clone();
+    let read = move || {
+        let now = f64::from(element.client_width());
+        if now > 0.0 && now != width.get_untracked() {
+            width.set(now);
+        }
+    };
+    read();
+    let handle = window_event_listener(leptos::ev::resize, move |_| read());
+    on_cleanup(move || handle.remove());
+}
+
+/// Browsers offer the clipboard only on localhost and over HTTPS.
+pub(crate) fn has_clipboard() -> bool {
+    window().is_secure_context()
+}
+
+pub(crate) fn copy_to_clipboard(text: &str) {
+    if !has_clipboard() {
+        return;
+    }
+    // Ignore a failure: the page may lack the permission, and the reader can still select the text.
+    _ = window().navigator().clipboard().write_text(text);
+}

@@ -1,0 +1,51 @@
+//! The parts that every page shares: the top bar, the "Skip to content" link, and the SVG symbols used in pictures.
+
+use leptos::prelude::*;
+
+use super::icons::Icon;
+
+/// Icons, hatches and other SVG definitions. Pictures refer to them by id.
+const SYMBOLS: &str = include_str!("../run/page/marks.svg");
+
+const PAGES: [(&str, &str); 6] = [
+    ("/lesson", "Lesson"),
+    ("/lab", "Lab"),
+    ("/matrix", "Matrix"),
+    ("/systems", "Systems"),
+    ("/homework", "Homework"),
+    ("/runs", "Runs"),
+];
+
+/// Renders the top bar and highlights the link whose path is `here`. `frame.js` handles the buttons.
+pub(crate) fn bar(here: &'static str) -> AnyView {
+    let links = PAGES
+        .map(|(path, name)| view! { <a href=path aria-current=(path == here).then_some("page")>{name}</a> }.into_any());
+    view! {
+        <svg class="defs" aria-hidden="true" inner_html=SYMBOLS></svg>
+        <a class="skip" href="#main">
+            "Skip to content"
+        </a>
+        <header class="topbar">
+            <a class="brand" href="/" aria-label="Aegis, to the start">
+                <svg viewBox="0 0 18 20" aria-hidden="true" inner_html=SHIELD></svg>
+                "Aegis"
+            </a>
+            <nav class="nav" aria-label="Pages">{links}</nav>
+            <span class="grow"></span>
+            <button class="btn btn-quiet btn-ic" id="theme-b" aria-label="Switch between light and dark (t)">
+                <Icon name="sun" />
+            </button>
+            <button class="btn btn-quiet btn-ic" id="help-b" aria-label="Help: all keys (?)">
+                <Icon name="help" />
+            </button>
+        </header>
+    }
+    .into_any()
+}
+
+/// The logo: a shield with the sign "≠".
+const SHIELD: &str = concat!(
+    r#"<path d="M9 1 16.5 3.6v5.9c0 4.5-3 7.7-7.5 9.4-4.5-1.7-7.5-4.9-7.5-9.4V3.6Z" fill="none" stroke="currentColor" "#,
+    r#"stroke-width="1.6" stroke-linejoin="round"/><path d="M5.2 8.6h7.6M5.2 11.4h7.6M11 5.8 7 14.2" "#,
+    r#"stroke="currentColor" stroke-width="1.5" stroke-linecap="round"/>"#
+);

@@ -1,0 +1,176 @@
+//! A small writer for markup, which escapes text by default. Pictures that are redrawn at frame rate (timeline and map)
+//! are written as strings, because Leptos views need almost three times as long (14 ms instead of 5 ms for 200 shapes).
+//! Use components for everything else.
+
+use super::hue;
+
+/// Markup under construction. [`Html::close`] closes the element that was opened last.
+///
+/// ```
+/// # use super::html::Html;
+/// let mut html = Html::new();
+/// html.open("td").attr("class", "num").text("1 < 2").close();
+/// assert_eq!(html.finish(), r#"<td class="num">1 &lt; 2</td>"#);
+/// ```
+#[derive(Debug, Default)]
+pub struct Html {
+    out: String,
+    open: Vec<&'static str>,
+    /// Whether the start tag of the last element is still open for attributes.
+    in_tag: bool,
+}
+
+impl Html {
+    pub fn new() -> Html {
+        Html::default()
+    }
+
+    fn end_tag(&mut self) {
+        if self.in_tag {
+            self.in_tag = false;
+            self.out.push('>');
+        }
+    }
+
+    pub fn open(&mut self, tag: &'static str) -> &mut Html {
+        self.end_tag();
+        self.out.push('<');
+        self.out.push_str(tag);
+        self.open.push(tag);
+        self.in_tag = true;
+        self
+    }
+
+    /// Open an element with a class. An empty class is left out.
+    pub fn class(&mut self, tag: &'static str, class: &str) -> &mut Html {
+        self.open(tag);
+        if class.is_empty() { self } else { self.attr("class", class) }
+    }
+
+    /// Add an attribute to the element that was just opened.
+    pub fn attr(&mut self, name: &'static str, value: &str) -> &mut Html {
+        debug_assert!(self.in_tag, "attribute {name} must follow `open` or another attribute");
+        self.out.push(' ');
+        self.out.push_str(name);
+        self.out.push_str("=\"");
+        self.push(value);
+        self.out.push('"');
+        self
+    }
+
+    /// Add text, escaped.
+    pub fn text(&mut self, text: &str) -> &mut Html {
+        self.end_tag();
+        self.push(text);
+        self
+    }
+
+    /// Add markup without escaping it. Text in the markup must already be escaped.
+    pub fn raw(&mut self, markup: &str) -> &mut Html {
+        self.end_tag();
+        self.out.push_str(markup);
+        self
+    }
+
+    pub fn close(&mut self) -> &mut Html {
+        self.end_tag();
+        if let Some(tag) = self.open.pop() {
+            self.out.push_str("</");
+            self.out.push_str(tag);
+            self.out.push('>');
+        }
+        self
+    }
+
+    /// End an element that has no content, such as `input`.
+    pub fn void(&mut self) -> &mut Html {
+        self.end_tag();
+        self.open.pop();
+        self
+    }
+
+    /// Add a whole element with a class and a text.
+    pub fn element(&mut self, tag: &'static str, class: &str, text: &str) -> &mut Html {
+        self.class(tag, class).text(text).close()
+    }
+
+    /// Add an icon. `name` is the id of its SVG `<symbol>`, without the prefix `i-`.
+    pub fn icon(&mut self, name: &str, small: bool) -> &mut Html {
+        self.class("svg", if small { "ic ic-s" } else { "ic" }).attr("aria-hidden", "true");
+        self.open("use").attr("href", &format!("#i-{name}")).close().close()
+    }
+
+    /// Add a replica's badge with its colour and letter. If `name` is `None`, only the badge's outline is drawn.
+    pub fn badge(&mut self, name: Option<&str>, size: Size) -> &mut Html {
+        let size = match size {
+            Size::Small => " rep-s",
+            Size::Normal => "",
+            Size::Large => " rep-l",
+        };
+        match name {
+            Some(name) => self.element("span", &format!("rep {}{size}", hue(name)), name),
+            None => self.element("span", &format!("rep ghost{size}"), "–"),
+        }
+    }
+
+    /// Return the markup, after closing all open elements.
+    pub fn finish(mut self) -> String {
+        while !self.open.is_empty() {
+            self.close();
+        }
+        self.out
+    }
+
+    fn push(&mut self, text: &str) {
+        escape(text, &mut self.out);
+    }
+}
+
+/// Escape text for use in elements and attributes.
+pub fn escaped(text: &str) -> String {
+    let mut out = String::with_capacity(text.len());
+    escape(text, &mut out);
+    out
+}
+
+fn escape(text: &str, out: &mut String) {
+    for c in text.chars() {
+        match c {
+            '&' => out.push_str("&amp;"),
+            '<' => out.push_str("&lt;"),
+            '>' => out.push_str("&gt;"),
+            '"' => out.push_str("&quot;"),
+            c => out.push(c),
+        }
+    }
+}
+
+/// Size of a badge.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Size {
+    /// For a badge in text and tables.
+    Small,
+    /// For a badge that stands alone.
+    Normal,
+    /// For the badge of a replica's card.
+    Large,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn text_and_attributes_are_escaped_and_raw_is_not() {
+        let mut html = Html::new();
+        html.open("b").attr("title", "\"><script>").text("<i>&").close().raw("<br>");
+        assert_eq!(html.finish(), "<b title=\"&quot;&gt;&lt;script&gt;\">&lt;i&gt;&amp;</b><br>");
+    }
+
+    #[test]
+    fn finish_closes_open_elements() {
+        let mut html = Html::new();
+        html.class("ul", "").class("li", "x").badge(Some("A"), Size::Small);
+        assert_eq!(html.finish(), "<ul><li class=\"x\"><span class=\"rep a rep-s\">A</span></li></ul>");
+    }
+}

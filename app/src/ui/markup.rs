@@ -1,0 +1,130 @@
+//! Converts Markdown to HTML. A term of the glossary is written as `[[word]]` or `[[word|other text]]`. A statement
+//! about a cell of the failure matrix is `[covered](matrix:strategy/fault)`, optionally followed by `+guard`. Raw HTML
+//! is refused.
+
+use pulldown_cmark::{CowStr, Event, LinkType, Options, Parser, Tag, TagEnd, html};
+
+use super::html::escaped;
+
+pub(crate) struct Markup<'a> {
+    /// The glossary's terms, to which the text may link.
+    pub(crate) terms: &'a [String],
+}
+
+/// A claim in the lesson text that a strategy does or does not cover a fault.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Claim {
+    pub strategy: String,
+    pub fault: String,
+    pub guard: Option<String>,
+    pub covered: bool,
+}
+
+/// The anchor of a term on the glossary page.
+pub fn term_id(word: &str) -> String {
+    word.replace(' ', "-")
+}
+
+/// Removes the `<p>` element around HTML that consists of a single paragraph.
+pub(crate) fn inline(html: &str) -> String {
+    let html = html.trim();
+    let inner = html.strip_prefix("<p>").and_then(|rest| rest.strip_suffix("</p>"));
+    inner.filter(|inner| !inner.contains("<p>")).unwrap_or(html).to_owned()
+}
+
+impl Markup<'_> {
+    pub(crate) fn html(&self, text: &str, problems: &mut Vec<String>, claims: &mut Vec<Claim>) -> String {
+        let options = Options::ENABLE_WIKILINKS | Options::ENABLE_TABLES | Options::ENABLE_SMART_PUNCTUATION;
+        let mut events: Vec<Event> = Parser::new_ext(text, options).collect();
+        let mut is_in_term = false;
+        for at in 0..events.len() {
+            // A `matrix:` link needs its text (`covered` or `not covered`), which is in the next Markdown event.
+            let words = match events.get(at + 1) {
+                Some(Event::Text(words)) => words.to_string(),
+                _ => String::new(),
+            };
+            match &mut events[at] {
+                Event::Start(Tag::Link { link_type: LinkType::WikiLink { .. }, dest_url, .. }) => {
+                    if !self.terms.iter().any(|term| term == &**dest_url) {
+                        problems.push(format!("the glossary has no term {dest_url:?}"));
+                    }
+                    let id = escaped(&term_id(dest_url));
+                    let open = format!("<button type=\"button\" class=\"term\" popovertarget=\"term-{id}\">");
+                    events[at] = Event::InlineHtml(open.into());
+                    is_in_term = true;
+                }
+                Event::End(TagEnd::Link) if is_in_term => {
+                    events[at] = Event::InlineHtml("</button>".into());
+                    is_in_term = false;
+                }
+                Event::Start(Tag::Link { dest_url, .. }) if dest_url.starts_with("matrix:") => {
+                    match claim(&dest_url["matrix:".len()..], &words) {
+                        Some(claim) => {
+                            *dest_url = CowStr::from(claim.href());
+                            claims.push(claim);
+                        }
+                        None => problems.push(format!(
+                            "a claim must be `[covered](matrix:strategy/fault)` or `[not covered](…)`, not \
+                                 `[{words}]({dest_url})`"
+                        )),
+                    }
+                }
+                Event::Html(raw) | Event::InlineHtml(raw) => problems.push(format!("raw HTML is not allowed: {raw}")),
+                Event::Start(Tag::Heading { level, .. }) if *level as u8 == 1 => {
+                    problems.push("only the title may be a heading of level 1".to_owned());
+                }
+                _ => {}
+            }
+        }
+        let mut out = String::new();
+        html::push_html(&mut out, marked(events).into_iter());
+        out
+    }
+}
+
+/// Makes wide code blocks and tables scrollable, including by keyboard.
+fn marked(events: Vec<Event>) -> Vec<Event> {
+    let mut out = Vec::with_capacity(events.len());
+    for event in events {
+        match event {
+            Event::Start(Tag::CodeBlock(_)) => {
+                out.push(Event::Html("<pre class=\"code\" tabindex=\"0\" role=\"group\" aria-label=\"Code\">".into()));
+            }
+            Event::End(TagEnd::CodeBlock) => out.push(Event::Html("</pre>\n".into())),
+            Event::Start(Tag::Table(of)) => {
+                let open = "<div class=\"scroll-x\" tabindex=\"0\" role=\"group\" aria-label=\"Table\">";
+                out.push(Event::Html(open.into()));
+                out.push(Event::Start(Tag::Table(of)));
+            }
+            Event::End(TagEnd::Table) => {
+                out.push(Event::End(TagEnd::Table));
+                out.push(Event::Html("</div>\n".into()));
+            }
+            event => out.push(event),
+        }
+    }
+    out
+}
+
+fn claim(cell: &str, words: &str) -> Option<Claim> {
+    let covered = match words {
+        "covered" => true,
+        "not covered" => false,
+        _ => return None,
+    };
+    let (cell, guard) = match cell.split_once('+') {
+        Some((cell, guard)) => (cell, Some(guard.to_owned())),
+        None => (cell, None),
+    };
+    let (strategy, fault) = cell.split_once('/')?;
+    Some(Claim { strategy: strategy.to_owned(), fault: fault.to_owned(), guard, covered })
+}
+
+impl Claim {
+    /// Returns the URL of the failure matrix cell that this claim is about.
+    fn href(&self) -> String {
+        let Claim { strategy, fault, .. } = self;
+        let guard = self.guard.as_ref().map_or(String::new(), |guard| format!("guard={guard}&"));
+        format!("/matrix?{guard}cell={strategy}/{fault}")
+    }
+}

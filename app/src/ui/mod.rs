@@ -1,0 +1,47 @@
+//! What all pages share. Nothing here knows a run, the lesson, the homework or the matrix.
+//!
+//! | module | what it holds |
+//! |---|---|
+//! | `root` | renders an interactive part of a page with its data, and hydrates it |
+//! | `client` | requests, timers and other services of the browser |
+//! | `frame`, `missing`, `problem` | the top bar and the error pages; server only |
+//! | `icons`, `badge`, `agreement`, `import` | small components |
+//! | [`html`] | writes markup as a string, for pictures that are redrawn at frame rate |
+//! | `markup`, `highlight` | Markdown and source code as HTML |
+//! | [`words`] | times, names and changes as text |
+
+pub(crate) mod client;
+pub(crate) mod badge;
+pub(crate) mod icons;
+pub(crate) mod highlight;
+pub mod html;
+#[cfg(feature = "ssr")]
+pub mod markup;
+pub(crate) mod agreement;
+#[cfg(feature = "ssr")]
+pub(crate) mod frame;
+#[cfg(feature = "ssr")]
+pub(crate) mod missing;
+#[cfg(feature = "ssr")]
+pub mod problem;
+pub(crate) mod root;
+pub(crate) mod import;
+pub mod words;
+
+/// Returns the letter (`a` to `i`) that selects a replica's colour and hatch pattern in CSS classes and SVG ids.
+pub fn hue(name: &str) -> char {
+    match name.as_bytes() {
+        [letter @ b'A'..=b'I'] => letter.to_ascii_lowercase() as char,
+        bytes => {
+            let sum: u32 = bytes.iter().map(|byte| u32::from(*byte)).sum();
+            char::from(b'a' + (sum % 9) as u8)
+        }
+    }
+}
+
+/// Renders a view to static HTML, without Leptos's hydration markers.
+#[cfg(feature = "ssr")]
+pub(crate) fn static_html(view: impl FnOnce() -> leptos::prelude::AnyView) -> String {
+    use leptos::prelude::{Owner, RenderHtml};
+    Owner::new().with(|| view().to_html()).replace("<!>", "")
+}

@@ -1,0 +1,116 @@
+//! Parses the learner's choices from TOML. Errors carry a line and column.
+
+use locks::guard::Guard;
+use locks::setup::StrategyName;
+use scenario::read::node::{Node, Table, Value};
+use scenario::read::problems::Problems;
+
+use super::stories::STORIES;
+use crate::homework::Mistake;
+
+/// The lease durations that the learner can choose from.
+const LEASES_MS: [u64; 4] = [500, 1500, 5000, 30_000];
+
+/// The lock configuration that the learner chose for one use case.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Choice {
+    pub strategy: StrategyName,
+    /// The check that the receiver runs on each write. With `None`, it accepts every write.
+    pub guard: Option<Guard>,
+    pub lease_ms: u64,
+    /// Whether the lease is renewed while the work goes on.
+    pub renew: bool,
+}
+
+impl Choice {
+    /// Summarises the chosen strategy, guard and lease in one line.
+    pub fn words(&self) -> String {
+        let guard = self.guard.map_or_else(|| "none".to_owned(), |guard| guard.to_string());
+        let renewed = if self.renew { ", renewed" } else { "" };
+        format!("{}, guard {guard}, a lease of {} ms{renewed}", self.strategy, self.lease_ms)
+    }
+}
+
+/// Parses the learner's lock configuration for each use case in `STORIES`, in order. Returns the first error if the
+/// file is invalid.
+pub fn read(text: &str) -> Result<Vec<Choice>, Mistake> {
+    let mut problems = Problems::default();
+    let root = Node::of_toml(text, &mut problems);
+    let read = if problems.is_empty() { all(&root, &mut problems) } else { None };
+    match (read, problems.in_text(text).into_iter().next()) {
+        (Some(read), None) => Ok(read),
+        (_, Some(problem)) => Err(Mistake::of(problem)),
+        // The fallback is never used, because the parser records an error whenever it returns `None`.
+        (None, None) => Err(Mistake { message: "the answer contains no choices".to_owned(), ..Mistake::default() }),
+    }
+}
+
+fn all(root: &Node, problems: &mut Problems) -> Option<Vec<Choice>> {
+    let mut top = Table::of(root, "the file", problems)?;
+    let mut choices = Vec::new();
+    for story in &STORIES {
+        let name = story.name;
+        let table = top.need(name, problems).and_then(|node| Table::of(node, format!("[{name}]"), problems));
+        choices.extend(table.and_then(|table| choice(table, problems)));
+    }
+    top.done(problems);
+    (choices.len() == STORIES.len()).then_some(choices)
+}
+
+fn choice(mut table: Table, problems: &mut Problems) -> Option<Choice> {
+    let strategy = table.need("strategy", problems).and_then(|node| self::strategy(node, problems));
+    let guard = table.need("guard", problems).and_then(|node| self::guard(node, problems));
+    let lease_ms = table.need("lease_ms", problems).and_then(|node| lease(node, problems));
+    let renew = table.need("renew", problems).and_then(|node| match node.value {
+        Value::Bool(renew) => Some(renew),
+        _ => {
+            problems.add(&node.span, "`renew` must be a boolean", "`true`, `false`");
+            None
+        }
+    });
+    table.done(problems);
+    Some(Choice { strategy: strategy?, guard: guard?, lease_ms: lease_ms?, renew: renew? })
+}
+
+fn strategy(node: &Node, problems: &mut Problems) -> Option<StrategyName> {
+    // Offer only Postgres and Redis strategies, because the exercise's use cases have no other stores.
+    let names = || ["pg-lease", "pg-claim", "pg-row-lock", "redis-set-nx", "redlock"].into_iter();
+    let found = match &node.value {
+        Value::Text(text) => names().find(|name| name == text),
+        _ => None,
+    };
+    if found.is_none() {
+        let names: Vec<String> = names().map(|name| format!("`\"{name}\"`")).collect();
+        problems.add(&node.span, "`strategy` must be the name of a strategy", names.join(", "));
+    }
+    found.map(StrategyName::from)
+}
+
+fn guard(node: &Node, problems: &mut Problems) -> Option<Option<Guard>> {
+    let found = match &node.value {
+        Value::Text(text) if text == "none" => Some(None),
+        Value::Text(text) => text.parse().ok().map(Some),
+        _ => None,
+    };
+    if found.is_none() {
+        let allowed = "`\"none\"`, `\"max-seen\"`, `\"current-epoch\"`, `\"unique-slot\"`";
+        problems.add(&node.span, "`guard` must name the check that the receiver runs on each write", allowed);
+    }
+    found
+}
+
+fn lease(node: &Node, problems: &mut Problems) -> Option<u64> {
+    let found = match node.value {
+        Value::Int(n) => LEASES_MS.into_iter().find(|lease| i128::from(*lease) == n),
+        _ => None,
+    };
+    if found.is_none() {
+        let leases: Vec<String> = LEASES_MS.iter().map(u64::to_string).collect();
+        problems.add(
+            &node.span,
+            "`lease_ms` must be one of the lease lengths that the exercise offers",
+            leases.join(", "),
+        );
+    }
+    found
+}

@@ -1,0 +1,157 @@
+//! Judges submissions to exercise `fence`.
+//!
+//! The model tracks the committed epoch (fencing token) of each lock. A write must be accepted if and only if it
+//! carries that epoch, and a takeover must wait for a write that is not committed yet.
+
+use std::collections::BTreeMap;
+
+use crate::homework::reason::Violation;
+use crate::homework::schedule::{Arg, Session, Step, learner};
+use crate::homework::sql::row_in_words;
+use crate::homework::sql::{Change, Observation, QueryResult, RowMap, SqlJudge, column};
+
+/// A row of the table `ledger`, which the learner's statement writes to.
+#[derive(Clone, Debug, PartialEq)]
+struct Entry {
+    id: String,
+    lock: String,
+    slot: String,
+    epoch: String,
+    cents: String,
+    replica: String,
+}
+
+impl Entry {
+    fn words(&self) -> String {
+        let Entry { id, lock, slot, epoch, cents, replica } = self;
+        format!("entry {id}: lock {lock}, slot {slot}, epoch {epoch}, {cents} cents, replica {replica}")
+    }
+}
+
+#[derive(Default)]
+pub struct Model {
+    /// The newest committed epoch and the holder of each lock.
+    newest: BTreeMap<String, (i64, String)>,
+    /// The parameters of each session's pending statement.
+    pending: BTreeMap<Session, Vec<Arg>>,
+    /// Accepted writes in open transactions.
+    open: BTreeMap<Session, Vec<Entry>>,
+    /// Committed writes that have not appeared in the audit log yet.
+    unconfirmed: Vec<Entry>,
+    /// Row changes from the audit log that have not been matched to an accepted write yet.
+    changes: Vec<Change>,
+}
+
+impl SqlJudge for Model {
+    fn check(&mut self, step: &Step, seen: &Observation) -> Result<(), Violation> {
+        if let Some(state) = &seen.state {
+            let newest = |row| Some((column(row, "name"), (row.get("epoch")?.as_i64()?, column(row, "holder"))));
+            self.newest = state.iter().filter_map(newest).collect();
+        }
+        self.changes.extend(seen.changes.iter().cloned());
+        match step {
+            Step::Begin(by) => _ = self.open.insert(*by, Vec::new()),
+            Step::Commit(by) => self.unconfirmed.extend(self.open.remove(by).unwrap_or_default()),
+            Step::Rollback(by) => _ = self.open.remove(by),
+            Step::Send(by, args, _) => _ = self.pending.insert(learner(by), args.clone()),
+            Step::Submit(by, args) => self.answered(learner(by), args, seen.answer.as_ref())?,
+            Step::Answer(by) if !by.is_grader => {
+                let args = self.pending.remove(by).unwrap_or_default();
+                self.answered(*by, &args, seen.answer.as_ref())?;
+            }
+            Step::Settle(by)
+                if by.is_grader && !seen.is_blocked && self.open.values().any(|entries| !entries.is_empty()) =>
+            {
+                return Err(Violation::new(
+                    "slipped",
+                    "replica B cannot take over the lock until A's write is committed or rolled back",
+                    "replica B took over the lock after A's write passed the epoch check, but before it committed",
+                ));
+            }
+            _ => {}
+        }
+        if self.pending.is_empty() { self.compare() } else { Ok(()) }
+    }
+}
+
+impl Model {
+    fn answered(&mut self, by: Session, args: &[Arg], answer: Option<&QueryResult>) -> Result<(), Violation> {
+        let Some(answer) = answer else { return Ok(()) };
+        let [Arg::Text(lock), Arg::Text(slot), Arg::Int(epoch), Arg::Int(cents), Arg::Text(replica)] = args else {
+            return Ok(());
+        };
+        let newest = self.newest.get(lock);
+        let is_current = newest.is_some_and(|(newest, _)| newest == epoch);
+        // The learner's statement may reject a write from a replica that is not the holder, even if the write has the
+        // newest epoch.
+        let is_holder = newest.is_some_and(|(_, holder)| holder == replica);
+        let is = match newest {
+            Some((newest, _)) => format!("whose newest epoch is {newest}"),
+            None => "which was never granted".to_owned(),
+        };
+        let what = format!("{replica}'s write with epoch {epoch} to {lock}, {is}");
+        match (is_current, answer.rows.as_slice()) {
+            (false, []) => Ok(()),
+            (true, []) if !is_holder => Ok(()),
+            (true, [row]) => {
+                let id = row.first().cloned().flatten().filter(|id| id.parse::<i64>().is_ok());
+                let Some(id) = id else { return Err(Violation::new("answer", "one row: the id", row_in_words(row))) };
+                let entry = Entry {
+                    id,
+                    lock: lock.clone(),
+                    slot: slot.clone(),
+                    epoch: epoch.to_string(),
+                    cents: cents.to_string(),
+                    replica: replica.clone(),
+                };
+                self.open.get_mut(&by).unwrap_or(&mut self.unconfirmed).push(entry);
+                Ok(())
+            }
+            (true, []) => Err(Violation::new("rejected", format!("accepted: {what}"), "no row")),
+            (false, [row, ..]) => Err(Violation::new(
+                "accepted",
+                format!("no row: {what}"),
+                format!("accepted: the statement returned {}", row_in_words(row)),
+            )),
+            (true, rows) => Err(Violation::new("answer", "one row: the id", format!("{} rows", rows.len()))),
+        }
+    }
+
+    /// Checks that the row changes in the audit log match the accepted writes.
+    fn compare(&mut self) -> Result<(), Violation> {
+        for change in std::mem::take(&mut self.changes) {
+            let entry = match (&change.old, &change.new) {
+                (None, Some(row)) => entry(row),
+                _ => {
+                    return Err(Violation::new(
+                        "changed",
+                        "the ledger is append-only",
+                        "your statement changed or deleted a ledger entry",
+                    ));
+                }
+            };
+            match self.unconfirmed.iter().position(|expected| *expected == entry) {
+                Some(at) => drop(self.unconfirmed.remove(at)),
+                None => {
+                    let rule = if self.unconfirmed.is_empty() { "accepted" } else { "written" };
+                    let observed = entry.words();
+                    return Err(Violation::new(
+                        rule,
+                        "the ledger contains only the writes that your statement reported as accepted",
+                        observed,
+                    ));
+                }
+            }
+        }
+        match self.unconfirmed.first() {
+            Some(entry) => Err(Violation::new("written", entry.words(), "no such entry")),
+            None => Ok(()),
+        }
+    }
+}
+
+fn entry(row: &RowMap) -> Entry {
+    let of = |name| column(row, name);
+    let (id, lock, slot, epoch) = (of("id"), of("lock"), of("slot"), of("epoch"));
+    Entry { id, lock, slot, epoch, cents: of("cents"), replica: of("replica") }
+}

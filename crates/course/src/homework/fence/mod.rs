@@ -1,0 +1,50 @@
+//! Exercise 5: write a SQL statement that accepts a ledger entry only from the lock's newest holder.
+
+mod judge;
+mod reasons;
+pub mod schedules;
+
+use locks::ids::Endpoint;
+
+use super::schedule::ExerciseSettings;
+use super::sql::{SqlExercise, Tables};
+use super::{Exercise, Language};
+
+pub const EXERCISE: Exercise = Exercise {
+    number: 5,
+    slug: "fence",
+    title: "Stop the stale writer",
+    language: Language::Sql,
+    starter: include_str!("starter.sql"),
+    model: include_str!("model.sql"),
+    text: include_str!("text.md"),
+    hints: [
+        "The ledger shows only the holders that have already written to it. Where can you see a newer holder that has \
+         not written yet?",
+        "The write's epoch must equal the epoch in the lock's row. Also consider that another replica may take the \
+         lock over between your check and your commit.",
+        "insert ... select ... from lock where name = $1 and epoch = $3 for share: the row stays locked until commit.",
+    ],
+};
+
+/// The tables, test cases and error explanations that the server uses to grade a submission.
+pub const SQL: SqlExercise = SqlExercise {
+    exercise: &EXERCISE,
+    environment: ExerciseSettings {
+        strategy: "pg-lease",
+        replicas: &["A", "B", "C"],
+        endpoint: Endpoint::Postgres,
+        lock: "settle",
+    },
+    tables: Tables {
+        schema: include_str!("schema.sql"),
+        clear: "truncate lock, ledger, audit.change restart identity",
+        read: "select to_jsonb(lock)::text from lock",
+        elapse: "update lock set expires_at = expires_at - $1 * interval '1 ms'",
+        keys: &[("lock", "name"), ("ledger", "id")],
+        rights: "select from `lock` and `ledger`, insert into `ledger`, and update `touched_at` of `lock`",
+    },
+    schedules: schedules::schedules,
+    judge: || Box::<judge::Model>::default(),
+    reason: reasons::reason,
+};

@@ -1,0 +1,228 @@
+//! Judges submissions to exercise `lease`.
+//!
+//! The model tracks the committed row of each lock, and reports only definite violations. If the old lease expired
+//! while the learner's statement ran, the statement may either grant or refuse the lock.
+
+use std::collections::BTreeMap;
+
+use chrono::DateTime;
+
+use crate::homework::reason::Violation;
+use crate::homework::schedule::{Arg, Session, Step, learner};
+use crate::homework::sql::row_in_words;
+use crate::homework::sql::{Change, Observation, QueryResult, RowMap, SqlJudge, plain_text};
+
+/// The tolerance for timestamps, because the learner's SQL may round times to milliseconds.
+const ROUNDING_US: i64 = 1000;
+
+#[derive(Clone, Debug)]
+struct Grant {
+    lock: String,
+    holder: String,
+    token: String,
+    epoch: i64,
+    /// The earliest and the latest time at which the lease may expire.
+    expires_us: (i64, i64),
+}
+
+#[derive(Default)]
+pub struct Model {
+    /// The committed expiry time of each lock.
+    rows: BTreeMap<String, i64>,
+    /// The highest epoch seen so far for each lock.
+    epochs: BTreeMap<String, i64>,
+    /// The parameters of each session's pending statement. The flag is true if another replica may have acquired the
+    /// same lock while the statement was pending.
+    pending: BTreeMap<Session, (Vec<Arg>, bool)>,
+    /// The lock grants in each session's uncommitted transaction.
+    open: BTreeMap<Session, Vec<Grant>>,
+    /// Committed grants that have not appeared in the audit log yet.
+    unconfirmed: Vec<Grant>,
+    /// Row changes from the audit log that have not been matched to a grant yet.
+    changes: Vec<Change>,
+}
+
+impl SqlJudge for Model {
+    fn check(&mut self, step: &Step, seen: &Observation) -> Result<(), Violation> {
+        if let Some(state) = &seen.state {
+            self.rows.clear();
+            for row in state {
+                let Some((name, expires_us, epoch)) = read(row) else { continue };
+                self.rows.insert(name.clone(), expires_us);
+                let newest = self.epochs.entry(name).or_insert(epoch);
+                *newest = epoch.max(*newest);
+            }
+        }
+        // Ignore updates that leave a row's values unchanged. They are not violations.
+        self.changes.extend(seen.changes.iter().filter(|change| change.old != change.new).cloned());
+        match step {
+            Step::Begin(by) => _ = self.open.insert(*by, Vec::new()),
+            Step::Rollback(by) => _ = self.open.remove(by),
+            Step::Commit(by) => self.unconfirmed.extend(self.open.remove(by).unwrap_or_default()),
+            Step::Send(by, args, _) => {
+                let mut overlaps = self.is_granted_elsewhere(learner(by), lock(args));
+                for (_, overlapped) in self.pending.values_mut().filter(|(other, _)| lock(other) == lock(args)) {
+                    (overlaps, *overlapped) = (true, true);
+                }
+                self.pending.insert(learner(by), (args.clone(), overlaps));
+            }
+            Step::Submit(by, args) => self.answered(learner(by), args, false, seen.answer.as_ref())?,
+            Step::Answer(by) => {
+                // Another replica may have committed while this statement was blocked. Apply those changes before
+                // judging the reply.
+                self.compare(false)?;
+                let (args, overlaps) = self.pending.remove(by).unwrap_or_default();
+                self.answered(*by, &args, overlaps, seen.answer.as_ref())?;
+            }
+            _ => {}
+        }
+        self.compare(self.pending.is_empty())
+    }
+}
+
+impl Model {
+    fn is_granted_elsewhere(&self, by: Session, lock: &str) -> bool {
+        let others = self.open.iter().filter(|(session, _)| **session != by);
+        others.flat_map(|(_, grants)| grants).any(|grant| grant.lock == lock)
+    }
+
+    fn answered(
+        &mut self,
+        by: Session,
+        args: &[Arg],
+        overlapped: bool,
+        answer: Option<&QueryResult>,
+    ) -> Result<(), Violation> {
+        let Some(answer) = answer else { return Ok(()) };
+        let [Arg::Text(lock), Arg::Text(holder), Arg::Text(token), Arg::Int(lease_ms), _] = args else { return Ok(()) };
+        let own = self.open.get(&by).and_then(|grants| grants.iter().rev().find(|grant| grant.lock == *lock));
+        let expiry = own.map(|grant| grant.expires_us).or_else(|| self.rows.get(lock).map(|us| (*us, *us)));
+        let elsewhere = self.is_granted_elsewhere(by, lock);
+        let is_live = elsewhere || expiry.is_some_and(|(earliest, _)| earliest > answer.answered_us + ROUNDING_US);
+        let is_expired =
+            !elsewhere && !overlapped && expiry.is_none_or(|(_, latest)| latest + ROUNDING_US <= answer.sent_us);
+        let state = match expiry {
+            _ if elsewhere => format!("another open transaction is acquiring the lease of {lock}"),
+            None => format!("no replica has acquired the lease of {lock} yet"),
+            Some(_) if is_live => format!("the lease of {lock} is still valid"),
+            Some(_) => format!("the lease of {lock} has expired"),
+        };
+        let granted =
+            format!("the statement returns one row with the columns token and epoch, in this order ({state})");
+        match answer.rows.as_slice() {
+            [] if is_expired => {
+                let rule = if expiry.is_none() { "no row" } else { "expired" };
+                Err(Violation::new(rule, granted, "no row"))
+            }
+            [] => Ok(()),
+            [row] => {
+                let epoch = row.get(1).cloned().flatten().and_then(|text| text.parse::<i64>().ok());
+                let (Some(Some(returned)), Some(epoch)) = (row.first(), epoch) else {
+                    return Err(Violation::new("answer", granted, row_in_words(row)));
+                };
+                if is_live {
+                    // Distinguish two mistakes: the statement overwrote an unexpired lease, or it changed nothing but
+                    // returned a row.
+                    let has_written = self.open.contains_key(&by) || !self.changes.is_empty();
+                    let rule = if has_written { "taken" } else { "answer" };
+                    let observed = format!("a row for {holder}: token {returned}, epoch {epoch}");
+                    return Err(Violation::new(
+                        rule,
+                        format!("the statement returns no row, because {state}"),
+                        observed,
+                    ));
+                }
+                if returned != token {
+                    return Err(Violation::new("answer", granted, format!("the token {returned}, not {token}")));
+                }
+                // Epochs must increase. A lock's first grant has no earlier epoch, so it may use any number.
+                let newest = self.epochs.get(lock).copied().max(own.map(|grant| grant.epoch));
+                if let Some(newest) = newest.filter(|newest| epoch <= *newest) {
+                    let expected = format!("an epoch above {newest}");
+                    return Err(Violation::new("epoch", expected, format!("epoch {epoch}")));
+                }
+                let expires_us = (
+                    answer.sent_us + lease_ms * 1000 - ROUNDING_US,
+                    answer.answered_us + lease_ms * 1000 + ROUNDING_US,
+                );
+                let (lock, holder, token) = (lock.clone(), holder.clone(), token.clone());
+                let grant = Grant { lock, holder, token, epoch, expires_us };
+                self.open.get_mut(&by).unwrap_or(&mut self.unconfirmed).push(grant);
+                Ok(())
+            }
+            rows => {
+                let is_other = |change: &Change| change.new.as_ref().is_some_and(|row| text(row, "name") != *lock);
+                let rule = if self.changes.iter().any(is_other) { "other" } else { "answer" };
+                Err(Violation::new(rule, granted, format!("{} rows", rows.len())))
+            }
+        }
+    }
+
+    /// Matches the row changes in the audit log to the grants. `is_complete` means that no statement is pending, so any
+    /// unmatched change or grant is a violation.
+    fn compare(&mut self, is_complete: bool) -> Result<(), Violation> {
+        let mut unmatched = Vec::new();
+        for change in std::mem::take(&mut self.changes) {
+            let Some(row) = &change.new else {
+                return Err(Violation::new("other", "rows are never deleted", "a row was deleted"));
+            };
+            let Some((name, expires_us, epoch)) = read(row) else { continue };
+            let of = |column: &str| text(row, column);
+            let is_same = |grant: &Grant| grant.lock == name && grant.token == of("token");
+            let Some(at) = self.unconfirmed.iter().position(is_same) else {
+                unmatched.push(change);
+                continue;
+            };
+            let grant = self.unconfirmed.remove(at);
+            let held = (of("holder"), epoch);
+            if held != (grant.holder.clone(), grant.epoch) {
+                let expected = format!("holder {}, epoch {}", grant.holder, grant.epoch);
+                return Err(Violation::new("written", expected, format!("holder {}, epoch {}", held.0, held.1)));
+            }
+            let (earliest, latest) = grant.expires_us;
+            if !(earliest..=latest).contains(&expires_us) {
+                let off = if expires_us < earliest { expires_us - earliest } else { expires_us - latest };
+                let expected = "expires_at must be the time of the statement plus the lease duration";
+                let observed = format!("expires_at is {} ms off", off as f64 / 1000.0);
+                return Err(Violation::new("length", expected, observed));
+            }
+            self.rows.insert(name.clone(), expires_us);
+            let newest = self.epochs.entry(name).or_insert(epoch);
+            *newest = epoch.max(*newest);
+        }
+        if !is_complete {
+            self.changes = unmatched;
+            return Ok(());
+        }
+        if let Some(row) = unmatched.first().and_then(|change| change.new.as_ref()) {
+            let name = text(row, "name");
+            let rule = if self.unconfirmed.iter().any(|grant| grant.lock == name) { "written" } else { "other" };
+            let observed = format!("the row of {name} was changed");
+            return Err(Violation::new(rule, "a lock's row must change only when the lock is acquired", observed));
+        }
+        match self.unconfirmed.first() {
+            Some(grant) => {
+                let expected =
+                    format!("the row of {} has holder {} and token {}", grant.lock, grant.holder, grant.token);
+                Err(Violation::new("written", expected, "no such change"))
+            }
+            None => Ok(()),
+        }
+    }
+}
+
+fn text(row: &RowMap, column: &str) -> String {
+    row.get(column).map(plain_text).unwrap_or_default()
+}
+
+fn lock(args: &[Arg]) -> &str {
+    match args.first() {
+        Some(Arg::Text(lock)) => lock,
+        _ => "",
+    }
+}
+
+fn read(row: &RowMap) -> Option<(String, i64, i64)> {
+    let expires = DateTime::parse_from_rfc3339(row.get("expires_at")?.as_str()?).ok()?;
+    Some((plain_text(row.get("name")?), expires.timestamp_micros(), row.get("epoch")?.as_i64()?))
+}

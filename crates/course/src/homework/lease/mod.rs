@@ -1,0 +1,50 @@
+//! Exercise 2: one statement that takes a lease in Postgres. Typical mistakes: the application's clock,
+//! `now()` in a long transaction, a missing predicate, an epoch that does not grow, times without a time zone.
+
+mod judge;
+mod reasons;
+pub mod schedules;
+
+use locks::ids::Endpoint;
+
+use super::schedule::ExerciseSettings;
+use super::sql::{SqlExercise, Tables};
+use super::{Exercise, Language};
+
+pub const EXERCISE: Exercise = Exercise {
+    number: 2,
+    slug: "lease",
+    title: "Take the lease",
+    language: Language::Sql,
+    starter: include_str!("starter.sql"),
+    model: include_str!("model.sql"),
+    text: include_str!("text.md"),
+    hints: [
+        "Replicas' clocks differ. Whose clock must decide whether a lease is over?",
+        "One upsert is enough: its WHERE clause decides whether an existing row is taken over. Note that now() does \
+         not advance within a transaction.",
+        "on conflict (name) do update set ..., epoch = lease.epoch + 1 where lease.expires_at <= clock_timestamp()",
+    ],
+};
+
+/// The tables, test cases and error explanations that the server uses to grade a submission.
+pub const SQL: SqlExercise = SqlExercise {
+    exercise: &EXERCISE,
+    environment: ExerciseSettings {
+        strategy: "pg-lease",
+        replicas: &["A", "B", "C"],
+        endpoint: Endpoint::Postgres,
+        lock: "settle",
+    },
+    tables: Tables {
+        schema: include_str!("schema.sql"),
+        clear: "truncate lease, audit.change, gate.closed restart identity; alter table lease disable row level security",
+        read: "select to_jsonb(lease)::text from lease",
+        elapse: "update lease set expires_at = expires_at - $1 * interval '1 ms'",
+        keys: &[("lease", "name")],
+        rights: "select from `lease`, insert into it, and update its `holder`, `token`, `epoch` and `expires_at`",
+    },
+    schedules: schedules::schedules,
+    judge: || Box::<judge::Model>::default(),
+    reason: reasons::reason,
+};

@@ -1,0 +1,84 @@
+//! Code shared by the exercises in which the learner submits Redis scripts.
+
+use std::collections::BTreeMap;
+
+use super::Exercise;
+use super::reason::{BrokenRule, Reason, Violation};
+use super::schedule::{ExerciseSettings, Schedule, Step, escape};
+
+/// An exercise in which the learner submits Redis scripts. When a test calls a script, its first parameter becomes
+/// `KEYS[1]`, and the others become `ARGV`.
+pub struct LuaExercise {
+    pub exercise: &'static Exercise,
+    pub environment: ExerciseSettings,
+    /// Whether a submission may contain several scripts, separated by lines with `---`. Each script then gets the
+    /// previous script's reply as its last parameter.
+    pub allows_several_scripts: bool,
+    /// Builds all test cases for a submission with the given number of scripts.
+    pub schedules: fn(usize) -> Vec<Schedule>,
+    /// Creates a fresh judge for one test case.
+    pub judge: fn() -> Box<dyn LuaJudge>,
+    pub reason: fn(&BrokenRule) -> Reason,
+}
+
+/// Builds a test step in which the grader itself takes a lock with `SET NX`. Without `lease_ms`, the lock never
+/// expires.
+pub(super) fn acquire(key: &str, token: &[u8], lease_ms: Option<u64>) -> Step {
+    let mut parts = vec![b"SET".to_vec(), key.as_bytes().to_vec(), token.to_vec(), b"NX".to_vec()];
+    if let Some(ms) = lease_ms {
+        parts.extend([b"PX".to_vec(), ms.to_string().into_bytes()]);
+    }
+    Step::Redis(parts)
+}
+
+/// Maps each Redis key to its value and expiry. The expiry is in Unix milliseconds, or `None` if the key never expires.
+pub type Keys = BTreeMap<Vec<u8>, (Vec<u8>, Option<i64>)>;
+
+/// The reply and the contents of Redis after one step of a test schedule.
+#[derive(Debug)]
+pub struct Observation {
+    /// The return value of the last script that ran in the step.
+    pub answer: Option<Response>,
+    /// All keys after the step.
+    pub keys: Keys,
+    /// Whether any key expired during the step. Deleted keys do not count.
+    pub has_expired: bool,
+    /// When the step began, in Unix milliseconds.
+    pub began_ms: i64,
+    /// When the keys were read after the step, in Unix milliseconds.
+    pub ended_ms: i64,
+}
+
+/// Decides whether each step of a test schedule followed the exercise's rules.
+pub trait LuaJudge: Send {
+    /// Checks one step against the exercise's rules. Called after each step, in order.
+    fn check(&mut self, step: &Step, seen: &Observation) -> Result<(), Violation>;
+}
+
+/// Formats a script's reply for a message to the learner.
+pub fn reply_in_words(answer: Option<&Response>) -> String {
+    match answer {
+        Some(Response::Int(number)) => format!("the integer {number}"),
+        Some(Response::Nil) | None => "nil".to_owned(),
+        Some(Response::Text(text)) => format!("the string `{}`", escape(text)),
+        Some(Response::Other(what)) => what.clone(),
+        Some(Response::Error(words)) => words.clone(),
+        Some(Response::TooLong | Response::Closed) => "none".to_owned(),
+    }
+}
+
+/// Redis' reply to a script.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Response {
+    Int(i64),
+    Nil,
+    /// A bulk string or a status reply.
+    Text(Vec<u8>),
+    /// A description of any other reply, such as a list or a protocol error.
+    Other(String),
+    Error(String),
+    /// The response exceeds the grader's limit. The connection is now unusable.
+    TooLong,
+    /// The server closed the connection.
+    Closed,
+}

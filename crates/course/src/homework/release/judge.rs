@@ -1,0 +1,132 @@
+//! Judges submissions to exercise `release`. The model knows all keys with their tokens and expiries. A release must
+//! delete its own key and change nothing else.
+
+use crate::homework::lua::Response;
+use crate::homework::lua::{Keys, LuaJudge, Observation, reply_in_words};
+use crate::homework::reason::Violation;
+use crate::homework::schedule::{Arg, Step, escape};
+
+#[derive(Default)]
+pub struct Model {
+    keys: Keys,
+    /// The key and token of the pending release, and whether it has already deleted the key that held this token.
+    pending: Option<(Vec<u8>, Vec<u8>, bool)>,
+}
+
+impl LuaJudge for Model {
+    fn check(&mut self, step: &Step, seen: &Observation) -> Result<(), Violation> {
+        match step {
+            Step::Submit(_, args) => {
+                self.begin(args);
+                self.release(seen, true)
+            }
+            Step::Send(_, args, _) => {
+                self.begin(args);
+                self.release(seen, false)
+            }
+            Step::Answer(_) => self.release(seen, true),
+            _ => {
+                // The grader made this change itself, so accept it without checking.
+                self.keys.clone_from(&seen.keys);
+                Ok(())
+            }
+        }
+    }
+}
+
+impl Model {
+    fn begin(&mut self, args: &[Arg]) {
+        let mut args = args.iter().map(Arg::bytes);
+        self.pending = Some((args.next().unwrap_or_default(), args.next().unwrap_or_default(), false));
+    }
+
+    /// Checks the keys after the learner's release code has finished or paused between two scripts.
+    fn release(&mut self, seen: &Observation, is_finished: bool) -> Result<(), Violation> {
+        let Some((key, token, freed)) = &mut self.pending else { return Ok(()) };
+        let is_own = self.keys.get(key).is_some_and(|(value, _)| value == token);
+        if is_own && !seen.keys.contains_key(key) {
+            if seen.has_expired {
+                let observed = "the script set a short expiry on the key instead of deleting it";
+                return Err(Violation::new("not freed", "the script deletes the lock's key and returns 1", observed));
+            }
+            self.keys.remove(key);
+            *freed = true;
+        }
+        let freed = *freed;
+        let (key, token) = (key.clone(), token.clone());
+        self.compare(seen, &key, &token)?;
+        if !is_finished {
+            return Ok(());
+        }
+        if self.keys.get(&key).is_some_and(|(value, _)| *value == token) {
+            return Err(Violation::new(
+                "not freed",
+                "the script deletes the lock's key and returns 1",
+                self.describe(seen, &key),
+            ));
+        }
+        let expected = i64::from(freed);
+        match &seen.answer {
+            Some(Response::Int(answer)) if *answer == expected => Ok(()),
+            answer => Err(Violation::new("answer", format!("the integer {expected}"), reply_in_words(answer.as_ref()))),
+        }
+    }
+
+    /// Checks that the script changed no other lock, and did not overwrite or extend its own.
+    fn compare(&mut self, seen: &Observation, key: &[u8], token: &[u8]) -> Result<(), Violation> {
+        for (name, (value, expires)) in &self.keys {
+            let is_own = name == key && value == token;
+            let observed = || self.describe(seen, name);
+            let unchanged = format!("{} still holds {}", escape(name), escape(value));
+            match seen.keys.get(name) {
+                // The key has expired, so the script must have shortened its lease. Reading the key before it expired
+                // would have reported a `lease` violation. Report the same one here, so that the result does not depend
+                // on timing.
+                None if seen.has_expired => return Err(Violation::new("lease", unchanged, "the key expired")),
+                None => return Err(Violation::new("freed", unchanged, observed())),
+                Some((now, _)) if now != value && is_own => {
+                    return Err(Violation::new(
+                        "not freed",
+                        "the script deletes the lock's key and returns 1",
+                        observed(),
+                    ));
+                }
+                Some((now, _)) if now != value => return Err(Violation::new("freed", unchanged, observed())),
+                // A release may shorten its own lease, but not extend it. If the replica crashed after extending the
+                // lease, the other replicas would wait longer for the lock.
+                Some((_, now)) if is_own && lasts_longer(*now, *expires) => {
+                    let observed =
+                        now.map_or("the key never expires".to_owned(), |_| "the key expires later".to_owned());
+                    return Err(Violation::new("extended", "A's lease does not become longer", observed));
+                }
+                Some((_, now)) if now != expires && !is_own => {
+                    let at =
+                        |at: &Option<i64>| at.map_or("never".to_owned(), |at| format!("in {} ms", at - seen.ended_ms));
+                    let expected = format!("{} still expires {}", escape(name), at(expires));
+                    return Err(Violation::new("lease", expected, format!("it expires {}", at(now))));
+                }
+                Some(_) => {}
+            }
+        }
+        match seen.keys.keys().find(|name| !self.keys.contains_key(*name)) {
+            Some(name) => {
+                let expected = format!("no key {}", escape(name));
+                Err(Violation::new("made", expected, self.describe(seen, name)))
+            }
+            None => Ok(()),
+        }
+    }
+
+    fn describe(&self, seen: &Observation, key: &[u8]) -> String {
+        let key_is = match seen.keys.get(key) {
+            Some((value, _)) => format!("{} holds {}", escape(key), escape(value)),
+            None => format!("{} is gone", escape(key)),
+        };
+        format!("{key_is}; the answer was {}", reply_in_words(seen.answer.as_ref()))
+    }
+}
+
+/// Whether the expiry `now` is later than the expiry `before`. `None` means that the key never expires.
+fn lasts_longer(now: Option<i64>, before: Option<i64>) -> bool {
+    before.is_some_and(|before| now.is_none_or(|now| now > before))
+}

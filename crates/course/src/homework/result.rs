@@ -1,0 +1,185 @@
+//! The result of grading: passed, failed, an error in the learner's code, or an internal error.
+//!
+//! A pass does not claim that the submission is correct. It only reports how many test cases found no violation.
+
+use locks::event::Event;
+use serde::{Deserialize, Serialize};
+
+/// The result of one submission. It is stored as JSON.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(tag = "result", rename_all = "snake_case")]
+pub enum Graded {
+    /// The submission passed every check.
+    Passed {
+        /// The number of test cases that were checked.
+        schedules: u32,
+        /// The submission's score, such as the number of moves in a puzzle solution. Lower is better. `None` if the
+        /// exercise is unscored.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        score: Option<u32>,
+        /// Details for the learner, such as the number of explored states.
+        #[serde(rename = "said", default, skip_serializing_if = "Option::is_none")]
+        details: Option<String>,
+    },
+    /// The submission broke a rule of the exercise.
+    Failed(Box<Failure>),
+    /// The submission is invalid or fails to run.
+    YourError(Mistake),
+    /// Grading failed because of an internal error. The submission does not count.
+    LabFailed { why: String },
+}
+
+/// Describes the first test case (a schedule of concurrent steps) that the submission failed.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Failure {
+    /// The failed test case's stable name, such as `3`, `5-2` or `seed-17`.
+    pub schedule: String,
+    /// What happens in the test case, in one line.
+    pub title: String,
+    /// A stable identifier for the kind of mistake, such as `freed another's` for releasing someone else's lock.
+    pub reason: String,
+    /// An explanation of the mistake, for the learner.
+    pub why: String,
+    pub expected: String,
+    pub observed: String,
+    /// The test case as a scenario file, or its steps in words.
+    pub steps: String,
+    /// The failed test case's event log. Empty if the exercise logs no events, or if the log is stored separately (see
+    /// [`Failure::run`]).
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub evidence: Vec<Event>,
+    /// The `seq` of the event that broke the rule, or 0 if there is no such event.
+    pub at: u64,
+    /// The id of the stored run that contains the failed test case's event log.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub run: Option<String>,
+}
+
+/// A syntax or runtime error in the learner's submission.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Mistake {
+    /// The error message of the store or the parser.
+    pub message: String,
+    /// The line of the error, from 1.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub line: Option<u32>,
+    /// The column of the error, from 1.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub column: Option<u32>,
+    /// The name of the test case that was running when the error occurred.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub schedule: Option<String>,
+    /// Describes the operation that was still running when grading timed out.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub still_running: Option<String>,
+    /// The SQLSTATE, or the first word of an error message of Redis.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub code: Option<String>,
+}
+
+impl Mistake {
+    /// Adds a hint if the failing line contains a curly quote or a no-break space. Searches the whole submission if the
+    /// line is unknown. Editors and web pages insert these characters, but SQL and Lua reject them.
+    pub fn explain_typography(mut self, answer: &str) -> Mistake {
+        let hint = |character| match character {
+            '‘' | '’' => Some(format!("the curly quote {character}; type ' instead")),
+            '“' | '”' => Some(format!("the curly quote {character}; type \" instead")),
+            '\u{a0}' | '\u{202f}' => Some("a no-break space; type a plain space instead".to_owned()),
+            _ => None,
+        };
+        let mut lines = (1..).zip(answer.lines()).filter(|(number, _)| self.line.is_none_or(|line| line == *number));
+        if let Some((number, hint)) = lines.find_map(|(number, line)| Some((number, line.chars().find_map(hint)?))) {
+            // Lua's error message quotes only the first byte of a multi-byte character. That byte is not valid UTF-8 on
+            // its own, so remove the quotation.
+            self.message = format!("{}. Line {number} has {hint}", self.message.replace(" near '\u{fffd}'", ""));
+        }
+        self
+    }
+
+    /// Converts a TOML validation error, keeping its line and column.
+    pub(super) fn of(problem: scenario::Problem) -> Mistake {
+        let message = match problem.allowed.as_str() {
+            "" => problem.what,
+            allowed => format!("{} (allowed: {allowed})", problem.what),
+        };
+        let place = |n: usize| u32::try_from(n).ok();
+        Mistake { message, line: place(problem.line), column: place(problem.column), ..Mistake::default() }
+    }
+}
+
+impl Graded {
+    pub fn passed(schedules: u32) -> Graded {
+        Graded::Passed { schedules, score: None, details: None }
+    }
+
+    /// Reports an error in the submission that has no line or column.
+    pub fn mistake(message: impl Into<String>) -> Graded {
+        Graded::YourError(Mistake { message: message.into(), ..Mistake::default() })
+    }
+
+    pub fn is_passed(&self) -> bool {
+        matches!(self, Graded::Passed { .. })
+    }
+
+    /// The name of the result in the database.
+    pub fn name(&self) -> &'static str {
+        match self {
+            Graded::Passed { .. } => "passed",
+            Graded::Failed(_) => "failed",
+            Graded::YourError(_) => "your_error",
+            Graded::LabFailed { .. } => "lab_failed",
+        }
+    }
+
+    /// Replaces the embedded event log with the id of the stored run that contains it.
+    #[must_use]
+    pub fn stored_as(mut self, run: Option<String>) -> Graded {
+        if let Graded::Failed(failure) = &mut self {
+            failure.evidence.clear();
+            failure.run = run;
+        }
+        self
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn curly_quotes_and_no_break_spaces_in_the_line_of_an_error_are_named() {
+        let mistake = |line| Mistake { message: "syntax error".to_owned(), line, ..Mistake::default() };
+        let explained = |line, text: &str| mistake(line).explain_typography(text).message;
+        let curly = "-- it’s mine\nreturn redis.call(“GET”)";
+        assert_eq!(explained(Some(2), curly), "syntax error. Line 2 has the curly quote “; type \" instead");
+        assert_eq!(explained(None, curly), "syntax error. Line 1 has the curly quote ’; type ' instead");
+        assert_eq!(explained(Some(3), curly), "syntax error");
+        assert!(explained(None, "select\u{a0}1").contains("Line 1 has a no-break space"));
+    }
+
+    #[test]
+    fn results_survive_serialisation() {
+        let failure = Failure {
+            schedule: "3".to_owned(),
+            title: "A's key expired, B holds".to_owned(),
+            reason: "freed another's".to_owned(),
+            why: "B's key is gone.".to_owned(),
+            expected: "0".to_owned(),
+            observed: "1".to_owned(),
+            steps: String::new(),
+            evidence: Vec::new(),
+            at: 7,
+            run: None,
+        };
+        for graded in [
+            Graded::passed(212),
+            Graded::Failed(Box::new(failure)),
+            Graded::mistake("syntax error"),
+            Graded::LabFailed { why: "no Redis".to_owned() },
+        ] {
+            let text = serde_json::to_string(&graded).unwrap();
+            assert!(text.contains(&format!("\"result\":\"{}\"", graded.name())), "{text}");
+            assert_eq!(serde_json::from_str::<Graded>(&text).unwrap(), graded);
+        }
+    }
+}

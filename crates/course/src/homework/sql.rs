@@ -1,0 +1,122 @@
+//! Code shared by the exercises in which the learner submits one SQL statement.
+
+use serde_json::{Map, Value};
+
+use super::Exercise;
+use super::reason::{BrokenRule, Reason, Violation, truncated};
+use super::schedule::{ExerciseSettings, Schedule, Step};
+
+/// An exercise in which the learner submits one SQL statement. The server checks the statement's results and row
+/// changes against a model of the tables.
+pub struct SqlExercise {
+    pub exercise: &'static Exercise,
+    pub environment: ExerciseSettings,
+    pub tables: Tables,
+    /// Builds all test cases: hand-written ones first, then random ones.
+    pub schedules: fn() -> Vec<Schedule>,
+    /// Creates a fresh judge for one test case.
+    pub judge: fn() -> Box<dyn SqlJudge>,
+    pub reason: fn(&BrokenRule) -> Reason,
+}
+
+/// The tables of an exercise, and the grader's statements for them.
+pub struct Tables {
+    /// SQL that creates the tables and grants privileges to the learner's role.
+    pub schema: &'static str,
+    /// SQL that empties all tables before each test case.
+    pub clear: &'static str,
+    /// SQL that selects the initial rows for the grader's model, as one `jsonb` value per row.
+    pub read: &'static str,
+    /// SQL that simulates the passing of time: it moves every expiry time earlier by `$1` milliseconds.
+    pub elapse: &'static str,
+    /// Describes the privileges of the learner's database role. The exercise's text must contain this phrase.
+    pub rights: &'static str,
+    /// Pairs of table name and key column. The table that [`Tables::read`] selects from comes first.
+    pub keys: &'static [(&'static str, &'static str)],
+}
+
+/// The name of the breakpoint that pauses the learner's statement after it reads a row, and before it locks or writes
+/// one.
+pub const LOOK: &str = "look";
+
+/// Enables the breakpoint [`LOOK`] on a table. The breakpoint is a row-level security policy. It can pause a statement
+/// at each row that the statement reads.
+pub fn install_look_gate(table: &str) -> Step {
+    Step::Sql(format!("alter table {table} enable row level security"))
+}
+
+/// Waits until the clock is just past a multiple of 100 ms, in the first half of a second. Statements that round
+/// timestamps to seconds or tenths of a second then behave the same in every run.
+pub fn align_to_tenth() -> Step {
+    const SQL: &str = "select pg_sleep((case when at < 0.1 then 0.102 when at < 0.2 then 0.202 when at < 0.3 then \
+                       0.302 else 1.102 end - at)::float8) from (select mod(extract(second from \
+                       clock_timestamp())::numeric, 1) as at) as clock";
+    Step::Sql(SQL.to_owned())
+}
+
+/// A row as JSON.
+pub type RowMap = Map<String, Value>;
+
+/// A changed row, from the audit log.
+#[derive(Clone, Debug)]
+pub struct Change {
+    pub table: String,
+    /// The row before the change, or `None` for an insert.
+    pub old: Option<RowMap>,
+    /// The row after the change, or `None` for a delete.
+    pub new: Option<RowMap>,
+}
+
+/// The rows that a statement returned, and the time span in which the statement ran.
+#[derive(Clone, Debug)]
+pub struct QueryResult {
+    /// The returned rows, with every value as text.
+    pub rows: Vec<Vec<Option<String>>>,
+    /// When the statement was sent, in microseconds since the Unix epoch.
+    pub sent_us: i64,
+    /// When the reply was read, in microseconds since the Unix epoch.
+    pub answered_us: i64,
+}
+
+/// The reply and the row changes that one step of a test schedule produced.
+#[derive(Debug, Default)]
+pub struct Observation {
+    /// When the step ended, in microseconds since the Unix epoch.
+    pub ended_us: i64,
+    /// The statement's reply, if this step read one.
+    pub answer: Option<QueryResult>,
+    /// Changes that were committed during the step.
+    pub changes: Vec<Change>,
+    /// Whether the pending statement is blocked on a Postgres lock. Only set by [`Step::Settle`].
+    pub is_blocked: bool,
+    /// A snapshot of the exercise's main table. Only taken at the start, and after steps in which the grader itself may
+    /// have changed the table.
+    pub state: Option<Vec<RowMap>>,
+}
+
+/// Decides whether each step of a test schedule followed the exercise's rules.
+pub trait SqlJudge: Send {
+    /// Checks one step against the exercise's rules. Called after each step, in order.
+    fn check(&mut self, step: &Step, seen: &Observation) -> Result<(), Violation>;
+}
+
+/// The value of a column as text. Empty if the row has no such column.
+pub fn column(row: &RowMap, name: &str) -> String {
+    row.get(name).map(plain_text).unwrap_or_default()
+}
+
+/// A JSON value as text, without quotes.
+pub fn plain_text(value: &Value) -> String {
+    value.as_str().map_or_else(|| value.to_string(), str::to_owned)
+}
+
+/// Formats a result row for a message to the learner.
+pub(super) fn row_in_words(row: &[Option<String>]) -> String {
+    match row {
+        [] => "a row without columns".to_owned(),
+        _ => {
+            let values = row.iter().map(|value| value.as_deref().map_or_else(|| "null".to_owned(), truncated));
+            format!("the row ({})", values.collect::<Vec<_>>().join(", "))
+        }
+    }
+}

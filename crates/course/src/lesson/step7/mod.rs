@@ -1,0 +1,135 @@
+//! Step 7: write a test that can fail, run it from the page and from the command line, repeat a seeded run, and measure
+//! takeover times.
+
+mod scenes;
+#[cfg(test)]
+mod tests;
+
+use locks::event::Fault;
+
+use super::{Check, DONE_ONLY, Evaluation, Proof, Record, ScenarioRun, Step, Task};
+
+/// How many times the run must kill a lock holder and have another replica take over.
+const MIN_TAKEOVERS: usize = 5;
+/// The longest takeover time that passes the task.
+const MAX_TAKEOVER_MS: u64 = 4000;
+
+pub(super) const STEP: Step = Step {
+    number: 7,
+    summary: "How do you know that your test can fail?",
+    text: include_str!("text.md"),
+    stages: &[("pause-too-late", include_str!("pause-too-late.toml")), ("five-kills", include_str!("five-kills.toml"))],
+    tasks: TASKS,
+    scenes: scenes::SCENES,
+};
+
+const TASKS: &[Task] = &[
+    Task {
+        id: "a",
+        marks: &["held", "failed"],
+        hints: &["nothing-run", "no-verdict", "one-alone", "no-fault", "never-failed", "never-held"],
+        check: Check::OwnRuns(holds_and_fails),
+    },
+    Task {
+        id: "b",
+        marks: DONE_ONLY,
+        hints: &["nothing-imported", "other-script", "other-figures"],
+        check: Check::OwnRuns(same_on_command_line),
+    },
+    Task { id: "c", marks: DONE_ONLY, hints: &["no-chaos", "once", "differs"], check: Check::OwnRuns(same_seed_twice) },
+    Task {
+        id: "d",
+        marks: DONE_ONLY,
+        hints: &["not-fired", "no-delay", "too-few", "nobody", "too-slow", "harm"],
+        check: Check::Log(takeovers),
+    },
+];
+
+impl ScenarioRun {
+    fn proves(&self, mark: &'static str) -> Proof {
+        Proof { mark, event: self.event, run: Some(self.run.clone()) }
+    }
+}
+
+/// Checks that the same script passed under one strategy and failed under another. In both runs, a fault must have hit
+/// the lock holder.
+fn holds_and_fails(runs: &[ScenarioRun]) -> Evaluation {
+    let own: Vec<&ScenarioRun> = runs.iter().filter(|run| !run.is_imported).collect();
+    let counts = |one: &&&ScenarioRun| one.is_holder_hit && one.replicas >= 2 && one.exit <= 1;
+    for held in own.iter().filter(counts).filter(|one| one.exit == 0) {
+        let fails =
+            |other: &&&ScenarioRun| other.script == held.script && other.strategy != held.strategy && other.exit == 1;
+        if let Some(failed) = own.iter().filter(counts).find(fails) {
+            return Evaluation { proved: vec![held.proves("held"), failed.proves("failed")], hint: None };
+        }
+    }
+    let Some(last) = own.last() else { return Evaluation::hint("nothing-run") };
+    Evaluation::hint(match last {
+        ScenarioRun { exit: 2.., .. } => "no-verdict",
+        ScenarioRun { replicas: ..2, .. } => "one-alone",
+        ScenarioRun { is_holder_hit: false, .. } => "no-fault",
+        ScenarioRun { exit: 0, .. } => "never-failed",
+        _ => "never-held",
+    })
+}
+
+/// Checks that an imported command-line run has the same results as a browser run of the same script and strategy.
+fn same_on_command_line(runs: &[ScenarioRun]) -> Evaluation {
+    let mut hint = "nothing-imported";
+    for file in runs.iter().filter(|run| run.is_imported) {
+        let same = |own: &&ScenarioRun| !own.is_imported && own.script == file.script && own.strategy == file.strategy;
+        match runs.iter().find(same) {
+            None => hint = "other-script",
+            Some(own) if own.figures != file.figures => hint = "other-figures",
+            Some(_) => return Evaluation { proved: vec![file.proves(super::DONE)], hint: None },
+        }
+    }
+    Evaluation::hint(hint)
+}
+
+/// Checks that two runs of the same seeded scenario gave the same results.
+fn same_seed_twice(runs: &[ScenarioRun]) -> Evaluation {
+    let chaos: Vec<&ScenarioRun> = runs.iter().filter(|one| one.has_chaos && one.exit <= 1).collect();
+    let mut hint = if chaos.is_empty() { "no-chaos" } else { "once" };
+    for (n, one) in chaos.iter().enumerate() {
+        let same = |other: &&&ScenarioRun| other.script == one.script && other.strategy == one.strategy;
+        match chaos[..n].iter().find(same) {
+            Some(other) if other.figures == one.figures => {
+                return Evaluation { proved: vec![one.proves(super::DONE)], hint: None };
+            }
+            Some(_) => hint = "differs",
+            None => {}
+        }
+    }
+    Evaluation::hint(hint)
+}
+
+/// Checks a run that kills lock holders while the network is slow. Every takeover must finish within
+/// [`MAX_TAKEOVER_MS`], and every slot must be paid exactly once.
+fn takeovers(record: &Record) -> Evaluation {
+    if record.attempts.is_empty() {
+        return Evaluation::hint("not-fired");
+    }
+    if !record.faults.iter().any(|span| matches!(span.what, Fault::Delay { .. })) {
+        return Evaluation::hint("no-delay");
+    }
+    let kills = record.faults.iter().filter(|span| matches!(&span.what, Fault::Kill { .. })).count();
+    let verdict = record.verdict();
+    // The scenario adds its delay before any replica holds the lock, so every takeover follows a kill.
+    let taken: Vec<u64> = verdict.takeover_ms.iter().flatten().copied().collect();
+    if kills < MIN_TAKEOVERS {
+        return Evaluation::hint("too-few");
+    }
+    if taken.len() < MIN_TAKEOVERS {
+        return Evaluation::hint("nobody");
+    }
+    if taken.iter().any(|ms| *ms > MAX_TAKEOVER_MS) {
+        return Evaluation::hint("too-slow");
+    }
+    let slots = record.slots();
+    let closed = slots.iter().all(|(slot, _)| record.is_closed(slot) && record.accepted(slot).count() == 1);
+    match closed && record.overlaps().is_empty() {
+        true => Evaluation::proves(super::DONE, record.seq),
+        false => Evaluation::hint("harm"),
+    }
+}

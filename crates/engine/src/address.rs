@@ -1,0 +1,80 @@
+//! Parses the store addresses that environment variables contain. Error messages name the variable and what to do, and
+//! never contain a password.
+
+use sqlx::postgres::PgConnectOptions;
+
+use crate::error::LabError;
+
+pub fn postgres(variable: &'static str, url: &str) -> Result<PgConnectOptions, LabError> {
+    let expected = "write it as postgres://user:password@host:5432/database";
+    if !["postgres://", "postgresql://"].iter().any(|scheme| url.starts_with(scheme)) {
+        return Err(wrong(variable, url, "this is not a Postgres URL", expected));
+    }
+    url.parse().map_err(|error: sqlx::Error| wrong(variable, url, error, expected))
+}
+
+pub(crate) fn redis(variable: &'static str, url: &str) -> Result<redis::ConnectionInfo, LabError> {
+    let info = redis::IntoConnectionInfo::into_connection_info(url);
+    info.map_err(|error| wrong(variable, url, error, "write it as redis://user:password@host:6379"))
+}
+
+/// The error for a store that cannot be reached, or refuses the login.
+pub fn no_answer(variable: &'static str, url: &str, error: impl std::fmt::Display) -> LabError {
+    wrong(
+        variable,
+        url,
+        error,
+        "check that the store runs and accepts this login from this machine, or correct the URL",
+    )
+}
+
+fn wrong(variable: &'static str, url: &str, error: impl std::fmt::Display, to_do: &str) -> LabError {
+    LabError::Config(unsuitable(variable, &[url], format_args!("{error}; {to_do}")))
+}
+
+/// The error message for a store that is reachable, but unsuitable for the lab.
+pub(crate) fn unsuitable(variable: &'static str, urls: &[&str], why: impl std::fmt::Display) -> String {
+    let urls: Vec<String> = urls.iter().map(|url| without_password(url)).collect();
+    format!("{variable} ({}): {why}", urls.join(", "))
+}
+
+/// Removes the password from a URL. Also removes the query parameters, because they may contain a password.
+fn without_password(url: &str) -> String {
+    let url = url.split(['?', '#']).next().unwrap_or_default();
+    let (scheme, rest) = match url.split_once("://") {
+        Some((scheme, rest)) => (format!("{scheme}://"), rest),
+        None => (String::new(), url),
+    };
+    match rest.rsplit_once('@') {
+        Some((login, place)) => format!("{scheme}{}@{place}", login.split(':').next().unwrap_or_default()),
+        None => format!("{scheme}{rest}"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn passwords_are_removed_from_addresses() {
+        for (url, shown) in [
+            ("postgres://me:se:cr@et@host:1/db?password=secret", "postgres://me@host:1/db"),
+            ("redis://:secret@host:6379", "redis://@host:6379"),
+            ("redis://host", "redis://host"),
+            ("me:secret@host", "me@host"),
+        ] {
+            assert_eq!(without_password(url), shown);
+        }
+    }
+
+    #[test]
+    fn errors_name_the_variable_and_what_to_do() {
+        for url in ["host/db", "mysql://me:secret@host/db", "postgres://me:secret@host:port/db"] {
+            let error = postgres("DATABASE_URL", url).unwrap_err().to_string();
+            assert!(error.starts_with("DATABASE_URL (") && error.contains("postgres://user"), "{error}");
+            assert!(!error.contains("secret"), "{error}");
+        }
+        let error = redis("AEGIS_REDIS_URLS", "http://me:secret@host").unwrap_err().to_string();
+        assert!(error.starts_with("AEGIS_REDIS_URLS (http://me@host)") && !error.contains("secret"), "{error}");
+    }
+}

@@ -1,0 +1,233 @@
+//! The data folder. Each running lab has its own subfolder, which it keeps locked while it runs. A subfolder that is
+//! not locked was left by a crashed lab: the next lab kills the processes that still run there, then removes it.
+//! Folders of other running labs are never touched.
+//!
+//! | in the data folder | content |
+//! |---|---|
+//! | `labs/<id>/` | one running lab: `lock`, `processes` (the processes that it started), its arenas |
+//! | `templates/` | the Postgres clusters that arenas are copied from |
+//! | `control/` | the control plane's Postgres cluster |
+
+use std::fs::{self, File, TryLockError};
+use std::io;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+use crate::arena::embedded::POSTGRES;
+use crate::arena::{shared, standby};
+use crate::error::LabError;
+use crate::stores::user::check_reachable;
+use crate::stores::{memory, sockets};
+use crate::warden::{User, processes};
+
+/// How long to wait for another lab's folder lock. The slowest operation under such a lock is creating a Postgres
+/// template.
+const LOCK_LIMIT: Duration = Duration::from_secs(60);
+/// The pause between two attempts to take a lock.
+const LOCK_RETRY: Duration = Duration::from_millis(20);
+/// How long to wait for a crashed lab's leftover processes to exit after they are killed.
+const KILL_LIMIT: Duration = Duration::from_secs(5);
+
+/// The lock file of a folder.
+const LOCK: &str = "lock";
+/// The file that lists the pid, start time and program of each process that a lab started.
+pub(crate) const PROCESSES: &str = "processes";
+
+#[derive(Clone, Debug)]
+pub struct DataDir {
+    root: PathBuf,
+    /// True if stores run as another user. That user must be able to enter the folders.
+    has_store_user: bool,
+}
+
+/// The default data folder. For root it is `/var/lib/aegis`, because the stores then run as an unprivileged user, who
+/// cannot enter root's home.
+pub fn default_data_dir() -> PathBuf {
+    if nix::unistd::geteuid().is_root() {
+        return PathBuf::from("/var/lib/aegis");
+    }
+    directories::ProjectDirs::from("", "", "aegis")
+        .map_or_else(|| std::env::temp_dir().join("aegis-data"), |dirs| dirs.data_dir().to_owned())
+}
+
+impl DataDir {
+    /// Open the folder, and create it if needed. `user` is the user that stores run as, if not the current one.
+    pub fn open(chosen: Option<&Path>, user: Option<&User>) -> Result<DataDir, LabError> {
+        let root = chosen.map_or_else(default_data_dir, Path::to_owned);
+        let root = std::path::absolute(&root).map_err(|error| LabError::DataDir { path: root, error })?;
+        let dir = DataDir { root, has_store_user: user.is_some() };
+        // Check that the stores' OS user can reach the path, both before and after creating the folders.
+        check_reachable(&dir.root, user)?;
+        for folder in [dir.root.clone(), dir.labs(), dir.templates()] {
+            dir.make(&folder)?;
+        }
+        check_reachable(&dir.root, user)?;
+        Ok(dir)
+    }
+
+    /// Check that files can be created. The disk may be read-only or full.
+    pub fn check_writable(&self) -> Result<(), LabError> {
+        let probe = self.labs().join(format!("probe-{:08x}", rand::random::<u32>()));
+        let written = fs::write(&probe, b"written");
+        // Ignore the error: the probe file may never have been created.
+        let _ = fs::remove_file(&probe);
+        written.map_err(|error| LabError::DataDir { path: self.root.clone(), error })
+    }
+
+    pub fn root(&self) -> &Path {
+        &self.root
+    }
+
+    fn labs(&self) -> PathBuf {
+        self.root.join("labs")
+    }
+
+    pub fn templates(&self) -> PathBuf {
+        self.root.join("templates")
+    }
+
+    pub fn control(&self) -> PathBuf {
+        self.root.join("control")
+    }
+
+    /// The major version of Postgres that created the control plane's cluster, if the cluster exists.
+    pub fn control_version(&self) -> Option<u32> {
+        let version = fs::read_to_string(self.control().join("cluster/data/PG_VERSION")).ok()?;
+        version.trim().parse().ok()
+    }
+
+    /// Creates a folder with mode 0700. If stores run as another user, the mode is 0755, so that they can enter it.
+    pub fn make(&self, path: &Path) -> Result<(), LabError> {
+        use std::os::unix::fs::DirBuilderExt;
+        let mode = if self.has_store_user { 0o755 } else { 0o700 };
+        let created = fs::DirBuilder::new().recursive(true).mode(mode).create(path);
+        created.map_err(|error| LabError::DataDir { path: path.to_owned(), error })
+    }
+
+    /// Clean up after crashed labs, then create and lock the folder of a new lab.
+    pub async fn new_lab(&self, shared: Option<&shared::SharedConfig>) -> Result<LabFolder, LabError> {
+        // Hold this lock until the new folder is locked. Otherwise another lab could mistake the folder for a leftover
+        // and remove it.
+        let _lock = self.lock(&self.labs()).await?;
+        self.clean(shared).await?;
+        let path = self.labs().join(format!("{:08x}", rand::random::<u32>()));
+        self.make(&path)?;
+        let lock = try_lock(&path)?.ok_or_else(|| LabError::Busy { path: path.clone() })?;
+        Ok(LabFolder { path, _lock: lock })
+    }
+
+    /// Lock a folder. Waits if another lab holds the lock.
+    pub(crate) async fn lock(&self, folder: &Path) -> Result<File, LabError> {
+        let until = Instant::now() + LOCK_LIMIT;
+        loop {
+            if let Some(lock) = try_lock(folder)? {
+                return Ok(lock);
+            }
+            if Instant::now() > until {
+                return Err(LabError::Busy { path: folder.to_owned() });
+            }
+            tokio::time::sleep(LOCK_RETRY).await;
+        }
+    }
+
+    async fn clean(&self, shared: Option<&shared::SharedConfig>) -> Result<(), LabError> {
+        let labs = self.labs();
+        let entries = fs::read_dir(&labs).map_err(|error| LabError::DataDir { path: labs.clone(), error })?;
+        for folder in entries.filter_map(Result::ok).map(|entry| entry.path()).filter(|path| path.is_dir()) {
+            let Some(_lock) = try_lock(&folder)? else { continue };
+            let killed = kill_left_over(&folder, Vec::new()).await;
+            if let Some(shared) = shared
+                && !shared.drop_left_over(&folder).await
+            {
+                continue;
+            }
+            tracing::info!(folder = %folder.display(), killed, "cleaning up after a lab that ended unexpectedly");
+            for arena in fs::read_dir(&folder).into_iter().flatten().filter_map(Result::ok) {
+                for part in [arena.path(), arena.path().join(standby::STANDBY), arena.path().join(standby::BANK)] {
+                    memory::free(&part.join(POSTGRES));
+                    sockets::remove_left_over(&part);
+                }
+            }
+            sockets::remove_left_over(&folder);
+            fs::remove_dir_all(&folder).map_err(|error| LabError::DataDir { path: folder.clone(), error })?;
+        }
+        Ok(())
+    }
+}
+
+/// Tries to lock a folder. Returns `None` if another process holds the lock.
+pub fn try_lock(folder: &Path) -> Result<Option<File>, LabError> {
+    let path = folder.join(LOCK);
+    let failed = |error: io::Error| LabError::DataDir { path: path.clone(), error };
+    let file = File::options().create(true).truncate(false).write(true).open(&path).map_err(failed)?;
+    match file.try_lock() {
+        Ok(()) => Ok(Some(file)),
+        Err(TryLockError::WouldBlock) => Ok(None),
+        Err(TryLockError::Error(error)) => Err(failed(error)),
+    }
+}
+
+/// The folder of a running lab. Unlocked when dropped.
+#[derive(Debug)]
+pub struct LabFolder {
+    path: PathBuf,
+    _lock: File,
+}
+
+impl LabFolder {
+    pub fn path(&self) -> &Path {
+        &self.path
+    }
+
+    /// Remove the folder. Call this after every process of the lab has ended.
+    pub fn remove(&self) {
+        if let Err(error) = fs::remove_dir_all(&self.path) {
+            tracing::warn!(folder = %self.path.display(), %error, "the lab's folder could not be removed");
+        }
+    }
+}
+
+/// Kill the processes that a crashed lab left behind, and return how many were killed. A process is killed if:
+///
+/// - the folder's `processes` file lists it, with the same pid and start time, or
+/// - its working directory is in the folder, and it runs a program from that file or from `programs`. This finds
+///   Postgres backends, which the file does not list.
+pub async fn kill_left_over(folder: &Path, programs: Vec<PathBuf>) -> usize {
+    let folder = folder.to_owned();
+    tokio::task::spawn_blocking(move || kill_left_over_now(&folder, programs)).await.unwrap_or(0)
+}
+
+fn kill_left_over_now(folder: &Path, programs: Vec<PathBuf>) -> usize {
+    let until = Instant::now() + KILL_LIMIT;
+    let text = fs::read_to_string(folder.join(PROCESSES)).unwrap_or_default();
+    let mut killed = 0;
+    let mut programs: Vec<PathBuf> = programs.iter().filter_map(|path| fs::canonicalize(path).ok()).collect();
+    for line in text.lines() {
+        let mut fields = line.splitn(3, ' ');
+        let (Some(Ok(pid)), Some(Ok(started)), Some(program)) =
+            (fields.next().map(str::parse), fields.next().map(str::parse), fields.next())
+        else {
+            continue;
+        };
+        programs.extend(fs::canonicalize(program));
+        if processes::started(pid) == Some(started) {
+            killed += usize::from(processes::kill_unrelated(pid, started, until));
+        }
+    }
+    let is_ours = |program: &Path| programs.iter().any(|known| known == program);
+    loop {
+        let left: Vec<u32> = processes::working_in(folder)
+            .into_iter()
+            .filter(|(_, program)| is_ours(program))
+            .map(|(pid, _)| pid)
+            .collect();
+        if left.is_empty() || Instant::now() > until {
+            return killed;
+        }
+        for pid in left {
+            if let Some(started) = processes::started(pid) {
+                killed += usize::from(processes::kill_unrelated(pid, started, until));
+            }
+        }
+    }
+}

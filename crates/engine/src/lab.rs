@@ -1,0 +1,337 @@
+//! [`Lab`] owns the shared resources of an `aegis` process: the process supervisor (warden), the data folder, the store
+//! configuration, and one prepared run environment (arena). A command opens one `Lab` when it starts, and closes it
+//! when it ends.
+
+use std::any::{Any, TypeId};
+use std::collections::{BTreeMap, HashMap};
+use std::path::PathBuf;
+use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::{self, Arc, PoisonError};
+use std::time::Duration;
+
+use futures_util::future::BoxFuture;
+use locks::ids::Endpoint;
+use locks::setup::NodeSetup;
+use tokio::sync::Mutex;
+use tokio::task::JoinHandle;
+use tokio::time::timeout;
+
+use crate::arena::budget::{ConnectionBudget, Reservation};
+use crate::arena::{self, Arena, ArenaConfig, StoreConfig};
+use crate::data_dir::{DataDir, LabFolder, PROCESSES};
+use crate::error::LabError;
+use crate::output;
+use crate::stores::programs::{self, Postgres};
+use crate::stores::sockets::Sockets;
+use crate::stores::template::{self, Template, TemplateRecipe};
+use crate::stores::user::store_user;
+use crate::stores::{cluster, private_folder};
+use crate::warden::limits::ResourceLimits;
+use crate::warden::{User, Warden};
+
+/// How long an orderly shutdown may take before every process is killed.
+const SHUTDOWN_LIMIT: Duration = Duration::from_secs(8);
+/// How long to wait for the rest of the shutdown after every process was killed.
+const AFTER_KILL_LIMIT: Duration = Duration::from_secs(2);
+
+/// Options that all commands with a lab share. Flatten this struct into a command's arguments.
+#[derive(Clone, Debug, Default, clap::Args)]
+pub struct LabConfig {
+    /// Folder for the lab's data (default: the user's data folder).
+    #[arg(long, value_name = "FOLDER", env = "AEGIS_DATA_DIR")]
+    pub data_dir: Option<PathBuf>,
+    /// URL of the Postgres database for learners and stored runs (default: the lab starts its own).
+    #[arg(long, value_name = "URL", env = "DATABASE_URL", hide_env_values = true)]
+    pub database_url: Option<String>,
+    /// URL of a Postgres that all runs share, with a user who may create databases and roles (default: each run starts
+    /// its own). Requires --redis-urls.
+    #[arg(long, value_name = "URL", env = "AEGIS_POSTGRES_URL", hide_env_values = true)]
+    pub postgres_url: Option<String>,
+    /// URLs of five Redis nodes that all runs share, separated by commas. Requires --postgres-url.
+    #[arg(long, value_name = "URLS", env = "AEGIS_REDIS_URLS", value_delimiter = ',', hide_env_values = true)]
+    pub redis_urls: Vec<String>,
+    /// The `aegis` executable that the process supervisor and the replicas run. Defaults to the current executable.
+    /// Tests override it.
+    #[arg(skip)]
+    pub aegis: Option<PathBuf>,
+    /// Do not prepare the next run's stores in the background. For commands that do only one run.
+    #[arg(skip)]
+    pub no_spare_arena: bool,
+}
+
+pub struct Lab {
+    config: LabConfig,
+    arena_config: Arc<ArenaConfig>,
+    data_dir: DataDir,
+    folder: LabFolder,
+    /// Number of the last subfolder that was handed out.
+    last_folder: AtomicU32,
+    /// The next run's stores, prepared in advance so that the run starts sooner. Their files are copied, but no process
+    /// is started yet.
+    spare_arena: Mutex<Option<JoinHandle<Result<Arena, LabError>>>>,
+    /// What [`Lab::close`] does before it stops the warden.
+    before_close: Mutex<Vec<BoxFuture<'static, ()>>>,
+    extensions: sync::Mutex<HashMap<TypeId, Arc<dyn Any + Send + Sync>>>,
+}
+
+/// Refuse to start if `PGOPTIONS` is set: every Postgres client would apply it, which changes how the lab's own stores
+/// behave.
+pub fn check_environment() -> Result<(), LabError> {
+    match std::env::var_os("PGOPTIONS") {
+        Some(options) if !options.is_empty() => Err(LabError::Config(
+            "PGOPTIONS is set, and would change how the lab's own Postgres behaves. Start the lab without it: \
+             env -u PGOPTIONS ..."
+                .to_owned(),
+        )),
+        _ => Ok(()),
+    }
+}
+
+impl Lab {
+    /// Finds the store programs, cleans up after crashed labs, and starts the process supervisor. The first call also
+    /// creates the Postgres template cluster, which takes a few seconds.
+    pub async fn open(config: LabConfig) -> Result<Arc<Lab>, LabError> {
+        let user = store_user()?;
+        let shared = match (&config.postgres_url, config.redis_urls.as_slice()) {
+            (None, []) => None,
+            (Some(postgres), [_, ..]) => Some(arena::shared::SharedConfig::find(postgres, &config.redis_urls).await?),
+            _ => {
+                return Err(LabError::Config(
+                    "set both AEGIS_POSTGRES_URL and AEGIS_REDIS_URLS, or neither".to_owned(),
+                ));
+            }
+        };
+        let programs = match &shared {
+            Some(shared) => {
+                shared.advice().iter().for_each(output::error);
+                None
+            }
+            None => {
+                check_environment()?;
+                Some((Postgres::find()?, programs::find_redis()?))
+            }
+        };
+        let aegis = match &config.aegis {
+            Some(aegis) => aegis.clone(),
+            None => std::env::current_exe().map_err(|error| LabError::Lab(error.to_string()))?,
+        };
+        let data_dir = DataDir::open(config.data_dir.as_deref(), user.as_ref())?;
+        let folder = data_dir.new_lab(shared.as_ref()).await?;
+        let warden = Warden::start(&aegis, &folder.path().join(PROCESSES)).await?;
+        let stores = match (shared, programs) {
+            (Some(shared), _) => StoreConfig::Shared(Box::new(shared)),
+            (None, Some((postgres, redis))) => {
+                let launcher = cluster::PostgresLauncher {
+                    warden: warden.clone(),
+                    postgres: postgres.clone(),
+                    user: user.clone(),
+                    limits: ResourceLimits::default(),
+                };
+                let template = template(&template::arena(), &data_dir, &folder, &launcher).await?;
+                StoreConfig::Embedded(arena::embedded::EmbeddedConfig { postgres, redis, template })
+            }
+            (None, None) => return Err(LabError::Lab("no stores were configured".to_owned())),
+        };
+        let lab = Lab {
+            config,
+            arena_config: Arc::new(ArenaConfig { warden, aegis, user, stores }),
+            data_dir,
+            folder,
+            last_folder: AtomicU32::new(0),
+            spare_arena: Mutex::new(None),
+            before_close: Mutex::default(),
+            extensions: sync::Mutex::default(),
+        };
+        if !lab.config.no_spare_arena {
+            *lab.spare_arena.lock().await = Some(lab.spawn_arena());
+        }
+        Ok(Arc::new(lab))
+    }
+
+    /// Starts the stores for one run: Postgres and all Redis nodes. `setups` holds the settings of the Redis nodes.
+    pub async fn arena(&self, setups: &BTreeMap<String, NodeSetup>) -> Result<Arena, LabError> {
+        self.arena_with_nodes(setups, (1..=Endpoint::REDIS_NODES).collect()).await
+    }
+
+    /// Like [`Lab::arena`], but starts only the Redis nodes that are listed in `nodes` or configured in `setups`.
+    pub(crate) async fn arena_with_nodes(
+        &self,
+        setups: &BTreeMap<String, NodeSetup>,
+        nodes: Vec<u8>,
+    ) -> Result<Arena, LabError> {
+        if self.arena_config.warden.is_gone() {
+            return Err(LabError::WardenGone);
+        }
+        let (arena, setups) = (self.prepared_arena().await?, setups.clone());
+        // A separate task finishes the start even if the caller is cancelled, so that no store is left half started.
+        join(tokio::spawn(async move {
+            if let Err(error) = arena.start(&setups, &nodes).await {
+                arena.close().await;
+                return Err(error);
+            }
+            Ok(arena)
+        }))
+        .await
+    }
+
+    /// Returns a run's stores, not yet started. Takes the spare set if there is one, and prepares a new spare in the
+    /// background.
+    async fn prepared_arena(&self) -> Result<Arena, LabError> {
+        let spare = {
+            let mut slot = self.spare_arena.lock().await;
+            let spare = slot.take();
+            if !self.config.no_spare_arena {
+                *slot = Some(self.spawn_arena());
+            }
+            spare
+        };
+        if let Some(spare) = spare {
+            match join(spare).await {
+                Ok(arena) => return Ok(arena),
+                // A warning is enough. The code below tries again, and returns the error if that fails too.
+                Err(error) => tracing::warn!(%error, "could not prepare spare stores for the next run"),
+            }
+        }
+        join(self.spawn_arena()).await
+    }
+
+    /// Creates an empty reservation of Postgres connections for a run. Connections are limited only if runs share one
+    /// Postgres. Otherwise, reserving never blocks.
+    pub(crate) fn new_reservation(&self) -> Reservation {
+        match &self.arena_config.stores {
+            StoreConfig::Shared(shared) => shared.budget().empty_reservation(),
+            StoreConfig::Embedded(_) => ConnectionBudget::new(usize::MAX).empty_reservation(),
+        }
+    }
+
+    /// Prepares a run's stores in a separate task. If the caller is cancelled, the task still finishes and drops them,
+    /// so nothing is left half prepared.
+    fn spawn_arena(&self) -> JoinHandle<Result<Arena, LabError>> {
+        let folder = self.new_folder();
+        let config = self.arena_config.clone();
+        tokio::spawn(Arena::prepare(config, folder))
+    }
+
+    /// Returns an unused path inside the lab's folder. The caller must create the subfolder and remove it afterwards.
+    pub fn new_folder(&self) -> PathBuf {
+        let number = self.last_folder.fetch_add(1, Ordering::Relaxed) + 1;
+        self.folder.path().join(number.to_string())
+    }
+
+    pub fn warden(&self) -> &Warden {
+        &self.arena_config.warden
+    }
+
+    /// Returns the lab's shared instance of `T`, creating it on first use. This lets higher-level modules keep state
+    /// for the lifetime of the lab.
+    pub fn extension<T: Any + Default + Send + Sync>(&self) -> Arc<T> {
+        let mut extensions = self.extensions.lock().unwrap_or_else(PoisonError::into_inner);
+        let value = extensions.entry(TypeId::of::<T>()).or_insert_with(|| Arc::new(T::default())).clone();
+        value
+            .downcast()
+            .unwrap_or_else(|_| unreachable!("an extension is always stored under the `TypeId` of its type"))
+    }
+
+    /// Returns the Postgres template cluster for `recipe`, creating it if needed.
+    pub async fn template(
+        &self,
+        recipe: &TemplateRecipe,
+        launcher: &cluster::PostgresLauncher,
+    ) -> Result<Template, LabError> {
+        template(recipe, &self.data_dir, &self.folder, launcher).await
+    }
+
+    /// Lets a store that is not part of a run shut down in order when the lab closes.
+    pub async fn before_close(&self, close: impl Future<Output = ()> + Send + 'static) {
+        self.before_close.lock().await.push(Box::pin(close));
+    }
+
+    pub fn config(&self) -> &LabConfig {
+        &self.config
+    }
+
+    pub fn data_dir(&self) -> &DataDir {
+        &self.data_dir
+    }
+
+    /// The user that stores run as. `None`: the same user as the lab.
+    pub fn store_user(&self) -> Option<&User> {
+        self.arena_config.user.as_ref()
+    }
+
+    /// Whether each run starts its own Postgres and Redis. Faults can pause or kill a store only in that case.
+    pub fn has_private_stores(&self) -> bool {
+        matches!(self.arena_config.stores, StoreConfig::Embedded(_))
+    }
+
+    pub fn warden_pid(&self) -> u32 {
+        self.arena_config.warden.pid()
+    }
+
+    /// Resolves when the process supervisor has died. All stores and replicas die with it, so the lab is then unusable.
+    pub async fn warden_died(&self) {
+        self.arena_config.warden.gone().await;
+    }
+
+    /// Stops everything that the lab started, and removes its folder. The caller must close every [`Arena`] first.
+    pub async fn close(&self) {
+        self.finish_or_kill(async {
+            if let Some(spare) = self.spare_arena.lock().await.take()
+                && let Ok(arena) = join(spare).await
+            {
+                arena.close().await;
+            }
+            for close in self.before_close.lock().await.drain(..) {
+                close.await;
+            }
+        })
+        .await;
+        if let Err(error) = self.arena_config.warden.close().await {
+            tracing::warn!(%error, "the warden (process supervisor) did not exit in time");
+        }
+        if let StoreConfig::Shared(shared) = &self.arena_config.stores
+            && !shared.drop_left_over(self.folder.path()).await
+        {
+            return;
+        }
+        self.folder.remove();
+    }
+
+    /// Waits for an orderly shutdown. If it takes too long, for example because the process supervisor hangs, kills
+    /// every process of the lab and gives the shutdown a moment to finish.
+    pub async fn finish_or_kill(&self, shutdown: impl Future<Output = ()>) {
+        let mut shutdown = std::pin::pin!(shutdown);
+        if timeout(SHUTDOWN_LIMIT, &mut shutdown).await.is_ok() {
+            return;
+        }
+        tracing::warn!("the shutdown took longer than {SHUTDOWN_LIMIT:?}; killing all processes");
+        if let Err(error) = self.arena_config.warden.kill().await {
+            tracing::error!(%error, "the warden (process supervisor) could not be killed");
+        }
+        if timeout(AFTER_KILL_LIMIT, shutdown).await.is_err() {
+            tracing::warn!("the shutdown did not finish within {AFTER_KILL_LIMIT:?} after all processes were killed");
+        }
+    }
+}
+
+async fn join(task: JoinHandle<Result<Arena, LabError>>) -> Result<Arena, LabError> {
+    task.await.map_err(|error| LabError::Lab(error.to_string()))?
+}
+
+/// Returns the Postgres template cluster for `recipe`, creating it if needed. Locks the templates folder, because
+/// another `aegis` process may be creating the same template.
+async fn template(
+    recipe: &TemplateRecipe,
+    data_dir: &DataDir,
+    lab: &LabFolder,
+    launcher: &cluster::PostgresLauncher,
+) -> Result<Template, LabError> {
+    let templates = data_dir.templates();
+    let _lock = data_dir.lock(&templates).await?;
+    let socket_folder = lab.path().join(format!("template-{}", recipe.kind));
+    if !socket_folder.exists() {
+        private_folder(&socket_folder, launcher.user.as_ref())?;
+    }
+    let sockets = Sockets::for_folder(&socket_folder, launcher.user.as_ref())?;
+    Ok(Template::ready(recipe, &templates, sockets.folder(), launcher).await?)
+}

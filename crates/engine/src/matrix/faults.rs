@@ -1,0 +1,285 @@
+//! The faults of the failure matrix, in row order. Each has a scenario script that injects it.
+//!
+//! In a script, `@lock` stands for the store that holds the lock. A fault has several scripts if one does not fit every
+//! kind of store. If it has no script for a strategy's store, the fault does not apply to that strategy.
+
+use locks::ids::Endpoint;
+use locks::strategy::{Info, LockAt};
+use scenario::{Problem, Scenario};
+
+/// Where a strategy stores its lock.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum LockLocation {
+    /// The strategy has no lock.
+    Nowhere,
+    Postgres,
+    /// A replica takes the lock by claiming the Postgres row of one scheduled execution (slot).
+    Claim,
+    /// One Redis node.
+    OneNode,
+    /// A quorum of five Redis nodes.
+    Quorum,
+    Etcd,
+    /// A Lease object in etcd. One replica keeps the lease from one slot to the next.
+    Leader,
+    ZooKeeper,
+}
+
+impl LockLocation {
+    pub fn of(info: &Info) -> LockLocation {
+        match info.lock_at {
+            LockAt::Nowhere => LockLocation::Nowhere,
+            LockAt::Keys { nodes: 1, .. } | LockAt::Queue => LockLocation::OneNode,
+            LockAt::Keys { .. } => LockLocation::Quorum,
+            LockAt::Hidden => match info.uses {
+                [Endpoint::Redis(_)] => LockLocation::OneNode,
+                [Endpoint::Redis(_), ..] => LockLocation::Quorum,
+                [Endpoint::ZooKeeper] => LockLocation::ZooKeeper,
+                _ => LockLocation::Postgres,
+            },
+            LockAt::SlotRow => LockLocation::Claim,
+            LockAt::LocksRow | LockAt::RowLock | LockAt::Advisory | LockAt::JobRow => LockLocation::Postgres,
+            LockAt::EtcdQueue => LockLocation::Etcd,
+            LockAt::LeaseObject => LockLocation::Leader,
+            LockAt::ZooKeeperQueue => LockLocation::ZooKeeper,
+        }
+    }
+
+    /// The endpoint name that replaces the `@lock` placeholder in a fault's script.
+    fn endpoint(self) -> &'static str {
+        match self {
+            LockLocation::Nowhere | LockLocation::Postgres | LockLocation::Claim => "postgres",
+            LockLocation::OneNode => "redis-1",
+            LockLocation::Quorum => "redis",
+            LockLocation::Etcd | LockLocation::Leader => "etcd",
+            LockLocation::ZooKeeper => "zookeeper",
+        }
+    }
+}
+
+/// One row of the matrix.
+#[derive(Clone, Copy, Debug)]
+pub struct Fault {
+    /// The fault's name on the command line.
+    pub name: &'static str,
+    /// The title of the fault's row in the matrix.
+    pub title: &'static str,
+    /// The heading under which the matrix groups this fault with related ones.
+    pub group: &'static str,
+    /// Whether the fault is also measured for the strategy `none`.
+    pub without_lock: bool,
+    /// Whether the fault's script must run alone, because it starts many processes.
+    pub heavy: bool,
+    /// The replica that the fault's script deliberately cuts off from the sink.
+    pub disconnected: Option<&'static str>,
+    /// The scenario scripts that inject the fault, each with the lock locations it supports. A strategy uses the first
+    /// script that supports its location.
+    scripts: &'static [(&'static [LockLocation], &'static str)],
+    /// A variant of the script in which the fault lasts several times the configured lease duration. Used to measure
+    /// the timeout of locks that have no lease.
+    longer: Option<&'static str>,
+}
+
+/// Whether the strategy's lock has no lease and relies on another timeout, such as that of an idle transaction.
+pub fn has_own_limit(info: &Info) -> bool {
+    !info.has_lease && LockLocation::of(info) != LockLocation::Nowhere
+}
+
+impl Fault {
+    /// Parses the fault's script for a strategy. Returns `None` if the fault does not apply to that strategy.
+    pub fn script(&self, info: &Info) -> Option<Result<Scenario, Vec<Problem>>> {
+        let place = LockLocation::of(info);
+        if place == LockLocation::Nowhere && !self.without_lock {
+            return None;
+        }
+        let (_, text) = self.scripts.iter().find(|(places, _)| places.contains(&place))?;
+        Some(read(super::own::script(self.name, info).unwrap_or(text), place))
+    }
+
+    /// Parses the variant of the script in which the fault lasts longer. It measures how long a lock without a lease is
+    /// held before it times out. Returns `None` if the strategy has a lease or the fault cannot be prolonged.
+    pub fn longer_script(&self, info: &Info) -> Option<Result<Scenario, Vec<Problem>>> {
+        self.longer.filter(|_| has_own_limit(info)).map(|text| read(text, LockLocation::of(info)))
+    }
+}
+
+fn read(text: &str, place: LockLocation) -> Result<Scenario, Vec<Problem>> {
+    Scenario::parse(&text.replace("@lock", place.endpoint()))
+}
+
+const PROCESSES: &str = "Processes";
+const NETWORK: &str = "Network";
+const STORES: &str = "Stores and clocks";
+const LOAD: &str = "Load";
+
+const ANY: &[LockLocation] = &[
+    LockLocation::Leader,
+    LockLocation::Nowhere,
+    LockLocation::Postgres,
+    LockLocation::Claim,
+    LockLocation::OneNode,
+    LockLocation::Quorum,
+    LockLocation::Etcd,
+    LockLocation::ZooKeeper,
+];
+/// All lock locations except `Leader`. A leader keeps its lock between jobs, so the other replicas never acquire it.
+const ANY_BUT_LEADER: &[LockLocation] = ANY.split_at(1).1;
+const COORDINATORS: &[LockLocation] = &[LockLocation::Etcd, LockLocation::Leader, LockLocation::ZooKeeper];
+
+macro_rules! script {
+    ($file:literal) => {
+        include_str!(concat!("../../matrix/", $file, ".toml"))
+    };
+}
+
+const fn fault(
+    name: &'static str,
+    title: &'static str,
+    group: &'static str,
+    scripts: &'static [(&'static [LockLocation], &'static str)],
+) -> Fault {
+    Fault { name, title, group, without_lock: false, heavy: false, disconnected: None, scripts, longer: None }
+}
+
+/// All faults, in the order of the matrix.
+pub const ALL: &[Fault] = &[
+    Fault {
+        without_lock: true,
+        ..fault(
+            "two-at-once",
+            "Two replicas at once",
+            PROCESSES,
+            &[(&[LockLocation::Nowhere], script!("two-at-once.none")), (ANY, script!("two-at-once"))],
+        )
+    },
+    fault("crash-while-holding", "Crash while holding", PROCESSES, &[(ANY, script!("crash-while-holding"))]),
+    fault("crash-behind-effect", "Crash after the effect", PROCESSES, &[(ANY, script!("crash-behind-effect"))]),
+    fault(
+        "crash-behind-effect-ledger",
+        "Crash after the effect, sink ledger",
+        PROCESSES,
+        &[(ANY, script!("crash-behind-effect-ledger"))],
+    ),
+    Fault {
+        longer: Some(script!("pause-past-lease.beyond")),
+        ..fault(
+            "pause-past-lease",
+            "Pause past the lease",
+            PROCESSES,
+            &[(&[LockLocation::Claim], script!("pause-past-lease.claim")), (ANY, script!("pause-past-lease"))],
+        )
+    },
+    fault("pause-while-acquiring", "Pause while acquiring", PROCESSES, &[(ANY, script!("pause-while-acquiring"))]),
+    Fault {
+        longer: Some(script!("work-longer-than-lease.beyond")),
+        ..fault(
+            "work-longer-than-lease",
+            "Work longer than the lease",
+            PROCESSES,
+            &[(ANY, script!("work-longer-than-lease"))],
+        )
+    },
+    Fault {
+        disconnected: Some("A"),
+        ..fault("cut-off", "Cut from the store and the sink", NETWORK, &[(ANY, script!("cut-off"))])
+    },
+    fault(
+        "cut-from-store-only",
+        "Cut from the store, not from the sink",
+        NETWORK,
+        &[(ANY, script!("cut-from-store-only"))],
+    ),
+    Fault {
+        disconnected: Some("A"),
+        ..fault("late-effect", "An effect arrives late", NETWORK, &[(ANY, script!("late-effect"))])
+    },
+    fault("lost-reply-to-acquire", "Reply to acquire is lost", NETWORK, &[(ANY, script!("lost-reply-to-acquire"))]),
+    fault(
+        "lost-reply-to-release",
+        "Reply to release is lost",
+        NETWORK,
+        &[(ANY_BUT_LEADER, script!("lost-reply-to-release"))],
+    ),
+    fault(
+        "node-memory-loss",
+        "A Redis node loses its memory",
+        STORES,
+        &[
+            (&[LockLocation::OneNode], script!("node-memory-loss.one")),
+            (&[LockLocation::Quorum], script!("node-memory-loss.quorum")),
+        ],
+    ),
+    fault("failover", "Redis fails over", STORES, &[(&[LockLocation::OneNode], script!("failover.one"))]),
+    fault(
+        "clock-jump",
+        "A Redis node’s clock jumps",
+        STORES,
+        &[
+            (&[LockLocation::OneNode], script!("clock-jump.one")),
+            (&[LockLocation::Quorum], script!("clock-jump.quorum")),
+        ],
+    ),
+    fault(
+        "postgres-restart",
+        "Postgres restarts",
+        STORES,
+        &[(&[LockLocation::Postgres, LockLocation::Claim], script!("postgres-restart.postgres"))],
+    ),
+    fault(
+        "postgres-failover",
+        "Postgres fails over",
+        STORES,
+        &[(&[LockLocation::Postgres, LockLocation::Claim], script!("postgres-failover"))],
+    ),
+    fault(
+        "coordinator-restart",
+        "etcd or ZooKeeper restarts",
+        STORES,
+        &[(COORDINATORS, script!("coordinator-restart"))],
+    ),
+    fault(
+        "coordinator-data-loss",
+        "etcd or ZooKeeper loses its data",
+        STORES,
+        &[(COORDINATORS, script!("coordinator-data-loss"))],
+    ),
+    fault("clock-ahead", "A replica’s clock is ahead", STORES, &[(ANY, script!("clock-ahead"))]),
+    Fault {
+        without_lock: true,
+        heavy: true,
+        ..fault("fifty-waiters", "50 waiters", LOAD, &[(ANY_BUT_LEADER, script!("fifty-waiters"))])
+    },
+];
+
+pub fn find(name: &str) -> Option<&'static Fault> {
+    ALL.iter().find(|fault| fault.name == name)
+}
+
+#[cfg(test)]
+mod tests {
+    use scenario::Problem;
+
+    use super::*;
+
+    #[test]
+    fn every_script_is_valid_for_every_strategy() {
+        for fault in ALL {
+            for info in locks::strategy::ALL {
+                if let Some(Err(problems)) = fault.script(info) {
+                    panic!("{}", Problem::render_all(&problems, fault.name));
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn scripts_are_named_after_their_fault() {
+        for fault in ALL {
+            for info in locks::strategy::ALL {
+                if let Some(Ok(scenario)) = fault.script(info) {
+                    assert_eq!(scenario.name, fault.name);
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,25 @@
+//! The failure matrix: which strategy survives which fault, with which guard? Each cell is a scenario (the fault's
+//! script with one strategy and one guard). It runs on real stores and is judged from its event log like every other
+//! run. Each strategy's `expected.toml` contains the expected results. They are only compared with measured results,
+//! and never replace them.
+//!
+//! | module | content |
+//! |---|---|
+//! | [`faults`] | the faults, and their scripts for each kind of store |
+//! | [`expected`] | the expected result of each cell, and why |
+//! | [`cell`] | runs and measures one cell |
+//! | [`timing`] | adapts the scripts to the lease, work and pause lengths of a user's job |
+//! | [`own`], [`advice`] | adapts the scripts to own locks, and explains their results |
+//! | [`limit`] | measures the timeout of locks that have no lease |
+//! | [`machine`] | detects runs that prove nothing because the machine was too busy |
+//! | [`hits`] | finds which replicas the faults hit in a strategy comparison |
+
+pub mod advice;
+pub mod cell;
+pub mod expected;
+pub mod faults;
+pub mod hits;
+pub mod limit;
+pub mod machine;
+pub mod own;
+pub mod timing;

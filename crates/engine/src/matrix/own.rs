@@ -1,0 +1,81 @@
+//! Adapts the matrix scripts to user-supplied locks ("own locks"). The lab does not know which commands or tables such
+//! a lock uses, so the adapted scripts wait for network traffic instead.
+
+use std::sync::Arc;
+
+use locks::action::{Action, NodeAction, PostgresAction};
+use locks::event::{Event, Kind, Reply};
+use locks::guard::Guard;
+use locks::strategy::Info;
+use locks::strategy::own::{INFO, Profile};
+use scenario::{Scenario, Step};
+
+/// Extra time for each `advance` step, so that a hanging adapter is detected before the step times out.
+const EXTRA_LIMIT_MS: u64 = 20_000;
+
+/// Returns the script that replaces a fault's usual one, if `info` describes a user-supplied lock.
+pub(super) fn script(fault: &str, info: &Info) -> Option<&'static str> {
+    match fault {
+        _ if info.name != INFO.name => None,
+        "two-at-once" => Some(include_str!("../../matrix/two-at-once.own.toml")),
+        "pause-while-acquiring" => Some(include_str!("../../matrix/pause-while-acquiring.own.toml")),
+        "lost-reply-to-acquire" => Some(include_str!("../../matrix/lost-reply-to-acquire.own.toml")),
+        "lost-reply-to-release" => Some(include_str!("../../matrix/lost-reply-to-release.own.toml")),
+        _ => None,
+    }
+}
+
+/// Why the lab cannot measure a user-supplied lock with this scenario, or `None` if it can.
+pub(super) fn obstacle(scenario: &Scenario, profile: &Profile) -> Option<&'static str> {
+    if scenario.setup.guard.iter().copied().any(Guard::needs_epoch) && !profile.has_fence {
+        return Some("this guard needs fencing tokens, but the adapter reports no fence");
+    }
+    let shifts_a_clock = scenario.setup.replica.values().any(|replica| replica.clock_shift_ms.is_some());
+    shifts_a_clock.then_some("this fault shifts a replica's clock, which the lab cannot do for a user-supplied lock")
+}
+
+pub(super) fn adapt(scenario: &mut Scenario) {
+    // Keep only the first schedule. The scenarios use no other, and each one costs an adapter process per replica.
+    scenario.setup.schedules = locks::catalog::defaults()[..1].to_vec();
+    for mut step in std::mem::take(&mut scenario.steps) {
+        if let Action::Advance(advance) = &mut step.action {
+            advance.limit_ms += EXTRA_LIMIT_MS;
+        }
+        let breaks_connections = matches!(
+            step.action,
+            Action::Node(NodeAction::Start(_) | NodeAction::Wipe(_))
+                | Action::Failover(_)
+                | Action::Postgres(PostgresAction::Restart)
+        );
+        scenario.steps.push(step);
+        // Restart replica B, so that it reconnects to the store. Otherwise B could fail on a dead connection, which
+        // would look as if the lock had kept it out.
+        if breaks_connections {
+            scenario.steps.extend(
+                [Action::Kill, Action::Start].map(|action| Step { span: 0..0, action: action(vec!["B".to_owned()]) }),
+            );
+        }
+    }
+}
+
+/// Whether an adapter failed before the first fault. If so, the other replica may have had no competitor for the lock,
+/// and the run does not show how the lock handles the fault.
+pub(super) fn failed_without_fault(events: &[Arc<Event>]) -> bool {
+    let mut healthy = events.iter().take_while(|event| !matches!(event.kind, Kind::FaultBegan { .. }));
+    healthy.any(|event| matches!(event.kind, Kind::AdapterFailed { .. }))
+}
+
+/// Whether the script timed out waiting for an adapter before the first fault, but the adapter answered later. The
+/// remaining steps then ran out of order, so the run is inconclusive.
+pub(super) fn was_only_slow(events: &[Arc<Event>]) -> bool {
+    let healthy = events.iter().take_while(|event| !matches!(event.kind, Kind::FaultBegan { .. }));
+    healthy.enumerate().any(|(index, event)| {
+        let Kind::AdapterFailed { name, hangs: true, .. } = &event.kind else { return false };
+        events[index..].iter().any(|later| match &later.kind {
+            Kind::Answered { attempt: Some(attempt), reply: Reply::Adapter { .. }, .. } => {
+                attempt.replica == *name && attempt.incarnation == 1
+            }
+            _ => false,
+        })
+    })
+}

@@ -1,0 +1,94 @@
+//! Registers user-supplied locks ("own locks"). Only [`load`] adds one, and only the command line calls it, so no web
+//! page or uploaded file can choose a program to run. See `docs/own-lock.md`.
+
+pub mod probe;
+
+use std::collections::BTreeMap;
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::sync::{Arc, Mutex, PoisonError};
+
+use locks::setup::StrategyName;
+use locks::strategy::own::Profile;
+
+use crate::error::LabError;
+use crate::lab::Lab;
+use crate::protocol::adapter::Program;
+
+/// A lock whose adapter follows the protocol well enough to be measured.
+#[derive(Debug)]
+pub struct OwnLock {
+    pub name: String,
+    pub program: Program,
+    pub profile: Profile,
+    /// The mistakes that the protocol check found.
+    pub problems: Vec<String>,
+    /// The program's [`version`] at the time of the check.
+    checked_version: u64,
+}
+
+impl OwnLock {
+    pub fn strategy(&self) -> StrategyName {
+        format!("own/{}", self.name).into()
+    }
+}
+
+#[derive(Debug, thiserror::Error)]
+pub enum OwnError {
+    #[error("own/{name} cannot be measured. {mistake}")]
+    Adapter { name: String, mistake: String },
+    #[error("user-supplied locks cannot run on shared stores; unset AEGIS_POSTGRES_URL and AEGIS_REDIS_URLS")]
+    SharedStores,
+    #[error(transparent)]
+    Lab(#[from] LabError),
+}
+
+type Registry = Mutex<BTreeMap<String, Arc<OwnLock>>>;
+
+/// Runs the protocol check on an adapter, and registers its lock for all later runs of the lab.
+pub async fn load(lab: &Lab, name: &str, program: &Program) -> Result<Arc<OwnLock>, OwnError> {
+    let (name, checked_version) = (name.to_owned(), version(program));
+    let report = probe::check(lab, program).await?;
+    if let Some(mistake) = report.failure {
+        return Err(OwnError::Adapter { name, mistake });
+    }
+    let lock = Arc::new(OwnLock {
+        name,
+        program: program.clone(),
+        profile: report.profile,
+        problems: report.problems,
+        checked_version,
+    });
+    lab.extension::<Registry>().lock().unwrap_or_else(PoisonError::into_inner).insert(lock.name.clone(), lock.clone());
+    Ok(lock)
+}
+
+pub async fn load_all(lab: &Lab, programs: &BTreeMap<String, Program>) -> Result<(), OwnError> {
+    for (name, program) in programs {
+        load(lab, name, program).await?;
+    }
+    Ok(())
+}
+
+/// Returns the current version of a user-supplied lock. Reloads and rechecks its adapter if it was edited since the
+/// last check.
+pub async fn refreshed(lab: &Lab, lock: &Arc<OwnLock>) -> Result<Arc<OwnLock>, OwnError> {
+    let lock = find(lab, &lock.strategy()).unwrap_or_else(|| lock.clone());
+    if lock.checked_version == version(&lock.program) { Ok(lock) } else { load(lab, &lock.name, &lock.program).await }
+}
+
+pub fn all(lab: &Lab) -> Vec<Arc<OwnLock>> {
+    lab.extension::<Registry>().lock().unwrap_or_else(PoisonError::into_inner).values().cloned().collect()
+}
+
+pub fn find(lab: &Lab, strategy: &StrategyName) -> Option<Arc<OwnLock>> {
+    all(lab).into_iter().find(|lock| strategy.own() == Some(&lock.name))
+}
+
+/// A hash of the command line and the modification times of the files that it names. Used to detect an edited adapter.
+pub fn version(program: &Program) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    for word in program.args.iter().chain([&program.command]) {
+        (word, program.folder.join(word).metadata().and_then(|file| file.modified()).ok()).hash(&mut hasher);
+    }
+    hasher.finish()
+}

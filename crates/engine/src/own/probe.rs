@@ -1,0 +1,72 @@
+//! Checks that a lock adapter follows the protocol. Starts stores and proxies, and runs the check in a separate
+//! process.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use locks::ids::Endpoint;
+use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
+use tokio::sync::mpsc;
+
+use super::OwnError;
+use crate::adapter::check::Report;
+use crate::arena::Arena;
+use crate::error::LabError;
+use crate::lab::Lab;
+use crate::link::{Links, Upstream};
+use crate::protocol::adapter::{Addresses, Program};
+
+pub async fn check(lab: &Lab, program: &Program) -> Result<Report, OwnError> {
+    // Refuse shared stores, because an adapter could read and change the keys of other runs there.
+    if !lab.has_private_stores() {
+        return Err(OwnError::SharedStores);
+    }
+    let arena = lab.arena(&BTreeMap::new()).await?;
+    let failed = |error| LabError::Lab(format!("cannot check the adapter: {error}"));
+    let report = async {
+        let report = check_in(&arena, program).await.map_err(failed)?;
+        if !report.needs_zookeeper() {
+            return Ok(report);
+        }
+        // ZooKeeper is optional and slow to start. Start it only if a first check without it shows that the adapter
+        // needs it.
+        arena.start_coordinator(Endpoint::ZooKeeper).await?;
+        check_in(&arena, program).await.map_err(failed)
+    }
+    .await;
+    arena.close().await;
+    Ok(report?)
+}
+
+async fn check_in(arena: &Arena, program: &Program) -> Result<Report, Box<dyn std::error::Error + Send + Sync>> {
+    const NAME: &str = "check";
+    let (sender, mut messages) = mpsc::unbounded_channel();
+    // Adapters never connect to the bank, so the bank's address is only a placeholder.
+    let links =
+        Links::start(|endpoint| arena.upstream(endpoint).unwrap_or(Upstream::Unix(Default::default())), sender)?;
+    if let Some(upstream) = arena.upstream(Endpoint::ZooKeeper) {
+        links.set_upstream(Endpoint::ZooKeeper, upstream);
+    }
+    let mut own_ports = links.add(NAME)?;
+    own_ports.retain(|store, _| arena.store(*store).is_some());
+    let addresses = Addresses { ports: links.add_adapter_ports(NAME)?, database: arena.postgres_login().database };
+    let for_reading = Addresses { ports: own_ports, ..Addresses::default() };
+
+    let mut checker = arena.spawn_command("adapter-check", NAME).await?;
+    checker
+        .stdin
+        .write_all(format!("{}\n", serde_json::to_string(&(program, addresses, for_reading))?).as_bytes())
+        .await?;
+    let mut line = String::new();
+    BufReader::new(checker.stdout).read_line(&mut line).await?;
+    let mut report: Report = serde_json::from_str(&line)?;
+
+    let messages = std::iter::from_fn(|| messages.try_recv().ok());
+    let used: BTreeSet<_> =
+        messages.filter(|message| message.decoded.is_some()).map(|message| message.endpoint).collect();
+    if report.failure.is_none() && !report.profile.info().uses.iter().any(|store| used.contains(store)) {
+        let text = "The adapter sent nothing to the store that it names in \"uses\". Connect to the address given in \
+            the hello request, because the lab injects faults only at that address.";
+        report.failure = Some(text.to_owned());
+    }
+    Ok(report)
+}

@@ -1,0 +1,319 @@
+//! The driver runs the strategy for one schedule. It feeds inputs to the strategy and performs the returned outputs in
+//! order. Each output first passes a gate, a breakpoint at which a script can pause the attempt. The strategy alone
+//! decides what a reply, a deadline or a lost session means.
+
+mod attempt;
+mod outputs;
+mod start;
+
+use std::collections::{BTreeMap, VecDeque};
+use std::rc::Rc;
+use std::time::Duration;
+
+use locks::event::{EffectAnswer, Kind, Reply, WorkEnd};
+use locks::ids::{At, AttemptId, CommandId, Gate, LockName, Slot};
+use locks::setup::Setup;
+use strategies::{Input, Op, Output, Session, Strategy};
+use tokio::sync::mpsc;
+use tokio::time::{Instant, sleep_until};
+
+use super::audit::Audit;
+use super::context::{Context, now, sleep_until_lease_time};
+use super::effect::Sink;
+use super::gates::{Gates, Waiting};
+use super::session::{self, postgres::Postgres, redis::Redis, yield_to_ready_tasks};
+use attempt::RunningAttempt;
+pub(super) use start::{DriverHandle, Opening, Spec};
+
+/// The maximum number of slots in a driver's backlog. Further slots are logged as missed.
+const MAX_BACKLOG: usize = 200;
+
+pub(super) struct DueSlot {
+    pub(super) slot: Slot,
+    /// The lock that the attempt competes for.
+    pub(super) lock: LockName,
+    /// True if a timer fired the slot, false if the control message `fire` did.
+    pub(super) by_timer: bool,
+    pub(super) work_ms: u64,
+}
+
+/// A message to a driver, sent by the replica's main loop or by one of the driver's own tasks.
+pub(super) enum Message {
+    Due(DueSlot),
+    /// An overdue slot, which waits in the backlog until earlier attempts have ended.
+    Late(DueSlot),
+    /// Drops the overdue slots, because their schedule was changed or deleted.
+    ClearBacklog,
+    /// The replica noticed the slot too late to run it.
+    Missed {
+        slot: Slot,
+        /// The lock that the attempt would have competed for.
+        lock: LockName,
+    },
+    /// Resumes an attempt at the given breakpoint or, if `None`, at the one where it has waited longest.
+    Pass(AttemptId, Option<Gate>),
+    /// Cancels the current attempt.
+    Cancel,
+    /// Makes the running handler finish now, as if its work were done.
+    EndWork,
+    /// The lease clock was moved, so timers must be checked.
+    Elapsed,
+    /// Stops the driver after the current attempt. A new driver handles later slots.
+    Retire,
+    /// A newer driver has received a slot. If this driver's attempt waits at the breakpoint `done`, let it continue.
+    Replaced,
+    /// Release all locks, then end.
+    Shutdown,
+    Replied {
+        command: CommandId,
+        sent: At,
+        reply: Reply,
+    },
+    /// The connection of a session was lost.
+    SessionLost(Session),
+    WorkEnded(AttemptId, WorkEnd),
+    EffectAnswered(AttemptId, EffectAnswer),
+}
+
+enum Store {
+    Adapter(session::adapter::AdapterSession),
+    Postgres(session::Session<Postgres>),
+    Redis(session::Session<Redis>),
+    Coordinator(session::Session<session::coordinator::Coordinator>),
+}
+
+struct Driver<S: Strategy> {
+    context: Rc<Context>,
+    schedule: String,
+    setup: Setup,
+    strategy: S,
+    stores: BTreeMap<Session, Store>,
+    sink: Sink,
+    audit: Audit,
+    gates: Gates<S::Op>,
+    attempt: Option<RunningAttempt>,
+    backlog: VecDeque<DueSlot>,
+    /// Inputs for the strategy that are still to be processed.
+    inputs: VecDeque<Input>,
+    /// The attempt whose blocking handler is due to run on this thread. The handler starts after the strategy has
+    /// processed `Input::Entered`.
+    blocking: Option<AttemptId>,
+    /// When the strategy last received a timer tick. The next tick is at least 1 ms later, even if the strategy asks
+    /// for an earlier one, so that the driver cannot busy-loop.
+    last_tick: At,
+    is_ending: bool,
+    /// Whether commands were sent in this iteration of the driver's loop.
+    has_sent: bool,
+    messages: mpsc::UnboundedSender<Message>,
+    inbox: mpsc::UnboundedReceiver<Message>,
+}
+
+impl<S: Strategy> Driver<S> {
+    async fn run(mut self) {
+        loop {
+            while let Ok(message) = self.inbox.try_recv() {
+                self.handle(message);
+            }
+            if self.is_ending && self.attempt.is_none() {
+                // Tell the strategy to shut down, so that a leader releases the lock that it keeps between slots.
+                self.inputs.push_back(Input::Shutdown);
+                self.process_inputs();
+                if self.gates.is_empty() && !self.strategy.awaits_reply() {
+                    break;
+                }
+            }
+            // If commands are about to be sent, flush their events now: the commands go out as soon as this task
+            // awaits. Events about replies may stay buffered.
+            if std::mem::take(&mut self.has_sent)
+                || self.context.flush_deadline().is_some_and(|until| until <= Instant::now())
+            {
+                self.context.flush();
+            }
+            let flush_deadline = self.context.flush_deadline();
+            let tick = self.strategy.next_timer().map(|at| at.max(self.last_tick.plus(1)));
+            let timer = [tick, self.gates.next_timer()].into_iter().flatten().min();
+            tokio::select! {
+                biased;
+                Some(message) = self.inbox.recv() => self.handle(message),
+                () = sleep_until_lease_time(timer) => {
+                    // Before the timer tick, handle all replies that have already arrived, even late ones.
+                    yield_to_ready_tasks().await;
+                    while let Ok(message) = self.inbox.try_recv() {
+                        self.handle(message);
+                    }
+                    self.tick();
+                }
+                () = sleep_until(flush_deadline.unwrap_or_else(Instant::now)), if flush_deadline.is_some() => {
+                    self.context.flush();
+                }
+            }
+        }
+        self.context.flush();
+    }
+
+    fn handle(&mut self, message: Message) {
+        if matches!(message, Message::Late(_)) {
+            self.pass_finished();
+        }
+        match message {
+            Message::Due(due) if self.backlog.is_empty() || !due.by_timer => self.start_attempt(due),
+            Message::Due(due) | Message::Late(due) if self.backlog.len() < MAX_BACKLOG => self.backlog.push_back(due),
+            Message::Due(due) | Message::Late(due) => self.log_missed(due.slot, due.lock),
+            Message::ClearBacklog => self.backlog.clear(),
+            Message::Missed { slot, lock } => self.log_missed(slot, lock),
+            Message::Pass(attempt, gate) => {
+                if let Some(waiting) = self.gates.pass(&attempt, gate.as_ref()) {
+                    self.pass_gate(waiting);
+                }
+            }
+            Message::Cancel => {
+                if let Some(attempt) = self.attempt.as_ref().map(|attempt| attempt.id.clone()) {
+                    self.inputs.push_back(Input::Cancel { attempt: attempt.clone() });
+                    self.withdraw_outputs(&attempt);
+                }
+            }
+            Message::EndWork => {
+                if let Some(handler) = self.attempt.as_ref().and_then(|attempt| attempt.handler.as_ref()) {
+                    handler.end();
+                }
+            }
+            // This message only wakes the loop, which recomputes its timers after every message.
+            Message::Elapsed => {}
+            Message::Retire => self.is_ending = true,
+            Message::Replaced => self.pass_finished(),
+            Message::Shutdown => {
+                self.is_ending = true;
+                self.backlog.clear();
+                self.inputs.push_back(Input::Shutdown);
+                for waiting in self.gates.open_all() {
+                    self.reject_output(waiting);
+                }
+            }
+            Message::Replied { command, sent, reply } => self.inputs.push_back(Input::Reply { command, sent, reply }),
+            Message::SessionLost(session) => self.inputs.push_back(Input::SessionLost { session }),
+            Message::WorkEnded(attempt, how) => self.handler_ended(attempt, how),
+            Message::EffectAnswered(attempt, answer) => {
+                self.inputs.push_back(Input::EffectAnswered { attempt, answer });
+            }
+        }
+        self.process_inputs();
+    }
+
+    fn tick(&mut self) {
+        let at = now();
+        if self.strategy.next_timer().is_some_and(|timer| timer <= at) {
+            self.last_tick = at;
+            self.inputs.push_back(Input::Tick);
+        }
+        self.process_inputs();
+        while let Some(waiting) = self.gates.take_expired(at) {
+            self.pass_gate(waiting);
+            self.process_inputs();
+        }
+    }
+
+    /// Passes inputs to the strategy and performs its outputs until no input is left.
+    fn process_inputs(&mut self) {
+        loop {
+            if let Some(input) = self.inputs.pop_front() {
+                let outputs = self.step_strategy(input);
+                self.perform(outputs.into(), None);
+            } else if let Some(attempt) = self.blocking.take() {
+                self.context.flush();
+                // Block the replica's event loop on purpose: no message is handled and no lock is renewed meanwhile.
+                std::thread::sleep(self.attempt.as_ref().map_or(Duration::ZERO, |attempt| attempt.work));
+                self.handler_ended(attempt, WorkEnd::Done);
+            } else if self.attempt.is_none()
+                && self.gates.is_empty()
+                && let Some(due) = self.backlog.pop_front()
+            {
+                self.start_attempt(due);
+            } else {
+                return;
+            }
+        }
+    }
+
+    fn step_strategy(&mut self, input: Input) -> Vec<Output<S::Op>> {
+        let from = self.strategy.state();
+        let name = input_name(&input);
+        let now = now();
+        self.strategy.set_wall_clock(self.context.wall_us());
+        let outputs = self.strategy.on(now, input);
+        let to = self.strategy.state();
+        if from != to {
+            let mut labels = S::info().transitions.iter().filter(|(f, _, t)| *f == from && *t == to);
+            // Label the state change as in the strategy's transition table, if exactly one row matches. Otherwise label
+            // it with the input's name.
+            let on = match (labels.next(), labels.next()) {
+                (Some((_, on, _)), None) => on,
+                _ => name,
+            };
+            self.context.emit_buffered(Kind::Strategy {
+                attempt: self.attempt.as_ref().map(|attempt| attempt.id.clone()),
+                schedule: self.schedule.clone(),
+                from: from.to_owned(),
+                on: on.to_owned(),
+                to: to.to_owned(),
+                timer_ms: self.strategy.next_timer().map(|timer| timer.0.saturating_sub(now.0)),
+            });
+        }
+        outputs
+    }
+
+    /// Withdraws a cancelled attempt's outputs that still wait at breakpoints, as the contract of `Input::Cancel`
+    /// requires.
+    fn withdraw_outputs(&mut self, attempt: &AttemptId) {
+        while let Some(waiting) =
+            self.gates.take_first(|waiting| waiting.attempt == *attempt && waiting.gate != Gate::Done)
+        {
+            self.reject_output(waiting);
+        }
+    }
+
+    /// Drops a strategy output that waits at a breakpoint, and tells the strategy that it was not performed.
+    /// `Output::Leave` (leave the critical section) is performed anyway.
+    fn reject_output(&mut self, mut waiting: Waiting<S::Op>) {
+        self.emit_passed(&waiting);
+        match waiting.outputs.pop_front() {
+            Some(Output::Send { command, op, .. }) => {
+                let not_sent = |command| Input::Reply { command, sent: now(), reply: Reply::NotSent };
+                self.inputs.push_back(not_sent(command));
+                // Consecutive commands with the same name share one breakpoint, so report them all as not sent.
+                let name = op.wire().name;
+                let shares_gate = |output: &mut Output<S::Op>| outputs::command_name(output) == Some(name);
+                while let Some(Output::Send { command, .. }) = waiting.outputs.pop_front_if(shares_gate) {
+                    self.inputs.push_back(not_sent(command));
+                }
+            }
+            Some(Output::Enter { attempt, .. }) => self.inputs.push_back(Input::EnterRefused { attempt }),
+            Some(Output::Effect { attempt, .. }) => self.inputs.push_back(Input::EffectRefused { attempt }),
+            Some(output) => self.execute(output),
+            None => {}
+        }
+        self.perform(waiting.outputs, None);
+    }
+
+    fn emit_passed(&self, waiting: &Waiting<S::Op>) {
+        self.context.emit(Kind::GatePassed { attempt: waiting.attempt.clone(), gate: waiting.gate.clone() });
+    }
+}
+
+/// The input's name in the event log.
+fn input_name(input: &Input) -> &'static str {
+    match input {
+        Input::Due { .. } => "due",
+        Input::Reply { .. } => "reply",
+        Input::Tick => "tick",
+        Input::Entered { .. } => "entered",
+        Input::EnterRefused { .. } => "enter refused",
+        Input::WorkEnded { .. } => "work ended",
+        Input::EffectSent { .. } => "effect sent",
+        Input::EffectRefused { .. } => "effect refused",
+        Input::EffectAnswered { .. } => "effect answered",
+        Input::Left { .. } => "left",
+        Input::Cancel { .. } => "cancel",
+        Input::SessionLost { .. } => "session lost",
+        Input::Shutdown => "shutdown",
+    }
+}

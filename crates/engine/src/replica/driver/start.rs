@@ -1,0 +1,146 @@
+//! Starts the driver for one schedule and opens its sessions. The returned handle hides the strategy's type.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::rc::Rc;
+use std::time::Duration;
+
+use locks::ids::{At, Endpoint, LockName, SinkName, Slot};
+use locks::setup::Setup;
+use locks::strategy::{LockScope, SYNC_STANDBY};
+use strategies::{SessionSpec, Strategy, Visitor};
+use tokio::sync::{mpsc, oneshot};
+use tokio::task::JoinHandle;
+
+use super::{Driver, Gates, Message, Store};
+use crate::replica::audit::Audit;
+use crate::replica::context::Context;
+use crate::replica::effect::{LEDGER, Sink};
+use crate::replica::process::Error;
+use crate::replica::session::coordinator::Coordinator;
+use crate::replica::session::postgres::{Postgres, Settings};
+use crate::replica::session::redis::Redis;
+use crate::replica::session::{self, Session};
+
+/// What a driver needs to start.
+pub(in crate::replica) struct Spec {
+    pub(in crate::replica) context: Rc<Context>,
+    pub(in crate::replica) schedule: String,
+    /// The set-up of the run, without the replica's own overrides.
+    pub(in crate::replica) setup: Rc<Setup>,
+    pub(in crate::replica) audit: Audit,
+}
+
+/// How long a starting replica waits for a Redis node. One dead node out of five must not block the start.
+const NODE_LIMIT: Duration = Duration::from_secs(2);
+
+/// A session that is being opened for the first time.
+pub(in crate::replica) struct Opening {
+    /// Notified when the session is open.
+    pub(in crate::replica) first: oneshot::Receiver<()>,
+    /// Maximum time to wait for the session. `None` is no limit.
+    pub(in crate::replica) limit: Option<Duration>,
+}
+
+/// Handle of a running driver.
+pub(in crate::replica) struct DriverHandle {
+    messages: mpsc::UnboundedSender<Message>,
+    /// Completes when the driver has ended.
+    pub(in crate::replica) task: JoinHandle<()>,
+    /// The driver's sessions, which are being opened.
+    pub(in crate::replica) openings: Vec<Opening>,
+    scope: LockScope,
+}
+
+impl DriverHandle {
+    /// Sends a message to the driver. Does nothing if the driver has ended.
+    pub(in crate::replica) fn send(&self, message: Message) {
+        let _ = self.messages.send(message);
+    }
+
+    /// The lock that an attempt at a slot competes for.
+    pub(in crate::replica) fn lock_of(&self, slot: &Slot) -> LockName {
+        self.scope.lock_of(slot)
+    }
+}
+
+impl Visitor for Spec {
+    type Out = Result<DriverHandle, Error>;
+
+    fn visit<S: Strategy>(self, mutant: Option<&'static str>) -> Result<DriverHandle, Error> {
+        let Spec { context, schedule, setup, audit } = self;
+        let settings = Settings::for_replica(&setup, &context.name);
+        let own = setup.of_replica(&context.name);
+        let strategy = S::new(&own, mutant, &setup.host_of(&context.name));
+        let (messages, inbox) = mpsc::unbounded_channel();
+        let limit = Duration::from_millis(own.store_timeout_ms);
+        let mut openings = Vec::new();
+        let mut stores = BTreeMap::new();
+        for SessionSpec { session, to, mut prepare, needs_all_keys, settings: mut from_strategy } in strategy.sessions()
+        {
+            if mutant == Some(SYNC_STANDBY.name) {
+                from_strategy.push(("synchronous_commit", "on".to_owned()));
+            }
+            let name = format!("{schedule}/{}", session.0);
+            let lost = messages.clone();
+            let spec = session::Spec {
+                endpoint: to,
+                name: name.clone(),
+                limit,
+                settings: from_strategy.iter().map(|(name, value)| ((*name).to_owned(), value.clone())).collect(),
+                on_lost: Box::new(move || drop(lost.send(Message::SessionLost(session)))),
+            };
+            if let Some(lock) = own.strategy.own().filter(|_| locks::strategy::own::is_session(&name)) {
+                let (adapter, first) = session::adapter::AdapterSession::start(context.clone(), lock.to_owned(), spec);
+                openings.push(Opening { first, limit: None });
+                stores.insert(session, Store::Adapter(adapter));
+                continue;
+            }
+            if matches!(to, Endpoint::Redis(_)) {
+                let client = Redis::new(&context, to, &name, prepare, needs_all_keys).ok_or(Error::NoLink(to))?;
+                let (store, first) = Session::start(context.clone(), client, spec);
+                openings.push(Opening { first, limit: Some(NODE_LIMIT) });
+                stores.insert(session, Store::Redis(store));
+                continue;
+            }
+            if to.is_coordinator() {
+                let client = Coordinator::new(&context, to, &name).ok_or(Error::NoLink(to))?;
+                let (store, first) = Session::start(context.clone(), client, spec);
+                openings.push(Opening { first, limit: Some(NODE_LIMIT) });
+                stores.insert(session, Store::Coordinator(store));
+                continue;
+            }
+            if own.sink == SinkName::Ledger {
+                // Prepare the ledger statement too, because the job's write may run in this session's transaction.
+                prepare.push(LEDGER);
+            }
+            let settings = Settings { from_strategy, ..settings.clone() };
+            let client = Postgres::new(&context, &name, &settings, prepare).ok_or(Error::NoLink(to))?;
+            let (store, first) = Session::start(context.clone(), client, spec);
+            openings.push(Opening { first, limit: None });
+            stores.insert(session, Store::Postgres(store));
+        }
+        let (sink, first) = Sink::open(&context, &schedule, &own, &settings)?;
+        openings.push(Opening { first, limit: None });
+        let driver = Driver {
+            gates: Gates::new(own.gated.clone()),
+            setup: own,
+            strategy,
+            stores,
+            sink,
+            audit,
+            attempt: None,
+            backlog: VecDeque::new(),
+            inputs: VecDeque::new(),
+            blocking: None,
+            last_tick: At(0),
+            is_ending: false,
+            has_sent: false,
+            messages: messages.clone(),
+            inbox,
+            context,
+            schedule,
+        };
+        let task = tokio::task::spawn_local(driver.run());
+        Ok(DriverHandle { messages, task, openings, scope: S::info().scope })
+    }
+}

@@ -1,0 +1,376 @@
+//! The replica's main loop: handles control messages, sets the timers, and keeps one driver per schedule. After a
+//! change of the set-up, new drivers handle new attempts, and each old driver ends when its attempt does.
+
+use std::collections::BTreeMap;
+use std::rc::Rc;
+use std::time::Duration;
+
+use chrono::DateTime;
+use locks::event::{Blame, Kind, Problem, Schedule};
+use locks::ids::{Endpoint, Slot};
+use locks::setup::Setup;
+use locks::strategy::Unknown;
+use scenario::cron::timetable::parse_time;
+use strategies::dispatch;
+use tokio::sync::mpsc;
+use tokio::task::JoinHandle;
+use tokio::time::{Instant, sleep, timeout, timeout_at};
+
+use super::audit::Audit;
+use super::context::{self, Context};
+use super::driver::{DriverHandle, DueSlot, Message, Opening, Spec};
+use super::event_writer::EventWriter;
+use super::session::yield_to_ready_tasks;
+use super::timers::{Due, Timers};
+use crate::protocol::control::Control;
+
+/// Errors that end a replica.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum Error {
+    #[error("`hello` must be the first control line and must not be repeated")]
+    Hello,
+    #[error("cannot use standard output: {0}")]
+    Stdout(#[from] std::io::Error),
+    #[error(transparent)]
+    Strategy(#[from] Unknown),
+    #[error("there is no link to {0}")]
+    NoLink(Endpoint),
+}
+
+/// The timeout for releasing all locks at shutdown.
+const END_LIMIT: Duration = Duration::from_secs(2);
+/// The maximum interval between checks of the wall clock. Polling is needed, because the replica is not notified of
+/// clock changes or system sleep.
+const MAX_SLEEP: Duration = Duration::from_secs(1);
+/// Minimum pause between attempts to read the catalog.
+const PAUSE_MS: u64 = 50;
+
+type Controls = mpsc::UnboundedReceiver<Control>;
+
+/// Runs a replica until it is told to shut down.
+pub(super) async fn run(mut controls: Controls) -> Result<(), Error> {
+    let Some(Control::Hello { name, incarnation, setup, ports, postgres, redis, adapters }) = controls.recv().await
+    else {
+        return Err(Error::Hello);
+    };
+    let mut context = Context::new(name, incarnation, setup.seed, ports, postgres, redis, EventWriter::stdout()?);
+    context.adapters = *adapters;
+    let context = Rc::new(context);
+    context.set_clock_shift(setup.replica.get(&context.name).and_then(|own| own.clock_shift_ms).unwrap_or_default());
+    let scripted_ms = setup.start_time.as_deref().and_then(|time| parse_time(time).ok());
+    let timers = Timers::new(&setup, &context.name, context.wall_us() / 1000);
+    let (audit, opened) = Audit::open(&context, Duration::from_millis(setup.store_timeout_ms))?;
+    let (read, catalogs) = mpsc::unbounded_channel();
+    let (ready, all_open) = mpsc::unbounded_channel();
+    let process = Process {
+        context,
+        setup: Rc::from(setup),
+        audit,
+        timers,
+        scripted_ms,
+        catalog: Vec::new(),
+        drivers: BTreeMap::new(),
+        retired: Vec::new(),
+        pending_controls: Vec::new(),
+        has_catalog: false,
+        openings: vec![Opening { first: opened, limit: None }],
+        read,
+        ready,
+    };
+    process.run(controls, catalogs, all_open).await
+}
+
+struct Process {
+    context: Rc<Context>,
+    setup: Rc<Setup>,
+    audit: Audit,
+    timers: Timers,
+    /// The simulated time that the scenario has set. `None` if timers follow the real clock.
+    scripted_ms: Option<i64>,
+    catalog: Vec<Schedule>,
+    drivers: BTreeMap<String, DriverHandle>,
+    /// The drivers that have been replaced, each with the name of its schedule. Each ends after its current attempt.
+    retired: Vec<(String, DriverHandle)>,
+    /// Control messages that arrived before the schedule catalog was first loaded.
+    pending_controls: Vec<Control>,
+    has_catalog: bool,
+    /// Sessions that must be open before the replica reports that it is ready.
+    openings: Vec<Opening>,
+    read: mpsc::UnboundedSender<Vec<Schedule>>,
+    ready: mpsc::UnboundedSender<()>,
+}
+
+impl Process {
+    async fn run(
+        mut self,
+        mut controls: Controls,
+        mut catalogs: mpsc::UnboundedReceiver<Vec<Schedule>>,
+        mut all_open: mpsc::UnboundedReceiver<()>,
+    ) -> Result<(), Error> {
+        self.read_catalog();
+        loop {
+            let next = self.timers.next_ms().filter(|_| self.setup.cron && self.scripted_ms.is_none());
+            tokio::select! {
+                biased;
+                control = controls.recv() => match control {
+                    None => return Ok(()),
+                    Some(Control::Shutdown) => return self.shut_down().await,
+                    Some(control) if !self.has_catalog => self.pending_controls.push(control),
+                    Some(control) => self.handle(control)?,
+                },
+                Some(catalog) = catalogs.recv() => self.bind(&catalog).await?,
+                Some(()) = all_open.recv() => {
+                    self.context.emit(Kind::Ready);
+                }
+                () = due(&self.context, next) => {
+                    self.fire_due_slots(self.wall_ms());
+                }
+            }
+        }
+    }
+
+    fn handle(&mut self, control: Control) -> Result<(), Error> {
+        match control {
+            Control::Hello { .. } => return Err(Error::Hello),
+            Control::Fire { slot, lock } => self.fire(slot, Some(lock), Message::Due),
+            Control::Time { time_ms } => {
+                self.scripted_ms = Some(time_ms);
+                self.fire_due_slots(self.wall_ms());
+                let context = self.context.clone();
+                tokio::task::spawn_local(async move {
+                    // Let the drivers log their new attempts before logging `TimeSet`, because the scenario's next step
+                    // depends on those attempts.
+                    yield_to_ready_tasks().await;
+                    context.emit(Kind::TimeSet { time_ms });
+                });
+            }
+            Control::CatchUp { schedules, since_ms } => {
+                self.timers.rewind(&schedules, since_ms + self.context.clock_shift_ms());
+                self.fire_due_slots(self.wall_ms());
+            }
+            Control::Pass { attempt, gate } => self.send_to_all(|| Message::Pass(attempt.clone(), gate.clone())),
+            Control::Set { setup } => self.set(*setup)?,
+            Control::Rebind => self.read_catalog(),
+            Control::Cancel => self.send_to_all(|| Message::Cancel),
+            Control::EndWork => self.send_to_all(|| Message::EndWork),
+            Control::Clock { shift_ms } => {
+                self.context.set_clock_shift(shift_ms);
+                self.context.emit_clocks();
+                self.fire_due_slots(self.wall_ms());
+            }
+            Control::Elapsed { elapsed_ms } => {
+                context::set_elapsed_ms(elapsed_ms);
+                self.context.emit_clocks();
+                self.send_to_all(|| Message::Elapsed);
+            }
+            // Unreachable, because `run` handles the shutdown itself.
+            Control::Shutdown => {}
+        }
+        Ok(())
+    }
+
+    fn wall_ms(&self) -> i64 {
+        self.scripted_ms.map_or_else(|| self.context.wall_us() / 1000, |ms| ms + self.context.clock_shift_ms())
+    }
+
+    /// Fires the slots that are due and reports those that were missed.
+    fn fire_due_slots(&mut self, now_ms: i64) {
+        if !self.setup.cron && self.scripted_ms.is_none() {
+            return;
+        }
+        let Due { run, backlog, missed, unlisted } = self.timers.due(now_ms);
+        for slot in run {
+            self.fire(slot, None, Message::Due);
+        }
+        for slot in backlog {
+            self.fire(slot, None, Message::Late);
+        }
+        for slot in missed {
+            if let Some(driver) = self.drivers.get(&slot.schedule) {
+                driver.send(Message::Missed { lock: driver.lock_of(&slot), slot });
+            }
+        }
+        for Slot { schedule, fire_ms } in unlisted {
+            let from = DateTime::from_timestamp_millis(fire_ms).unwrap_or_default();
+            self.report_problem(format!(
+                "{replica} missed so many slots of {schedule} that those from {since} onwards are not listed",
+                replica = self.context.name,
+                since = from.format("%Y-%m-%d %H:%M:%S UTC")
+            ));
+        }
+    }
+
+    /// Passes a slot to its schedule's driver. If `lock` is `None`, the lock name is derived from the slot and the
+    /// strategy's `LockScope`.
+    fn fire(&self, slot: Slot, lock: Option<String>, message: fn(DueSlot) -> Message) {
+        let Some(driver) = self.drivers.get(&slot.schedule) else {
+            self.report_problem(format!("the catalog has no schedule {}", slot.schedule));
+            return;
+        };
+        for (schedule, retired) in &self.retired {
+            if *schedule == slot.schedule {
+                retired.send(Message::Replaced);
+            }
+        }
+        let by_timer = lock.is_none();
+        let lock = lock.unwrap_or_else(|| driver.lock_of(&slot));
+        let schedule = self.catalog.iter().find(|schedule| schedule.name == slot.schedule);
+        let work_ms = self.setup.work_ms_of(&self.context.name, schedule);
+        driver.send(message(DueSlot { slot, lock, by_timer, work_ms }));
+    }
+
+    fn report_problem(&self, text: String) {
+        self.context.emit(Kind::Trouble { problem: Problem { whose: Blame::Yours, text } });
+    }
+
+    fn send_to_all(&self, message: impl Fn() -> Message) {
+        for driver in self.drivers.values().chain(self.retired.iter().map(|(_, driver)| driver)) {
+            driver.send(message());
+        }
+    }
+
+    /// Loads the catalog of schedules in a background task, retrying until it succeeds. Sends the result on the `read`
+    /// channel.
+    fn read_catalog(&self) {
+        let (audit, read, context) = (self.audit.clone(), self.read.clone(), self.context.clone());
+        tokio::task::spawn_local(async move {
+            let catalog = loop {
+                match audit.catalog().await {
+                    Ok(catalog) => break catalog,
+                    Err(error) => tracing::warn!("cannot read the schedules from Postgres, retrying: {error}"),
+                }
+                sleep(Duration::from_millis(PAUSE_MS + u64::from(context.random_jitter()) % PAUSE_MS)).await;
+            };
+            // Sending fails only when the process is ending.
+            let _ = read.send(catalog);
+        });
+    }
+
+    /// Applies the catalog: sets a timer and keeps a driver for each schedule.
+    async fn bind(&mut self, catalog: &[Schedule]) -> Result<(), Error> {
+        // Fire any due slots before replacing the timers, so that none is lost.
+        let now_ms = self.wall_ms();
+        self.fire_due_slots(now_ms);
+        for problem in self.timers.bind(catalog, now_ms) {
+            self.report_problem(problem);
+        }
+        // Let the drivers log the slots that fired under the old catalog before logging the new catalog.
+        yield_to_ready_tasks().await;
+        self.context.emit(Kind::CatalogBound { catalog: catalog.to_vec() });
+        for old in std::mem::replace(&mut self.catalog, catalog.to_vec()) {
+            if !catalog.iter().any(|new| new.has_same_timer(&old))
+                && let Some(driver) = self.drivers.get(&old.name)
+            {
+                driver.send(Message::ClearBacklog);
+            }
+        }
+        let gone: Vec<String> =
+            self.drivers.keys().filter(|name| !catalog.iter().any(|row| row.name == **name)).cloned().collect();
+        for name in gone {
+            if let Some(driver) = self.drivers.remove(&name) {
+                self.retire(name, driver);
+            }
+        }
+        for Schedule { name, .. } in catalog {
+            if !self.drivers.contains_key(name) {
+                let mut driver = self.driver(name)?;
+                self.openings.append(&mut driver.openings);
+                self.drivers.insert(name.clone(), driver);
+            }
+        }
+        self.report_ready_when_open();
+        if !std::mem::replace(&mut self.has_catalog, true) {
+            for control in std::mem::take(&mut self.pending_controls) {
+                self.handle(control)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Reports that the replica is ready as soon as all new sessions are open.
+    fn report_ready_when_open(&mut self) {
+        let (openings, ready) = (std::mem::take(&mut self.openings), self.ready.clone());
+        tokio::task::spawn_local(async move {
+            let began = Instant::now();
+            for Opening { first, limit } in openings {
+                // An error means that the session was closed in the meantime, so there is nothing to wait for.
+                match limit {
+                    Some(limit) => drop(timeout_at(began + limit, first).await),
+                    None => drop(first.await),
+                }
+            }
+            let _ = ready.send(());
+        });
+    }
+
+    fn driver(&self, schedule: &str) -> Result<DriverHandle, Error> {
+        let spec = Spec {
+            context: self.context.clone(),
+            schedule: schedule.to_owned(),
+            setup: self.setup.clone(),
+            audit: self.audit.clone(),
+        };
+        dispatch(&self.setup.of_replica(&self.context.name).strategy, spec)?
+    }
+
+    fn retire(&mut self, schedule: String, driver: DriverHandle) {
+        driver.send(Message::Retire);
+        self.retired.retain(|(_, driver)| !driver.task.is_finished());
+        self.retired.push((schedule, driver));
+    }
+
+    /// Applies a new set-up, and emits `Ready` once the new sessions are open. Replaces all drivers, unless only timer
+    /// settings have changed.
+    fn set(&mut self, setup: Setup) -> Result<(), Error> {
+        let before = std::mem::replace(&mut self.setup, Rc::new(setup));
+        if self.setup.cron && !before.cron {
+            self.timers.reset(self.wall_ms());
+        }
+        let timers_only = Setup {
+            cron: before.cron,
+            every_s: before.every_s,
+            schedules: before.schedules.clone(),
+            start_time: before.start_time.clone(),
+            ..(*self.setup).clone()
+        };
+        let unchanged = timers_only == *before;
+        for schedule in self.drivers.keys().filter(|_| !unchanged).cloned().collect::<Vec<_>>() {
+            let mut driver = self.driver(&schedule)?;
+            self.openings.append(&mut driver.openings);
+            if let Some(old) = self.drivers.insert(schedule.clone(), driver) {
+                self.retire(schedule, old);
+            }
+        }
+        self.report_ready_when_open();
+        Ok(())
+    }
+
+    /// Tells every driver to release its locks, and waits up to `END_LIMIT` for the drivers to stop.
+    async fn shut_down(self) -> Result<(), Error> {
+        self.send_to_all(|| Message::Shutdown);
+        let retired = self.retired.into_iter().map(|(_, driver)| driver);
+        let ended: Vec<JoinHandle<()>> = self.drivers.into_values().chain(retired).map(|driver| driver.task).collect();
+        let all = async {
+            for driver in ended {
+                let _ = driver.await;
+            }
+        };
+        if timeout(END_LIMIT, all).await.is_err() {
+            tracing::warn!("{}: some locks may not have been released before the replica shut down", self.context.name);
+        }
+        Ok(())
+    }
+}
+
+/// Sleeps until the replica's wall clock reaches `at_ms`, but no longer than [`MAX_SLEEP`]. Never completes if `at_ms`
+/// is `None`.
+async fn due(context: &Context, at_ms: Option<i64>) {
+    match at_ms {
+        Some(at_ms) => {
+            let left_us = at_ms.saturating_mul(1000).saturating_sub(context.wall_us());
+            let left = Duration::from_micros(u64::try_from(left_us).unwrap_or_default());
+            sleep(left.min(MAX_SLEEP)).await;
+        }
+        None => std::future::pending().await,
+    }
+}

@@ -1,0 +1,112 @@
+//! Performs actions, such as pausing a replica, for a script or an interactive run. Each action is implemented in a
+//! file here. Its parameters and description are in [`locks::action`].
+//!
+//! An action returns only when its effect is complete: a pause when every thread is stopped, a kill when the process is
+//! gone, a start when the replica is ready. An action that is impossible returns an error and changes nothing.
+
+use locks::action::{Action, Links};
+use locks::event::Kind;
+use locks::ids::Endpoint;
+
+use super::environment::Environment;
+use super::error::ActError;
+use super::{postgres_pair, redis_pair};
+
+mod add;
+mod advance;
+mod assert;
+mod cancel;
+mod chaos;
+mod clock;
+mod cut;
+mod delay;
+mod elapse;
+mod failover;
+mod fire;
+mod heal;
+mod hold;
+mod kill;
+mod let_go;
+mod node;
+mod pass;
+mod pause;
+mod postgres;
+mod process;
+mod redis;
+mod remove;
+mod reset;
+mod resume;
+mod role;
+mod schedule;
+mod set;
+mod sql;
+mod start;
+mod terminate_backend;
+mod time;
+mod wait;
+
+/// Performs an action as step number `step` of the script, and logs its beginning and its end.
+pub async fn step(env: &Environment, step: u32, action: &Action) -> Result<(), ActError> {
+    // Resolve the aliases that `role` steps have assigned, so that the log has the replicas' real names.
+    let action = &action.clone().renamed(|name| env.state().aliases.resolve(name));
+    env.recorder.note(Kind::StepBegan { step, action: action.clone() });
+    let result = if env.is_live() {
+        perform(env, action).await
+    } else {
+        tokio::select! {
+            result = perform(env, action) => result,
+            // A store has crashed. End the step now, instead of waiting for the store until the step times out.
+            why = env.stores.wait_for_crash() => Err(ActError::Lab(why)),
+        }
+    };
+    let problem = result.as_ref().err().map(ActError::problem);
+    env.recorder.note(Kind::StepEnded { step, problem });
+    result
+}
+
+/// Starts the standby of each replication link in `links`, unless that standby is already running.
+async fn start_pairs(env: &Environment, links: &Links) -> Result<(), ActError> {
+    if links.endpoint.contains(&Endpoint::PostgresReplica) {
+        postgres_pair::ready(env).await?;
+    }
+    for node in links.pairs() {
+        redis_pair::ready(env, node).await?;
+    }
+    Ok(())
+}
+
+async fn perform(env: &Environment, action: &Action) -> Result<(), ActError> {
+    match action {
+        Action::Fire(fire) => fire::run(env, fire),
+        Action::Advance(advance) => advance::run(env, advance).await,
+        Action::Wait(wait) => wait::run(env, wait).await,
+        Action::Assert(assert) => assert::run(env, assert).await,
+        Action::Pause(names) => pause::run(env, names).await,
+        Action::Resume(names) => resume::run(env, names).await,
+        Action::Kill(names) => kill::run(env, names).await,
+        Action::Start(names) => start::run(env, names).await,
+        Action::Cancel(names) => cancel::run(env, names),
+        Action::Add(names) => add::run(env, names).await,
+        Action::Remove(names) => remove::run(env, names).await,
+        Action::Set(change) => set::run(env, change).await,
+        Action::Cut(links) => cut::run(env, links).await,
+        Action::Heal { links, drop } => heal::run(env, links, *drop).await,
+        Action::Delay { links, ms, jitter_ms } => delay::run(env, links, *ms, *jitter_ms).await,
+        Action::Hold { links, what } => hold::run(env, links, *what).await,
+        Action::LetGo { links, what } => let_go::run(env, links, *what).await,
+        Action::Clock { replica, shift_ms } => clock::run(env, replica, *shift_ms).await,
+        Action::Node(node) => node::run(env, node).await,
+        Action::Failover(node) => failover::run(env, *node).await,
+        Action::Postgres(what) => postgres::run(env, *what).await,
+        Action::TerminateBackend(names) => terminate_backend::run(env, names).await,
+        Action::Elapse { ms } => elapse::run(env, *ms).await,
+        Action::Reset => reset::run(env).await,
+        Action::Chaos { seed, faults, limit_ms } => chaos::run(env, *seed, *faults, *limit_ms).await,
+        Action::Sql(statement) => sql::run(env, statement).await,
+        Action::Redis { command, node } => redis::run(env, *node, command).await,
+        Action::Role(casting) => role::run(env, casting).await,
+        Action::Schedule(update) => schedule::run(env, update).await,
+        Action::Time(to) => time::run(env, to).await,
+        Action::Session(_) => Err(ActError::NotSupported { action: action.name() }),
+    }
+}

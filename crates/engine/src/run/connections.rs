@@ -1,0 +1,118 @@
+//! Counts the Postgres connections that a run needs, and reserves them from the limit that all runs share
+//! (`arena::budget`).
+
+use std::time::Duration;
+
+use locks::action::Action;
+use locks::guard::Guard;
+use locks::ids::{Endpoint, SinkName};
+use locks::setup::Setup;
+use scenario::Scenario;
+use strategies::{Strategy, Visitor};
+use tokio::time::timeout;
+
+use super::error::ActError;
+use crate::arena::budget::{Demand, Reservation};
+
+/// The Postgres connections that every run needs: three for the observer, one for the bank, and one for `sql` steps.
+const PER_RUN: usize = 5;
+
+/// How long to wait for other runs to free Postgres connections.
+const WAIT_LIMIT: Duration = Duration::from_secs(10);
+
+/// Refuses a set-up that would exceed `max_connections` of a private Postgres.
+pub(super) fn check_size(setup: &Setup) -> Result<(), ActError> {
+    const MAX_TIMERS: usize = 200;
+    if setup.replicas.len() * setup.catalog().len() > MAX_TIMERS {
+        return Err(ActError::TooMany {
+            what: "the run has too many timers (replicas × schedules)", most: MAX_TIMERS
+        });
+    }
+    Ok(())
+}
+
+/// Grows the reservation to the number of Postgres connections that `setup` needs.
+pub(super) async fn reserve(reservation: &Reservation, setup: &Setup) -> Result<(), ActError> {
+    check_size(setup)?;
+    match timeout(WAIT_LIMIT, reservation.grow_to(of_setup(setup))).await {
+        Ok(reserved) => reserved.map_err(|error| ActError::NoConnections(error.to_string())),
+        Err(_) => Err(ActError::NoConnections(
+            "the shared Postgres has too few free connections. Try again when other runs have ended, or raise \
+             max_connections of that Postgres and start the lab again"
+                .to_owned(),
+        )),
+    }
+}
+
+/// Returns the most Postgres connections that a scenario needs at any step. Reserving them up front means that no step
+/// has to wait.
+pub(super) fn of_scenario(scenario: &Scenario) -> Demand {
+    let mut setup = scenario.setup.clone();
+    let mut highest = of_setup(&setup);
+    for step in &scenario.steps {
+        match &step.action {
+            Action::Add(names) => setup.replicas.extend_from_slice(names),
+            Action::Remove(names) => setup.replicas.retain(|name| !names.contains(name)),
+            Action::Set(change) => setup.apply(change),
+            // Ignore an invalid catalog change here. The error is reported when its step runs.
+            Action::Schedule(update) => setup.change_catalog(&update.changes).unwrap_or_default(),
+            _ => continue,
+        }
+        let now = of_setup(&setup);
+        highest = Demand { required: highest.required.max(now.required), peak: highest.peak.max(now.peak) };
+    }
+    highest
+}
+
+fn of_setup(setup: &Setup) -> Demand {
+    let of_replica = |name: &String| {
+        let own = setup.of_replica(name);
+        // Count no connections for an unknown strategy. The replica reports that error when it fails to start.
+        let for_lock = strategies::dispatch(&own.strategy, CountSessions(&own)).unwrap_or(0);
+        let (for_ledger, for_audit) = (usize::from(own.sink == SinkName::Ledger), 1);
+        setup.catalog().len() * (for_lock + for_ledger) + for_audit
+    };
+    let required = PER_RUN + setup.replicas.iter().map(of_replica).sum::<usize>();
+    // The bank needs one connection per payment, and a second one if it checks the current epoch.
+    let per_effect = match setup.sink {
+        SinkName::Bank => 1 + usize::from(setup.guard.contains(&Guard::CurrentEpoch)),
+        SinkName::Ledger => 0,
+    };
+    Demand { required, peak: required + per_effect * setup.replicas.len() }
+}
+
+/// Counts the Postgres connections that a lock strategy opens.
+struct CountSessions<'a>(&'a Setup);
+
+impl Visitor for CountSessions<'_> {
+    type Out = usize;
+
+    fn visit<S: Strategy>(self, mutant: Option<&'static str>) -> usize {
+        S::new(self.0, mutant, "").sessions().iter().filter(|session| session.to == Endpoint::Postgres).count()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn demand_of_a_scenario_is_that_of_its_largest_setup() {
+        let text = r#"
+            name = "grows"
+            title = "Grows and shrinks"
+            [setup]
+            strategy = "none"
+            replicas = ["A"]
+            [[step]]
+            add = "B"
+            [[step]]
+            set = { strategy = "pg-lease" }
+            [[step]]
+            remove = "B"
+        "#;
+        let scenario = Scenario::parse(text).unwrap();
+        assert_eq!(of_setup(&scenario.setup), Demand { required: 6, peak: 7 });
+        assert_eq!(of_scenario(&scenario), Demand { required: 13, peak: 15 });
+    }
+}

@@ -1,0 +1,203 @@
+//! The actions (moves) that a learner has performed in a live session. The list is used for undo, and for building a
+//! shareable URL that replays the moves. This module only stores and encodes the list.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use locks::action::{Action, Advance};
+use locks::ids::Gate;
+use locks::machine::{LockState, Outcome};
+use locks::setup::{Gated, Setup};
+use scenario::{Expect, LIMIT_MS, Scenario, Step};
+
+use super::state::RunState;
+
+/// The maximum number of actions in a URL that replays a session.
+const MAX_MOVES: usize = 200;
+
+/// The learner's actions since the run began or was last reset.
+#[derive(Clone, Debug)]
+pub struct Decisions {
+    /// The set-up before the learner's first action.
+    pub from: Setup,
+    /// The learner's actions, oldest first.
+    pub made: Vec<Decision>,
+}
+
+#[derive(Clone, Debug)]
+pub struct Decision {
+    pub action: Action,
+    /// The state of the run just before the action.
+    pub before: Position,
+    /// The learner's thinking time: from the end of the previous action to the start of this one.
+    pub thinking_time: Duration,
+    /// How long the action took.
+    pub took: Duration,
+}
+
+/// The state that a replay waits for before it repeats an action. It records the breakpoint of each waiting replica,
+/// and whether the lock of the latest slot has expired.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Position {
+    replicas: BTreeMap<String, Vec<AttemptPosition>>,
+    expired: bool,
+}
+
+/// The breakpoints at which a lock attempt is stopped, and the attempt's outcome if it has finished.
+type AttemptPosition = (Vec<Gate>, Option<Outcome>);
+
+impl Position {
+    pub fn of(run: &RunState) -> Position {
+        let at_rest = run.replicas.iter().filter(|(_, replica)| replica.is_ready() && replica.is_idle());
+        let replicas = at_rest.map(|(name, replica)| {
+            let waits = replica.attempts.values().map(|one| {
+                let gates = one.at.iter().map(|(gate, _)| gate.clone()).collect();
+                (gates, one.progress.outcome())
+            });
+            (name.clone(), waits.collect())
+        });
+        let lock = run.latest_lock.as_ref().and_then(|lock| run.locks.get(lock));
+        Position { replicas: replicas.collect(), expired: lock.is_some_and(|lock| lock.state == LockState::Expired) }
+    }
+
+    /// Whether the run, whose current state is `now`, has reached this recorded state.
+    pub fn is_reached(&self, now: &Position) -> bool {
+        self.lagging(now).next().is_none() && (now.expired || !self.expired)
+    }
+
+    /// The replicas that, in state `now`, are not yet stopped at their recorded breakpoints.
+    pub fn lagging<'a>(&'a self, now: &'a Position) -> impl Iterator<Item = &'a str> {
+        let lagging = self.replicas.iter().filter(|(name, waits)| now.replicas.get(*name) != Some(waits));
+        lagging.map(|(name, _)| name.as_str())
+    }
+}
+
+impl Decisions {
+    pub fn new(from: Setup) -> Decisions {
+        Decisions { from, made: Vec::new() }
+    }
+
+    /// Builds a relative URL that replays the learner's moves.
+    pub fn address(&self) -> String {
+        let setup = scenario(self.from.clone(), Vec::new()).to_toml();
+        let setup = setup.split_once("[setup]\n").map_or("", |(_, setup)| setup).trim_end();
+        let moves: Vec<String> = self.made.iter().map(|decision| short_form(&decision.action)).collect();
+        format!("/lab/moves?setup={}&do={}", url_encode(setup), url_encode(&moves.join("; ")))
+    }
+}
+
+/// Parses the set-up and the moves of a URL made by [`Decisions::address`], and validates them like a scenario file.
+pub fn parse_address(setup: &str, moves: &str) -> Result<(Setup, Vec<Action>), String> {
+    let mut text = format!("name = \"moves\"\ntitle = \"Moves\"\n\n[setup]\n{setup}\n");
+    let words: Vec<&str> = moves.split(';').map(str::trim).filter(|word| !word.is_empty()).collect();
+    if words.is_empty() || words.len() > MAX_MOVES {
+        return Err(format!("The URL must list 1 to {MAX_MOVES} moves to replay, but it lists {}.", words.len()));
+    }
+    for word in words {
+        let is_name = word.chars().all(|letter| letter.is_alphanumeric());
+        let line = if is_name { format!("advance = {{ replica = \"{word}\" }}") } else { word.to_owned() };
+        text.push_str(&format!("\n[[step]]\n{line}\n"));
+    }
+    let scenario = Scenario::parse(&text).map_err(|problems| {
+        let texts = problems.iter().map(|problem| format!("{} (allowed: {})", problem.what, problem.allowed));
+        texts.collect::<Vec<_>>().join("; ")
+    })?;
+    if scenario.setup.gated == Gated::No || scenario.setup.cron {
+        return Err(
+            "Moves can only be replayed in step-by-step mode: set `gated = true` and `cron = false`.".to_owned()
+        );
+    }
+    if scenario.setup.replicas.len() > Setup::MAX_LIVE_REPLICAS {
+        return Err(format!("A lab can have {} replicas at most.", Setup::MAX_LIVE_REPLICAS));
+    }
+    Ok((scenario.setup, scenario.steps.into_iter().map(|step| step.action).collect()))
+}
+
+/// Formats an action for a URL. An action that steps one replica to its next breakpoint is written as just the
+/// replica's name.
+pub fn short_form(action: &Action) -> String {
+    match action {
+        Action::Advance(Advance { replica, until: None, .. }) if replica.len() == 1 => replica[0].clone(),
+        // Reset `limit_ms` to its default, so that the text does not depend on the action's timeout.
+        Action::Advance(advance) => scenario::action::to_toml_inline(&Action::Advance(Advance { limit_ms: LIMIT_MS, ..advance.clone() })),
+        action => scenario::action::to_toml_inline(action),
+    }
+}
+
+fn scenario(setup: Setup, steps: Vec<Step>) -> Scenario {
+    let (name, title) = ("moves".to_owned(), "Moves".to_owned());
+    Scenario { name, title, timed: false, setup, steps, expect: Expect::default(), homework: None }
+}
+
+/// Percent-encodes text for a URL query string.
+fn url_encode(text: &str) -> String {
+    let byte = |byte: u8| match byte {
+        b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'-' | b'.' | b'_' => char::from(byte).to_string(),
+        b' ' => "+".to_owned(),
+        byte => format!("%{byte:02X}"),
+    };
+    text.bytes().map(byte).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use locks::action::Fire;
+
+    use super::*;
+
+    fn step(name: &str) -> Action {
+        Action::Advance(Advance { replica: vec![name.to_owned()], until: None, limit_ms: 2500 })
+    }
+
+    fn made(actions: &[Action]) -> Vec<Decision> {
+        let (before, thinking_time, took) = (Position::default(), Duration::ZERO, Duration::ZERO);
+        let of = |action: &Action| Decision { action: action.clone(), before: before.clone(), thinking_time, took };
+        actions.iter().map(of).collect()
+    }
+
+    #[test]
+    fn a_url_parses_back_to_the_same_moves() {
+        let mut from = Setup { strategy: "redis-set-nx/look-then-take".into(), ..Setup::default() };
+        from.gated = Gated::Yes(vec!["look".parse().unwrap()]);
+        from.replicas = vec!["A".to_owned(), "B".to_owned()];
+        from.lease_ms = 600_000;
+        let fire = Action::Fire(Fire { schedule: "settle-invoices".to_owned(), to: None, again: false });
+        let actions = [fire, step("A"), step("B"), Action::Pause(vec!["A".to_owned()]), Action::Elapse { ms: 600_000 }];
+        let address = Decisions { from: from.clone(), made: made(&actions) }.address();
+        let text = address.replace('+', " ");
+        let mut bytes = Vec::new();
+        let mut rest = text.as_bytes();
+        while let Some((first, after)) = rest.split_first() {
+            rest = match first {
+                b'%' => {
+                    bytes.push(u8::from_str_radix(std::str::from_utf8(&after[..2]).unwrap(), 16).unwrap());
+                    &after[2..]
+                }
+                _ => {
+                    bytes.push(*first);
+                    after
+                }
+            };
+        }
+        let text = String::from_utf8(bytes).unwrap();
+        let (setup, moves) = text.strip_prefix("/lab/moves?setup=").unwrap().split_once("&do=").unwrap();
+        assert!(moves.contains("; A; B; pause = \"A\"; "), "{moves}");
+        let (read_setup, read_actions) = parse_address(setup, moves).unwrap();
+        assert_eq!(read_setup, from);
+        let words = |actions: &[Action]| actions.iter().map(short_form).collect::<Vec<_>>();
+        assert_eq!(words(&read_actions), words(&actions));
+    }
+
+    #[test]
+    fn an_invalid_url_is_refused_with_a_reason() {
+        for (setup, moves, expected) in [
+            ("", "", "1 to"),
+            ("replicas = [\"A\"]", "fire = { schedule = \"settle-invoices\" }; Z", "Z"),
+            ("gated = false", "fire = { schedule = \"settle-invoices\" }", "gated"),
+            ("", "dance = \"A\"", "dance"),
+        ] {
+            let error = parse_address(setup, moves).unwrap_err();
+            assert!(error.contains(expected), "{setup} {moves}: {error}");
+        }
+    }
+}

@@ -1,0 +1,460 @@
+//! The environment of one run: its stores, the bank service, the replica processes, the proxies between them, the
+//! observer that reads the stores, and the event log. [`Environment::open`] starts them, and [`Environment::end`] stops
+//! them.
+//!
+//! Scenario files and live sessions use the same environment, and change it through the `actions` module. They differ
+//! only in who chooses the next action: the file or the learner.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Deref;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use locks::action;
+use locks::event::{Blame, EndReason, Fault, Kind, Problem, ProcessName, ProcessState, Schedule, Source};
+use locks::ids::{AttemptId, Endpoint, LockName, Slot};
+use locks::setup::{Setup, StrategyName};
+use locks::strategy;
+use scenario::cron::timetable::parse_time;
+use tokio::sync::mpsc;
+use tokio::task::JoinSet;
+
+use super::aliases::Aliases;
+use super::error::ActError;
+use super::faults::ActiveFaults;
+use super::log::{Log, Recorder, RunId, new_run_id};
+use super::log_writers::LogWriters;
+use super::observer::Observer;
+use super::redis_pair;
+use super::replicas::Replicas;
+use super::state_watch::StateWatch;
+use super::store_faults::Stores;
+use super::traffic::Traffic;
+use super::{catalog, connections, coordinators, postgres_pair, redis_nodes};
+use crate::arena::Arena;
+use crate::arena::budget::Reservation;
+use crate::bank::Bank;
+use crate::lab::Lab;
+use crate::link::{LinkError, Links};
+use crate::protocol::control::Control;
+
+/// How long a replica may take to set its clocks.
+const CLOCK_LIMIT: Duration = Duration::from_secs(5);
+
+/// The name of the `redis-set-nx` variant that waits until the Redis replica has acknowledged the write of the lock.
+const WAITS_FOR_REPLICA: &str = "wait-1";
+
+/// Describes the run to start.
+#[derive(Clone, Debug)]
+pub struct Plan {
+    pub name: String,
+    /// A human-readable, one-line description of the run.
+    pub title: String,
+    /// Identifies the lesson step, exercise or comparison matrix cell that started the run.
+    pub tag: Option<String>,
+    /// The SHA-256 of the scenario's TOML, in hexadecimal.
+    pub script: String,
+    pub setup: Setup,
+    /// The numbers of the Redis nodes that start as a primary with a Redis replica.
+    pub pairs: BTreeSet<u8>,
+    /// Whether the run is a live session.
+    pub live: bool,
+}
+
+/// A handle to a run's stores, replicas, proxies and event log. Cheap to clone.
+#[derive(Clone)]
+pub struct Environment(Arc<EnvironmentParts>);
+
+/// The parts of an environment. `Environment` dereferences to this type.
+pub struct EnvironmentParts {
+    /// Appends events to the log.
+    pub recorder: Recorder,
+    /// The current state of the run, computed from the log.
+    pub state_watch: Arc<StateWatch>,
+    /// The Postgres and the Redis nodes of this run.
+    pub arena: Arc<Arena>,
+    /// The proxies between replicas and stores, where connections can be cut and delayed.
+    pub links: Links,
+    /// The HTTP service to which jobs send their payments.
+    pub bank: Bank,
+    /// Reads locks and rows directly from the stores.
+    pub observer: Arc<Observer>,
+    /// Pauses, kills and starts the processes of the stores.
+    pub stores: Arc<Stores>,
+    /// Starts, pauses and kills the replica processes.
+    pub replicas: Replicas,
+    /// The connections to Postgres that this run may open.
+    pub(super) reservation: Reservation,
+    traffic: Arc<Traffic>,
+    plan: Plan,
+    state: Mutex<MutableState>,
+    log_writers: LogWriters,
+}
+
+/// The part of a run's environment that changes as scenario steps or the learner's clicks are executed.
+pub struct MutableState {
+    /// The id of the current log segment.
+    pub id: RunId,
+    pub setup: Setup,
+    pub catalog: Vec<Schedule>,
+    /// For each killed replica: when it was killed, in Unix milliseconds, and which cron schedules existed then. The
+    /// time is simulated time if the scenario sets the clock.
+    pub killed: BTreeMap<String, (i64, Vec<Schedule>)>,
+    /// The latest fired slot of each schedule.
+    pub fired: BTreeMap<String, Slot>,
+    /// The fire time of the newest slot, in Unix milliseconds. Keeps the fire times of new slots unique.
+    pub newest_fire_ms: i64,
+    /// For each attempt, the number of the latest breakpoint hit from which it was told to resume.
+    pub passed: BTreeMap<AttemptId, u64>,
+    /// Offsets of the replicas' wall clocks in milliseconds. Replicas without an entry use the machine's time.
+    pub clocks: BTreeMap<String, i64>,
+    /// The total time by which `elapse` actions have advanced the replicas' lease clocks.
+    pub elapsed_ms: u64,
+    /// Maps the replica names that the scenario uses to the replicas that currently stand for them.
+    pub aliases: Aliases,
+    /// Which of etcd and ZooKeeper the run has needed so far.
+    pub coordinators: BTreeSet<Endpoint>,
+    faults: ActiveFaults,
+}
+
+impl MutableState {
+    fn new(id: RunId, setup: Setup, catalog: Vec<Schedule>) -> MutableState {
+        MutableState {
+            id,
+            setup,
+            catalog,
+            fired: BTreeMap::new(),
+            killed: BTreeMap::new(),
+            newest_fire_ms: 0,
+            passed: BTreeMap::new(),
+            clocks: BTreeMap::new(),
+            elapsed_ms: 0,
+            aliases: Aliases::default(),
+            coordinators: BTreeSet::new(),
+            faults: ActiveFaults::default(),
+        }
+    }
+}
+
+impl Deref for Environment {
+    type Target = EnvironmentParts;
+    fn deref(&self) -> &EnvironmentParts {
+        &self.0
+    }
+}
+
+impl Environment {
+    /// Starts everything that the run needs, logs the `began` event, and returns when all replicas are ready.
+    pub async fn open(lab: &Lab, plan: Plan) -> Result<Environment, ActError> {
+        let reservation = lab.new_reservation();
+        connections::reserve(&reservation, &plan.setup).await?;
+        Environment::open_reserved(lab, plan, reservation).await
+    }
+
+    /// Like [`Environment::open`], for a run whose Postgres connections are already reserved.
+    pub(super) async fn open_reserved(
+        lab: &Lab,
+        mut plan: Plan,
+        reservation: Reservation,
+    ) -> Result<Environment, ActError> {
+        let own_locks = crate::own::all(lab);
+        plan.setup.own_locks = own_locks.iter().map(|lock| (lock.name.clone(), lock.profile.clone())).collect();
+        super::adapters::check(&plan.setup)?;
+        let arena = lab.arena_with_nodes(&plan.setup.node, redis_nodes::used_by(&plan.setup));
+        let arena = Arc::new(arena.await.map_err(ActError::arena)?);
+        check_observable(&arena, &plan.setup)?;
+        let recorder = Recorder::default();
+        let state_watch = Arc::new(StateWatch::new(recorder.clone()));
+        let traffic = Arc::new(Traffic::new(recorder.clone()));
+        let (id, setup) = (new_run_id(), plan.setup.clone());
+
+        let (effect_sender, effects) = mpsc::unbounded_channel();
+        let (observer, bank) = tokio::join!(
+            Observer::start(&arena, recorder.clone(), state_watch.clone()),
+            Bank::start(arena.postgres_options(), &setup.guard, effect_sender),
+        );
+        let (observer, bank) = (Arc::new(observer.map_err(ActError::lab)?), bank.map_err(ActError::lab)?);
+        let catalog = catalog::with_cadence(setup.catalog(), setup.every_s);
+        recorder.note(began(&id, &plan, &setup, &catalog));
+        if let Some(time) = &setup.start_time {
+            recorder.note(Kind::TimeSet { time_ms: parse_time(time).map_err(ActError::lab)? });
+        }
+        for text in arena.advice().iter().cloned() {
+            recorder.note(Kind::Trouble { problem: Problem { whose: Blame::Yours, text } });
+        }
+        observer.write_catalog(&catalog).await?;
+
+        let (message_sender, messages) = mpsc::unbounded_channel();
+        let upstream = |endpoint| arena.upstream(endpoint).unwrap_or_else(|| bank.address().into());
+        let links = Links::start(upstream, message_sender).map_err(ActError::lab)?;
+        let log_writers = LogWriters::spawn(messages, effects, &recorder, &traffic, &observer);
+        let stores = Stores::begin(arena.clone(), links.clone(), recorder.clone(), state_watch.clone()).await;
+        let stores = Arc::new(stores);
+        let replicas = Replicas::new(
+            arena.clone(),
+            links.clone(),
+            stores.clone(),
+            recorder.clone(),
+            state_watch.clone(),
+            traffic.clone(),
+            own_locks.iter().map(|lock| (lock.name.clone(), lock.program.clone())).collect(),
+        );
+        let state = Mutex::new(MutableState::new(id, setup.clone(), catalog));
+        let env = Environment(Arc::new(EnvironmentParts {
+            recorder,
+            state_watch,
+            arena,
+            links,
+            bank,
+            observer,
+            stores,
+            replicas,
+            reservation,
+            traffic,
+            plan,
+            state,
+            log_writers,
+        }));
+        match env.start_processes(&setup).await {
+            Ok(()) => Ok(env),
+            Err(error) => {
+                env.end(EndReason::LabFailed).await;
+                Err(error)
+            }
+        }
+    }
+
+    async fn start_processes(&self, setup: &Setup) -> Result<(), ActError> {
+        for node in self.plan.pairs.iter().copied().chain(replicated_node(setup)) {
+            redis_pair::ready(self, node).await?;
+        }
+        coordinators::ready_for(self, setup).await?;
+        postgres_pair::ready_for(self, setup).await?;
+        self.start_replicas(setup).await
+    }
+
+    /// Starts all replicas of a set-up and returns when they are ready.
+    pub async fn start_replicas(&self, setup: &Setup) -> Result<(), ActError> {
+        let mut starting = JoinSet::new();
+        for name in setup.replicas.clone() {
+            let (env, setup) = (self.clone(), setup.clone());
+            starting.spawn(async move { env.replicas.start(&name, &setup).await });
+        }
+        while let Some(started) = starting.join_next().await {
+            started.map_err(ActError::lab)??;
+        }
+        Ok(())
+    }
+
+    /// Stops all processes, logs their pending events and then `ended`, and removes the run's stores.
+    pub async fn end(&self, why: EndReason) {
+        self.stores.end();
+        self.replicas.end().await;
+        self.bank.close().await;
+        if let Err(error) = self.observer.flush_notices().await {
+            tracing::warn!(%error, "the event log may be missing the run's last changes to Postgres rows");
+        }
+        self.log_writers.finish().await;
+        self.traffic.flush();
+        self.observer.close().await;
+        self.recorder.note(Kind::Ended { why });
+        self.arena.close().await;
+        self.reservation.release();
+    }
+}
+
+impl EnvironmentParts {
+    /// Locks the mutable state. Do not hold the guard across an await.
+    pub fn state(&self) -> MutexGuard<'_, MutableState> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Whether the run is a live session rather than a scenario file.
+    pub fn is_live(&self) -> bool {
+        self.plan.live
+    }
+
+    /// Returns the name of the lock for `slot`, which depends on the lock strategy. Uses the strategy of `replica` if
+    /// one is given, and the run's strategy otherwise.
+    pub fn lock_of(&self, slot: &Slot, replica: Option<&str>) -> Result<LockName, ActError> {
+        let state = self.state();
+        let name = match replica {
+            Some(replica) => state.setup.of_replica(replica).strategy,
+            None => state.setup.strategy.clone(),
+        };
+        let (info, _) = strategy::find(&name).map_err(|error| ActError::BadValue(error.to_string()))?;
+        Ok(info.scope.lock_of(slot))
+    }
+
+    /// Returns the lock of the most recently fired slot. Fails if no slot has fired, or if the lock's key is unknown.
+    pub fn observed_lock(&self) -> Result<LockName, ActError> {
+        match self.state_watch.look(|run| (run.lock_at, run.latest_lock.clone())) {
+            (strategy::LockAt::Hidden, _) => Err(ActError::NotApplicable(
+                "this step needs the lock's Redis key, but the lock adapter's `hello` reply named no usable key",
+            )),
+            (_, lock) => lock.ok_or(ActError::NothingFired),
+        }
+    }
+
+    /// Records that a fault has begun, unless the same fault is already active.
+    pub fn begin_fault(&self, what: Fault, at_us: u64, until_us: Option<u64>) {
+        let begun = self.state().faults.begin(&what);
+        if let Some(fault) = begun {
+            self.recorder.record(at_us, until_us, Source::Runner, Kind::FaultBegan { fault, what });
+        }
+    }
+
+    /// Whether an active fault targets this replica specifically.
+    pub fn has_fault_on(&self, name: &str) -> bool {
+        self.state().faults.open().iter().any(|(_, open)| open.replica() == Some(name))
+    }
+
+    pub fn has_fault(&self, what: &Fault) -> bool {
+        self.state().faults.open().iter().any(|(_, open)| open == what)
+    }
+
+    /// Ends all active faults that match, and records their ends.
+    pub fn end_faults(&self, matches: impl Fn(&Fault) -> bool) {
+        let ended = self.state().faults.end(matches);
+        for (fault, what) in ended {
+            self.recorder.note(Kind::FaultEnded { fault, what });
+        }
+    }
+
+    /// Fails if there is no such replica. The replica need not be running.
+    pub fn check_known(&self, name: &str) -> Result<(), ActError> {
+        let known_names = self.replicas.names();
+        if known_names.iter().any(|known| known == name) {
+            return Ok(());
+        }
+        Err(ActError::NoReplica { name: name.to_owned(), known_names })
+    }
+
+    /// Fails if the replica is unknown or its process has exited. A paused replica passes the check.
+    pub fn check_not_gone(&self, name: &str) -> Result<(), ActError> {
+        self.check_known(name)?;
+        if self.is_gone(name) { Err(ActError::NotRunning { name: name.to_owned() }) } else { Ok(()) }
+    }
+
+    /// Fails if the replica is not running or is paused.
+    pub fn check_runs(&self, name: &str) -> Result<(), ActError> {
+        self.check_not_gone(name)?;
+        if self.is_paused(name) { Err(ActError::Paused { name: name.to_owned() }) } else { Ok(()) }
+    }
+
+    pub fn is_gone(&self, name: &str) -> bool {
+        self.process(name) == Some(ProcessState::Gone)
+    }
+
+    pub fn is_paused(&self, name: &str) -> bool {
+        self.process(name) == Some(ProcessState::Stopped)
+    }
+
+    fn process(&self, name: &str) -> Option<ProcessState> {
+        self.state_watch.look(|run| run.replicas.get(name)?.process)
+    }
+
+    /// Calls `act` with the replica name and the endpoint of each proxy that `links` selects.
+    pub fn each_link(
+        &self,
+        links: &action::Links,
+        mut act: impl FnMut(&str, Endpoint) -> Result<(), LinkError>,
+    ) -> Result<(), ActError> {
+        for replica in &links.replica {
+            self.check_known(replica)?;
+        }
+        links.each().iter().try_for_each(|(name, endpoint)| act(name, *endpoint).map_err(ActError::lab))
+    }
+
+    /// Sends a replica its clock offsets, if any, and waits until it has applied them. Does not wait for a paused or
+    /// starting replica. Such a replica handles control messages in order, so it still applies the offsets in time.
+    pub async fn sync_clocks(&self, name: &str) -> Result<(), ActError> {
+        let (shift, elapsed_ms) = {
+            let state = self.state();
+            (state.clocks.get(name).copied(), state.elapsed_ms)
+        };
+        if let Some(shift_ms) = shift {
+            self.replicas.send_control(name, Control::Clock { shift_ms })?;
+        }
+        if elapsed_ms > 0 {
+            self.replicas.send_control(name, Control::Elapsed { elapsed_ms })?;
+        }
+        let applied = self.state_watch.until(CLOCK_LIMIT, |run| {
+            let Some(replica) = run.replicas.get(name).filter(|replica| replica.runs() && replica.is_ready()) else {
+                return Some(());
+            };
+            let (shown_ms, moved_ms) = replica.clocks;
+            (shift.is_none_or(|shift_ms| shift_ms == shown_ms) && moved_ms == elapsed_ms).then_some(())
+        });
+        applied.await.ok_or_else(|| {
+            ActError::Inconclusive(format!(
+                "replica {name} did not confirm the change of its clocks within {CLOCK_LIMIT:?}"
+            ))
+        })
+    }
+
+    /// Ends the current log segment and starts a new one, which begins with the current set-up, processes and faults.
+    pub fn new_segment(&self) -> (RunId, Arc<Log>) {
+        let id = new_run_id();
+        let mut state = self.state();
+        let mut first = vec![began(&id, &self.plan, &state.setup, &state.catalog)];
+        first.extend(self.replicas.alive().into_iter().map(|(name, pid, incarnation)| Kind::Process {
+            state: if self.is_paused(&name) { ProcessState::Stopped } else { ProcessState::Started },
+            process: ProcessName::Replica(name),
+            pid,
+            incarnation,
+        }));
+        first.extend(self.stores.process_events());
+        let faults = state.faults.open().iter();
+        first.extend(faults.map(|(fault, what)| Kind::FaultBegan { fault: *fault, what: what.clone() }));
+        state.id.clone_from(&id);
+        let log = self.recorder.new_segment(Kind::Ended { why: EndReason::Segment }, first);
+        for (name, _, incarnation) in self.replicas.alive() {
+            if let Some(catalog) = self
+                .state_watch
+                .look(|run| Some(run.replicas.get(&name)?.catalog.clone()))
+                .filter(|catalog| !catalog.is_empty())
+            {
+                self.recorder.record(
+                    crate::clock::now_us(),
+                    None,
+                    Source::Replica { name, incarnation },
+                    Kind::CatalogBound { catalog },
+                );
+            }
+        }
+        (id, log)
+    }
+}
+
+fn began(id: &str, plan: &Plan, setup: &Setup, catalog: &[Schedule]) -> Kind {
+    Kind::Began {
+        run: id.to_owned(),
+        name: plan.name.clone(),
+        title: plan.title.clone(),
+        tag: plan.tag.clone(),
+        script: plan.script.clone(),
+        wall_ms: chrono::Utc::now().timestamp_millis(),
+        setup: Box::new(setup.clone()),
+        catalog: catalog.to_vec(),
+    }
+}
+
+/// Returns the Redis node that needs a standby, or `None` if no strategy in `setup` waits for replication.
+pub fn replicated_node(setup: &Setup) -> Option<u8> {
+    let own = setup.replica.values().filter_map(|own| own.strategy.as_ref());
+    let wants = |name: &StrategyName| name.mutant.as_deref() == Some(WAITS_FOR_REPLICA);
+    own.chain([&setup.strategy]).any(wants).then_some(1)
+}
+
+/// Refuses a Redis-based strategy if the shared Redis nodes send no keyspace notifications. Without them, the observer
+/// would miss lock changes and the verdict would be wrong.
+pub(super) fn check_observable(arena: &Arena, setup: &Setup) -> Result<(), ActError> {
+    let own = setup.replica.values().filter_map(|replica| replica.strategy.as_ref());
+    let mut infos = own.chain([&setup.strategy]).filter_map(|name| strategy::info(&name.strategy));
+    let uses_redis = infos.any(|info| info.uses.iter().any(|endpoint| matches!(endpoint, Endpoint::Redis(_))));
+    match arena.why_unobservable() {
+        Some(why) if uses_redis => Err(ActError::BadValue(why.to_owned())),
+        _ => Ok(()),
+    }
+}

@@ -1,0 +1,263 @@
+//! Exports and imports a run as one JSON file with its scenario, event log and verdict. Imported files are untrusted,
+//! so the log must be complete and within size limits, and the verdict is recomputed.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use locks::event::{Event, Kind};
+use locks::judge::{Judge, Verdict};
+use locks::setup::Setup;
+use scenario::Scenario;
+use serde::{Deserialize, Serialize};
+
+use super::log::RunId;
+
+/// The version of the file format. No other version can be read.
+pub const FORMAT: &str = "aegis-run/1";
+
+/// The highest event timestamp that an import accepts, in microseconds (more than a century).
+const MAX_US: u64 = 1 << 52;
+/// The latest start time of an imported run, in Unix milliseconds: the end of the year 9999.
+const MAX_WALL_MS: i64 = 253_402_300_799_000;
+
+/// The maximum number of events in an imported run. Real runs stay below this limit.
+const MAX_EVENTS: usize = 60_000;
+/// The maximum number of attempts in an imported run. Real runs stay below this limit.
+const MAX_ATTEMPTS: usize = 20_000;
+/// The maximum number of schedules in an imported run. Real runs stay below this limit.
+const MAX_SCHEDULES: usize = 50;
+/// Longest allowed name or title, in characters.
+const MAX_TEXT: usize = 200;
+
+/// The contents of an exported run file.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Export {
+    /// The version of the file format. Must equal [`FORMAT`].
+    pub format: String,
+    /// The scenario that was run. For a live session, it is reconstructed from the log.
+    pub scenario: Scenario,
+    /// The complete log.
+    pub events: Vec<Arc<Event>>,
+    pub verdict: Verdict,
+}
+
+/// Why a file cannot be imported.
+#[derive(Debug, thiserror::Error)]
+pub enum ImportError {
+    #[error(
+        "the file is not an exported run, because {}. Export the run from its page, or with `aegis run --record`",
+        crate::text::json_problem(.0)
+    )]
+    Shape(#[from] serde_json::Error),
+    #[error("this run has the file format {0:?}, but only {FORMAT:?} can be read")]
+    Format(String),
+    #[error("the event log of this run is invalid: {0}")]
+    Log(&'static str),
+}
+
+impl Export {
+    pub fn new(scenario: Scenario, events: Vec<Arc<Event>>) -> Export {
+        let verdict = judged(&events);
+        Export { format: FORMAT.to_owned(), scenario, events, verdict }
+    }
+
+    pub fn to_json(&self) -> Result<String, serde_json::Error> {
+        serde_json::to_string(self)
+    }
+
+    /// Parses and validates an exported run, and recomputes its verdict.
+    pub fn read(json: &[u8]) -> Result<Export, ImportError> {
+        let mut export: Export = crate::text::from_json(json)?;
+        if export.format != FORMAT {
+            return Err(ImportError::Format(export.format));
+        }
+        if export.events.iter().zip(1..).any(|(event, seq)| event.seq != seq) {
+            return Err(ImportError::Log("its event numbers have gaps"));
+        }
+        if !export.events.first().is_some_and(|event| matches!(event.kind, Kind::Began { .. })) {
+            return Err(ImportError::Log("the first event is not `began`"));
+        }
+        if !export.events.last().is_some_and(|event| matches!(event.kind, Kind::Ended { .. })) {
+            return Err(ImportError::Log("the last event is not `ended`"));
+        }
+        if export.events.iter().any(|event| event.at_us > MAX_US || event.until_us.is_some_and(|us| us > MAX_US)) {
+            return Err(ImportError::Log("some event times are out of range"));
+        }
+        let replica = |event: &'_ Arc<Event>| event.replica().map(str::to_owned);
+        if export.events.iter().filter_map(replica).collect::<BTreeSet<_>>().len() > Setup::MAX_REPLICAS {
+            return Err(ImportError::Log("the log has more replicas than the lab supports"));
+        }
+        export.check_size()?;
+        let mut judge = Judge::default();
+        for event in &export.events {
+            judge.push(event);
+            if judge.attempts() > MAX_ATTEMPTS {
+                return Err(ImportError::Log("the log has more attempts than the lab supports"));
+            }
+        }
+        export.verdict = judge.verdict();
+        Ok(export)
+    }
+
+    /// Rejects logs that are too large to display or to check for violations.
+    fn check_size(&self) -> Result<(), ImportError> {
+        if self.events.len() > MAX_EVENTS {
+            return Err(ImportError::Log("the log has more events than the lab supports"));
+        }
+        for event in &self.events {
+            match &event.kind {
+                Kind::Began { name, title, setup, catalog, .. } => {
+                    if setup.replicas.len() > Setup::MAX_REPLICAS || catalog.len() > MAX_SCHEDULES {
+                        return Err(ImportError::Log(
+                            "the set-up has more replicas or schedules than the lab supports",
+                        ));
+                    }
+                    if [name, title].into_iter().chain(&setup.replicas).any(|text| text.chars().count() > MAX_TEXT) {
+                        return Err(ImportError::Log("the run's name, its title or a replica's name is too long"));
+                    }
+                }
+                Kind::CatalogChanged { catalog } if catalog.len() > MAX_SCHEDULES => {
+                    return Err(ImportError::Log("the catalog has more schedules than the lab supports"));
+                }
+                _ => {}
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the events, with the run id in the `began` event replaced by `id`.
+    pub fn with_run_id(self, id: RunId) -> Result<Vec<Arc<Event>>, ImportError> {
+        let mut events = self.events;
+        let first = events.first_mut().ok_or(ImportError::Log("the log has no events"))?;
+        let first = Arc::make_mut(first);
+        let Kind::Began { run, wall_ms, .. } = &mut first.kind else {
+            return Err(ImportError::Log("the first event is not `began`"));
+        };
+        if !(0..MAX_WALL_MS).contains(wall_ms) {
+            return Err(ImportError::Log("the run's start time is out of range"));
+        }
+        *run = id;
+        // Postgres cannot store the character NUL in text.
+        let text = serde_json::to_string(&first.kind)?;
+        if text.contains("\\u0000") {
+            return Err(ImportError::Log(
+                "the run's name, title or set-up contains a NUL character, which cannot be stored",
+            ));
+        }
+        Ok(events)
+    }
+}
+
+/// Computes the verdict on a log.
+pub fn judged(events: &[Arc<Event>]) -> Verdict {
+    let mut judge = Judge::default();
+    events.iter().for_each(|event| judge.push(event));
+    judge.verdict()
+}
+
+#[cfg(test)]
+mod tests {
+    use locks::event::{EndReason, Source};
+
+    use super::*;
+    use crate::run::script;
+
+    fn event(seq: u64, kind: Kind) -> Arc<Event> {
+        Arc::new(Event { seq, at_us: seq, until_us: None, source: Source::Runner, kind })
+    }
+
+    fn began() -> Kind {
+        Kind::Began {
+            run: "0".repeat(32),
+            name: "live".to_owned(),
+            title: "A live session".to_owned(),
+            tag: None,
+            script: String::new(),
+            wall_ms: 0,
+            setup: Box::new(Setup::live()),
+            catalog: Vec::new(),
+        }
+    }
+
+    fn export(events: Vec<Arc<Event>>) -> Vec<u8> {
+        Export::new(script::of_log(&events), events).to_json().unwrap().into_bytes()
+    }
+
+    /// Imports a log in which replica A enters its critical section `entered` times. Returns the import error, if any.
+    fn refusal(began: Kind, entered: u64) -> Option<String> {
+        let mut events = vec![event(1, began)];
+        for n in 1..=entered {
+            // Test the worst case: the verdict takes longest to compute if attempt numbers descend.
+            let attempt = format!("A.1.{}", entered - n + 1).parse().unwrap();
+            let kind = Kind::Entered { attempt, lock: "s".to_owned(), epoch: None };
+            let source = Source::Replica { name: "A".to_owned(), incarnation: 1 };
+            events.push(Arc::new(Event { seq: n + 1, at_us: n, until_us: None, source, kind }));
+        }
+        events.push(event(entered + 2, Kind::Ended { why: EndReason::Done }));
+        let scenario = script::of_log(&[event(1, self::began())]);
+        let verdict = judged(&[]);
+        let json = serde_json::to_vec(&Export { format: FORMAT.to_owned(), scenario, events, verdict }).unwrap();
+        Export::read(&json).err().map(|error| error.to_string())
+    }
+
+    #[test]
+    fn a_log_that_is_larger_than_a_lab_can_write_is_refused() {
+        assert_eq!(refusal(began(), 3000), None);
+        assert!(refusal(began(), MAX_ATTEMPTS as u64 + 1).unwrap().contains("more attempts"));
+        assert!(refusal(began(), MAX_EVENTS as u64).unwrap().contains("more events"));
+        let with = |change: fn(&mut Setup, &mut String)| {
+            let Kind::Began { run, name, mut title, tag, script, wall_ms, mut setup, catalog } = began() else {
+                unreachable!()
+            };
+            change(&mut setup, &mut title);
+            refusal(Kind::Began { run, name, title, tag, script, wall_ms, setup, catalog }, 1)
+        };
+        assert!(with(|_, title| *title = "x".repeat(MAX_TEXT + 1)).unwrap().contains("too long"));
+        let crowd = with(|setup, _| setup.replicas = (0..=Setup::MAX_REPLICAS).map(|n| format!("R{n}")).collect());
+        assert!(crowd.unwrap().contains("more replicas"));
+    }
+
+    #[test]
+    fn an_exported_run_can_be_imported() {
+        let events = vec![event(1, began()), event(2, Kind::Ended { why: EndReason::Done })];
+        assert_eq!(Export::read(&export(events.clone())).unwrap().events, events);
+    }
+
+    #[test]
+    fn an_incomplete_log_is_refused() {
+        let ended = || Kind::Ended { why: EndReason::Done };
+        for events in [
+            vec![event(1, began()), event(3, ended())],
+            vec![event(1, ended())],
+            vec![event(1, began()), event(2, Kind::Ready)],
+        ] {
+            assert!(matches!(Export::read(&export(events)), Err(ImportError::Log(_))));
+        }
+        assert!(matches!(Export::read(b"{}"), Err(ImportError::Shape(_))));
+    }
+
+    #[test]
+    fn a_run_of_more_replicas_than_a_lab_has_is_refused() {
+        let of = |replicas: u64| {
+            let ready = |seq| Event {
+                source: Source::Replica { name: format!("R{seq}"), incarnation: 1 },
+                ..(*event(seq, Kind::Ready)).clone()
+            };
+            let mut events = vec![event(1, began())];
+            events.extend((2..replicas + 2).map(|seq| Arc::new(ready(seq))));
+            events.push(event(replicas + 2, Kind::Ended { why: EndReason::Done }));
+            Export::read(&export(events))
+        };
+        assert!(of(Setup::MAX_REPLICAS as u64).is_ok());
+        assert!(matches!(of(Setup::MAX_REPLICAS as u64 + 1), Err(ImportError::Log(_))));
+    }
+
+    #[test]
+    fn the_run_on_the_start_page_can_be_read_and_has_two_effects_for_one_slot() {
+        let export = Export::read(include_bytes!("../../../../app/src/run/page/start/collision.json")).unwrap();
+        assert_eq!(export.scenario.name, "start-collision");
+        let certain = export.verdict.overlaps.iter().filter(|found| found.certain).count();
+        assert_eq!((certain, export.verdict.most_effects()), (1, 2));
+    }
+}

@@ -1,0 +1,61 @@
+//! Runs. A run executes a scenario on real stores and appends everything that happens to one event log. The judge
+//! computes the verdict from that log alone. Scenario files, live sessions and lesson steps all run this way.
+//!
+//! Start with [`environment`] (everything that a run needs) and [`runner`] (how a scenario file is run).
+//!
+//! | module | responsibility |
+//! |---|---|
+//! | [`environment`] | owns everything that a run needs |
+//! | [`faults`] | the active faults |
+//! | [`catalog`] | the schedules |
+//! | [`actions`] | executes the steps of a scenario and the clicks in the lab, one file per action |
+//! | [`runner`] | runs scenario files, for `aegis run` and other callers |
+//! | [`decisions`], [`undo`] | record the learner's actions, and undo the last one |
+//! | [`log`] | the event log in memory |
+//! | [`state`] | the current state of a run, computed from its log |
+//! | [`state_watch`] | waits until the run is in a given state |
+//! | [`replicas`], [`store_faults`] | starts, pauses and kills the processes of replicas and stores |
+//! | [`traffic`], [`correlate`] | log the replicas' events and network messages; match each message to its command |
+//! | `log_writers` | the tasks that log network messages and payments as they arrive |
+//! | [`observer`] | reads locks, keys and rows directly from the stores |
+//! | [`outsider`], [`keys`], [`backends`] | commands that are sent to a store by the lab, not by a replica |
+//! | `redis_nodes`, `coordinators` | start Redis nodes, etcd and ZooKeeper when the run first needs them |
+//! | [`redis_pair`] | a Redis node with a replica: replication and failover |
+//! | `connections` | how many connections to Postgres a run needs |
+//! | [`aliases`] | which replica a name in a scenario refers to |
+//! | [`script`] | turns the log of a run into a scenario that repeats it |
+//! | [`journal`], [`export`] | a run on disk while it goes on, and as one JSON file |
+//! | [`error`] | why an action failed |
+
+pub mod actions;
+pub mod adapters;
+pub mod aliases;
+pub mod backends;
+pub mod catalog;
+mod connections;
+mod coordinators;
+pub mod correlate;
+pub mod decisions;
+pub mod environment;
+pub mod error;
+pub mod export;
+pub mod faults;
+pub mod journal;
+pub mod keys;
+pub mod log;
+mod log_writers;
+pub mod observer;
+pub mod outsider;
+mod postgres_pair;
+mod redis_nodes;
+pub mod redis_pair;
+pub mod replicas;
+pub mod runner;
+pub mod script;
+pub mod state;
+pub mod state_watch;
+pub mod store_faults;
+pub mod traffic;
+pub mod undo;
+
+pub use error::ActError;

@@ -1,0 +1,232 @@
+//! Runs a scenario file: starts the stores and replicas, executes the steps in order, stops everything, and computes
+//! the verdict from the event log.
+//!
+//! After the last step, the run waits up to `end_limit_ms` until each lock attempt of a running replica has finished or
+//! stopped at a breakpoint. Attempts that are stopped at a breakpoint stay there.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use chrono_tz::Tz;
+use futures_util::future::BoxFuture;
+use locks::action::Action;
+use locks::event::{Blame, EndReason, Event, Kind};
+use locks::ids::Endpoint;
+use locks::judge::Verdict;
+use scenario::{Checked, Scenario};
+use sha2::{Digest, Sha256};
+use tokio_util::sync::CancellationToken;
+
+use super::environment::{Environment, Plan};
+use super::error::ActError;
+use super::export::judged;
+use super::{actions, connections};
+use crate::lab::Lab;
+
+/// The outcome of a run. Only `Held` and `Failed` are test results. The others mean that the test did not complete.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Outcome {
+    /// All expectations held.
+    Held,
+    /// At least one expectation did not hold.
+    Failed,
+    /// The scenario asks for something impossible.
+    BadScenario(String),
+    /// A time limit ran out or a precondition was not met, so the run proves nothing.
+    Inconclusive(String),
+    /// The scenario needs a feature that shared stores do not support, such as killing a store.
+    NotApplicable(String),
+    /// The lab itself failed.
+    LabFailed(String),
+    /// The run was cancelled before its end.
+    Interrupted,
+}
+
+#[derive(Clone, Debug)]
+pub struct Finished {
+    pub scenario: Scenario,
+    pub outcome: Outcome,
+    pub verdict: Verdict,
+    /// Each expectation with the observed value.
+    pub checks: Vec<Checked>,
+    /// The complete log.
+    pub events: Vec<Arc<Event>>,
+}
+
+/// The signature of [`run_cancellable`]. Lets callers pass a different runner, such as the one for homework.
+pub type RunScenario =
+    for<'a> fn(&'a Lab, &'a Scenario, Option<String>, &'a CancellationToken) -> BoxFuture<'a, Finished>;
+
+/// Returns the SHA-256 of the scenario's canonical TOML, in hexadecimal. The hash identifies the scenario.
+pub fn script_hash(scenario: &Scenario) -> String {
+    let digest = Sha256::digest(scenario.to_toml());
+    digest.iter().map(|byte| format!("{byte:02x}")).collect()
+}
+
+/// Runs a scenario to its end.
+pub async fn run(lab: &Lab, scenario: &Scenario, tag: Option<String>) -> Finished {
+    run_cancellable(lab, scenario, tag, &CancellationToken::new()).await
+}
+
+/// Runs a scenario until it ends or is cancelled. After a cancellation it returns as soon as all processes are gone.
+pub async fn run_cancellable(
+    lab: &Lab,
+    scenario: &Scenario,
+    tag: Option<String>,
+    cancel: &CancellationToken,
+) -> Finished {
+    if cancel.is_cancelled() {
+        return not_started(scenario, Outcome::Interrupted);
+    }
+    if scenario.homework.is_some() {
+        // Homework scenarios have their own kinds of steps, which only `homework::run_scenario` can execute.
+        let text = "a homework scenario needs the homework runner; run it with `aegis run FILE`";
+        return not_started(scenario, Outcome::BadScenario(text.to_owned()));
+    }
+    if let Some(error) = unknown_zone(scenario) {
+        return not_started(scenario, Outcome::BadScenario(error));
+    }
+    if let Err(error) = connections::check_size(&scenario.setup) {
+        return not_started(scenario, Outcome::BadScenario(error.to_string()));
+    }
+    let plan = Plan {
+        name: scenario.name.clone(),
+        title: scenario.title.clone(),
+        tag,
+        script: script_hash(scenario),
+        setup: scenario.setup.clone(),
+        pairs: nodes_with_replica(scenario),
+        live: false,
+    };
+    let reservation = lab.new_reservation();
+    match cancel.run_until_cancelled(reservation.grow_to(connections::of_scenario(scenario))).await {
+        Some(Ok(())) => {}
+        Some(Err(error)) => return not_started(scenario, Outcome::LabFailed(error.to_string())),
+        None => return not_started(scenario, Outcome::Interrupted),
+    }
+    let env = match Environment::open_reserved(lab, plan, reservation).await {
+        Ok(env) => env,
+        Err(error @ ActError::NotApplicable(_)) => {
+            return not_started(scenario, Outcome::NotApplicable(error.to_string()));
+        }
+        Err(error @ ActError::NoOwnLock(_)) => return not_started(scenario, Outcome::BadScenario(error.to_string())),
+        Err(error) => return not_started(scenario, Outcome::LabFailed(error.to_string())),
+    };
+    let played = cancel.run_until_cancelled(play(&env, scenario)).await;
+    let interrupted = played.is_none();
+    let (stopped, failed_asserts) = played.unwrap_or_default();
+    if !interrupted {
+        super::adapters::log_open_requests(&env);
+    }
+    env.end(if interrupted { EndReason::Interrupted } else { end_reason(stopped.as_ref()) }).await;
+    let events = env.recorder.log().after(0);
+    let verdict = judged(&events);
+    let plain: Vec<Event> = events.iter().map(|event| (**event).clone()).collect();
+    let mut checks = failed_asserts;
+    checks.extend(scenario.expect.check(&verdict, &plain));
+    let outcome = match interrupted {
+        true => Outcome::Interrupted,
+        false => outcome(stopped, &events, &checks),
+    };
+    Finished { scenario: scenario.clone(), outcome, verdict, checks, events }
+}
+
+/// Returns an error message if a replica has an unknown time zone. Postgres would refuse that replica's connections.
+fn unknown_zone(scenario: &Scenario) -> Option<String> {
+    scenario.setup.replica.iter().find_map(|(name, own)| {
+        let zone = own.time_zone.as_ref()?;
+        zone.parse::<Tz>()
+            .is_err()
+            .then(|| format!("replica {name}: unknown time zone {zone:?}; use a name such as `Europe/Berlin`"))
+    })
+}
+
+/// The Redis nodes that need a Redis replica, because the scenario has a failover or a fault on the replication link.
+fn nodes_with_replica(scenario: &Scenario) -> BTreeSet<u8> {
+    let of = |action: &Action| match action {
+        Action::Failover(Endpoint::Redis(node)) => vec![*node],
+        _ => action.links().map_or_else(Vec::new, |links| links.pairs().collect()),
+    };
+    scenario.steps.iter().flat_map(|step| of(&step.action)).collect()
+}
+
+/// Executes all steps and waits for the run to end. Returns the error that aborted the run, if any, and the failed
+/// assertions.
+async fn play(env: &Environment, scenario: &Scenario) -> (Option<ActError>, Vec<Checked>) {
+    let mut failed_asserts = Vec::new();
+    for (number, step) in (1..).zip(&scenario.steps) {
+        match actions::step(env, number, &step.action).await {
+            Ok(()) => {}
+            // Under another strategy, a replica may not get the lock that it got in the original run. That is a valid
+            // result, so continue the replay.
+            Err(ActError::GateUnreachable(_)) if scenario.timed => {}
+            Err(ActError::Differs(observed)) => failed_asserts.push(Checked {
+                what: format!("step {number}, assert"),
+                expected: "no difference".to_owned(),
+                observed,
+                holds: false,
+                undecided: false,
+                // Point to the `step_ended` event, which describes the failed assertion.
+                first_event: Some(env.recorder.log().newest()),
+            }),
+            // A hang or crash of a user-supplied lock is a test result, not an error of the run. Continue with the next
+            // step.
+            Err(
+                ActError::GateUnreachable(_)
+                | ActError::NotRunning { .. }
+                | ActError::NotPaused { .. }
+                | ActError::Inconclusive(_),
+            ) if env.state_watch.look(|run| run.adapters.has_failed) => {}
+            Err(error) => return (Some(error), failed_asserts),
+        }
+    }
+    let limit = Duration::from_millis(scenario.setup.end_limit_ms);
+    // A timeout here is not an error. Attempts that have not finished by then get the outcome `open`.
+    tokio::select! {
+        _ = env.state_watch.until(limit, |run| run.is_idle().then_some(())) => (None, failed_asserts),
+        why = env.stores.wait_for_crash() => (Some(ActError::Lab(why)), failed_asserts),
+    }
+}
+
+fn end_reason(stopped: Option<&ActError>) -> EndReason {
+    match stopped {
+        None => EndReason::Done,
+        Some(ActError::Lab(_) | ActError::StoreCrashed { .. }) => EndReason::LabFailed,
+        Some(_) => EndReason::Inconclusive,
+    }
+}
+
+fn outcome(stopped: Option<ActError>, events: &[Arc<Event>], checks: &[Checked]) -> Outcome {
+    let failed = checks.iter().any(|check| !check.holds && !check.undecided);
+    let undecided = checks.iter().find(|check| check.undecided);
+    let lab = events.iter().find_map(|event| match &event.kind {
+        Kind::Trouble { problem } if problem.whose == Blame::Lab => Some(problem.text.clone()),
+        _ => None,
+    });
+    match (lab, stopped) {
+        (Some(text), _) => Outcome::LabFailed(text),
+        (None, Some(ActError::Lab(text))) => Outcome::LabFailed(text),
+        (None, Some(ActError::Inconclusive(text) | ActError::GateUnreachable(text))) => Outcome::Inconclusive(text),
+        (None, Some(error @ ActError::NotApplicable(_))) => Outcome::NotApplicable(error.to_string()),
+        (None, Some(error)) => Outcome::BadScenario(error.to_string()),
+        (None, None) if failed => Outcome::Failed,
+        (None, None) => match undecided {
+            Some(check) => {
+                Outcome::Inconclusive(format!("the log does not show whether this expectation holds: {}", check.what))
+            }
+            None => Outcome::Held,
+        },
+    }
+}
+
+/// The result of a run that did not start.
+pub fn not_started(scenario: &Scenario, outcome: Outcome) -> Finished {
+    Finished {
+        scenario: scenario.clone(),
+        outcome,
+        verdict: Verdict::default(),
+        checks: Vec::new(),
+        events: Vec::new(),
+    }
+}

@@ -1,0 +1,135 @@
+//! Turns the event log of a run into a scenario that replays the run. Used to save a live session as a file, and to
+//! replay a session under other strategies. The scenario has no expectations.
+
+pub mod counterexample;
+mod gated;
+mod incident;
+pub mod regression;
+mod replay;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use locks::action::Action;
+use locks::event::{Blame, Event, Kind};
+use locks::setup::Setup;
+use scenario::{Expect, Homework, Scenario, Step};
+
+/// Builds a scenario that replays the logged run.
+pub fn of_log(events: &[Arc<Event>]) -> Scenario {
+    let mut scenario = Scenario {
+        name: "live".to_owned(),
+        title: "A live session".to_owned(),
+        timed: true,
+        setup: Setup { cron: false, ..Setup::live() },
+        steps: Vec::new(),
+        expect: Expect::default(),
+        homework: homework(events),
+    };
+    for event in events {
+        if let Kind::Began { name, title, setup, .. } = &event.kind {
+            scenario.name = name.clone();
+            scenario.title = title.clone();
+            scenario.setup = Setup { cron: false, ..(**setup).clone() };
+        }
+    }
+    let steps = if scenario.homework.is_some() {
+        scenario.timed = false;
+        homework_steps(events)
+    } else {
+        let mut in_time: Vec<&Event> = events.iter().map(Arc::as_ref).collect();
+        in_time.sort_by(|one, other| one.order().cmp(&other.order()));
+        let skipped = steps_without_effect(events);
+        let start = start_after_reset(&in_time, &skipped, &mut scenario.setup);
+        replay::steps(&in_time[start..], &scenario.setup, &skipped)
+    };
+    scenario.steps = steps.into_iter().map(|action| Step { span: 0..0, action }).collect();
+    scenario
+}
+
+/// Finds where a replay can start: after the last reset or undo, because both empty the stores. Returns the index of
+/// that event, or 0. Also updates `setup` to its value at that point.
+fn start_after_reset(events: &[&Event], skipped: &BTreeSet<u32>, setup: &mut Setup) -> usize {
+    let is_reset = |event: &&Event| matches!(&event.kind, Kind::StepBegan { step, action: Action::Reset } if !skipped.contains(step));
+    let Some(reset) = events.iter().rposition(is_reset) else { return 0 };
+    let mut replicas = setup.replicas.clone();
+    for event in &events[..reset] {
+        match &event.kind {
+            Kind::Set { setup: now, .. } => *setup = Setup { cron: false, ..(**now).clone() },
+            Kind::StepBegan { step, action: Action::Schedule(update) } if !skipped.contains(step) => {
+                setup.change_catalog(&update.changes).unwrap_or_default();
+            }
+            Kind::StepBegan { step, action: Action::Add(names) } if !skipped.contains(step) => {
+                replicas.extend(names.iter().cloned());
+            }
+            Kind::StepBegan { step, action: Action::Remove(names) } if !skipped.contains(step) => {
+                replicas.retain(|name| !names.contains(name));
+            }
+            _ => {}
+        }
+    }
+    setup.replicas = replicas;
+    reset + 1
+}
+
+/// Returns the numbers of the steps that a replay omits: refused actions, waits that timed out, and the lab's internal
+/// steps, which all have number 0.
+fn steps_without_effect(events: &[Arc<Event>]) -> BTreeSet<u32> {
+    let mut skipped = BTreeSet::from([0]);
+    let mut waiting = BTreeSet::new();
+    for event in events {
+        match &event.kind {
+            Kind::StepBegan { step, action: Action::Wait(_) } => {
+                waiting.insert(*step);
+            }
+            Kind::StepEnded { step, problem: Some(problem) }
+                if problem.whose == Blame::Yours || waiting.contains(step) =>
+            {
+                skipped.insert(*step);
+            }
+            _ => {}
+        }
+    }
+    skipped
+}
+
+/// The steps of a homework run. Only their order matters, not their timing.
+fn homework_steps(events: &[Arc<Event>]) -> Vec<Action> {
+    let skipped = steps_without_effect(events);
+    let steps = events.iter().filter_map(|event| match &event.kind {
+        Kind::StepBegan { step, action } if !skipped.contains(step) => Some(action.clone()),
+        _ => None,
+    });
+    steps.collect()
+}
+
+/// Recovers the exercise, the test case and the submitted code from the log of a homework run. Only code that was
+/// executed can be recovered.
+fn homework(events: &[Arc<Event>]) -> Option<Homework> {
+    let Kind::Began { tag: Some(tag), .. } = &events.first()?.kind else { return None };
+    let (name, schedule) = tag.strip_prefix("homework/")?.split_once('/')?;
+    if !Homework::EXERCISES.contains(&name) {
+        return None;
+    }
+    let mut runs_the_answer = false;
+    // Sorting by command name restores the original order of the submission's scripts.
+    let mut scripts = BTreeMap::new();
+    for event in events {
+        match &event.kind {
+            Kind::StepBegan { action: Action::Session(fields), .. } => {
+                let does = fields.get("do").and_then(|does| does.as_str());
+                runs_the_answer = !fields.contains_key("own") && matches!(does, Some("submit" | "send" | "answer"));
+            }
+            Kind::StepBegan { .. } => runs_the_answer = false,
+            Kind::Sent { command, .. } if runs_the_answer => {
+                scripts.insert(command.name.as_str(), command.text.as_str());
+            }
+            _ => {}
+        }
+    }
+    let answer = scripts.into_values().collect::<Vec<_>>().join("\n---\n");
+    Some(Homework { exercise: name.to_owned(), schedule: schedule.to_owned(), answer })
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,156 @@
+//! Turns the main incident of a run into a regression test. The test is run once on real stores, and is returned only
+//! if it reproduces the incident. The results of this trial run become the test's expectations.
+
+use std::sync::Arc;
+
+use locks::event::{EffectAnswer, Event, Kind};
+use locks::judge::{Finding, Verdict};
+use locks::setup::Setup;
+use scenario::{Bound, Expect, Scenario, Step};
+use tokio_util::sync::CancellationToken;
+
+use super::incident::{self, Incident, IncidentAttempt, findings};
+use super::{gated, of_log};
+use crate::lab::Lab;
+use crate::run::runner::{Finished, Outcome, run_cancellable};
+
+/// How many times the generated test may be run. A retry is allowed, because a short lease can expire too early on a
+/// busy machine.
+const MAX_TRIES: usize = 2;
+const MAX_NAME_CHARS: usize = 60;
+
+const HEADER: &str = "# [expect] states what happened in the lab, including any harm.\n\
+                      # To test a fix, change [setup], and write the results that you want into [expect].\n";
+
+pub struct RegressionTest {
+    /// The scenario's name, which is also a valid file name.
+    pub name: String,
+    pub toml: String,
+}
+
+#[derive(Debug, thiserror::Error)]
+pub enum RegressionError {
+    #[error("This schedule has not run with the current strategy and guard. Fire a slot, and wait until it ends.")]
+    NoIncident,
+    #[error(
+        "The lab could not reproduce this incident: {0}. You can still copy the run's steps from the Scenario tab, \
+         but without an `[expect]` table."
+    )]
+    NotRepeated(String),
+}
+
+pub async fn write(
+    lab: &Lab,
+    events: &[Arc<Event>],
+    schedule: &str,
+    cancel: &CancellationToken,
+) -> Result<RegressionTest, RegressionError> {
+    let mut incident = incident::find(events, schedule).ok_or(RegressionError::NoIncident)?;
+    gated::extend_candidate_timeouts(&mut incident);
+    let scenario = scenario(events, &incident).map_err(RegressionError::NotRepeated)?;
+    let mut tries = 1;
+    let verdict = loop {
+        let finished = run_cancellable(lab, &scenario, None, cancel).await;
+        match check(&incident, finished) {
+            Ok(verdict) => break verdict,
+            Err(_) if tries < MAX_TRIES => tries += 1,
+            Err(why) => {
+                tracing::debug!(
+                    scenario = scenario.to_toml(),
+                    why,
+                    "the generated test did not reproduce the incident"
+                );
+                return Err(RegressionError::NotRepeated(why));
+            }
+        }
+    };
+    let scenario = Scenario { expect: expectations(&verdict), ..scenario };
+    Ok(RegressionTest { toml: format!("{HEADER}{}", scenario.to_toml()), name: scenario.name })
+}
+
+/// Builds the scenario that reproduces the incident. Validates it like a scenario file, because an imported log may
+/// contain invalid values.
+fn scenario(events: &[Arc<Event>], incident: &Incident) -> Result<Scenario, String> {
+    let Some(Kind::Began { title, .. }) = events.first().map(|event| &event.kind) else {
+        return Err("its log has no beginning".to_owned());
+    };
+    let setup = gated::setup(incident);
+    if setup.replicas.len() > Setup::MAX_LIVE_REPLICAS {
+        return Err(format!("it involves more than {} replicas", Setup::MAX_LIVE_REPLICAS));
+    }
+    let steps = gated::steps(incident).into_iter().map(|action| Step { span: 0..0, action }).collect();
+    let scenario = Scenario { name: file_name(title), title: title.clone(), timed: false, setup, steps, ..of_log(&[]) };
+    Scenario::parse(&scenario.to_toml())
+        .map_err(|problems| problems.into_iter().take(1).map(|problem| problem.what).collect())
+}
+
+fn file_name(title: &str) -> String {
+    let start: String = title.to_ascii_lowercase().chars().take(MAX_NAME_CHARS).collect();
+    let words: Vec<&str> = start.split(|c: char| !c.is_ascii_alphanumeric()).filter(|word| !word.is_empty()).collect();
+    if words.is_empty() { "incident".to_owned() } else { words.join("-") }
+}
+
+/// Returns the verdict if the run reproduced the incident: the same replicas entered the critical section, the same
+/// effects were accepted, and each kind of violation occurred again.
+fn check(incident: &Incident, finished: Finished) -> Result<Verdict, String> {
+    match finished.outcome {
+        Outcome::Held | Outcome::Failed => {}
+        Outcome::Interrupted => return Err("the test took too long".to_owned()),
+        Outcome::BadScenario(why)
+        | Outcome::Inconclusive(why)
+        | Outcome::NotApplicable(why)
+        | Outcome::LabFailed(why) => return Err(why),
+    }
+    let replayed = incident::attempts(&finished.events);
+    let (before, now) = (holders(&incident.attempts), holders(&replayed));
+    if before != now {
+        let (original, replay) = (describe(&before), describe(&now));
+        return Err(format!("{original} in the original run, but {replay} in the replay"));
+    }
+    let kinds = ["overlap", "stale effect", "foreign release"].into_iter().zip(incident.violations);
+    for ((kind, is_wanted), found) in kinds.zip(findings(&finished.verdict)) {
+        if is_wanted && !found.iter().any(|finding| finding.certain) {
+            return Err(format!("the original run's {kind} did not happen in the replay"));
+        }
+    }
+    Ok(finished.verdict)
+}
+
+/// Formats the result of [`holders`] for the user, such as "A paid and B worked without paying".
+fn describe(holders: &[(&str, bool)]) -> String {
+    let one = |(replica, has_paid): &(&str, bool)| {
+        format!("{replica} {}", if *has_paid { "paid" } else { "worked without paying" })
+    };
+    if holders.is_empty() {
+        return "no replica worked".to_owned();
+    }
+    holders.iter().map(one).collect::<Vec<_>>().join(" and ")
+}
+
+/// For each attempt that entered the critical section, returns its replica and whether its effect was accepted.
+fn holders(attempts: &[IncidentAttempt]) -> Vec<(&str, bool)> {
+    let entered = attempts.iter().filter(|attempt| attempt.entered.is_some());
+    let mut holders: Vec<_> = entered
+        .map(|attempt| (attempt.id.replica.as_str(), matches!(attempt.settled, Some((EffectAnswer::Accepted, _)))))
+        .collect();
+    holders.sort_unstable();
+    holders
+}
+
+fn expectations(verdict: &Verdict) -> Expect {
+    let bound = |found: &[Finding]| {
+        Some(Bound {
+            min: found.iter().filter(|finding| finding.certain).count() as u64,
+            max: Some(found.len() as u64),
+        })
+    };
+    let [overlaps, stale_effects, foreign_releases] = findings(verdict).map(bound);
+    Expect {
+        overlaps,
+        stale_effects,
+        foreign_releases,
+        effects_per_slot: Some(Bound::exactly(verdict.most_effects().into())),
+        missed_slots: Some(Bound::exactly(verdict.missed_slots.len() as u64)),
+        ..Expect::default()
+    }
+}

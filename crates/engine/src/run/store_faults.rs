@@ -1,0 +1,267 @@
+//! Injects process faults into Postgres and Redis: pause, kill and restart. Each change is logged once it has taken
+//! effect. An unexpected crash is logged too, and actions that need the crashed store fail. The lab does not manage the
+//! processes of shared stores, so it refuses process faults for them.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use locks::event::{Blame, Kind, Problem, ProcessName, ProcessState, Source};
+use locks::ids::Endpoint;
+use tokio::sync::watch;
+use tokio_util::sync::CancellationToken;
+
+use super::error::ActError;
+use super::log::Recorder;
+use super::state::RunState;
+use super::state_watch::StateWatch;
+use crate::arena::Arena;
+use crate::arena::process::Store;
+use crate::clock;
+use crate::link::Links;
+
+/// How long replicas may take to reconnect to a store.
+const SESSIONS_LIMIT: Duration = Duration::from_secs(10);
+
+pub struct Stores {
+    arena: Arc<Arena>,
+    links: Links,
+    recorder: Recorder,
+    state_watch: Arc<StateWatch>,
+    /// For each watched process: whether its exit is expected, because of a fault or a restart.
+    exit_expected: Mutex<BTreeMap<Endpoint, Arc<AtomicBool>>>,
+    /// The error message of each store that has crashed and has not been restarted.
+    crashed: Arc<watch::Sender<BTreeMap<Endpoint, String>>>,
+    /// Cancelled when the run ends. A store that exits later is not reported as crashed.
+    ending: CancellationToken,
+}
+
+impl Stores {
+    /// Records the run's stores as started, and watches their processes.
+    pub async fn begin(arena: Arc<Arena>, links: Links, recorder: Recorder, state_watch: Arc<StateWatch>) -> Stores {
+        let stores = Stores {
+            arena,
+            links,
+            recorder,
+            state_watch,
+            exit_expected: Mutex::default(),
+            crashed: Arc::new(watch::Sender::new(BTreeMap::new())),
+            ending: CancellationToken::new(),
+        };
+        let all: Vec<Endpoint> = stores.arena.stores().map(|(endpoint, _)| endpoint).collect();
+        for endpoint in all {
+            stores.record_start(endpoint).await;
+        }
+        stores
+    }
+
+    /// Records that a store has started, and watches its process for crashes.
+    pub async fn record_start(&self, endpoint: Endpoint) {
+        self.note(endpoint, ProcessState::Started, (clock::now_us(), None));
+        self.watch_exit(endpoint).await;
+    }
+
+    /// Watches the current process of a store and records a crash.
+    pub async fn watch_exit(&self, endpoint: Endpoint) {
+        let Some(process) = (match self.arena.store(endpoint) {
+            Some(store) => store.process().await,
+            None => None,
+        }) else {
+            return;
+        };
+        let exit_expected = Arc::new(AtomicBool::new(false));
+        let previous = self.lock().insert(endpoint, exit_expected.clone());
+        // Do not report the exit of the store's previous process as a crash.
+        previous.inspect(|previous| previous.store(true, Ordering::Release));
+        let (recorder, crashed, ending) = (self.recorder.clone(), self.crashed.clone(), self.ending.clone());
+        tokio::spawn(async move {
+            let Some(exit) = ending.run_until_cancelled(process.exited()).await else { return };
+            if exit_expected.swap(true, Ordering::AcqRel) || ending.is_cancelled() {
+                return;
+            }
+            let text = format!("{endpoint} crashed ({exit}), although no fault was injected");
+            let kind = Kind::Trouble { problem: Problem { whose: Blame::Lab, text: text.clone() } };
+            recorder.note(kind);
+            let process_name = ProcessName::Store(endpoint);
+            let (pid, state) = (process.pid(), ProcessState::Gone);
+            recorder.note(Kind::Process { process: process_name, pid, incarnation: 0, state });
+            crashed.send_modify(|crashed| drop(crashed.insert(endpoint, text)));
+        });
+    }
+
+    /// Performs a failover: swaps the roles of a Redis primary and its Redis replica, and logs both process states.
+    pub async fn swap(&self, node: u8) {
+        let (one, other) = (Endpoint::Redis(node), Endpoint::RedisReplica(node));
+        let states = (self.state(one), self.state(other));
+        self.arena.swap(node);
+        for (endpoint, state) in [(one, states.1), (other, states.0)] {
+            self.note(endpoint, state.unwrap_or(ProcessState::Started), (clock::now_us(), None));
+            self.watch_exit(endpoint).await;
+        }
+    }
+
+    /// Stops reporting store exits as crashes. Call this when the run ends.
+    pub fn end(&self) {
+        self.ending.cancel();
+    }
+
+    /// Waits until a store crashes, and returns a description of the crash.
+    pub async fn wait_for_crash(&self) -> String {
+        let mut crashed = self.crashed.subscribe();
+        // This cannot fail: `self` keeps the sender alive.
+        let _ = crashed.wait_for(|crashed| !crashed.is_empty()).await;
+        let messages: Vec<String> = crashed.borrow().values().cloned().collect();
+        messages.join("; ")
+    }
+
+    /// Fails if a store has crashed and was not started again.
+    pub fn check_none_crashed(&self) -> Result<(), ActError> {
+        match self.crashed.borrow().first_key_value() {
+            Some((endpoint, text)) => Err(ActError::StoreCrashed { store: *endpoint, text: text.clone() }),
+            None => Ok(()),
+        }
+    }
+
+    /// Builds one event per store with its current process state. When the run's event log rolls over, the new log
+    /// starts with these events.
+    pub fn process_events(&self) -> Vec<Kind> {
+        let states = self.state_watch.look(|run| run.stores.clone());
+        states.into_iter().filter_map(|(endpoint, state)| self.kind(endpoint, state)).collect()
+    }
+
+    /// The store, if the lab owns its process. Fails for shared stores.
+    pub fn private(&self, endpoint: Endpoint) -> Result<&Store, ActError> {
+        self.arena.store(endpoint).ok_or(ActError::NotApplicable(
+            "this step needs a store that the lab started itself, but the lab uses external, shared stores",
+        ))
+    }
+
+    /// Fails if the store's process is paused or gone.
+    pub fn check_runs(&self, endpoint: Endpoint) -> Result<(), ActError> {
+        match self.state(endpoint) {
+            Some(ProcessState::Gone) => {
+                Err(ActError::WrongStoreState { store: endpoint, what: "is not running; start it first" })
+            }
+            Some(ProcessState::Stopped) => {
+                Err(ActError::WrongStoreState { store: endpoint, what: "is paused; resume it first" })
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// The state of the store's process. `None` for shared stores.
+    pub fn state(&self, endpoint: Endpoint) -> Option<ProcessState> {
+        self.state_watch.look(|run| run.store(endpoint))
+    }
+
+    /// Pauses a store and waits until all its threads are stopped. Returns two timestamps: when the pause was
+    /// requested, and when it was confirmed.
+    pub async fn pause(&self, endpoint: Endpoint) -> Result<(u64, u64), ActError> {
+        let store = self.private(endpoint)?;
+        self.check_runs(endpoint)?;
+        let asked_us = clock::now_us();
+        store.stop().await.map_err(ActError::lab)?;
+        let seen_us = clock::now_us();
+        self.note(endpoint, ProcessState::Stopped, (asked_us, Some(seen_us)));
+        Ok((asked_us, seen_us))
+    }
+
+    pub async fn resume(&self, endpoint: Endpoint) -> Result<(), ActError> {
+        let store = self.private(endpoint)?;
+        if self.state(endpoint) != Some(ProcessState::Stopped) {
+            return Err(ActError::WrongStoreState { store: endpoint, what: "is not paused" });
+        }
+        // Log the resume before sending `SIGCONT`, so that the store's next events have later timestamps.
+        self.note(endpoint, ProcessState::Continued, (clock::now_us(), None));
+        store.cont().await.map_err(ActError::lab)
+    }
+
+    /// Kills a store and waits until all its processes have exited. Returns two timestamps: when the kill was
+    /// requested, and when it was confirmed.
+    pub async fn kill(&self, endpoint: Endpoint) -> Result<(u64, u64), ActError> {
+        let store = self.private(endpoint)?;
+        if self.state(endpoint) == Some(ProcessState::Gone) {
+            return Err(ActError::WrongStoreState { store: endpoint, what: "is not running, so it cannot be killed" });
+        }
+        self.expect_exit(endpoint);
+        let asked_us = clock::now_us();
+        store.kill().await.map_err(ActError::lab)?;
+        let gone_us = clock::now_us();
+        self.note(endpoint, ProcessState::Gone, (asked_us, Some(gone_us)));
+        Ok((asked_us, gone_us))
+    }
+
+    /// Starts a killed store and waits until it accepts connections.
+    pub async fn start(&self, endpoint: Endpoint) -> Result<(), ActError> {
+        let store = self.private(endpoint)?;
+        if self.state(endpoint) != Some(ProcessState::Gone) {
+            return Err(ActError::WrongStoreState { store: endpoint, what: "is already running" });
+        }
+        store.start().await.map_err(ActError::lab)?;
+        self.crashed.send_modify(|crashed| drop(crashed.remove(&endpoint)));
+        self.record_start(endpoint).await;
+        Ok(())
+    }
+
+    /// Restarts a store and waits until it accepts connections. Returns the time at which the restart was requested.
+    pub async fn restart(&self, endpoint: Endpoint) -> Result<u64, ActError> {
+        let store = self.private(endpoint)?;
+        self.check_runs(endpoint)?;
+        self.expect_exit(endpoint);
+        let asked_us = clock::now_us();
+        store.restart().await.map_err(ActError::lab)?;
+        self.record_start(endpoint).await;
+        Ok(asked_us)
+    }
+
+    /// Waits until every running replica that can reach the store has reconnected to it after the time `since_us`.
+    pub async fn wait_for_sessions(&self, endpoint: Endpoint, since_us: u64) -> Result<(), ActError> {
+        // Do not wait for ZooKeeper sessions: a replica reconnects to ZooKeeper only when it has a command to send.
+        if endpoint == Endpoint::ZooKeeper {
+            return Ok(());
+        }
+        let all_back = |run: &RunState| self.without_sessions(run, endpoint, since_us).is_empty().then_some(());
+        if self.state_watch.until(SESSIONS_LIMIT, all_back).await.is_some() {
+            return Ok(());
+        }
+        let names = self.state_watch.look(|run| self.without_sessions(run, endpoint, since_us)).join(", ");
+        Err(ActError::Inconclusive(format!("{names} did not reconnect to {endpoint} within {SESSIONS_LIMIT:?}")))
+    }
+
+    fn without_sessions(&self, run: &RunState, endpoint: Endpoint, since_us: u64) -> Vec<String> {
+        let running = run.replicas.iter().filter(|(_, replica)| replica.runs());
+        let without = running.filter(|(name, replica)| {
+            self.links.passes(name, endpoint)
+                && (!replica.has_sessions(endpoint, since_us) || !replica.is_ready() && self.can_be_ready(run, name))
+        });
+        without.map(|(name, _)| name.clone()).collect()
+    }
+
+    /// Can the replica reach all stores? Only then can it report that it is ready.
+    pub fn can_be_ready(&self, run: &RunState, name: &str) -> bool {
+        Endpoint::of_replicas().all(|endpoint| run.store_runs(endpoint) && self.links.passes(name, endpoint))
+    }
+
+    /// Marks the store's next exit as deliberate, so that it is not reported as a crash.
+    fn expect_exit(&self, endpoint: Endpoint) {
+        self.lock().get(&endpoint).inspect(|expected| expected.store(true, Ordering::Release));
+    }
+
+    fn note(&self, endpoint: Endpoint, state: ProcessState, at: (u64, Option<u64>)) {
+        if let Some(kind) = self.kind(endpoint, state) {
+            self.recorder.record(at.0, at.1, Source::Runner, kind);
+        }
+    }
+
+    fn kind(&self, endpoint: Endpoint, state: ProcessState) -> Option<Kind> {
+        let store = self.arena.store(endpoint)?;
+        let (pid, incarnation) = (store.pid(), store.incarnation());
+        Some(Kind::Process { process: ProcessName::Store(endpoint), pid, incarnation, state })
+    }
+
+    /// A poisoned mutex is safe to use here, because a panic cannot leave an entry half written.
+    fn lock(&self) -> std::sync::MutexGuard<'_, BTreeMap<Endpoint, Arc<AtomicBool>>> {
+        self.exit_expected.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

@@ -1,0 +1,53 @@
+//! Finds the programs of etcd and ZooKeeper.
+
+use std::path::{Path, PathBuf};
+
+use locks::ids::Endpoint;
+
+use crate::stores::programs::{search_path, version_of};
+
+/// The first etcd version that serves the JSON API under `/v3`.
+const OLDEST_ETCD: (u32, u32) = (3, 4);
+const DEBIAN_JAR: &str = "/usr/share/java/zookeeper.jar";
+
+const NO_ETCD: &str = "etcd 3.4 or newer was not found. Start the lab with scripts/run --all-stores, or install it: \
+    sudo apt-get install etcd-server, or brew install etcd";
+const NO_ZOOKEEPER: &str = "ZooKeeper or Java was not found. Start the lab with scripts/run --all-stores, or install \
+    both: sudo apt-get install zookeeper, or brew install zookeeper. If you unpacked a ZooKeeper release yourself, set \
+    ZOOKEEPER_HOME to its folder";
+
+#[derive(Clone, Debug)]
+pub enum Installed {
+    Etcd(PathBuf),
+    ZooKeeper { java: PathBuf, class_path: String },
+}
+
+impl Installed {
+    /// Finds the installed etcd or ZooKeeper. The error message says what to install.
+    pub fn find(store: Endpoint) -> Result<Installed, &'static str> {
+        let in_path = |name: &'static str| search_path().into_iter().map(move |folder| folder.join(name));
+        if store == Endpoint::Etcd {
+            let etcd = in_path("etcd").filter_map(|path| version_of(&path)).find(|etcd| etcd.version >= OLDEST_ETCD);
+            return etcd.map(|etcd| Installed::Etcd(etcd.path)).ok_or(NO_ETCD);
+        }
+        let (java, class_path) = in_path("java").find(|path| path.is_file()).zip(class_path()).ok_or(NO_ZOOKEEPER)?;
+        Ok(Installed::ZooKeeper { java, class_path })
+    }
+
+    pub fn program(&self) -> &Path {
+        match self {
+            Installed::Etcd(path) | Installed::ZooKeeper { java: path, .. } => path,
+        }
+    }
+}
+
+/// Finds ZooKeeper's Java class path. Keep the searched folders in sync with scripts/lib/packages.sh.
+fn class_path() -> Option<String> {
+    let home = std::env::var("ZOOKEEPER_HOME").unwrap_or_else(|_| "/opt/zookeeper".to_owned());
+    let folders = [&format!("{home}/lib"), "/opt/homebrew/opt/zookeeper/libexec", "/usr/local/opt/zookeeper/libexec"];
+    match folders.into_iter().find(|folder| Path::new(folder).is_dir()) {
+        Some(folder) => Some(format!("{folder}/*")),
+        // Debian's ZooKeeper jar lists its dependencies in its manifest. Only a logger must be added.
+        None => Path::new(DEBIAN_JAR).is_file().then(|| format!("{DEBIAN_JAR}:/usr/share/java/slf4j-simple.jar")),
+    }
+}

@@ -1,0 +1,146 @@
+//! Runs the locally installed Postgres and Redis. Stores listen only on Unix sockets in private folders. There are two
+//! exceptions: ZooKeeper cannot use Unix sockets, and a Redis Cluster node needs a TCP port for its cluster bus. Apart
+//! from these, only the link proxies and the web server open TCP ports.
+//!
+//! | module | responsibility |
+//! |---|---|
+//! | `install` | instructions for installing what is missing or too old |
+//! | `memory` | frees shared memory that a killed Postgres leaves behind |
+//! | [`programs`] | finds the installed programs and checks their versions |
+//! | [`user`] | the unprivileged user that stores run as, and which folders it can access |
+//! | [`cluster`] | creates, starts and stops a Postgres cluster |
+//! | [`sockets`] | folders for Unix sockets, whose paths must be short |
+//! | [`template`] | the cluster that each arena's cluster is copied from |
+//! | [`reader`] | read-only access, for the statements of assertions |
+//! | [`coordinators`] | etcd and ZooKeeper: their programs, servers and clients |
+//! | [`redis_node`] | starts and stops a Redis node |
+
+pub mod cluster;
+pub mod coordinators;
+mod install;
+pub mod memory;
+pub mod programs;
+pub mod reader;
+pub mod redis_node;
+pub mod sockets;
+pub mod template;
+pub mod user;
+
+use std::fs;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use crate::warden::{User, WardenError};
+
+/// The timeout for a store to accept connections after it is started.
+pub const START_LIMIT: Duration = Duration::from_secs(20);
+
+/// Maximum length of a Unix socket's path, in bytes, that works on all supported systems.
+pub const MAX_SOCKET_PATH: usize = 103;
+
+#[derive(Debug, thiserror::Error)]
+pub enum StoreError {
+    #[error("{program} was not found. {install}")]
+    Missing {
+        program: &'static str,
+        /// Installation instructions for the missing program.
+        install: String,
+    },
+    #[error("{program} is {found}, but the lab needs {needed} or newer. {install}")]
+    TooOld {
+        /// The program's path.
+        program: String,
+        found: String,
+        needed: String,
+        /// Installation instructions for a newer version.
+        install: String,
+    },
+    #[error(
+        "Postgres cannot run as root, so a lab that runs as root needs a user `postgres` or `nobody`, but \
+         neither exists. Create one of them, or run the lab as another user"
+    )]
+    NoUser,
+    #[error(
+        "the lab runs as root, so the stores run as the user `{user}`. That user cannot access {folder}, because \
+         {barrier} denies access to other users. Choose another folder with --data-dir, such as /var/lib/aegis"
+    )]
+    Unreachable {
+        folder: PathBuf,
+        user: String,
+        /// The ancestor folder that the user cannot enter.
+        barrier: PathBuf,
+    },
+    #[error(
+        "the socket path {path} has {length} bytes, but the maximum is {MAX_SOCKET_PATH}. \
+         Choose a shorter --data-dir, or a shorter TMPDIR"
+    )]
+    SocketPath { path: PathBuf, length: usize },
+    #[error("{what} exited during startup ({exit}). The end of its log:\n{log}")]
+    Died {
+        what: String,
+        exit: String,
+        /// The last lines of the store's log.
+        log: String,
+    },
+    #[error("{what} did not answer within {limit:?}. The end of its log:\n{log}")]
+    Silent {
+        what: String,
+        limit: Duration,
+        /// The last lines of the store's log.
+        log: String,
+    },
+    #[error("{path}: {error}")]
+    File { path: PathBuf, error: io::Error },
+    #[error(transparent)]
+    Warden(#[from] WardenError),
+    #[error("Postgres: {0}")]
+    Postgres(#[from] sqlx::Error),
+    #[error("Postgres migration: {0}")]
+    Migration(#[from] sqlx::migrate::MigrateError),
+    #[error("Redis: {0}")]
+    Redis(#[from] redis::RedisError),
+}
+
+/// Adds the path to the error of a file operation.
+pub fn at<T>(path: &Path, result: io::Result<T>) -> Result<T, StoreError> {
+    result.map_err(|error| StoreError::File { path: path.to_owned(), error })
+}
+
+/// Creates a folder that only the store user can access.
+pub fn private_folder(path: &Path, user: Option<&User>) -> Result<(), StoreError> {
+    use std::os::unix::fs::{DirBuilderExt, chown};
+    at(path, fs::DirBuilder::new().mode(0o700).create(path))?;
+    if let Some(user) = user {
+        at(path, chown(path, Some(user.uid), Some(user.gid)))?;
+    }
+    Ok(())
+}
+
+/// Creates a file that only the lab's own user can read.
+pub fn write_secret(path: &Path, text: &str) -> io::Result<()> {
+    use std::io::Write;
+    use std::os::unix::fs::OpenOptionsExt;
+    fs::File::options().create_new(true).write(true).mode(0o600).open(path)?.write_all(text.as_bytes())
+}
+
+/// Opens a store's log file.
+pub fn log_file(path: &Path) -> Result<fs::File, StoreError> {
+    at(path, fs::File::options().create(true).append(true).open(path))
+}
+
+/// The last lines of a log, for error messages.
+pub fn log_tail(log: &Path) -> String {
+    let text = fs::read(log).unwrap_or_default();
+    let text = String::from_utf8_lossy(&text);
+    let lines: Vec<&str> = text.lines().collect();
+    lines[lines.len().saturating_sub(6)..].join("\n")
+}
+
+/// The environment variables of a store process. Only `PATH` is inherited from the server.
+pub fn environment() -> Vec<(String, String)> {
+    let path = std::env::var("PATH").unwrap_or_else(|_| "/usr/local/bin:/usr/bin:/bin".to_owned());
+    [("PATH", path.as_str()), ("LC_ALL", "C"), ("TZ", "UTC")]
+        .map(|(key, value)| (key.to_owned(), value.to_owned()))
+        .into()
+}

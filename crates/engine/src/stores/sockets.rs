@@ -1,0 +1,113 @@
+//! Folders for Unix sockets. The path of a socket is limited to about a hundred bytes. If the data folder is too deep,
+//! its sockets are put into a short folder inside the system's temporary folder.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use super::{MAX_SOCKET_PATH, StoreError, at, private_folder};
+use crate::warden::User;
+
+/// The length of the longest socket file name. Postgres's `.lock` file does not count, because it is not a socket.
+const MAX_SOCKET_NAME: usize = ".s.PGSQL.5432".len();
+
+/// A private folder for Unix sockets. Dropping this value removes the folder only if it is a temporary one.
+#[derive(Debug)]
+pub struct Sockets {
+    folder: PathBuf,
+    is_separate: bool,
+}
+
+impl Sockets {
+    /// Chooses a folder for sockets: `beside` if its path is short enough, and a new temporary folder otherwise.
+    /// `beside` must exist and be private.
+    pub fn for_folder(beside: &Path, user: Option<&User>) -> Result<Sockets, StoreError> {
+        Sockets::in_either(beside, &std::env::temp_dir(), user)
+    }
+
+    fn in_either(beside: &Path, temporary: &Path, user: Option<&User>) -> Result<Sockets, StoreError> {
+        if fits(beside) {
+            return Ok(Sockets { folder: beside.to_owned(), is_separate: false });
+        }
+        let folder = temporary.join(format!("aegis-{:08x}", rand::random::<u32>()));
+        if !fits(&folder) {
+            let path = folder.join(".s.PGSQL.5432");
+            return Err(StoreError::SocketPath { length: path.as_os_str().len(), path });
+        }
+        private_folder(&folder, user)?;
+        let sockets = Sockets { folder, is_separate: true };
+        // Record the temporary folder's path, so that the next start can remove the folder after a crash.
+        let note = beside.join(PATH_FILE);
+        at(&note, fs::write(&note, sockets.folder.as_os_str().as_encoded_bytes()))?;
+        Ok(sockets)
+    }
+
+    pub fn folder(&self) -> &Path {
+        &self.folder
+    }
+}
+
+impl Drop for Sockets {
+    fn drop(&mut self) {
+        if self.is_separate {
+            // Ignore errors: at worst, an empty temporary folder is left behind.
+            let _ = fs::remove_dir_all(&self.folder);
+        }
+    }
+}
+
+/// The name of the file that records the path of a temporary socket folder.
+const PATH_FILE: &str = "sockets";
+
+/// Removes the temporary socket folder that a crashed lab left behind. The socket folder's path is read from a file in
+/// the directory `beside`.
+pub fn remove_left_over(beside: &Path) {
+    let Ok(text) = fs::read_to_string(beside.join(PATH_FILE)) else { return };
+    let folder = PathBuf::from(text);
+    let ours = folder.file_name().and_then(|name| name.to_str()).is_some_and(|name| name.starts_with("aegis-"));
+    if ours && folder.is_absolute() {
+        let _ = fs::remove_dir_all(folder);
+    }
+}
+
+fn fits(folder: &Path) -> bool {
+    folder.as_os_str().len() + 1 + MAX_SOCKET_NAME <= MAX_SOCKET_PATH
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_deep_folder_gets_a_separate_socket_folder() {
+        let top = tempfile::tempdir().unwrap();
+        let near = Sockets::for_folder(top.path(), None).unwrap();
+        assert_eq!(near.folder(), top.path());
+        let deep = top.path().join("d".repeat(100));
+        fs::create_dir(&deep).unwrap();
+        let apart = Sockets::for_folder(&deep, None).unwrap();
+        let folder = apart.folder().to_owned();
+        assert!(folder.is_dir() && folder.as_os_str().len() < 60);
+        drop(apart);
+        assert!(!folder.exists());
+        assert!(top.path().exists());
+    }
+
+    #[test]
+    fn a_path_that_is_too_long_is_an_error_with_advice() {
+        let deep = Path::new("/").join("d".repeat(100));
+        let error = Sockets::in_either(&deep, &deep, None).unwrap_err().to_string();
+        assert!(error.contains("bytes, but the maximum is 103") && error.contains("TMPDIR"), "{error}");
+    }
+
+    #[test]
+    fn leftovers_of_a_crash_are_removed() {
+        let top = tempfile::tempdir().unwrap();
+        let deep = top.path().join("d".repeat(100));
+        fs::create_dir(&deep).unwrap();
+        let apart = Sockets::for_folder(&deep, None).unwrap();
+        let folder = apart.folder().to_owned();
+        std::mem::forget(apart);
+        remove_left_over(&deep);
+        assert!(!folder.exists());
+    }
+}

@@ -1,0 +1,99 @@
+//! Decodes text files as editors save them: UTF-8 with or without a byte order mark, or UTF-16, which Windows calls
+//! "Unicode". Anything else is refused, because older encodings cannot be told apart.
+
+use std::borrow::Cow;
+
+use serde::de::{DeserializeOwned, IgnoredAny};
+use serde_json::error::Category;
+
+/// Decodes a UTF-8 or UTF-16 file. The error message suggests a fix and, for UTF-8, names the invalid line.
+pub fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, String> {
+    let utf16 = |bytes: &[u8], order: fn([u8; 2]) -> u16| {
+        let (pairs, rest) = bytes.as_chunks::<2>();
+        let text: Result<String, _> = char::decode_utf16(pairs.iter().copied().map(order)).collect();
+        let text = text.ok().filter(|_| rest.is_empty());
+        text.map(Cow::Owned).ok_or_else(|| "the text is not valid UTF-16; save the file as UTF-8".to_owned())
+    };
+    match bytes {
+        [0xff, 0xfe, rest @ ..] => utf16(rest, u16::from_le_bytes),
+        [0xfe, 0xff, rest @ ..] => utf16(rest, u16::from_be_bytes),
+        // Detect UTF-16 that has no byte order mark. Input files start with an ASCII character, which has a zero byte
+        // in UTF-16.
+        [1..=0x7f, 0, ..] => utf16(bytes, u16::from_le_bytes),
+        [0, 1..=0x7f, ..] => utf16(bytes, u16::from_be_bytes),
+        [0xef, 0xbb, 0xbf, rest @ ..] => utf8(rest),
+        _ => utf8(bytes),
+    }
+}
+
+/// Truncates untrusted text to `max_chars`, and replaces control characters, which a terminal would interpret.
+pub fn shortened(text: &str, max_chars: usize) -> String {
+    let mut chars = text.chars().map(|c| if c.is_control() { ' ' } else { c });
+    let start: String = chars.by_ref().take(max_chars).collect();
+    if chars.next().is_some() { start + "…" } else { start }
+}
+
+/// Parses a JSON file. If the file is not JSON at all, returns that syntax error, even if serde met a value of the
+/// wrong type first.
+pub fn from_json<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, serde_json::Error> {
+    serde_json::from_slice(bytes).map_err(|error| serde_json::from_slice::<IgnoredAny>(bytes).err().unwrap_or(error))
+}
+
+/// Explains why an exported JSON file cannot be imported again.
+pub fn json_problem(error: &serde_json::Error) -> String {
+    match error.classify() {
+        Category::Eof => "it is empty or cut off".to_owned(),
+        Category::Syntax | Category::Io => format!("it is not valid JSON in line {}", error.line()),
+        Category::Data => format!("it has other fields ({error})"),
+    }
+}
+
+fn utf8(bytes: &[u8]) -> Result<Cow<'_, str>, String> {
+    str::from_utf8(bytes).map(Cow::Borrowed).map_err(|error| {
+        if bytes.contains(&0) {
+            return "this is a binary file, such as a picture or an archive; choose a text file".to_owned();
+        }
+        let (before, wrong) = bytes.split_at(error.valid_up_to());
+        let line = before.iter().filter(|byte| **byte == b'\n').count() + 1;
+        let byte = wrong.first().copied().unwrap_or_default();
+        format!("line {line} is not valid UTF-8 (byte 0x{byte:02x}); save the file as UTF-8")
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn utf8_and_utf16_are_decoded() {
+        let text = "name = \"x\"\r\ntitle = \"Zwei für Ö 🔒\"";
+        let encode = |order: fn(u16) -> [u8; 2]| text.encode_utf16().flat_map(order).collect::<Vec<u8>>();
+        let (little, big) = (encode(u16::to_le_bytes), encode(u16::to_be_bytes));
+        let marked = [
+            [&b"\xef\xbb\xbf"[..], text.as_bytes()].concat(),
+            [&b"\xff\xfe"[..], &little].concat(),
+            [&b"\xfe\xff"[..], &big].concat(),
+        ];
+        for bytes in marked.iter().chain([&little, &big, &text.as_bytes().to_vec()]) {
+            assert_eq!(decode(bytes).unwrap(), text);
+        }
+        assert_eq!(decode(b"").unwrap(), "");
+    }
+
+    #[test]
+    fn text_that_starts_like_json_is_reported_as_not_json() {
+        let problem = |text: &str| json_problem(&from_json::<Vec<u8>>(text.as_bytes()).unwrap_err());
+        assert_eq!(problem("2026 notes"), "it is not valid JSON in line 1");
+        assert_eq!(problem("\"name\",\"cron\"\n"), "it is not valid JSON in line 1");
+        assert_eq!(problem("[\"a\", "), "it is empty or cut off");
+        assert!(problem("[\"a\"]").starts_with("it has other fields"));
+    }
+
+    #[test]
+    fn other_encodings_are_refused_with_the_line() {
+        let why = decode(b"a\nb\nf\xfcr").unwrap_err();
+        assert_eq!(why, "line 3 is not valid UTF-8 (byte 0xfc); save the file as UTF-8");
+        assert!(decode(b"\x89PNG\r\n\x1a\n\0").unwrap_err().contains("binary file"));
+        assert!(decode(b"\xff\xfea\0b").unwrap_err().contains("UTF-16"));
+    }
+}

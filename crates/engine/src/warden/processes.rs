@@ -1,0 +1,122 @@
+//! Finds and kills processes. The platform-specific code is in the modules `linux` and `portable`.
+
+use std::collections::BTreeSet;
+use std::sync::Mutex;
+use std::time::{Duration, Instant};
+
+use nix::errno::Errno;
+use nix::sys::signal::{Signal, kill};
+use nix::sys::wait::{WaitPidFlag, waitpid};
+use nix::unistd::Pid;
+
+#[cfg(target_os = "linux")]
+pub use super::linux::{
+    all_processes, all_threads_stopped, become_subreaper, boot_time, ignores, stat, working_in,
+};
+#[cfg(not(target_os = "linux"))]
+pub use super::portable::{
+    all_processes, all_threads_stopped, become_subreaper, boot_time, ignores, stat, working_in,
+};
+
+/// The pids of the running supervisors that the server has started. They must not be mistaken for orphans and killed.
+static WARDENS: Mutex<BTreeSet<u32>> = Mutex::new(BTreeSet::new());
+
+/// What the operating system reports about a process.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Stat {
+    /// One letter, for example `T` for a stopped process.
+    pub(crate) state: char,
+    pub(crate) parent: u32,
+    /// The Unix session id on Linux, and the process group id on other systems.
+    pub(crate) session: u32,
+    /// The start time, in a platform-specific unit. Distinguishes processes that had the same pid.
+    pub(crate) started: u64,
+}
+
+/// Adds a supervisor's pid to [`WARDENS`] if `lives` is true, and removes it otherwise.
+pub(crate) fn note_warden(pid: u32, lives: bool) {
+    let mut wardens = WARDENS.lock().unwrap_or_else(|poisoned| poisoned.into_inner());
+    if lives {
+        wardens.insert(pid)
+    } else {
+        wardens.remove(&pid)
+    };
+}
+
+pub(crate) fn children_of(parent: u32) -> Vec<u32> {
+    all_processes().into_iter().filter(|(_, stat)| stat.parent == parent).map(|(pid, _)| pid).collect()
+}
+
+/// All descendants of a process, parents before their children.
+pub(crate) fn descendants_of(root: u32) -> Vec<u32> {
+    let all = all_processes();
+    let mut found = vec![root];
+    let mut next = 0;
+    while let Some(&parent) = found.get(next) {
+        found.extend(all.iter().filter(|(_, stat)| stat.parent == parent).map(|(pid, _)| *pid));
+        next += 1;
+    }
+    found.remove(0);
+    found
+}
+
+/// Kills the orphans that the server adopted from a dead supervisor, and returns their number. Gives up after `limit`.
+/// An orphan is recognized by its Unix session id, which differs from the server's.
+pub(crate) fn kill_adopted(limit: Duration) -> usize {
+    let me = std::process::id();
+    let Some(my_session) = stat(me).map(|stat| stat.session) else { return 0 };
+    let until = Instant::now() + limit;
+    let mut killed = BTreeSet::new();
+    loop {
+        let wardens = WARDENS.lock().unwrap_or_else(|poisoned| poisoned.into_inner()).clone();
+        let adopted: Vec<u32> = all_processes()
+            .into_iter()
+            .filter(|(pid, stat)| stat.parent == me && stat.session != my_session && !wardens.contains(pid))
+            .map(|(pid, _)| pid)
+            .collect();
+        if adopted.is_empty() || Instant::now() > until {
+            return killed.len();
+        }
+        for pid in adopted {
+            // The pid cannot have been reused, because only this loop reaps the process.
+            killed.insert(pid);
+            let _ = kill(Pid::from_raw(pid as i32), Signal::SIGKILL);
+            let _ = waitpid(Pid::from_raw(pid as i32), Some(WaitPidFlag::WNOHANG));
+        }
+        std::thread::sleep(Duration::from_millis(1));
+    }
+}
+
+/// The start time of a process, which distinguishes it from later processes with the same pid.
+pub(crate) fn started(pid: u32) -> Option<u64> {
+    stat(pid).map(|stat| stat.started)
+}
+
+/// Kills a process that is not the caller's child. Returns whether the process exited before the deadline `until`.
+pub(crate) fn kill_unrelated(pid: u32, started_at: u64, until: Instant) -> bool {
+    while started(pid) == Some(started_at) && stat(pid).is_some_and(|stat| stat.state != 'Z') {
+        match kill(Pid::from_raw(pid as i32), Signal::SIGKILL) {
+            Ok(()) => {}
+            Err(Errno::ESRCH) => return true,
+            Err(_) => return false,
+        }
+        if Instant::now() > until {
+            return false;
+        }
+        std::thread::sleep(Duration::from_millis(2));
+    }
+    true
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn this_process_is_found_and_running() {
+        let me = std::process::id();
+        assert!(!all_threads_stopped(me));
+        assert!(started(me).is_some());
+        assert!(descendants_of(stat(me).unwrap().parent).contains(&me));
+    }
+}

@@ -1,0 +1,90 @@
+//! Orders events for a lesson animation.
+//!
+//! The observer sees changes in a store with a short lag. In timestamp order, a replica would seem to start working
+//! before the store granted the lock. To avoid that, each observation is moved in front of the reply that told the
+//! replica about the change.
+
+use std::collections::BTreeMap;
+
+use locks::event::{Event, Kind, Source};
+use locks::machine::LockState;
+
+/// The longest expected lag between a replica learning of a change and the observer logging it.
+const MAX_LAG_US: u64 = 500_000;
+
+/// Pairs each event with its display time, and sorts the events by that time.
+pub(super) fn in_order<'a>(events: impl IntoIterator<Item = &'a Event>) -> Vec<(u64, &'a Event)> {
+    let time = |event: &Event| event.until_us.filter(|_| is_reading(event)).unwrap_or(event.at_us);
+    let mut timed: Vec<(u64, &Event)> = events.into_iter().map(|event| (time(event), event)).collect();
+    timed.sort_by_key(|(at_us, event)| (*at_us, event.seq));
+    // Iterate backwards, so that no observation is displayed later than the next one of the same store and event kind.
+    // The map holds the display time of that next observation.
+    let mut next_reading_us = BTreeMap::new();
+    for index in (0..timed.len()).rev() {
+        let (at_us, event) = timed[index];
+        if let (true, Source::Store(store)) = (is_reading(event), &event.source) {
+            let recent = timed[..index].iter().rev().take_while(|(before_us, _)| at_us - before_us <= MAX_LAG_US);
+            let answer = reply_for_reading(event, recent.map(|(_, event)| *event));
+            let shown_us = next_reading_us.entry((*store, matches!(event.kind, Kind::Key { .. }))).or_insert(at_us);
+            *shown_us = answer.map_or(at_us, |answer| answer.at_us.saturating_sub(1)).min(*shown_us);
+            timed[index].0 = *shown_us;
+        }
+    }
+    timed.sort_by_key(|(at_us, _)| *at_us);
+    for index in 0..timed.len() {
+        if let Some(sent) = undisturbed_send(&timed[..=index]) {
+            timed[index].0 = timed[sent].0;
+            timed[sent + 1..=index].rotate_right(1);
+        }
+    }
+    timed
+}
+
+/// If the last event is the bank's decision on a payment, returns the index of the event that sent the payment.
+///
+/// The caller shows the decision right after that event. A replica whose lease has expired releases the lock without
+/// waiting for the bank, and would otherwise seem to pay after its release.
+///
+/// Returns `None` if the order matters: the payment was delayed, or the state of another replica, the lock or a fault
+/// changed between the two events.
+fn undisturbed_send(timed: &[(u64, &Event)]) -> Option<usize> {
+    let ((settled_us, settled), before) = timed.split_last()?;
+    let Kind::EffectSettled { attempt, .. } = &settled.kind else { return None };
+    let matters = |event: &Event| match &event.source {
+        Source::Replica { name, .. } => *name != attempt.replica || matches!(event.kind, Kind::EffectSent { .. }),
+        _ => {
+            is_reading(event)
+                || matches!(event.kind, Kind::EffectSettled { .. } | Kind::FaultBegan { .. } | Kind::FaultEnded { .. })
+        }
+    };
+    let index = before.iter().rposition(|(_, event)| matters(event))?;
+    let (sent_us, event) = before[index];
+    let is_send = matches!(&event.kind, Kind::EffectSent { attempt: sender, .. } if sender == attempt);
+    (is_send && settled_us - sent_us <= MAX_LAG_US).then_some(index)
+}
+
+fn is_reading(event: &Event) -> bool {
+    matches!(event.kind, Kind::StoreSays { .. } | Kind::Key { .. })
+}
+
+/// `reading` is the observer's report of a grant or release. Finds the reply that told a replica about that same
+/// change. `recent` yields the events before `reading`, newest first.
+fn reply_for_reading<'a>(reading: &Event, mut recent: impl Iterator<Item = &'a Event>) -> Option<&'a Event> {
+    match (&reading.kind, &reading.source) {
+        (Kind::StoreSays { state: LockState::Held, owner: Some(owner), .. }, _) => {
+            recent.find(|event| matches!(&event.kind, Kind::Granted { attempt, .. } if attempt == owner))
+        }
+        (Kind::Key { value: Some(value), .. }, Source::Store(node)) => recent.find(|event| {
+            matches!(&event.kind, Kind::Granted { token, nodes, .. } if token.to_string() == *value && nodes.contains(node))
+        }),
+        (Kind::StoreSays { state: LockState::Free, .. } | Kind::Key { value: None, .. }, _) => {
+            let latest = recent.find(|event| match &event.kind {
+                Kind::Sent { command, .. } => command.name == "release",
+                Kind::Answered { name, .. } => name == "release",
+                _ => false,
+            });
+            latest.filter(|event| matches!(event.kind, Kind::Answered { .. }))
+        }
+        _ => None,
+    }
+}

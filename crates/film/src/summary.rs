@@ -1,0 +1,50 @@
+//! What a scene shows beside its frames.
+
+use serde::{Deserialize, Serialize};
+
+/// Extra information that a scene's animation displays.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Detail {
+    #[default]
+    None,
+    /// The epoch of each replica's grant.
+    Epochs,
+    /// The time that is left of the holder's lease.
+    LeaseTime,
+}
+
+/// A short summary of a run's result, such as "paid twice".
+///
+/// It is stored as JSON with the learner's progress, hence the fixed field names.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RunResult {
+    pub words: String,
+    /// An addition to the summary in `words`, for example that a payment was refused.
+    #[serde(default)]
+    pub note: String,
+    /// Whether the run ended with an overlap, a double payment or a missed slot.
+    #[serde(default)]
+    pub is_harm: bool,
+}
+
+/// The measured cost of a strategy. A field is `None` if the run provided no measurement for it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Cost {
+    /// The latency of the fastest lock acquisition, from the first request to the reply that grants the lock.
+    pub grant_us: Option<u64>,
+    /// Commands that replicas sent to stores, per slot.
+    pub commands: Option<u64>,
+    /// The longest time from a fault that hits the lock holder until another replica gets the lock.
+    pub takeover_ms: Option<u64>,
+}
+
+impl Cost {
+    /// Merges the costs of two runs. Keeps the lower `grant_us`, and prefers `self` for the other fields.
+    pub fn or(self, other: Cost) -> Cost {
+        Cost {
+            grant_us: [self.grant_us, other.grant_us].into_iter().flatten().min(),
+            commands: self.commands.or(other.commands),
+            takeover_ms: self.takeover_ms.or(other.takeover_ms),
+        }
+    }
+}

@@ -1,0 +1,195 @@
+//! Metadata of each action: its name, its menu entry, its icon on the timeline, and the replicas that it affects.
+
+use borsh::{BorshDeserialize, BorshSerialize};
+
+use super::{Action, CatalogUpdate, NodeAction, PostgresAction};
+
+/// How an action appears in menus, reports and the timeline.
+#[derive(Clone, Debug)]
+pub struct Description<'a> {
+    /// The name in scenario files and in the log.
+    pub name: &'static str,
+    /// The action's entry in a replica's menu. Only set if a replica is the action's only argument. The menus of links
+    /// and stores depend on the current state, so the page builds those itself.
+    pub menu: Option<MenuEntry>,
+    /// The icon and text that represent the action on the timeline. `None` if the timeline does not show the action.
+    pub mark: Option<(MarkKind, String)>,
+    /// How reports describe the fault: a verb such as `paused`, and the affected replicas.
+    pub victims: Option<(&'static str, &'a [String])>,
+    pub timeouts: Timeouts<'a>,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub struct MenuEntry {
+    /// The icon's SVG id, without the `i-` prefix.
+    pub icon: &'static str,
+    pub label: &'static str,
+    /// How the action is implemented, such as `SIGSTOP`. Shown next to the menu label.
+    pub how: &'static str,
+    /// The keyboard shortcut that applies the action to the selected replica. Empty if there is none.
+    pub key: &'static str,
+}
+
+/// Selects the icon that represents an action on the timeline.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
+pub enum MarkKind {
+    /// A scheduled job became due.
+    Slot,
+    /// The set-up was changed.
+    Set,
+    Pause,
+    /// A process was resumed or started, or a network fault ended.
+    Go,
+    Kill,
+    Cut,
+    Delay,
+    Hold,
+    Other,
+}
+
+/// The replicas whose store commands may time out because of an action.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Timeouts<'a> {
+    None,
+    Of(&'a [String]),
+    /// The action disturbs a store, so any replica's commands may time out.
+    Everywhere,
+}
+
+impl<'a> Description<'a> {
+    fn new(name: &'static str) -> Self {
+        Description { name, menu: None, mark: None, victims: None, timeouts: Timeouts::None }
+    }
+
+    fn menu(self, icon: &'static str, label: &'static str, how: &'static str, key: &'static str) -> Self {
+        Description { menu: Some(MenuEntry { icon, label, how, key }), ..self }
+    }
+
+    fn mark(self, kind: MarkKind, text: String) -> Self {
+        Description { mark: Some((kind, text)), ..self }
+    }
+
+    fn victims(self, verb: &'static str, replicas: &'a [String]) -> Self {
+        Description { victims: Some((verb, replicas)), ..self }
+    }
+
+    fn timeouts(self, timeouts: Timeouts<'a>) -> Self {
+        Description { timeouts, ..self }
+    }
+}
+
+impl Action {
+    pub fn describe(&self) -> Description<'_> {
+        match self {
+            Action::Fire(_) => Description::new("fire"),
+            Action::Advance(_) => Description::new("advance"),
+            Action::Wait(_) => Description::new("wait"),
+            Action::Assert(_) => Description::new("assert"),
+            Action::Pause(names) => Description::new("pause")
+                .menu("pause", "Pause", "SIGSTOP", "p")
+                .mark(MarkKind::Pause, format!("pause {}", names.join(", ")))
+                .victims("paused", names)
+                .timeouts(Timeouts::Of(names)),
+            Action::Resume(names) => Description::new("resume")
+                .menu("play", "Continue", "SIGCONT", "c")
+                .mark(MarkKind::Go, format!("continue {}", names.join(", "))),
+            Action::Kill(names) => Description::new("kill")
+                .menu("kill", "Kill", "SIGKILL", "k")
+                .mark(MarkKind::Kill, format!("kill {}", names.join(", ")))
+                .victims("killed", names)
+                .timeouts(Timeouts::Of(names)),
+            Action::Start(names) => Description::new("start")
+                .menu("redo", "Start", "a new process", "s")
+                .mark(MarkKind::Go, format!("start {}", names.join(", "))),
+            Action::Cancel(names) => Description::new("cancel")
+                .menu("x", "Cancel its attempt", "gives back", "x")
+                .mark(MarkKind::Other, format!("cancel {}", names.join(", ")))
+                .victims("cancelled", names),
+            Action::Add(names) => Description::new("add").mark(MarkKind::Go, format!("add {}", names.join(", "))),
+            Action::Remove(names) => Description::new("remove")
+                .menu("minus", "Remove", "shut down", "r")
+                .mark(MarkKind::Kill, format!("remove {}", names.join(", "))),
+            // The timeline already labels every change of the set-up, so this action needs no mark.
+            Action::Set(_) => Description::new("set"),
+            Action::Cut(links) => Description::new("cut")
+                .mark(MarkKind::Cut, format!("cut {}", links.words()))
+                .victims("disconnected", &links.replica)
+                .timeouts(Timeouts::Of(&links.replica)),
+            Action::Heal { links, .. } => {
+                Description::new("heal").mark(MarkKind::Go, format!("heal {}", links.words()))
+            }
+            Action::Delay { links, ms, .. } => {
+                let description = Description::new("delay")
+                    .mark(MarkKind::Delay, format!("delay {} {ms} ms", links.words()))
+                    .timeouts(Timeouts::Of(&links.replica));
+                if *ms > 0 { description.victims("slowed down", &links.replica) } else { description }
+            }
+            Action::Hold { links, .. } => Description::new("hold")
+                .mark(MarkKind::Hold, format!("hold {}", links.words()))
+                .victims("held messages of", &links.replica)
+                .timeouts(Timeouts::Of(&links.replica)),
+            Action::LetGo { links, .. } => {
+                Description::new("let_go").mark(MarkKind::Go, format!("let go {}", links.words()))
+            }
+            Action::Clock { replica: names, shift_ms } => {
+                let description = Description::new("clock")
+                    .mark(MarkKind::Other, format!("clock of {} {shift_ms:+} ms", names.join(", ")));
+                if *shift_ms != 0 { description.victims("shifted the clock of", names) } else { description }
+            }
+            Action::Node(action) => node(action),
+            Action::Failover(node) => Description::new("failover")
+                .mark(MarkKind::Go, format!("fail over {node}"))
+                .timeouts(Timeouts::Everywhere),
+            Action::Postgres(action) => postgres(*action),
+            Action::TerminateBackend(names) => Description::new("terminate_backend")
+                .menu("kill", "End its backends", "pg_terminate_backend", "")
+                .mark(MarkKind::Kill, format!("backends of {}", names.join(", ")))
+                .victims("ended the sessions of", names)
+                .timeouts(Timeouts::Of(names)),
+            Action::Elapse { .. } => Description::new("elapse"),
+            Action::Reset => Description::new("reset").timeouts(Timeouts::Everywhere),
+            Action::Chaos { .. } => Description::new("chaos").timeouts(Timeouts::Everywhere),
+            Action::Sql(_) => Description::new("sql"),
+            Action::Redis { .. } => Description::new("redis"),
+            Action::Session(_) => Description::new("session"),
+            Action::Role(_) => Description::new("role"),
+            Action::Schedule(update) => schedule(update),
+            Action::Time(time) => Description::new("time").mark(MarkKind::Other, format!("time is {time}")),
+        }
+    }
+}
+
+fn node(action: &NodeAction) -> Description<'static> {
+    let (kind, text) = match action {
+        NodeAction::Kill(node) => (MarkKind::Kill, format!("kill {node}")),
+        NodeAction::Wipe(node) => (MarkKind::Kill, format!("restart {node} empty")),
+        NodeAction::Start(node) => (MarkKind::Go, format!("start {node}")),
+        NodeAction::Pause(node) => (MarkKind::Pause, format!("pause {node}")),
+        NodeAction::Resume(node) => (MarkKind::Go, format!("continue {node}")),
+        NodeAction::ScriptFlush(node) => (MarkKind::Other, format!("{node} forgets scripts")),
+        NodeAction::ClockShift { clock_shift, ms } => (MarkKind::Other, format!("clock of {clock_shift} {ms:+} ms")),
+    };
+    Description::new("node").mark(kind, text).timeouts(Timeouts::Everywhere)
+}
+
+fn postgres(action: PostgresAction) -> Description<'static> {
+    let (kind, verb) = match action {
+        PostgresAction::Restart => (MarkKind::Kill, "restart"),
+        PostgresAction::Kill => (MarkKind::Kill, "kill"),
+        PostgresAction::Start => (MarkKind::Go, "start"),
+        PostgresAction::Pause => (MarkKind::Pause, "pause"),
+        PostgresAction::Resume => (MarkKind::Go, "continue"),
+    };
+    Description::new("postgres").mark(kind, format!("{verb} postgres")).timeouts(Timeouts::Everywhere)
+}
+
+fn schedule(update: &CatalogUpdate) -> Description<'static> {
+    let text = match &update.changes[..] {
+        [change] => {
+            let (verb, name) = change.verb_and_name();
+            format!("{verb} {name}")
+        }
+        changes => format!("{} changes of the catalog", changes.len()),
+    };
+    Description::new("schedule").mark(MarkKind::Set, text)
+}

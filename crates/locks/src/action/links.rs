@@ -1,0 +1,54 @@
+//! Selects the network links for the actions `cut`, `heal`, `delay`, `hold` and `let_go`: `{ replica, endpoint }`.
+
+use borsh::{BorshDeserialize, BorshSerialize};
+use serde::{Deserialize, Serialize};
+
+use crate::ids::Endpoint;
+
+/// A set of network links: one from each replica in `replica` to each store in `endpoint`. For a standby store, the set
+/// contains the replication link from its primary instead, whatever `replica` says.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
+pub struct Links {
+    /// The names of the scheduler replicas. Empty if `endpoint` lists only standby stores.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub replica: Vec<String>,
+    pub endpoint: Vec<Endpoint>,
+}
+
+impl Links {
+    /// List each link as `(source, endpoint)`. The source is a replica's name, or the primary's name for a replication
+    /// link.
+    pub fn each(&self) -> Vec<(String, Endpoint)> {
+        let replication =
+            self.endpoint.iter().filter_map(|endpoint| Some((endpoint.primary()?.to_string(), *endpoint)));
+        let of_replicas = self.endpoint.iter().filter(|endpoint| endpoint.primary().is_none());
+        let of_replicas = of_replicas.flat_map(|end| self.replica.iter().map(|name| (name.clone(), *end)));
+        replication.chain(of_replicas).collect()
+    }
+
+    /// The numbers of the Redis primaries whose replication links are in this set.
+    pub fn pairs(&self) -> impl Iterator<Item = u8> + '_ {
+        self.endpoint.iter().filter_map(|endpoint| match endpoint {
+            Endpoint::RedisReplica(node) => Some(*node),
+            _ => None,
+        })
+    }
+
+    /// Format the links as a timeline label, such as `A, B–postgres`.
+    pub(super) fn words(&self) -> String {
+        let endpoints: Vec<String> = self.endpoint.iter().map(ToString::to_string).collect();
+        format!("{}–{}", self.replica.join(", "), endpoints.join(", "))
+    }
+}
+
+/// The direction of a message on a link.
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize, BorshSerialize, BorshDeserialize,
+)]
+#[serde(rename_all = "snake_case")]
+pub enum Direction {
+    /// From the replica to the store.
+    Request,
+    /// From the store to the replica.
+    Reply,
+}

@@ -1,0 +1,183 @@
+//! Actions: what a click in the lab or a step of a scenario does to a run.
+//!
+//! Here an action is data, with a [`Description`]. The crates `scenario` and `engine` have a file for each action: the
+//! first reads and writes it, and the second performs it.
+
+use std::collections::BTreeMap;
+
+use borsh::{BorshDeserialize, BorshSerialize};
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use crate::ids::Endpoint;
+use crate::setup::SetupChange;
+
+mod arguments;
+mod description;
+mod links;
+mod pattern;
+
+pub use arguments::{Advance, Assert, CatalogUpdate, Fire, NodeAction, PostgresAction, Role, RoleStep, Wait};
+pub use description::{Description, MarkKind, MenuEntry, Timeouts};
+pub use links::{Direction, Links};
+pub use pattern::EventPattern;
+
+/// One action. JSON logs use the same names as scenario files. The packed form of the log depends on the order of the
+/// variants and of their fields: add new ones at the end.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Action {
+    Fire(Fire),
+    Advance(Advance),
+    Wait(Wait),
+    Assert(Assert),
+    Pause(Vec<String>),
+    Resume(Vec<String>),
+    Kill(Vec<String>),
+    Start(Vec<String>),
+    Cancel(Vec<String>),
+    Add(Vec<String>),
+    Remove(Vec<String>),
+    Set(SetupChange),
+    Cut(Links),
+    Heal {
+        #[serde(flatten)]
+        links: Links,
+        /// Whether to reset the connections instead of delivering the waiting bytes.
+        #[serde(default)]
+        drop: bool,
+    },
+    Delay {
+        #[serde(flatten)]
+        links: Links,
+        ms: u64,
+        /// The maximum random delay that is added to `ms`. The run's seed determines the random values.
+        #[serde(default)]
+        jitter_ms: u64,
+    },
+    Hold {
+        #[serde(flatten)]
+        links: Links,
+        what: Direction,
+    },
+    LetGo {
+        #[serde(flatten)]
+        links: Links,
+        /// The direction in which held messages are released. `None` releases both directions.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        what: Option<Direction>,
+    },
+    Clock {
+        replica: Vec<String>,
+        /// The offset of the replicas' wall clocks from the host's clock.
+        shift_ms: i64,
+    },
+    Node(NodeAction),
+    Failover(Endpoint),
+    Postgres(PostgresAction),
+    TerminateBackend(Vec<String>),
+    Elapse {
+        ms: u64,
+    },
+    Reset,
+    Chaos {
+        seed: u64,
+        faults: u64,
+        limit_ms: u64,
+    },
+    Sql(String),
+    Redis {
+        command: String,
+        node: Endpoint,
+    },
+    Session(
+        #[borsh(serialize_with = "crate::packed::fields::write", deserialize_with = "crate::packed::fields::read")]
+        BTreeMap<String, Value>,
+    ),
+    Role(RoleStep),
+    Schedule(CatalogUpdate),
+    Time(String),
+}
+
+impl Action {
+    /// The action's name in scenario files.
+    pub fn name(&self) -> &'static str {
+        self.describe().name
+    }
+
+    /// The replicas that the action disturbs.
+    pub fn victims(&self) -> &[String] {
+        self.describe().victims.map_or(&[], |(_, names)| names)
+    }
+
+    /// The network links that the action affects, if any.
+    pub fn links(&self) -> Option<&Links> {
+        match self {
+            Action::Cut(links)
+            | Action::Heal { links, .. }
+            | Action::Delay { links, .. }
+            | Action::Hold { links, .. }
+            | Action::LetGo { links, .. } => Some(links),
+            _ => None,
+        }
+    }
+
+    /// The names of the existing replicas that this action refers to. Names that `add` and `role` introduce are not
+    /// included.
+    fn replicas_mut(&mut self) -> &mut [String] {
+        match self {
+            Action::Pause(names)
+            | Action::Resume(names)
+            | Action::Kill(names)
+            | Action::Start(names)
+            | Action::Cancel(names)
+            | Action::Remove(names)
+            | Action::TerminateBackend(names)
+            | Action::Fire(Fire { to: Some(names), .. })
+            | Action::Schedule(CatalogUpdate { to: Some(names), .. })
+            | Action::Advance(Advance { replica: names, .. })
+            | Action::Clock { replica: names, .. }
+            | Action::Cut(Links { replica: names, .. })
+            | Action::Heal { links: Links { replica: names, .. }, .. }
+            | Action::Delay { links: Links { replica: names, .. }, .. }
+            | Action::Hold { links: Links { replica: names, .. }, .. }
+            | Action::LetGo { links: Links { replica: names, .. }, .. } => names,
+            Action::Wait(
+                Wait::Blocked { replica, .. }
+                | Wait::Lease { replica, .. }
+                | Wait::Event { event: EventPattern { replica: Some(replica), .. }, .. },
+            )
+            | Action::Assert(Assert::Holder(replica)) => std::slice::from_mut(replica),
+            Action::Fire(_)
+            | Action::Wait(_)
+            | Action::Assert(_)
+            | Action::Add(_)
+            | Action::Set(_)
+            | Action::Node(_)
+            | Action::Failover(_)
+            | Action::Postgres(_)
+            | Action::Elapse { .. }
+            | Action::Reset
+            | Action::Chaos { .. }
+            | Action::Sql(_)
+            | Action::Redis { .. }
+            | Action::Session(_)
+            | Action::Schedule(_)
+            | Action::Time(_)
+            | Action::Role(_) => &mut [],
+        }
+    }
+
+    /// The same action with each replica's name replaced.
+    pub fn renamed(mut self, new: impl Fn(&str) -> String) -> Action {
+        for name in self.replicas_mut() {
+            *name = new(name);
+        }
+        self
+    }
+
+    /// Whether the action is allowed outside homework grading. True for every action except `session`.
+    pub fn is_allowed_in_lab(&self) -> bool {
+        !matches!(self, Action::Session(_))
+    }
+}

@@ -1,0 +1,38 @@
+//! The vocabulary of Aegis: what a run consists of, its event log, and how that log is judged. Every other crate builds
+//! on this one, and it is compiled for the browser too.
+//!
+//! This crate does no I/O, never waits, reads no clock and draws no random numbers. Time and randomness are passed in
+//! as data. The engine runs what these types describe, and the browser draws it.
+//!
+//! | module | content |
+//! |---|---|
+//! | [`ids`] | identifiers: slots, attempts, locks, tokens, endpoints |
+//! | [`setup`] | the settings of a run, and which of them may change while it runs |
+//! | [`catalog`] | the schedules of a run |
+//! | [`strategy`] | a description of each lock strategy |
+//! | [`guard`] | the checks that a sink makes before it accepts a job's write |
+//! | [`machine`] | the state machines of a lock and of a task, which the web UI draws |
+//! | [`action`] | the actions of a learner or a scenario on a run |
+//! | [`event`] | the event log: everything that happened in a run |
+//! | [`packed`] | a compact encoding of the event log, which the server sends to the browser |
+//! | [`log_model`] | what a log tells about attempts, processes and faults |
+//! | [`judge`] | the verdict on a run, computed from its event log |
+//! | [`role`] | which replica holds a lock and which ones wait for it, computed from the event log |
+//! | [`matrix`] | whether a lock covers a failure, computed from a verdict |
+//! | [`harm`] | what the search "How can this break?" looks for |
+
+pub mod action;
+pub mod catalog;
+pub mod event;
+pub mod guard;
+pub mod harm;
+pub mod ids;
+pub mod judge;
+pub mod log_model;
+pub mod machine;
+pub mod matrix;
+pub mod packed;
+mod pattern;
+pub mod role;
+pub mod setup;
+pub mod strategy;

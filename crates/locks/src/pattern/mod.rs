@@ -1,0 +1,124 @@
+//! Compares events with an [`EventPattern`].
+
+mod aliases;
+
+use serde_json::{Map, Value};
+
+use crate::action::EventPattern;
+use crate::event::Event;
+
+impl EventPattern {
+    pub fn matches(&self, event: &Event) -> bool {
+        if self.replica.as_deref().is_some_and(|name| event.replica() != Some(name)) {
+            return false;
+        }
+        // Patterns use the field names of the event's JSON form.
+        let Ok(Value::Object(written)) = serde_json::to_value(&event.kind) else { return false };
+        written.get("kind").and_then(Value::as_str) == Some(&self.kind)
+            && self.fields.iter().all(|(field, value)| field_matches(field, value, &written))
+    }
+
+    /// Scores a partial match: counts the pattern's fields (including `replica`) that the event matches. Returns `None`
+    /// if the event is of another kind.
+    pub fn match_score(&self, event: &Event) -> Option<usize> {
+        let Ok(Value::Object(written)) = serde_json::to_value(&event.kind) else { return None };
+        if written.get("kind").and_then(Value::as_str) != Some(&self.kind) {
+            return None;
+        }
+        let fitting = self.fields.iter().filter(|(field, value)| field_matches(field, value, &written));
+        let of_replica = self.replica.is_some() && event.replica() == self.replica.as_deref();
+        Some(fitting.count() + usize::from(of_replica))
+    }
+}
+
+fn field_matches(field: &str, wanted: &Value, event: &Map<String, Value>) -> bool {
+    match (wanted, event.get(field)) {
+        (Value::String(wanted), Some(Value::String(written))) => {
+            wanted == written || aliases::is_alias(field, wanted, written)
+        }
+        (_, written) => written.is_some_and(|written| value_matches(wanted, written)),
+    }
+}
+
+fn value_matches(wanted: &Value, written: &Value) -> bool {
+    match (wanted, written) {
+        (Value::Object(wanted), Value::Object(written)) => {
+            wanted.iter().all(|(key, value)| written.get(key).is_some_and(|written| value_matches(value, written)))
+        }
+        _ => wanted == written,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use super::*;
+    use crate::event::{Kind, Source, Why};
+
+    fn left(replica: &str) -> Event {
+        let kind = Kind::Left {
+            attempt: format!("{replica}.1.1").parse().unwrap(),
+            lock: "settle-invoices".to_owned(),
+            why: Why::EffectAccepted.into(),
+        };
+        Event {
+            seq: 1,
+            at_us: 1,
+            until_us: None,
+            source: Source::Replica { name: replica.to_owned(), incarnation: 1 },
+            kind,
+        }
+    }
+
+    fn pattern(kind: &str, replica: Option<&str>, fields: &[(&str, &str)]) -> EventPattern {
+        let fields: BTreeMap<_, _> =
+            fields.iter().map(|(field, value)| ((*field).to_owned(), Value::from(*value))).collect();
+        EventPattern { kind: kind.to_owned(), replica: replica.map(str::to_owned), fields }
+    }
+
+    #[test]
+    fn kind_replica_and_fields_must_all_match() {
+        assert!(pattern("left", None, &[]).matches(&left("A")));
+        assert!(pattern("left", Some("A"), &[("why", "effect accepted"), ("attempt", "A.1.1")]).matches(&left("A")));
+        assert!(!pattern("left", Some("B"), &[]).matches(&left("A")));
+        assert!(!pattern("entered", Some("A"), &[]).matches(&left("A")));
+        assert!(!pattern("left", None, &[("why", "grant over")]).matches(&left("A")));
+        assert!(!pattern("left", None, &[("epoch", "1")]).matches(&left("A")), "the event has no such field");
+    }
+
+    #[test]
+    fn former_wordings_still_match() {
+        let [schedule, from, on, to] = ["s", "publishing", "epoch published", "entering"].map(str::to_owned);
+        let event =
+            Event { kind: Kind::Strategy { attempt: None, schedule, from, on, to, timer_ms: None }, ..left("A") };
+        let matches = |label| pattern("strategy", None, &[("on", label)]).matches(&event);
+        assert!(matches("epoch published") && matches("the epoch is the lock's"));
+        assert!(!matches("the row is there"));
+        let mut expired = left("A");
+        if let Kind::Left { why, .. } = &mut expired.kind {
+            *why = Why::GrantExpired.into();
+        }
+        assert!(pattern("left", None, &[("why", "grant over")]).matches(&expired));
+    }
+
+    #[test]
+    fn only_the_named_keys_of_a_table_are_compared() {
+        let kind = Kind::Answered {
+            attempt: None,
+            lock: "s".to_owned(),
+            command: crate::ids::CommandId(1),
+            name: "release".to_owned(),
+            reply: crate::event::Reply::Rows { affected: 0, row: Vec::new() },
+            took_us: 1,
+        };
+        let event = Event { kind, ..left("A") };
+        let rows = |affected: u64| EventPattern {
+            kind: "answered".to_owned(),
+            replica: None,
+            fields: BTreeMap::from([("reply".to_owned(), serde_json::json!({ "rows": { "affected": affected } }))]),
+        };
+        assert!(rows(0).matches(&event));
+        assert!(!rows(1).matches(&event));
+    }
+}

@@ -1,0 +1,167 @@
+//! Static facts about a strategy, which the web UI, the scenario parser and the lock observer need without running it.
+
+use crate::event::Binding;
+use crate::ids::{Endpoint, LockName, Slot};
+use crate::setup::Setup;
+
+#[derive(Clone, Copy, Debug)]
+pub struct Info {
+    /// The strategy's name in scenario files, such as `pg-lease`.
+    pub name: &'static str,
+    /// How the strategy works, in one or two sentences for learners.
+    pub text: &'static str,
+    /// Variants of the same state machine, most of them broken on purpose.
+    pub mutants: &'static [Mutant],
+    pub scope: LockScope,
+    /// Whether a grant expires.
+    pub has_lease: bool,
+    pub epochs: Epochs,
+    /// Where the lock is stored. The lab reads the lock's state from there, and the UI shows the location.
+    pub lock_at: LockAt,
+    /// The stores that the strategy itself needs. A guard may need more.
+    pub uses: &'static [Endpoint],
+    /// The state machine's transitions, as (source state, event, target state).
+    pub transitions: &'static [(&'static str, &'static str, &'static str)],
+    pub commands: Commands,
+}
+
+/// Names of commands, each with the exact text that is sent.
+pub type Commands = &'static [(&'static str, &'static str)];
+
+/// A variant of a strategy: the same state machine with one small difference.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Mutant {
+    /// The variant's name, such as `no-owner-check` in `pg-lease/no-owner-check`.
+    pub name: &'static str,
+    /// Explains to learners how the variant differs from its strategy, in one sentence.
+    pub text: &'static str,
+    /// Whether the variant is broken on purpose. Each broken variant must have a scenario that makes it fail.
+    pub broken: bool,
+    /// The store commands that this variant overrides.
+    pub commands: Commands,
+}
+
+/// The variant `sync-standby`, for strategies whose lock is a committed row. The lab starts a Postgres standby, and
+/// each commit waits for that standby.
+pub const SYNC_STANDBY: Mutant = Mutant {
+    name: "sync-standby",
+    text: "Postgres confirms a commit only after its standby has received it. A failover then loses no grant, but no \
+           replica gets the lock while the standby is down.",
+    broken: false,
+    commands: &[],
+};
+
+/// What one lock protects.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum LockScope {
+    /// One lock per schedule.
+    Schedule,
+    /// One lock per slot, that is, per firing of a schedule.
+    Slot,
+    /// One lock for everything: its holder is the leader.
+    Election,
+}
+
+impl LockScope {
+    /// The name of the lock that an attempt at this slot competes for.
+    pub fn lock_of(self, slot: &Slot) -> LockName {
+        match self {
+            LockScope::Schedule => slot.schedule.clone(),
+            LockScope::Slot => slot.to_string(),
+            LockScope::Election => "leader".to_owned(),
+        }
+    }
+}
+
+/// Where the store keeps the lock.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub enum LockAt {
+    /// There is no lock.
+    #[default]
+    Nowhere,
+    /// The lock is supplied by the user, and the lab cannot read its state from the store.
+    Hidden,
+    /// A row of the table `locks`, named after the lock.
+    LocksRow,
+    /// A row of the table `slot_claims`, named after the lock.
+    SlotRow,
+    /// A row of the table `row_locks`, named after the lock and locked by an open transaction.
+    RowLock,
+    /// A Redis key on nodes 1 to `nodes`. The key is [`Param::KEY`](crate::event::Param::KEY) followed by the lock's
+    /// name. A replica holds the lock if at least `quorum` nodes store its token.
+    Keys { nodes: u8, quorum: u8 },
+    /// An advisory lock of a Postgres session. Its key is the 64-bit hash of the lock's name.
+    Advisory,
+    /// A row of the table `slot_jobs`, named after the lock and locked by an open transaction.
+    JobRow,
+    /// A Redis list on node 1. A worker claims a job by moving it from the queue to its own list.
+    Queue,
+    /// A Kubernetes Lease object in etcd.
+    LeaseObject,
+    /// The oldest key under `/locks/NAME/` in etcd.
+    EtcdQueue,
+    /// The node with the lowest number under `/locks/NAME` in ZooKeeper.
+    ZooKeeperQueue,
+}
+
+impl LockAt {
+    pub fn binding(self) -> Option<Binding> {
+        match self {
+            LockAt::RowLock | LockAt::JobRow => Some(Binding::Transaction),
+            LockAt::Advisory | LockAt::Queue | LockAt::ZooKeeperQueue => Some(Binding::Session),
+            _ => None,
+        }
+    }
+}
+
+/// Where a grant's epoch (its fencing token) comes from. Granted epochs are stored in the table `lock_epochs`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Epochs {
+    /// Grants have no epoch.
+    None,
+    /// The statement that grants the lock also increments the lock's epoch.
+    Granted,
+    /// The replica takes a number from a Postgres sequence before acquiring the lock, and stores it as the lock's epoch
+    /// after the grant. It does so only if a configured guard checks epochs.
+    Minted,
+    /// The epoch is the revision number that the store assigned to the grant. The replica copies it to `lock_epochs`
+    /// only if a configured guard checks epochs.
+    Own,
+}
+
+impl Info {
+    pub fn mutant(&self, name: &str) -> Option<&'static Mutant> {
+        self.mutants.iter().find(|mutant| mutant.name == name)
+    }
+
+    /// Whether grants carry an epoch under this set-up.
+    pub fn has_epochs(&self, setup: &Setup) -> bool {
+        match self.epochs {
+            Epochs::None => false,
+            Epochs::Granted => true,
+            Epochs::Minted | Epochs::Own => setup.needs_epochs(),
+        }
+    }
+
+    /// Returns the event that causes the transition from `from` to `to`. Each pair of states has at most one
+    /// transition.
+    pub fn on(&self, from: &str, to: &str) -> Option<&'static str> {
+        self.transitions.iter().find(|row| row.0 == from && row.2 == to).map(|row| row.1)
+    }
+
+    /// Like [`Info::command`], but takes the variant by name. Returns an empty text if there is no such command.
+    pub fn text_of(&self, mutant: Option<&str>, name: &str) -> &'static str {
+        self.command(mutant.and_then(|mutant| self.mutant(mutant)), name).unwrap_or_default()
+    }
+
+    /// The texts of the commands in `names`. Commands that the strategy or variant does not have are left out.
+    pub fn texts(&self, mutant: Option<&str>, names: &[&str]) -> Vec<&'static str> {
+        names.iter().map(|name| self.text_of(mutant, name)).filter(|text| !text.is_empty()).collect()
+    }
+
+    /// The text of a command, as the strategy or its variant sends it.
+    pub fn command(&self, mutant: Option<&Mutant>, name: &str) -> Option<&'static str> {
+        let own = mutant.map_or(&[][..], |mutant| mutant.commands);
+        own.iter().chain(self.commands).find(|command| command.0 == name).map(|command| command.1)
+    }
+}

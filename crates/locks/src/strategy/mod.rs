@@ -1,0 +1,89 @@
+//! Describes the lock strategies, the ways in which replicas can agree on who runs a job. Each has an [`Info`] here: its
+//! name, variants, transition table and commands. That is all that the pages and the judge need. The state machines are
+//! in the crate `strategies`.
+
+use crate::setup::StrategyName;
+
+pub mod epochs;
+mod info;
+mod lease;
+mod recipe;
+pub mod redis_keys;
+
+pub use info::{Commands, Epochs, Info, LockAt, LockScope, Mutant, SYNC_STANDBY};
+pub use redlock::restart_delay_ms;
+
+pub mod etcd_lease;
+pub mod k8s_lease;
+pub mod none;
+pub mod own;
+pub mod pg_advisory;
+pub mod pg_claim;
+pub mod pg_lease;
+pub mod pg_row_lock;
+pub mod pg_skip_locked;
+pub mod redis_queue;
+pub mod redis_set_nx;
+pub mod redlock;
+pub mod zookeeper;
+
+/// All strategies, in the order in which pages list them.
+pub const ALL: &[&Info] = &[
+    &none::INFO,
+    &pg_lease::INFO,
+    &pg_claim::INFO,
+    &pg_row_lock::INFO,
+    &redis_set_nx::INFO,
+    &redlock::INFO,
+    &pg_advisory::INFO,
+    &pg_skip_locked::INFO,
+    &redis_queue::INFO,
+    &k8s_lease::INFO,
+    &etcd_lease::INFO,
+    &zookeeper::INFO,
+];
+
+/// Looks up a strategy by name. The name must not include a variant.
+pub fn info(name: &str) -> Option<&'static Info> {
+    ALL.iter().copied().chain([&own::INFO]).find(|info| info.name == name)
+}
+
+/// The error for an unknown strategy or variant name.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Unknown {
+    #[error(
+        "no strategy is called {name:?}; the strategies are {}",
+        ALL.iter().map(|info| info.name).collect::<Vec<_>>().join(", ")
+    )]
+    Strategy { name: String },
+    #[error("your lock must be named own/NAME, where NAME has 1 to 30 lower-case letters, digits, `-` and `_`")]
+    OwnName,
+    #[error("{strategy} has no mutant {name:?}; {}", variants(allowed))]
+    Mutant { strategy: &'static str, name: String, allowed: Vec<&'static str> },
+}
+
+fn variants(allowed: &[&str]) -> String {
+    match allowed {
+        [] => "use the plain strategy name".to_owned(),
+        allowed => format!("it has {}", allowed.join(", ")),
+    }
+}
+
+/// Looks up the strategy and the optional variant that `name` refers to.
+pub fn find(name: &StrategyName) -> Result<(&'static Info, Option<&'static Mutant>), Unknown> {
+    let info = info(&name.strategy).ok_or_else(|| Unknown::Strategy { name: name.strategy.clone() })?;
+    if info.name == own::INFO.name {
+        return name.own().filter(|name| own::is_valid_name(name)).map(|_| (info, None)).ok_or(Unknown::OwnName);
+    }
+    match &name.mutant {
+        None => Ok((info, None)),
+        Some(mutant) => match info.mutant(mutant) {
+            Some(mutant) => Ok((info, Some(mutant))),
+            None => Err(Unknown::Mutant {
+                strategy: info.name,
+                name: mutant.clone(),
+                allowed: info.mutants.iter().map(|mutant| mutant.name).collect(),
+            }),
+        },
+    }
+}

@@ -1,0 +1,32 @@
+//! The strategy `none` uses no lock, so every replica runs every slot that it receives. It is the baseline for the
+//! other strategies.
+
+use super::{Epochs, Info, LockAt, LockScope};
+
+pub const INFO: Info = Info {
+    name: "none",
+    text: "No coordination: every replica whose timer fires runs the job.",
+    mutants: &[],
+    scope: LockScope::Schedule,
+    has_lease: false,
+    epochs: Epochs::None,
+    lock_at: LockAt::Nowhere,
+    uses: &[],
+    transitions: &[
+        ("idle", "slot due", "entering"),
+        ("entering", "entered", "working"),
+        ("entering", "entered, though cancelled", "stopping"),
+        ("entering", "cancelled", "idle"),
+        ("working", "work done", "effecting"),
+        ("working", "cancelled", "stopping"),
+        ("working", "handler failed", "leaving"),
+        ("stopping", "handler stopped", "leaving"),
+        ("effecting", "effect sent", "effect sent"),
+        ("effecting", "cancelled", "leaving"),
+        ("effect sent", "answered, or attempt cancelled", "leaving"),
+        ("leaving", "left", "idle"),
+        ("leaving", "left before the sink answered", "settling"),
+        ("settling", "effect answered", "idle"),
+    ],
+    commands: &[],
+};

@@ -1,0 +1,104 @@
+//! `own/NAME`: a user's lock, which runs in a separate program called its adapter. `docs/own-lock.md` describes the
+//! protocol. The strategy is not in the registry, because it exists only if the command line names an adapter.
+
+use borsh::{BorshDeserialize, BorshSerialize};
+use serde::{Deserialize, Serialize};
+
+use super::{Epochs, Info, LockAt, LockScope, epochs, redlock};
+use crate::ids::Endpoint;
+
+pub mod protocol;
+
+/// The name of the connection that leads to the user's adapter program instead of a store.
+pub const SESSION: &str = "adapter";
+
+/// Whether a connection name from the event log, such as `mail/adapter`, refers to an adapter program.
+pub fn is_session(name: &str) -> bool {
+    name.rsplit('/').next() == Some(SESSION)
+}
+
+/// Allows only names that are safe in URLs and file names.
+pub fn is_valid_name(name: &str) -> bool {
+    (1..=30).contains(&name.len()) && name.chars().all(|c| matches!(c, 'a'..='z' | '0'..='9' | '-' | '_'))
+}
+
+/// An adapter's capabilities, as detected by the protocol check. The event log contains this profile, but never the
+/// adapter's command line.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
+pub struct Profile {
+    /// The adapter's own description, such as `redis-py 8.2.1`.
+    pub title: String,
+    /// The stores that the adapter uses. The lock itself is in the first store.
+    pub uses: Vec<Endpoint>,
+    /// The lock's Redis key, with the placeholder `{lock}`. `None` if the lab cannot read the lock.
+    pub key: Option<String>,
+    pub has_lease: bool,
+    /// Whether the adapter reports when each grant expires (`valid_until_ms`).
+    pub has_deadline: bool,
+    pub has_fence: bool,
+}
+
+impl Profile {
+    pub fn info(&self) -> Info {
+        let (uses, keys): (&[Endpoint], _) = match self.uses.first() {
+            Some(Endpoint::Redis(_)) if self.uses.contains(&Endpoint::Redis(2)) => {
+                (redlock::INFO.uses, redlock::INFO.lock_at)
+            }
+            Some(Endpoint::Redis(_)) => (&[Endpoint::Redis(1)], LockAt::Keys { nodes: 1, quorum: 1 }),
+            Some(Endpoint::ZooKeeper) => (&[Endpoint::ZooKeeper], LockAt::Hidden),
+            _ => (&[Endpoint::Postgres], LockAt::Hidden),
+        };
+        Info {
+            uses,
+            lock_at: if self.key.is_some() { keys } else { LockAt::Hidden },
+            has_lease: self.has_lease,
+            epochs: if self.has_fence { Epochs::Minted } else { Epochs::None },
+            ..INFO
+        }
+    }
+
+    pub fn key_of(&self, lock: &str) -> Option<String> {
+        Some(self.key.as_ref()?.replace("{lock}", lock))
+    }
+}
+
+/// The description that all user-supplied locks share. [`Profile::info`] describes a particular one.
+pub const INFO: Info = Info {
+    name: "own",
+    text: "Your own lock. Each replica asks your adapter program to acquire, renew and release it.",
+    mutants: &[],
+    scope: LockScope::Schedule,
+    has_lease: false,
+    epochs: Epochs::None,
+    lock_at: LockAt::Hidden,
+    uses: &[],
+    transitions: &[
+        ("idle", "slot due", "acquiring"),
+        ("acquiring", "granted; the guard needs an epoch", "publishing"),
+        ("acquiring", "granted", "entering"),
+        ("acquiring", "granted too late, or attempt cancelled", "releasing"),
+        ("acquiring", "refused, or an error", "idle"),
+        ("publishing", "fence published", "entering"),
+        ("publishing", "not published, or attempt cancelled", "releasing"),
+        ("entering", "entered", "working"),
+        ("entering", "entered after the lock was lost", "stopping"),
+        ("entering", "grant expired, or attempt cancelled", "releasing"),
+        ("working", "work done", "effecting"),
+        ("working", "lock lost, or attempt cancelled", "stopping"),
+        ("working", "handler failed", "leaving"),
+        ("stopping", "handler stopped", "leaving"),
+        ("effecting", "effect sent", "effect sent"),
+        ("effecting", "lock lost, or attempt cancelled", "leaving"),
+        ("effect sent", "answered, or lock lost", "leaving"),
+        ("leaving", "left", "releasing"),
+        ("releasing", "release answered", "idle"),
+        ("releasing", "the effect is still unanswered", "settling"),
+        ("settling", "effect answered", "idle"),
+    ],
+    commands: &[
+        ("acquire", protocol::ACQUIRE),
+        ("renew", protocol::RENEW),
+        ("release", protocol::RELEASE),
+        ("publish", epochs::PUBLISH),
+    ],
+};

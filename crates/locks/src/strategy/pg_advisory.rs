@@ -1,0 +1,85 @@
+//! `pg-advisory`: a session-level advisory lock. Postgres keeps the lock in memory, and releases it when the connection
+//! closes. Postgres closes the holder's connection if it is idle for three times `lease_ms`.
+
+use super::recipe::transitions;
+use super::{Epochs, Info, LockAt, LockScope, Mutant, epochs};
+use crate::ids::Endpoint;
+
+pub const POOLED: &str = "pooled";
+pub const KEEPS_CONNECTION: &str = "keeps-connection";
+pub const LOCK_IN_WHERE: &str = "lock-in-where";
+pub const SHORT_KEY: &str = "short-key";
+
+/// Tries to take the lock, and returns a row on success. Sets the idle timeout only if it gets the lock. Otherwise
+/// Postgres would close the connections of waiting replicas between slots.
+pub const ACQUIRE: &str = "\
+select set_config('idle_session_timeout', $2::text, false)
+ where pg_try_advisory_lock(hashtextextended($1::text, 0))";
+/// Releases the lock. Returns no row if this session did not hold it.
+pub const RELEASE: &str = "\
+select set_config('idle_session_timeout', '0', false)
+ where pg_advisory_unlock(hashtextextended($1::text, 0))";
+/// Checks that the connection is alive, which means that the session still holds the lock.
+pub const CONFIRM: &str = "select 1";
+
+pub const ACQUIRE_IN_WHERE: &str = "\
+select set_config('idle_session_timeout', $2::text, false)
+  from (select name from schedules
+         where pg_try_advisory_lock(hashtextextended(name, 0))
+         order by name <> $1::text limit 1) as chosen
+ where name = $1::text";
+pub const ACQUIRE_SHORT: &str = "\
+select set_config('idle_session_timeout', $2::text, false)
+ where pg_try_advisory_lock(hashtext($1::text) & 1)";
+pub const RELEASE_SHORT: &str = "\
+select set_config('idle_session_timeout', '0', false)
+ where pg_advisory_unlock(hashtext($1::text) & 1)";
+
+pub const INFO: Info = Info {
+    name: "pg-advisory",
+    text: "An advisory lock: Postgres locks a number in its memory, not a table row. The lock ends on an unlock, a \
+           closed connection or a restart of Postgres, or when the session is idle for three times the lease.",
+    mutants: &[
+        Mutant {
+            name: POOLED,
+            text: "The unlock is sent on a different pooled connection: Postgres returns false, and the lock stays \
+                   held.",
+            broken: true,
+            commands: &[],
+        },
+        Mutant {
+            name: KEEPS_CONNECTION,
+            text: "The connection is reused after a lock request timed out: the connection may hold the lock without \
+                   the replica knowing.",
+            broken: true,
+            commands: &[],
+        },
+        Mutant {
+            name: LOCK_IN_WHERE,
+            text: "The lock function is called in the WHERE clause of a query with LIMIT 1: it takes a lock for every \
+                   row that Postgres scans, not only for the row returned.",
+            broken: true,
+            commands: &[("acquire", ACQUIRE_IN_WHERE)],
+        },
+        Mutant {
+            name: SHORT_KEY,
+            text: "The key is a short hash of the name, so unrelated jobs block each other. This variant uses a 1-bit \
+                   hash to force a collision. A 32-bit hash collides at tens of thousands of names.",
+            broken: true,
+            commands: &[("acquire", ACQUIRE_SHORT), ("release", RELEASE_SHORT)],
+        },
+    ],
+    scope: LockScope::Schedule,
+    has_lease: false,
+    epochs: Epochs::Minted,
+    lock_at: LockAt::Advisory,
+    uses: &[Endpoint::Postgres],
+    transitions: transitions!(session, "the session has the lock", "another session has the lock"),
+    commands: &[
+        ("acquire", ACQUIRE),
+        ("confirm", CONFIRM),
+        ("release", RELEASE),
+        ("mint", epochs::MINT),
+        ("publish", epochs::PUBLISH),
+    ],
+};

@@ -1,0 +1,109 @@
+//! `pg-claim`: an optimistic claim per slot. A replica reads the slot's row and claims it with a compare-and-set on the
+//! row's version. Replicas never wait for each other.
+//!
+//! Heartbeats keep a claim alive. Another replica takes over ("rescues") a claim only after seeing an overdue heartbeat
+//! twice, one heartbeat interval apart. After a store outage every heartbeat is overdue, and this delay lets live
+//! holders send a new one.
+//!
+//! Before sending the effect, the replica writes the slot's idempotency key (state `sending`). If the replica then
+//! dies, the effect may have arrived, so the slot ends as `doubtful` and never runs again. Each claim and rescue
+//! increments the row's version, which is also the epoch. The holder's later updates all check that version.
+
+use super::{Commands, Epochs, Info, LockAt, LockScope, Mutant};
+use crate::ids::Endpoint;
+
+pub mod sql;
+
+pub const CLAIMS_BY_ID: &str = "claims-by-id";
+pub const RESCUES_LIVE: &str = "rescues-live";
+pub const UNCHECKED_COMPLETE: &str = "unchecked-complete";
+pub const EFFECT_BEFORE_KEY: &str = "effect-before-key";
+
+pub const COMMANDS: Commands = &[
+    ("look", sql::LOOK),
+    ("acquire", sql::CLAIM),
+    ("rescue", sql::RESCUE),
+    ("renew", sql::RENEW),
+    ("key", sql::KEY),
+    ("complete", sql::COMPLETE),
+    ("release", sql::RELEASE),
+];
+
+pub const INFO: Info = Info {
+    name: "pg-claim",
+    text: "One row per slot, claimed by a compare-and-set on its version. A heartbeat keeps the claim alive. If the \
+           heartbeat stops, another replica takes the claim over with a higher epoch.",
+    mutants: &[
+        Mutant {
+            name: CLAIMS_BY_ID,
+            text: "The claim checks neither the row's version nor its state: if two replicas both see that the slot \
+                is due, both claim it.",
+            broken: true,
+            commands: &[("acquire", sql::CLAIM_BY_ID)],
+        },
+        Mutant {
+            name: RESCUES_LIVE,
+            text: "A claim is taken over as soon as its heartbeat is overdue. So after an outage of the \
+                   store, jobs that are still running are started a second time.",
+            broken: true,
+            commands: &[],
+        },
+        Mutant {
+            name: UNCHECKED_COMPLETE,
+            text: "Completing a slot does not check the owner: a replica whose claim was taken over also completes \
+                   the slot, so it is completed twice.",
+            broken: true,
+            commands: &[("complete", sql::COMPLETE_ANY)],
+        },
+        Mutant {
+            name: EFFECT_BEFORE_KEY,
+            text: "No idempotency key is written before the effect is sent: if the replica dies after sending it, the \
+                   slot looks as if nothing had been done, and runs again.",
+            broken: true,
+            commands: &[("complete", sql::COMPLETE_WITHOUT_KEY)],
+        },
+        super::SYNC_STANDBY,
+    ],
+    scope: LockScope::Slot,
+    has_lease: true,
+    epochs: Epochs::Granted,
+    lock_at: LockAt::SlotRow,
+    uses: &[Endpoint::Postgres],
+    transitions: &[
+        ("idle", "slot due", "looking"),
+        ("looking", "slot is free, or its holder seems dead", "acquiring"),
+        ("looking", "another replica has the slot, or the read failed", "waiting"),
+        ("looking", "slot not claimable, or attempt cancelled", "idle"),
+        ("waiting", "time to look again", "looking"),
+        ("waiting", "cancelled", "idle"),
+        ("acquiring", "claimed in time", "entering"),
+        ("acquiring", "another replica claimed it first: check again later", "waiting"),
+        ("acquiring", "no answer", "looking it up"),
+        ("acquiring", "claimed too late, or attempt cancelled", "releasing"),
+        ("acquiring", "claim failed, or the slot must not run again", "idle"),
+        ("looking it up", "own claim found in time", "entering"),
+        ("looking it up", "own claim expired, or attempt cancelled", "releasing"),
+        ("looking it up", "own claim not confirmed", "idle"),
+        ("entering", "entered", "working"),
+        ("entering", "entered, though cancelled", "stopping"),
+        ("entering", "grant expired, or attempt cancelled", "releasing"),
+        ("working", "work done", "keying"),
+        ("working", "work done (broken variant: no idempotency key)", "effecting"),
+        ("working", "grant expired, or attempt cancelled", "stopping"),
+        ("working", "handler failed", "leaving"),
+        ("stopping", "handler stopped", "leaving"),
+        ("keying", "key written", "effecting"),
+        ("keying", "claim lost, claim expired, or attempt cancelled", "leaving"),
+        ("effecting", "effect sent", "effect sent"),
+        ("effecting", "grant expired, or attempt cancelled", "leaving"),
+        ("effect sent", "answered, grant expired, or attempt cancelled", "leaving"),
+        ("leaving", "left after the sink answered", "completing"),
+        ("leaving", "left before the sink answered", "settling"),
+        ("leaving", "left without an effect", "releasing"),
+        ("settling", "effect answered", "completing"),
+        ("settling", "effect rejected", "releasing"),
+        ("completing", "slot completed, ended by another replica, or no reply", "idle"),
+        ("releasing", "released, taken over by another replica, or lease expired", "idle"),
+    ],
+    commands: COMMANDS,
+};

@@ -1,0 +1,81 @@
+//! `pg-lease`: a lease in a Postgres row. A single statement takes a free or expired lock and increments its epoch. The
+//! database's clock measures the lease.
+
+use super::{Commands, Epochs, Info, LockAt, LockScope, Mutant};
+use crate::ids::Endpoint;
+
+pub mod sql;
+
+pub const REPLICA_CLOCK: &str = "replica-clock";
+pub const ZONE_LESS: &str = "zone-less";
+pub const NO_OWNER_CHECK: &str = "no-owner-check";
+pub const HOST_TOKEN: &str = "host-token";
+pub const TIMEOUT_AS_GRANTED: &str = "timeout-as-granted";
+pub const LEADS_ON: &str = "leads-on";
+
+pub const COMMANDS: Commands = &[("acquire", sql::ACQUIRE), ("renew", sql::RENEW), ("release", sql::RELEASE)];
+
+pub const INFO: Info = Info {
+    name: "pg-lease",
+    text: "One row per lock. A replica inserts it, or takes it over once it has expired by the database's clock. Each \
+           grant raises the epoch.",
+    mutants: &[
+        Mutant {
+            name: REPLICA_CLOCK,
+            text: "The lease is compared with the replica's own clock: a replica whose clock is ahead takes a lock \
+                   that is still held.",
+            broken: true,
+            commands: &[
+                ("acquire", sql::ACQUIRE_REPLICA),
+                ("renew", sql::RENEW_REPLICA),
+                ("release", sql::RELEASE_REPLICA),
+            ],
+        },
+        Mutant {
+            name: ZONE_LESS,
+            text: "The lease's expiry is stored without a time zone: database sessions in other time zones read a \
+                   wrong time.",
+            broken: true,
+            commands: &[
+                ("acquire", sql::ACQUIRE_ZONE_LESS),
+                ("renew", sql::RENEW_ZONE_LESS),
+                ("release", sql::RELEASE_ZONE_LESS),
+            ],
+        },
+        Mutant {
+            name: NO_OWNER_CHECK,
+            text: "Renewal and release do not check the owner: a replica whose lease has expired releases or extends \
+                   another replica's lock.",
+            broken: true,
+            commands: &[("renew", sql::RENEW_ANY), ("release", sql::RELEASE_ANY)],
+        },
+        Mutant {
+            name: HOST_TOKEN,
+            text: "The token is the host name, and the lock is re-entrant for the same token: two processes on one \
+                   host both hold the lock.",
+            broken: true,
+            commands: &[("acquire", sql::OR_SAME_TOKEN)],
+        },
+        Mutant {
+            name: TIMEOUT_AS_GRANTED,
+            text: "A lock request that gets no reply is treated as successful: the replica starts its work without \
+                   knowing whether it holds the lock.",
+            broken: true,
+            commands: &[],
+        },
+        Mutant {
+            name: LEADS_ON,
+            text: "The holder ignores failed renewals and does not stop at its deadline.",
+            broken: true,
+            commands: &[],
+        },
+        super::SYNC_STANDBY,
+    ],
+    scope: LockScope::Schedule,
+    has_lease: true,
+    epochs: Epochs::Granted,
+    lock_at: LockAt::LocksRow,
+    uses: &[Endpoint::Postgres],
+    transitions: super::lease::TRANSITIONS,
+    commands: COMMANDS,
+};

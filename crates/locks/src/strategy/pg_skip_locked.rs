@@ -1,0 +1,81 @@
+//! `pg-skip-locked`: a table as a queue. Every replica inserts a row for the slot, and the primary key prevents
+//! duplicates. Then each replica locks the oldest due row that is still unlocked, in a transaction that stays open
+//! during the work. The commit marks the row as `done`. The transaction has the same idle limit as under `pg-row-lock`.
+
+use super::recipe::transitions;
+use super::{Epochs, Info, LockAt, LockScope, Mutant, epochs};
+use crate::ids::Endpoint;
+
+pub const LIMIT_IN_SUBQUERY: &str = "limit-in-subquery";
+pub const READS_BEFORE_LOCK: &str = "reads-before-lock";
+
+/// Inserts the slot's row. Checks for the row first, because `on conflict` alone would wait for a transaction that is
+/// working on the row.
+pub const ENSURE: &str = "\
+insert into slot_jobs (slot, schedule, fire_ms)
+select $1::text, $2::text, $3::bigint
+ where not exists (select from slot_jobs where slot = $1::text)
+on conflict (slot) do nothing";
+pub const BEGIN: &str = "begin isolation level read committed";
+pub const ACQUIRE: &str = "\
+update slot_jobs set state = 'done'
+ where slot = (select slot from slot_jobs
+                where schedule = $1::text and state = 'due'
+                order by fire_ms limit 1 for update skip locked)
+returning slot";
+/// Checks that the connection is alive, which means that the transaction is still open.
+pub const CONFIRM: &str = "select 1";
+pub const COMMIT: &str = "commit";
+pub const ROLLBACK: &str = "rollback";
+
+pub const ACQUIRE_IN: &str = "\
+update slot_jobs set state = 'done'
+ where slot in (select slot from slot_jobs
+                 where schedule = $1::text and state = 'due'
+                 order by fire_ms limit 1 for update skip locked)
+returning slot";
+pub const LOOK: &str =
+    "select slot from slot_jobs where schedule = $1::text and state = 'due' order by fire_ms limit 1";
+pub const ACQUIRE_CHOSEN: &str = "\
+update slot_jobs set state = 'done'
+ where slot = (select slot from slot_jobs where slot = $1::text for update skip locked)
+returning slot";
+
+pub const INFO: Info = Info {
+    name: "pg-skip-locked",
+    text: "A table as a queue: each replica takes the oldest due row with FOR UPDATE SKIP LOCKED, and commits it as \
+           done after the work. If the transaction is not committed, the slot is due again.",
+    mutants: &[
+        Mutant {
+            name: LIMIT_IN_SUBQUERY,
+            text: "The update selects its row with IN (subquery) instead of = (subquery). This variant forces a query \
+                plan that repeats the LIMIT 1 subquery for each row: all due slots are marked as done, but the job \
+                runs for only one of them.",
+            broken: true,
+            commands: &[("acquire", ACQUIRE_IN)],
+        },
+        Mutant {
+            name: READS_BEFORE_LOCK,
+            text: "The slot is chosen first and locked afterwards, without checking its state again: a slot that \
+                   was finished in between runs again.",
+            broken: true,
+            commands: &[("look", LOOK), ("acquire", ACQUIRE_CHOSEN)],
+        },
+    ],
+    scope: LockScope::Slot,
+    has_lease: false,
+    epochs: Epochs::Minted,
+    lock_at: LockAt::JobRow,
+    uses: &[Endpoint::Postgres],
+    transitions: transitions!(session, "a due row is locked", "no due row is free"),
+    commands: &[
+        ("ensure", ENSURE),
+        ("begin", BEGIN),
+        ("acquire", ACQUIRE),
+        ("confirm", CONFIRM),
+        ("release", COMMIT),
+        ("rollback", ROLLBACK),
+        ("mint", epochs::MINT),
+        ("publish", epochs::PUBLISH),
+    ],
+};

@@ -1,0 +1,85 @@
+//! `redlock`: the same key on five independent Redis nodes. The replica asks all of them at once, each with a short
+//! timeout. It holds the lock if three nodes granted it and the lease has time left, after subtracting the duration of
+//! the requests and the possible drift of the nodes' clocks. Otherwise it releases the key on every node.
+
+use super::{Commands, Epochs, Info, LockAt, LockScope, Mutant, epochs, redis_keys};
+use crate::ids::Endpoint;
+use crate::setup::{Setup, StrategyName};
+
+pub const DELAYED_RESTART: &str = "delayed-restart";
+pub const ELAPSED_UNCHECKED: &str = "elapsed-unchecked";
+pub const LEAKS_ON_FAILURE: &str = "leaks-on-failure";
+pub const ALL_NODES_NEEDED: &str = "all-nodes-needed";
+pub const PLAIN_DEL: &str = "plain-del";
+
+pub const NODES: [Endpoint; 5] =
+    [Endpoint::Redis(1), Endpoint::Redis(2), Endpoint::Redis(3), Endpoint::Redis(4), Endpoint::Redis(5)];
+pub const QUORUM: u8 = 3;
+
+pub const COMMANDS: Commands = &[
+    ("acquire", redis_keys::SET),
+    ("renew", redis_keys::EXTEND_OWN),
+    ("release", redis_keys::DELETE_OWN),
+    ("mint", epochs::MINT_AND_READ),
+    ("publish", epochs::PUBLISH_IF_UNCHANGED),
+];
+
+pub const INFO: Info = Info {
+    name: "redlock",
+    text: "The lock is the same key on five Redis nodes. A replica holds the lock if three nodes granted it and enough \
+           of the lease is left.",
+    mutants: &[
+        Mutant {
+            name: DELAYED_RESTART,
+            text: "After a restart, a Redis node stays offline for longer than the lease. Any lock that the node has \
+                   forgotten expires before the node can grant it again.",
+            broken: false,
+            commands: &[],
+        },
+        Mutant {
+            name: ELAPSED_UNCHECKED,
+            text: "The time spent acquiring the lock is not subtracted from the lease: a replica starts its work \
+                   after the lock has expired.",
+            broken: true,
+            commands: &[],
+        },
+        Mutant {
+            name: LEAKS_ON_FAILURE,
+            text: "A replica that misses the quorum does not release the keys that it got: they block every replica \
+                   until they expire.",
+            broken: true,
+            commands: &[],
+        },
+        Mutant {
+            name: ALL_NODES_NEEDED,
+            text: "All five nodes must grant the lock: one dead node stops every replica.",
+            broken: true,
+            commands: &[],
+        },
+        Mutant {
+            name: PLAIN_DEL,
+            text: "The release is a plain DEL: a replica whose lease has expired releases another replica's lock.",
+            broken: true,
+            commands: &[("release", redis_keys::DELETE)],
+        },
+    ],
+    scope: LockScope::Schedule,
+    has_lease: true,
+    epochs: Epochs::Minted,
+    lock_at: LockAt::Keys { nodes: NODES.len() as u8, quorum: QUORUM },
+    uses: &NODES,
+    transitions: super::lease::MINTING_TRANSITIONS,
+    commands: COMMANDS,
+};
+
+/// Returns how long a restarted Redis node must stay offline, in milliseconds. Under `redlock/delayed-restart`, this is
+/// long enough for all leases from before the restart to expire.
+pub fn restart_delay_ms(setup: &Setup) -> u64 {
+    let is_delayed =
+        |name: &StrategyName| name.strategy == INFO.name && name.mutant.as_deref() == Some(DELAYED_RESTART);
+    let delay_for = |replica: &String| {
+        let own = setup.of_replica(replica);
+        is_delayed(&own.strategy).then(|| own.lease_ms.saturating_add(own.margin_ms))
+    };
+    setup.replicas.iter().filter_map(delay_for).max().unwrap_or(0)
+}

@@ -1,0 +1,76 @@
+//! `zookeeper`: the lock recipe of Curator's `InterProcessMutex`. Each attempt opens a session and creates an
+//! ephemeral, numbered node. The lowest number holds the lock, and every waiter watches the node before its own. The
+//! epoch is the id of the transaction that created the node.
+//!
+//! Every request extends the session. The session outlives its connection, so only `close` or the timeout frees the
+//! lock.
+
+use super::recipe::transitions;
+use super::{Epochs, Info, LockAt, LockScope, Mutant, epochs};
+use crate::ids::Endpoint;
+
+pub const CREATES_AGAIN: &str = "creates-again";
+pub const OLD_NODE: &str = "old-node";
+pub const WATCHES_ALL: &str = "watches-all";
+
+/// Splits the name of a node into its number and its token.
+pub fn parse_node(name: &str) -> Option<(u64, &str)> {
+    let (token, number) = name.rsplit_once('-')?;
+    Some((number.parse().ok()?, token))
+}
+
+pub const CONNECT: &str = "connect $1";
+pub const ENSURE: &str = "create -p /locks/$1";
+pub const ACQUIRE: &str = "create -e -s /locks/$1/$2-";
+pub const LOOK: &str = "ls /locks/$1";
+pub const WAIT: &str = "stat -w /locks/$1/$2 $3";
+pub const RENEW: &str = "stat /locks/$1/$2";
+pub const CLOSE: &str = "close";
+
+pub const WAIT_FOR_ANY: &str = "ls -w /locks/$1 $2";
+
+pub const INFO: Info = Info {
+    name: "zookeeper",
+    text: "Each replica creates a numbered node in ZooKeeper, which is deleted when the replica's session ends. The \
+           lowest number holds the lock, and each waiter watches the node before its own.",
+    mutants: &[
+        Mutant {
+            name: CREATES_AGAIN,
+            text: "If the reply to creating its ZooKeeper node is lost, the replica creates a second node, and then \
+                   waits behind its own first node.",
+            broken: true,
+            commands: &[],
+        },
+        Mutant {
+            name: OLD_NODE,
+            text: "After its ZooKeeper session has expired, a waiting replica keeps the queue position of its deleted \
+                   node, and starts work while another replica holds the lock.",
+            broken: true,
+            commands: &[],
+        },
+        Mutant {
+            name: WATCHES_ALL,
+            text: "All waiting replicas watch the lock's parent node: every release wakes all of them, a thundering \
+                   herd.",
+            broken: true,
+            commands: &[("wait", WAIT_FOR_ANY)],
+        },
+    ],
+    scope: LockScope::Schedule,
+    has_lease: true,
+    epochs: Epochs::Own,
+    lock_at: LockAt::ZooKeeperQueue,
+    uses: &[Endpoint::ZooKeeper],
+    transitions: transitions!(lease, "this replica's node has the lowest sequence number", "watch the preceding node"),
+    commands: &[
+        ("begin", CONNECT),
+        ("ensure", ENSURE),
+        ("acquire", ACQUIRE),
+        ("look", LOOK),
+        ("wait", WAIT),
+        ("renew", RENEW),
+        ("release", CLOSE),
+        ("rollback", CLOSE),
+        ("publish", epochs::PUBLISH),
+    ],
+};

@@ -1,0 +1,24 @@
+//! `advance = { replica, until, limit_ms }`: resume replicas that are paused at a gate (a breakpoint). They run to the
+//! next gate, or to the gate `until`.
+
+use super::prelude::*;
+
+use crate::toml_text::{TomlTable, one_or_more, quoted};
+
+pub(super) fn write(advance: &Advance) -> String {
+    let mut table = TomlTable::default();
+    table.add("replica", one_or_more(&advance.replica));
+    table.add_some("until", advance.until.as_ref().map(|gate| quoted(&gate.to_string())));
+    table.add_limit(advance.limit_ms);
+    table.inline()
+}
+
+pub(super) fn read(node: &Node, problems: &mut Problems) -> Option<Action> {
+    let mut table = Table::of(node, "`advance`", problems)?;
+    let replica = table.need("replica", problems).and_then(|node| replicas(node, "replica", problems));
+    let until = table.get("until").map(|node| gate(node, "until", problems));
+    let limit_ms = table.limit_ms(problems);
+    table.done(problems);
+    let until = until.map_or(Some(None), |gate| gate.map(Some))?;
+    Some(Action::Advance(Advance { replica: replica?, until, limit_ms }))
+}

@@ -1,0 +1,11 @@
+//! `clock = { replica, shift_ms }`: shift the wall clocks of replicas. 0 removes the shift.
+
+use super::prelude::*;
+
+pub(super) fn read(node: &Node, problems: &mut Problems) -> Option<Action> {
+    let mut table = Table::of(node, "`clock`", problems)?;
+    let replica = table.need("replica", problems).and_then(|node| replicas(node, "replica", problems));
+    let shift_ms = table.need("shift_ms", problems).and_then(|node| number(node, "shift_ms", SHIFTS_MS, problems));
+    table.done(problems);
+    Some(Action::Clock { replica: replica?, shift_ms: shift_ms? })
+}

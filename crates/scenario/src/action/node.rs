@@ -1,0 +1,58 @@
+//! `node = { kill = "redis-3" }`, `node = { clock_shift = "redis-3", ms = 1500 }`: disturb one Redis node, etcd or
+//! ZooKeeper.
+
+use super::prelude::*;
+use locks::ids::Endpoint;
+
+use crate::toml_text::{TomlTable, quoted};
+
+pub(super) fn write(action: &NodeAction) -> String {
+    let mut table = TomlTable::default();
+    let mut add_node = |key: &str, node: &Endpoint| table.add(key, quoted(&node.to_string()));
+    match action {
+        NodeAction::Kill(node) => add_node("kill", node),
+        NodeAction::Wipe(node) => add_node("wipe", node),
+        NodeAction::Start(node) => add_node("start", node),
+        NodeAction::Pause(node) => add_node("pause", node),
+        NodeAction::Resume(node) => add_node("resume", node),
+        NodeAction::ScriptFlush(node) => add_node("script_flush", node),
+        NodeAction::ClockShift { clock_shift, ms } => {
+            add_node("clock_shift", clock_shift);
+            table.add("ms", ms.to_string());
+        }
+    }
+    table.inline()
+}
+
+pub(super) fn read(node: &Node, problems: &mut Problems) -> Option<Action> {
+    type OnNode = fn(Endpoint) -> NodeAction;
+    const ON_NODE: [(&str, OnNode); 5] = [
+        ("kill", NodeAction::Kill),
+        ("start", NodeAction::Start),
+        ("pause", NodeAction::Pause),
+        ("resume", NodeAction::Resume),
+        ("wipe", NodeAction::Wipe),
+    ];
+    let mut table = Table::of(node, "`node`", problems)?;
+    let mut found = Vec::new();
+    for (key, action) in ON_NODE {
+        if let Some(node) = table.get(key) {
+            found.push(node_or(&Endpoint::COORDINATORS, node, key, problems).map(action));
+        }
+    }
+    if let Some(node) = table.get("script_flush") {
+        found.push(node_name(node, "script_flush", problems).map(NodeAction::ScriptFlush));
+    }
+    if let Some(node) = table.get("clock_shift") {
+        let clock_shift = node_name(node, "clock_shift", problems);
+        let ms = table.need("ms", problems).and_then(|node| number(node, "ms", SHIFTS_MS, problems));
+        found.push(clock_shift.zip(ms).map(|(clock_shift, ms)| NodeAction::ClockShift { clock_shift, ms }));
+    }
+    table.done(problems);
+    if found.len() != 1 {
+        let allowed = "one of `kill`, `start`, `pause`, `resume`, `wipe`, `script_flush`, `clock_shift` with `ms`";
+        problems.add(&node.span, "`node` must contain exactly one operation", allowed);
+        return None;
+    }
+    found.pop().flatten().map(Action::Node)
+}

@@ -1,0 +1,482 @@
+//! Checks a run's verdict and events against the scenario's expectations. Returns one result per expectation. A failed
+//! result names the first event that violated the expectation, if there is one.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use locks::event::{EffectAnswer, Event, Kind};
+use locks::ids::{AttemptId, Slot};
+use locks::judge::{Finding, Verdict};
+use locks::machine::Outcome;
+use serde::{Deserialize, Serialize};
+
+use super::{AtOnce, Bound, Expect, ExpectEvent};
+
+/// The result of one expectation.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Checked {
+    /// What was checked, such as `overlaps`.
+    pub what: String,
+    pub expected: String,
+    pub observed: String,
+    /// True only if the log proves that the expectation holds.
+    pub holds: bool,
+    /// True if the log does not show whether the expectation holds.
+    #[serde(default)]
+    pub undecided: bool,
+    /// The `seq` of the first event that violated the expectation. `None` if the expectation holds or no single event
+    /// is to blame.
+    pub first_event: Option<u64>,
+}
+
+impl Expect {
+    /// Check all expectations against a finished run. `verdict` must be the final verdict of `events`.
+    pub fn check(&self, verdict: &Verdict, events: &[Event]) -> Vec<Checked> {
+        let mut checked = Vec::new();
+        let findings = [
+            ("overlaps", self.overlaps, &verdict.overlaps),
+            ("stale effects", self.stale_effects, &verdict.stale_effects),
+            ("foreign releases", self.foreign_releases, &verdict.foreign_releases),
+        ];
+        for (what, bound, found) in findings {
+            checked.extend(bound.map(|bound| check_findings(what, bound, found)));
+        }
+        checked.extend(self.effects_per_slot.map(|bound| check_effects(bound, verdict, events)));
+        checked.extend(self.missed_slots.map(|bound| check_missed(bound, &verdict.missed_slots, events)));
+        checked.extend(self.takeover_ms.map(|bound| check_takeovers(bound, &verdict.takeover_ms)));
+        for (replica, expected) in &self.outcomes {
+            checked.push(check_outcomes(replica, expected, &verdict.outcomes, events));
+        }
+        checked.extend(self.event.iter().map(|expected| check_events(expected, events)));
+        checked
+    }
+}
+
+/// Returns the first item that makes the count exceed `bound.max`, if any.
+fn first_excess<T>(bound: Bound, items: &[T]) -> Option<&T> {
+    items.get(usize::try_from(bound.max?).ok()?)
+}
+
+fn check_findings(what: &str, bound: Bound, found: &[Finding]) -> Checked {
+    let certain: Vec<_> = found.iter().filter(|finding| finding.certain).collect();
+    let undecided = found.len() - certain.len();
+    let mut observed = certain.len().to_string();
+    if undecided > 0 {
+        observed += &format!(" (and {undecided} undecided)");
+    }
+    if let Some(first) = certain.first() {
+        observed += &format!(": {}", first.text);
+    }
+    let (least, most) = (certain.len() as u64, found.len() as u64);
+    let holds = (least..=most).all(|count| bound.holds(count));
+    Checked {
+        what: what.to_owned(),
+        expected: bound.to_string(),
+        observed,
+        holds,
+        undecided: !holds && (least..=most).any(|count| bound.holds(count)),
+        first_event: first_excess(bound, &certain).and_then(|finding| finding.events.last().copied()),
+    }
+}
+
+fn check_effects(bound: Bound, verdict: &Verdict, events: &[Event]) -> Checked {
+    let most = u64::from(verdict.most_effects());
+    let mut of_slot: BTreeMap<&Slot, Vec<u64>> = BTreeMap::new();
+    for event in sorted_by_time(events) {
+        if let Kind::EffectSettled { slot, answer: EffectAnswer::Accepted, .. } = &event.kind {
+            of_slot.entry(slot).or_default().push(event.seq);
+        }
+    }
+    let first_event = of_slot.values().filter_map(|seqs| first_excess(bound, seqs)).min().copied();
+    Checked {
+        what: "effects per slot".to_owned(),
+        expected: bound.to_string(),
+        observed: most.to_string(),
+        holds: bound.holds(most),
+        undecided: false,
+        first_event,
+    }
+}
+
+fn check_missed(bound: Bound, missed: &[Slot], events: &[Event]) -> Checked {
+    let fired = |missed: &Slot| {
+        let is = |event: &&Event| matches!(&event.kind, Kind::SlotFired { slot, .. } | Kind::SlotDue { slot, .. } if slot == missed);
+        events.iter().find(is).map(|event| event.seq)
+    };
+    Checked {
+        what: "missed slots".to_owned(),
+        expected: bound.to_string(),
+        observed: missed.len().to_string(),
+        holds: bound.holds(missed.len() as u64),
+        undecided: false,
+        first_event: first_excess(bound, missed).and_then(fired),
+    }
+}
+
+/// Checks that every lock takeover took a time within `bound`. Fails if there was no takeover, because nothing was
+/// tested then.
+fn check_takeovers(bound: Bound, takeovers: &[Option<u64>]) -> Checked {
+    let shown = |ms: &Option<u64>| ms.map_or_else(|| "none".to_owned(), |ms| format!("{ms} ms"));
+    Checked {
+        what: "takeover".to_owned(),
+        expected: format!("{bound} ms"),
+        observed: match takeovers {
+            [] => "no fault hit a lock holder".to_owned(),
+            _ => takeovers.iter().map(shown).collect::<Vec<_>>().join(", "),
+        },
+        holds: !takeovers.is_empty() && takeovers.iter().all(|ms| ms.is_some_and(|ms| bound.holds(ms))),
+        undecided: false,
+        first_event: None,
+    }
+}
+
+fn check_outcomes(
+    replica: &str,
+    expected: &[Outcome],
+    found: &BTreeMap<String, Vec<Outcome>>,
+    events: &[Event],
+) -> Checked {
+    let observed = found.get(replica).map_or(&[][..], |outcomes| &outcomes[..]);
+    let differs = (0..expected.len().max(observed.len())).find(|at| expected.get(*at) != observed.get(*at));
+    let list = |outcomes: &[Outcome]| match outcomes {
+        [] => "none".to_owned(),
+        _ => outcomes.iter().map(|outcome| outcome.name()).collect::<Vec<_>>().join(", "),
+    };
+    Checked {
+        what: format!("outcomes of {replica}"),
+        expected: list(expected),
+        observed: list(observed),
+        holds: differs.is_none(),
+        undecided: false,
+        first_event: differs.and_then(|at| last_event_of_attempt(replica, at, events)),
+    }
+}
+
+/// Returns the `seq` of the last event of the replica's attempt number `at`, counted from 0 in slot order. That event
+/// is `finished`, or `slot_due` if the attempt never finished.
+fn last_event_of_attempt(replica: &str, at: usize, events: &[Event]) -> Option<u64> {
+    let mut attempts: BTreeMap<(i64, &Slot, &AttemptId), u64> = BTreeMap::new();
+    for event in events {
+        if let Kind::SlotDue { attempt, slot, .. } | Kind::Finished { attempt, slot, .. } = &event.kind
+            && attempt.replica == replica
+        {
+            attempts.insert((slot.fire_ms, slot, attempt), event.seq);
+        }
+    }
+    attempts.into_values().nth(at)
+}
+
+fn check_events(expected: &ExpectEvent, events: &[Event]) -> Checked {
+    let mut matching = sorted_by_time(events);
+    matching.retain(|event| expected.event.matches(event));
+    let count = matching.len() as u64;
+    let mut expected_text = expected.count.to_string();
+    let mut observed = count.to_string();
+
+    let mut too_late = None;
+    if let Some(ms) = expected.within_ms {
+        let first_us = matching.first().map_or(0, |event| event.at_us);
+        let last_us = matching.last().map_or(0, |event| event.at_us);
+        too_late = matching.iter().find(|event| event.at_us - first_us > ms.saturating_mul(1000));
+        expected_text += &format!(" within {ms} ms");
+        observed += &format!(" within {} ms", (last_us - first_us) / 1000);
+    }
+
+    let group = expected.at_once.as_ref().map_or(Vec::new(), |at_once| largest_group(at_once, &matching));
+    let (mut group_holds, mut group_excess) = (true, None);
+    if let Some(AtOnce { ms, by, count }) = &expected.at_once {
+        let by = by.as_deref().map_or(String::new(), |field| format!(" by {field}"));
+        group_holds = count.holds(group.len() as u64);
+        if !group_holds {
+            group_excess = first_excess(*count, &group);
+        }
+        expected_text += &format!(", {count} of them within any {ms} ms{by}");
+        observed += &format!(", {} within {ms} ms{by}", group.len());
+    }
+
+    if count < expected.count.min {
+        observed += &nearest(expected, events);
+    }
+    let first_event = first_excess(expected.count, &matching).or(too_late).or(group_excess);
+    Checked {
+        what: format!("event {}", expected.event),
+        expected: expected_text,
+        observed,
+        holds: expected.count.holds(count) && too_late.is_none() && group_holds,
+        undecided: false,
+        first_event: first_event.map(|event| event.seq),
+    }
+}
+
+/// Returns the largest group of events that fall within `of.ms` milliseconds. Events without the field `of.by` are
+/// ignored.
+fn largest_group<'a>(of: &AtOnce, events: &[&'a Event]) -> Vec<&'a Event> {
+    let when_us = |event: &Event| match &of.by {
+        None => Some(event.at_us),
+        Some(field) => serde_json::to_value(&event.kind).ok()?.get(field)?.as_u64().map(|ms| ms.saturating_mul(1000)),
+    };
+    let mut timed: Vec<(u64, &Event)> = events.iter().filter_map(|event| Some((when_us(event)?, *event))).collect();
+    timed.sort_by_key(|(when_us, _)| *when_us);
+    let from = |at: usize| {
+        let near = timed[at..].iter().take_while(|(when_us, _)| when_us - timed[at].0 < of.ms.saturating_mul(1000));
+        &timed[at..at + near.count()]
+    };
+    let most = (0..timed.len()).map(from).max_by_key(|group| group.len()).unwrap_or_default();
+    most.iter().map(|(_, event)| *event).collect()
+}
+
+/// Describes the event that best matches the pattern, as a hint when an expected event is missing.
+fn nearest(expected: &ExpectEvent, events: &[Event]) -> String {
+    let mut best: Option<(usize, &Event)> = None;
+    for event in sorted_by_time(events).into_iter().filter(|event| !expected.event.matches(event)) {
+        if let Some(near) = expected.event.match_score(event).filter(|near| best.is_none_or(|(most, _)| *near > most)) {
+            best = Some((near, event));
+        }
+    }
+    match best {
+        Some((_, event)) => {
+            let what = serde_json::to_string(&event.kind).unwrap_or_default();
+            format!("; nearest is event {} ({}): {what}", event.seq, event.source)
+        }
+        None if expected.event.replica.is_none() && expected.event.fields.is_empty() => String::new(),
+        None => format!("; the log has no other event of kind `{}`", expected.event.kind),
+    }
+}
+
+/// Sorts the events by time, in the same order as the judge does.
+fn sorted_by_time(events: &[Event]) -> Vec<&Event> {
+    let mut sorted: Vec<&Event> = events.iter().collect();
+    sorted.sort_by(|a, b| a.order().cmp(&b.order()));
+    sorted
+}
+
+impl fmt::Display for Bound {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match (self.min, self.max) {
+            (min, Some(max)) if min == max => write!(f, "{max}"),
+            (0, Some(max)) => write!(f, "at most {max}"),
+            (min, Some(max)) => write!(f, "{min} to {max}"),
+            (min, None) => write!(f, "at least {min}"),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::AtOnce;
+    use locks::action::EventPattern;
+    use locks::event::{Source, WorkEnd};
+    use locks::ids::SinkName;
+
+    fn slot(n: i64) -> Slot {
+        Slot { schedule: "s".to_owned(), fire_ms: n }
+    }
+
+    fn event(seq: u64, ms: u64, replica: &str, kind: Kind) -> Event {
+        let source = Source::Replica { name: replica.to_owned(), incarnation: 1 };
+        Event { seq, at_us: ms * 1000, until_us: None, source, kind }
+    }
+
+    fn finished(seq: u64, ms: u64, replica: &str, n: u32, outcome: Outcome) -> Event {
+        let attempt = format!("{replica}.1.{n}").parse().unwrap();
+        event(seq, ms, replica, Kind::Finished { attempt, slot: slot(n.into()), outcome, why: String::new().into() })
+    }
+
+    fn settled(seq: u64, ms: u64, n: i64) -> Event {
+        let kind = Kind::EffectSettled {
+            attempt: "A.1.1".parse().unwrap(),
+            lock: "s".to_owned(),
+            slot: slot(n),
+            epoch: None,
+            answer: EffectAnswer::Accepted,
+            nth: 1,
+        };
+        Event { seq, at_us: ms * 1000, until_us: None, source: Source::Sink(SinkName::Bank), kind }
+    }
+
+    fn found(certain: bool, last: u64) -> Finding {
+        Finding { events: vec![1, last], certain, from_us: 0, until_us: 0, text: format!("found {last}") }
+    }
+
+    fn only(expect: Expect, verdict: &Verdict, events: &[Event]) -> Checked {
+        let mut checked = expect.check(verdict, events);
+        assert_eq!(checked.len(), 1);
+        checked.remove(0)
+    }
+
+    #[test]
+    fn no_expectations_give_no_results() {
+        assert_eq!(Expect::default().check(&Verdict::default(), &[]), []);
+    }
+
+    #[test]
+    fn only_certain_findings_count_and_the_first_excess_is_named() {
+        let verdict = Verdict { overlaps: vec![found(false, 5), found(true, 6), found(true, 7)], ..Verdict::default() };
+        let at_most = |max| Expect { overlaps: Some(Bound { min: 0, max: Some(max) }), ..Expect::default() };
+        let checked = only(at_most(1), &verdict, &[]);
+        assert_eq!((checked.holds, checked.first_event), (false, Some(7)));
+        assert_eq!((&checked.expected[..], &checked.observed[..]), ("at most 1", "2 (and 1 undecided): found 6"));
+        assert!(only(at_most(3), &verdict, &[]).holds);
+        let four = Expect { overlaps: Some(Bound::exactly(4)), ..Expect::default() };
+        let checked = only(four, &verdict, &[]);
+        assert_eq!((checked.holds, checked.first_event), (false, None), "a missing finding has no event");
+    }
+
+    #[test]
+    fn uncertain_findings_can_leave_an_expectation_undecided() {
+        let verdict = Verdict { overlaps: vec![found(true, 5), found(false, 6)], ..Verdict::default() };
+        for (bound, holds, undecided) in [
+            (Bound::exactly(0), false, false),
+            (Bound::exactly(1), false, true),
+            (Bound::exactly(2), false, true),
+            (Bound { min: 1, max: Some(2) }, true, false),
+            (Bound { min: 3, max: None }, false, false),
+        ] {
+            let checked = only(Expect { overlaps: Some(bound), ..Expect::default() }, &verdict, &[]);
+            assert_eq!((checked.holds, checked.undecided), (holds, undecided), "{bound}");
+        }
+    }
+
+    #[test]
+    fn the_second_effect_of_a_slot_is_found_by_time() {
+        let events = [settled(1, 50, 1), settled(2, 10, 2), settled(3, 20, 1)];
+        let verdict = Verdict { effects_per_slot: BTreeMap::from([(slot(1), 2), (slot(2), 1)]), ..Verdict::default() };
+        let expect = Expect { effects_per_slot: Some(Bound::exactly(1)), ..Expect::default() };
+        let checked = only(expect, &verdict, &events);
+        assert_eq!((checked.holds, checked.first_event, &checked.observed[..]), (false, Some(1), "2"));
+    }
+
+    #[test]
+    fn every_takeover_must_be_within_the_bound_and_there_must_be_one() {
+        let expect = |max| Expect { takeover_ms: Some(Bound { min: 0, max: Some(max) }), ..Expect::default() };
+        let holds = |takeover_ms: &[Option<u64>], max| {
+            let verdict = Verdict { takeover_ms: takeover_ms.to_vec(), ..Verdict::default() };
+            only(expect(max), &verdict, &[]).holds
+        };
+        assert!(holds(&[Some(10), Some(100)], 100));
+        assert!(!holds(&[Some(10), Some(101)], 100));
+        assert!(!holds(&[Some(10), None], 100));
+        assert!(!holds(&[], 100));
+    }
+
+    #[test]
+    fn wrong_outcomes_name_the_attempt_that_differs() {
+        let events = [finished(1, 10, "A", 1, Outcome::Executed), finished(2, 20, "A", 2, Outcome::Lost)];
+        let verdict = Verdict {
+            outcomes: BTreeMap::from([("A".to_owned(), vec![Outcome::Executed, Outcome::Lost])]),
+            ..Verdict::default()
+        };
+        let expect = |replica: &str, outcomes: &[Outcome]| Expect {
+            outcomes: BTreeMap::from([(replica.to_owned(), outcomes.to_vec())]),
+            ..Expect::default()
+        };
+        assert!(only(expect("A", &[Outcome::Executed, Outcome::Lost]), &verdict, &events).holds);
+        let checked = only(expect("A", &[Outcome::Executed, Outcome::Executed]), &verdict, &events);
+        assert_eq!((checked.holds, checked.first_event), (false, Some(2)));
+        let checked = only(expect("A", &[Outcome::Executed]), &verdict, &events);
+        assert_eq!((checked.holds, checked.first_event), (false, Some(2)), "one more than expected");
+        let checked = only(expect("B", &[Outcome::Skipped]), &verdict, &events);
+        assert_eq!((checked.holds, &checked.observed[..]), (false, "none"));
+    }
+
+    #[test]
+    fn a_missed_slot_names_the_event_that_fired_it() {
+        let due =
+            Kind::SlotDue { attempt: "A.1.1".parse().unwrap(), slot: slot(4), lock: "s".to_owned(), by_timer: true };
+        let verdict = Verdict { missed_slots: vec![slot(4)], ..Verdict::default() };
+        let expect = Expect { missed_slots: Some(Bound::exactly(0)), ..Expect::default() };
+        assert_eq!(only(expect, &verdict, &[event(9, 1, "A", due)]).first_event, Some(9));
+    }
+
+    #[test]
+    fn events_are_counted_and_must_happen_within_the_time() {
+        let ended = |seq, ms, replica: &str| {
+            let attempt = format!("{replica}.1.1").parse().unwrap();
+            event(seq, ms, replica, Kind::WorkEnded { attempt, how: WorkEnd::Done })
+        };
+        let events = [ended(1, 10, "A"), ended(2, 25, "B"), ended(3, 15, "A")];
+        let expect = |replica: Option<&str>, count, within_ms| {
+            let fields = BTreeMap::from([("how".to_owned(), "done".into())]);
+            let event = EventPattern { kind: "work_ended".to_owned(), replica: replica.map(str::to_owned), fields };
+            Expect { event: vec![ExpectEvent { event, count, within_ms, at_once: None }], ..Expect::default() }
+        };
+        let check = |expect| only(expect, &Verdict::default(), &events);
+        assert!(check(expect(Some("A"), Bound::exactly(2), Some(5))).holds);
+        let checked = check(expect(Some("A"), Bound::exactly(1), None));
+        assert_eq!((checked.holds, checked.first_event), (false, Some(3)));
+        assert_eq!(checked.what, "event work_ended of A with how = \"done\"");
+        let checked = check(expect(None, Bound { min: 1, max: None }, Some(14)));
+        assert_eq!((checked.holds, checked.first_event), (false, Some(2)));
+        assert_eq!((&checked.expected[..], &checked.observed[..]), ("at least 1 within 14 ms", "3 within 15 ms"));
+    }
+
+    #[test]
+    fn the_largest_group_counts_and_its_first_excess_is_named() {
+        let ready = |seq, ms| event(seq, ms, "A", Kind::Ready);
+        let events = [ready(1, 0), ready(2, 20), ready(3, 24), ready(4, 29), ready(5, 30)];
+        let check = |ms, min, max| {
+            let event = EventPattern { kind: "ready".to_owned(), replica: None, fields: BTreeMap::new() };
+            let at_once = Some(AtOnce { ms, by: None, count: Bound { min, max } });
+            let count = Bound { min: 1, max: None };
+            let expect =
+                Expect { event: vec![ExpectEvent { event, count, within_ms: None, at_once }], ..Expect::default() };
+            only(expect, &Verdict::default(), &events)
+        };
+        assert!(check(10, 3, Some(3)).holds, "20, 24 and 29, or 24, 29 and 30");
+        let checked = check(10, 0, Some(2));
+        assert_eq!((checked.holds, checked.first_event.is_some()), (false, true));
+        assert_eq!(
+            (&checked.expected[..], &checked.observed[..]),
+            ("at least 1, at most 2 of them within any 10 ms", "5, 3 within 10 ms")
+        );
+        assert_eq!(check(11, 0, Some(3)).first_event, Some(5));
+        assert!(!check(10, 4, None).holds);
+    }
+
+    #[test]
+    fn groups_can_use_the_time_in_a_field() {
+        let moved = |seq, ms, timer_ms| {
+            let text = |word: &str| word.to_owned();
+            let (schedule, from, on, to) = (text("s"), text("acquiring"), text("busy"), text("waiting"));
+            event(seq, ms, "A", Kind::Strategy { attempt: None, schedule, from, on, to, timer_ms })
+        };
+        // All four events have the same timestamp, but the check groups them by `timer_ms`. Only 50 and 59 are less
+        // than 10 ms apart. One event has no `timer_ms`.
+        let events = [moved(1, 0, Some(50)), moved(2, 0, None), moved(3, 0, Some(70)), moved(4, 0, Some(59))];
+        let check = |most| {
+            let event = EventPattern { kind: "strategy".to_owned(), replica: None, fields: BTreeMap::new() };
+            let at_once =
+                Some(AtOnce { ms: 10, by: Some("timer_ms".to_owned()), count: Bound { min: 0, max: Some(most) } });
+            let count = Bound { min: 1, max: None };
+            let expect =
+                Expect { event: vec![ExpectEvent { event, count, within_ms: None, at_once }], ..Expect::default() };
+            only(expect, &Verdict::default(), &events)
+        };
+        assert!(check(2).holds);
+        let checked = check(1);
+        assert_eq!((checked.holds, checked.first_event), (false, Some(4)));
+        assert_eq!(checked.observed, "4, 2 within 10 ms by timer_ms");
+    }
+
+    #[test]
+    fn a_missing_event_names_the_most_similar_one() {
+        let events = [finished(1, 5, "B", 1, Outcome::Skipped), finished(2, 9, "A", 1, Outcome::Executed)];
+        let expected = |replica: &str, outcome: &str| ExpectEvent {
+            event: EventPattern {
+                kind: "finished".to_owned(),
+                replica: Some(replica.to_owned()),
+                fields: [("outcome".to_owned(), outcome.into())].into(),
+            },
+            count: Bound { min: 1, max: None },
+            within_ms: None,
+            at_once: None,
+        };
+        let checked = check_events(&expected("A", "executed"), &events);
+        assert_eq!((checked.holds, &checked.observed[..]), (true, "1"));
+        let checked = check_events(&expected("B", "lost"), &events);
+        assert!(checked.observed.starts_with("0; nearest is event 1 (replica B.1): {"), "{}", checked.observed);
+        let none = check_events(&expected("B", "lost"), &[]);
+        assert_eq!(none.observed, "0; the log has no other event of kind `finished`");
+    }
+}

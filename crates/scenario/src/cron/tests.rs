@@ -1,0 +1,121 @@
+use locks::catalog::*;
+use proptest::prelude::*;
+use proptest::test_runner::RngSeed;
+
+use crate::cron::crontab;
+use crate::cron::to_toml;
+use crate::read::schedule::parse;
+use super::timetable::{Timetable, parse_time};
+use crate::Scenario;
+
+fn in_berlin(cron: &str, from: &str, count: usize) -> Vec<String> {
+    Timetable::new(cron, "europe/berlin").unwrap().preview(parse_time(from).unwrap(), count)
+}
+
+#[test]
+fn fixed_time_fires_once_when_the_clocks_change() {
+    assert_eq!(
+        in_berlin("30 2,14 * * *", "2027-03-28", 2),
+        ["Sun 2027-03-28 03:00:00 +02:00 (clocks went forward 60 min)", "Sun 2027-03-28 14:30:00 +02:00"]
+    );
+    assert_eq!(
+        in_berlin("30 2,14 * * *", "2027-10-31", 2),
+        ["Sun 2027-10-31 02:30:00 +02:00", "Sun 2027-10-31 14:30:00 +01:00 (clocks went back 60 min)"]
+    );
+}
+
+#[test]
+fn errors_name_the_mistake() {
+    for (cron, zone, message) in [
+        ("0 0 31 2 *", "UTC", "never fires, because month `2` has no day `31`"),
+        ("0 6 * * * /bin/backup", "UTC", "leave the command out and write only `0 6 * * *`"),
+        ("0 6 * * mon root monitor --all", "UTC", "write only `0 6 * * mon`"),
+        ("@daily backup", "UTC", "write only `@daily`"),
+        ("0 24 * * *", "UTC", "`24` is not a valid hour"),
+        (", * * * *", "UTC", "`,` is not a valid minute"),
+        ("*/0 * * * *", "UTC", "`*/0` is not a valid minute"),
+        ("0 9 * * 1, 3", "UTC", "remove the space after `1,`"),
+        ("0 9 * * 1–5", "UTC", "the character – is not allowed"),
+        ("“0 9 * * *”", "UTC", "the character “ is not allowed"),
+        ("@every 1d", "UTC", "the unit s, m or h"),
+        ("* * * *", "UTC", "this one has 4"),
+        ("@reboot", "UTC", "no fire times"),
+        ("@DAILY", "Tokyo", "did you mean `Asia/Tokyo`"),
+    ] {
+        let error = Timetable::new(cron, zone).err().unwrap().to_string();
+        assert!(error.contains(message), "{cron}: {error}");
+    }
+}
+
+#[test]
+fn crontab_from_windows_is_imported_and_skipped_lines_are_listed() {
+    let text = "\u{feff}# jobs\r\nB=/opt/backup.sh\r\n0 1 * * * $B --password=x\r\nCRON_TZ = “Asia/Tokyo”\r\n\
+        @daily\troot cd /srv && python3 send_mail.py\r\n@reboot start\r\nCRON_TZ=Mars/Base\r\n0 2 * * * lost\r\n";
+    let Imported { schedules, skipped } = crontab::read(text, "UTC", &[Schedule::new("backup", "@daily")]);
+    let mail = Schedule { time_zone: "Asia/Tokyo".to_owned(), ..Schedule::new("send-mail", "@daily") };
+    assert_eq!(schedules, [Schedule::new("backup-2", "0 1 * * *"), mail]);
+    assert_eq!(skipped.iter().map(|(line, _)| *line).collect::<Vec<_>>(), [6, 8]);
+    assert_eq!(crontab::read(text, "UTC", &schedules).schedules, [], "a second import must add nothing");
+}
+
+#[test]
+fn skipped_crontab_lines_name_the_mistake() {
+    for (line, message) in [
+        ("0 9 1, 15 * * job.sh", "remove the space"),
+        ("[[schedule]]", "is a catalog"),
+        ("0 9 * * *", "no command"),
+        ("@daily root", "no command"),
+        ("0 9 * * * # backup", "no command"),
+    ] {
+        let skipped = crontab::read(line, "UTC", &[]).skipped;
+        assert!(skipped[0].1.contains(message), "{skipped:?}");
+    }
+}
+
+#[test]
+fn job_of_a_task_runner_is_named_after_its_task() {
+    let text = "@daily python manage.py send_invoices\n@daily php artisan queue:prune\n\
+        @daily bundle exec rake db:cleanup\n@daily npm run report\n@daily ./run.sh";
+    let names: Vec<String> = crontab::read(text, "UTC", &[]).schedules.into_iter().map(|job| job.name).collect();
+    assert_eq!(names, ["send-invoices", "queue-prune", "db-cleanup", "report", "run"]);
+}
+
+#[test]
+fn scenario_keeps_its_catalog_when_it_is_written_and_read() {
+    let text = r#"name = "x"
+        title = "x"
+        setup = { start_time = 2027-01-01T00:00:00Z, replica.B.zone_rules = { UTC = "Asia/Tokyo" } }
+        schedule = [{ name = "send-digests" }, { name = "Mail", cron = "@daily", work_ms = 7, misfire = "all", paused = true }]
+        step = [{ schedule = { edit = "mail", work_ms = "default", to = "A" } }, { time = "2027-01-02" }]"#;
+    let scenario = Scenario::parse(text).unwrap();
+    let again = Scenario::parse(&scenario.to_toml()).unwrap();
+    assert_eq!((&again.setup, &again.steps[0].action), (&scenario.setup, &scenario.steps[0].action));
+    assert_eq!(again.setup.schedules[1].misfire, Misfire::All);
+}
+
+#[test]
+fn impossible_changes_are_refused() {
+    let one = || vec![Schedule::new("a", "@daily")];
+    assert_eq!(apply(one(), &[Change::Delete("a".into())]), Err(CatalogError::Empty));
+    assert_eq!(apply(one(), &[Change::adding(&one()[0])]), Err(CatalogError::Exists("a".into())));
+    assert_eq!(apply(one(), &[Change::Add("b".into(), Edit::default())]), Err(CatalogError::NoExpression("b".into())));
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
+
+    #[test]
+    fn any_crontab_gives_a_valid_catalog(text in r"((([*1-5] ){4}[*1-7]|([*0-9,/LW#é-]{1,4} ){5}|@daily) \PC{0,40}\n){0,30}") {
+        let imported = crontab::read(&text, "UTC", &defaults());
+        prop_assert_eq!(imported.schedules.len() + imported.skipped.len(), text.lines().filter(|line| !line.starts_with('#')).count());
+        let catalog = apply(defaults(), &imported.schedules.iter().map(Change::adding).collect::<Vec<_>>()).unwrap();
+        prop_assert_eq!(parse(&to_toml(&catalog)).unwrap(), catalog);
+    }
+
+    #[test]
+    fn wildcard_keeps_even_gaps_through_clock_changes(day in "2027-03-28|2027-10-31", ms in -20_000_000..20_000_000_i64) {
+        let now_ms = parse_time(&day).unwrap() + ms;
+        let next = Timetable::new("*/20 * * * *", "Europe/Berlin").unwrap().after(now_ms);
+        prop_assert_eq!(next, Some((now_ms / 1_200_000 + 1) * 1_200_000));
+    }
+}

@@ -1,0 +1,166 @@
+//! Parses `[expect]`, `[[expect.event]]`, and the event patterns in `wait` steps.
+
+use locks::action::EventPattern;
+use locks::machine::Outcome;
+
+use super::hints::{hint, list};
+use super::kinds::{KINDS, fields_of};
+use super::node::{Node, Table, Value};
+use super::places;
+use super::problems::Problems;
+use super::values::{DAY_MS, number, replica, text, unquoted, word};
+use crate::{AtOnce, Bound, Expect, ExpectEvent};
+
+pub(super) fn expect(node: &Node, problems: &mut Problems) -> Expect {
+    let mut expect = Expect::default();
+    let Some(mut table) = Table::of(node, "`expect`", problems) else { return expect };
+    let mut bound_of = |key| table.get(key).and_then(|node| bound(node, key, problems));
+    expect.overlaps = bound_of("overlaps");
+    expect.effects_per_slot = bound_of("effects_per_slot");
+    expect.stale_effects = bound_of("stale_effects");
+    expect.foreign_releases = bound_of("foreign_releases");
+    expect.missed_slots = bound_of("missed_slots");
+    expect.takeover_ms = bound_of("takeover_ms");
+    if let Some(node) = table.get("outcomes")
+        && Table::of(node, "`outcomes`", problems).is_some()
+        && let Value::Table(entries) = &node.value
+    {
+        for entry in entries {
+            let outcomes = outcomes(&entry.node, &entry.key, problems);
+            expect.outcomes.insert(entry.key.clone(), outcomes);
+        }
+    }
+    if let Some(node) = table.get("event") {
+        match &node.value {
+            Value::List(items) => expect.event = items.iter().filter_map(|item| event(item, problems)).collect(),
+            Value::Table(_) => expect.event = event(node, problems).into_iter().collect(),
+            _ => problems.add(&node.span, "`expect.event` must be a list of tables", "`[[expect.event]]`"),
+        }
+    }
+    places::done(table, problems);
+    expect
+}
+
+/// Parses a bound, written as an exact number or as `{ min, max }`.
+fn bound(node: &Node, name: &str, problems: &mut Problems) -> Option<Bound> {
+    const MAX: u64 = 1_000_000_000;
+    let Value::Table(_) = node.value else {
+        if !matches!(node.value, Value::Int(_)) {
+            let what = format!("`{name}` must be a number or a table, not {}", node.kind());
+            problems.add(&node.span, what, unquoted(node, "a number, `{ min, max }`"));
+            return None;
+        }
+        return number(node, name, 0..=MAX, problems).map(Bound::exactly);
+    };
+    let mut table = Table::of(node, format!("`{name}`"), problems)?;
+    if !table.has("min") && !table.has("max") {
+        problems.add(&node.span, format!("`{name}` needs `min` or `max`"), "");
+    }
+    let min = table.get("min").map(|node| number(node, "min", 0..=MAX, problems));
+    let max = table.get("max").map(|node| number(node, "max", 0..=MAX, problems));
+    table.done(problems);
+    let bound = Bound { min: min.unwrap_or(Some(0))?, max: max.map_or(Some(None), |max| max.map(Some))? };
+    check_order(bound, node, name, problems)
+}
+
+/// Reports an error if `min` is greater than `max`.
+fn check_order(bound: Bound, node: &Node, name: &str, problems: &mut Problems) -> Option<Bound> {
+    if let Some(max) = bound.max.filter(|max| *max < bound.min) {
+        problems.add(&node.span, format!("`{name}`: `min` {} is above `max` {max}", bound.min), "");
+        return None;
+    }
+    Some(bound)
+}
+
+fn outcomes(node: &Node, replica: &str, problems: &mut Problems) -> Vec<Outcome> {
+    let words = Outcome::ALL.map(|outcome| (outcome.name(), outcome));
+    match &node.value {
+        Value::List(items) => {
+            items.iter().filter_map(|item| word(item, &format!("outcomes.{replica}"), &words, problems)).collect()
+        }
+        _ => {
+            let what = format!("`outcomes.{replica}` must be a list, not {}", node.kind());
+            problems.add(
+                &node.span,
+                what,
+                "a list with one outcome per attempt, such as `[\"executed\", \"skipped\"]`",
+            );
+            Vec::new()
+        }
+    }
+}
+
+/// Parses one `[[expect.event]]` table. Without `min` and `max`, the table expects at least one matching event.
+fn event(node: &Node, problems: &mut Problems) -> Option<ExpectEvent> {
+    let mut table = Table::of(node, "`expect.event`", problems)?;
+    let number = |node: &Node, name, problems: &mut Problems| number(node, name, 0..=1_000_000, problems);
+    let max = table.get("max").and_then(|node| number(node, "max", problems));
+    let min = table.get("min").and_then(|node| number(node, "min", problems));
+    let min = min.unwrap_or(if max.is_some() { 0 } else { 1 });
+    let within_ms = table.ms("within_ms", 1, problems);
+    let at_once_node = table.get("at_once");
+    let event = pattern(&mut table, problems);
+    let kind = event.as_ref().map(|event| event.kind.as_str());
+    let at_once = at_once_node.map(|node| at_once(node, kind, problems));
+    let count = check_order(Bound { min, max }, node, "expect.event", problems);
+    let at_once = at_once.map_or(Some(None), |at_once| at_once.map(Some));
+    Some(ExpectEvent { event: event?, count: count?, within_ms, at_once: at_once? })
+}
+
+/// Parses `at_once = { ms, by, count }`, which limits how many events of `kind` fall into one time window.
+fn at_once(node: &Node, kind: Option<&str>, problems: &mut Problems) -> Option<AtOnce> {
+    let mut table = Table::of(node, "`at_once`", problems)?;
+    let ms = table.need("ms", problems).and_then(|node| number(node, "ms", 1..=DAY_MS, problems));
+    let by = table.get("by").map(|node| field(node, kind, problems));
+    let count = table.need("count", problems).and_then(|node| bound(node, "count", problems));
+    table.done(problems);
+    Some(AtOnce { ms: ms?, by: by.map_or(Some(None), |by| by.map(Some))?, count: count? })
+}
+
+/// Reads the name of an event field. Accepts any name if the event kind is invalid, to avoid a second error for the
+/// same mistake.
+fn field(node: &Node, kind: Option<&str>, problems: &mut Problems) -> Option<String> {
+    let name = text(node, "by", problems)?;
+    if let Some(known) = kind.and_then(fields_of).filter(|known| !known.contains(&name.as_str())) {
+        let kind = kind.unwrap_or_default();
+        let near = hint(&name, known.iter().copied());
+        problems.add(
+            &node.span,
+            format!("events of kind `{kind}` have no field `{name}`{near}"),
+            list(known.iter().copied()),
+        );
+        return None;
+    }
+    Some(name)
+}
+
+/// Reads an event pattern: `kind`, `replica`, and fields of events of that kind.
+pub(crate) fn pattern(table: &mut Table<'_>, problems: &mut Problems) -> Option<EventPattern> {
+    let kind_node = table.need("kind", problems);
+    let of = table.get("replica").map(|node| replica(node, "replica", problems));
+    let kind_node = kind_node?;
+    let kind = text(kind_node, "kind", problems)?.to_ascii_lowercase();
+    let Some(known) = fields_of(&kind) else {
+        let kinds = || KINDS.iter().map(|(kind, _)| *kind);
+        let what = format!("unknown event kind {kind:?}{}", hint(&kind, kinds()));
+        problems.add(&kind_node.span, what, list(kinds()));
+        return None;
+    };
+    let mut fields = std::collections::BTreeMap::new();
+    for entry in table.rest() {
+        let Some(field) = known.iter().find(|field| field.eq_ignore_ascii_case(&entry.key)) else {
+            let near = hint(&entry.key, known.iter().copied());
+            let what = format!("events of kind `{kind}` have no field `{}`{near}", entry.key);
+            let allowed = list(["replica"].iter().chain(known).copied());
+            problems.add(&entry.span, what, allowed);
+            continue;
+        };
+        match entry.node.to_json() {
+            Some(value) => {
+                fields.insert((*field).to_owned(), value);
+            }
+            None => problems.add(&entry.node.span, format!("an event field cannot be {}", entry.node.kind()), ""),
+        }
+    }
+    Some(EventPattern { kind, replica: of.map_or(Some(None), |name| name.map(Some))?, fields })
+}

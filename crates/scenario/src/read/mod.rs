@@ -1,0 +1,208 @@
+//! Parses scenario files, and single actions in JSON. Returns either a valid scenario or all errors found. Unknown keys
+//! and impossible steps are errors.
+//!
+//! `typed` fixes typing slips such as curly quotes. `syntax` and `places` explain common mistakes. `node` is the syntax
+//! tree for both TOML and JSON, and `values` parses single values. The other modules each parse one part of a scenario.
+//! Finally, [`ScriptState`] checks that every step is possible.
+
+mod action;
+pub(crate) mod expect;
+pub(crate) mod hints;
+mod homework;
+mod kinds;
+pub mod node;
+mod places;
+pub mod problems;
+pub(crate) mod schedule;
+pub(crate) mod setup;
+mod syntax;
+#[cfg(test)]
+mod tests;
+mod typed;
+pub(crate) mod values;
+
+use locks::action::Action;
+use locks::setup::{Gated, Setup};
+
+use self::hints::{hint, list};
+use self::node::{Node, Table, Value};
+use self::problems::Problems;
+use super::script_state::ScriptState;
+use super::{Expect, MAX_BYTES, Problem, Scenario, Step};
+
+const MAX_STEPS: usize = 1000;
+
+impl Scenario {
+    /// Reads a scenario file.
+    pub fn parse(text: &str) -> Result<Scenario, Vec<Problem>> {
+        let mut problems = Problems::default();
+        if text.len() > MAX_BYTES {
+            let what = "the file is too long".to_owned();
+            let end = text.floor_char_boundary(MAX_BYTES);
+            problems.add(&(end..end), what, format!("{MAX_BYTES} bytes at most"));
+            return Err(problems.in_text(text));
+        }
+        let root = Node::of_toml(text, &mut problems);
+        if !problems.is_empty() {
+            let mut lists = Problems::default();
+            for (span, name) in syntax::single_brackets(text) {
+                lists.add(
+                    &span,
+                    format!("a repeated `[{name}]` header must have double brackets"),
+                    format!("`[[{name}]]`"),
+                );
+            }
+            // A header such as `[step]` with single brackets causes many follow-up errors. Report only the header.
+            return Err(if lists.is_empty() { problems } else { lists }.in_text(text));
+        }
+        let scenario = scenario(&root, &mut problems);
+        match (scenario, problems.is_empty()) {
+            (Some(scenario), true) => Ok(scenario),
+            _ => Err(problems.in_text(text)),
+        }
+    }
+}
+
+/// Reads an action from JSON, in the short form of scenario files: `{"pause": "A"}`. Does not check whether the
+/// action is possible in a run.
+pub fn read_json(json: &serde_json::Value) -> Result<Action, Problem> {
+    let mut problems = Problems::default();
+    let action = action::action(&Node::of_json(json), &mut problems);
+    if let Some(action) = action.as_ref().filter(|action| !action.is_allowed_in_lab()) {
+        problems.add(
+            &(0..0),
+            format!("`{}` is only allowed in homework scenarios, not in a live lab", action.name()),
+            "",
+        );
+    }
+    match (action, problems.first()) {
+        (Some(action), None) => Ok(action),
+        (_, Some(problem)) => Err(problem),
+        // This should never happen, because every parser that returns `None` also reports an error.
+        (None, None) => {
+            Err(Problem { span: 0..0, line: 0, column: 0, what: "no action".into(), allowed: String::new() })
+        }
+    }
+}
+
+fn scenario(root: &Node, problems: &mut Problems) -> Option<Scenario> {
+    let mut table = Table::of(root, "a scenario", problems)?;
+    let name = table.need("name", problems).and_then(|node| name(node, problems));
+    let title = table.need("title", problems).and_then(|node| values::text(node, "title", problems));
+    let timed = table.flag("timed", problems).unwrap_or(false);
+    let setup_node = table.get("setup");
+    let mut setup = setup_node.map_or_else(Setup::default, |node| setup::setup(node, problems));
+    if let Some(node) = setup_node {
+        setup::check_conflicts(&setup, node, problems);
+    }
+    if let Some(node) = table.get("schedule") {
+        setup.schedules = schedule::schedules(node, problems);
+    }
+    let step_nodes = match table.get("step") {
+        None => &[],
+        Some(Node { value: Value::List(items), .. }) => items.as_slice(),
+        // Accept `[step]` instead of `[[step]]` if there is only one step.
+        Some(only @ Node { value: Value::Table(_), .. }) => std::slice::from_ref(only),
+        Some(other) => {
+            problems.add(&other.span, "`step` must be a list of tables", "`[[step]]` before each step");
+            &[]
+        }
+    };
+    if let Some(first) = step_nodes.get(MAX_STEPS) {
+        let what = format!("the scenario is too long: {} steps", step_nodes.len());
+        problems.add(&first.extent(), what, format!("{MAX_STEPS} steps at most"));
+    }
+    let step_nodes = &step_nodes[..step_nodes.len().min(MAX_STEPS)];
+    let homework_node = table.get("homework");
+    let homework = homework_node.and_then(|node| homework::homework(node, problems));
+    let expect_entry = table.entry("expect");
+    let expect = expect_entry.map_or_else(Expect::default, |entry| expect::expect(&entry.node, problems));
+    let span = table.span.clone();
+    places::done(table, problems);
+
+    let steps = steps(step_nodes, problems);
+    for (step, node) in &steps {
+        homework::check_step(&step.action, homework_node.is_some(), node, problems);
+    }
+    if step_nodes.is_empty() && !setup.cron {
+        problems.add(
+            &span,
+            "this scenario has no steps",
+            "at least one `[[step]]`, or `cron = true` and `gated = false` to start jobs by timer",
+        );
+    }
+    let script = check_script(&setup, step_nodes, &steps, problems);
+    if let Some(entry) = expect_entry {
+        if setup.gated == Gated::No || timed {
+            let what = "`[expect]` needs `gated = true`, because other runs are not deterministic";
+            problems.add(&entry.span, what, "`gated = true` in `[setup]`, in a file without `timed = true`");
+        }
+        let named = expect.outcomes.keys().chain(expect.event.iter().filter_map(|event| event.event.replica.as_ref()));
+        for name in named {
+            check_replica(&script, name, &entry.node, problems);
+        }
+    }
+    if let Some(node) = setup_node {
+        for name in setup.replica.keys() {
+            check_replica(&script, name, node, problems);
+        }
+    }
+    let steps = steps.into_iter().map(|(step, _)| step).collect();
+    Some(Scenario { name: name?, title: title?, timed, setup, steps, expect, homework })
+}
+
+/// Parses a scenario's name. Few characters are allowed, because the name is also used as a file name.
+fn name(node: &Node, problems: &mut Problems) -> Option<String> {
+    let name = values::text(node, "name", problems)?;
+    let is_valid = !name.is_empty()
+        && name.len() <= 64
+        && name.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-');
+    if !is_valid {
+        let words = name.split(|c: char| !c.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
+        let suggestion = words.map(str::to_ascii_lowercase).collect::<Vec<_>>().join("-");
+        let suggestion = if suggestion.is_empty() || suggestion.len() > 64 {
+            String::new()
+        } else {
+            format!(", such as `{suggestion}`")
+        };
+        let allowed = format!("a name of up to 64 lower-case letters, digits and `-`{suggestion}");
+        problems.add(&node.span, format!("`name` is {name:?}"), allowed);
+    }
+    is_valid.then_some(name)
+}
+
+fn steps<'n>(nodes: &'n [Node], problems: &mut Problems) -> Vec<(Step, &'n Node)> {
+    nodes
+        .iter()
+        .filter_map(|node| Some((Step { span: node.extent(), action: action::action(node, problems)? }, node)))
+        .collect()
+}
+
+/// Simulates the steps in order, and reports each one that is impossible after the earlier ones. `nodes` has the syntax
+/// nodes of all steps, and `steps` has only those that parsed successfully.
+fn check_script(setup: &Setup, nodes: &[Node], steps: &[(Step, &Node)], problems: &mut Problems) -> ScriptState {
+    let mut script = ScriptState::new(setup);
+    let mut steps = steps.iter().peekable();
+    for node in nodes {
+        let Some((step, _)) = steps.next_if(|(_, read)| std::ptr::eq(*read, node)) else {
+            script.is_uncertain = true;
+            continue;
+        };
+        for impossible in script.apply(&step.action) {
+            let span = impossible.about.and_then(|about| node.find(&about));
+            let key = || node.find(step.action.name()).unwrap_or_else(|| node.span.clone());
+            problems.add(&span.unwrap_or_else(key), impossible.what, impossible.allowed);
+        }
+    }
+    script
+}
+
+/// Reports an error if the scenario never has a replica called `name`.
+fn check_replica(script: &ScriptState, name: &str, node: &Node, problems: &mut Problems) {
+    if !script.knows(name) {
+        let names: Vec<&str> = script.names().collect();
+        let near = hint(name, names.iter().copied());
+        let span = node.find(name).unwrap_or_else(|| node.span.clone());
+        problems.add(&span, format!("no replica is called `{name}`{near}"), list(names));
+    }
+}

@@ -1,0 +1,250 @@
+//! A syntax tree for both TOML and JSON, so that scenario files and the HTTP API share their parsers. Every value keeps
+//! its source position. The tree knows nothing about scenarios.
+
+use std::ops::Range;
+
+use serde_json::Value as Json;
+use toml::de::{DeTable, DeValue};
+
+use super::hints::{hint, list};
+use super::problems::Problems;
+use super::{syntax, typed};
+
+/// A value with its position in the text, in bytes.
+#[derive(Debug)]
+pub struct Node {
+    pub span: Range<usize>,
+    pub value: Value,
+}
+
+#[derive(Debug)]
+pub enum Value {
+    Null,
+    Bool(bool),
+    Int(i128),
+    Float(f64),
+    Text(String),
+    /// A TOML date or time.
+    Time(String),
+    List(Vec<Node>),
+    Table(Vec<Entry>),
+}
+
+/// A key-value pair of a table. `span` is the position of the key.
+#[derive(Debug)]
+pub struct Entry {
+    pub key: String,
+    pub span: Range<usize>,
+    pub node: Node,
+}
+
+impl Node {
+    /// Parses a TOML document. Syntax errors are added to the problems.
+    pub fn of_toml(text: &str, problems: &mut Problems) -> Node {
+        let text = typed::normalize(text);
+        let (table, errors) = DeTable::parse_recoverable(&text);
+        let mut errors: Vec<_> = errors.into_iter().map(|error| (error.span().unwrap_or(0..0), error)).collect();
+        errors.sort_by_key(|(span, _)| span.start);
+        let mut read = 0;
+        for (span, error) in errors {
+            // Report only the first error of each line. Later ones are usually caused by it.
+            if span.start < read {
+                continue;
+            }
+            read = text[span.start..].find('\n').map_or(text.len(), |end| span.start + end);
+            let correction = syntax::correction(&text, span.start).unwrap_or_default();
+            problems.add(&span, format!("not TOML: {}", error.message()), correction);
+        }
+        Node { span: table.span(), value: of_table(table.get_ref()) }
+    }
+
+    /// Converts a JSON value. Every span is empty, because parsed JSON has no source positions.
+    pub fn of_json(json: &Json) -> Node {
+        let value = match json {
+            Json::Null => Value::Null,
+            Json::Bool(flag) => Value::Bool(*flag),
+            Json::Number(number) => match number.as_i128() {
+                Some(int) => Value::Int(int),
+                None => Value::Float(number.as_f64().unwrap_or(f64::NAN)),
+            },
+            Json::String(text) => Value::Text(text.clone()),
+            Json::Array(items) => Value::List(items.iter().map(Node::of_json).collect()),
+            Json::Object(entries) => Value::Table(
+                entries
+                    .iter()
+                    .map(|(key, value)| Entry { key: key.clone(), span: 0..0, node: Node::of_json(value) })
+                    .collect(),
+            ),
+        };
+        Node { span: 0..0, value }
+    }
+
+    /// Converts the value to JSON. Returns `None` for null, dates, and numbers that JSON cannot represent.
+    pub fn to_json(&self) -> Option<Json> {
+        Some(match &self.value {
+            Value::Null | Value::Time(_) => return None,
+            Value::Bool(flag) => Json::Bool(*flag),
+            Value::Int(int) => Json::Number(serde_json::Number::from_i128(*int)?),
+            Value::Float(float) => Json::Number(serde_json::Number::from_f64(*float)?),
+            Value::Text(text) => Json::String(text.clone()),
+            Value::List(items) => Json::Array(items.iter().map(Node::to_json).collect::<Option<_>>()?),
+            Value::Table(entries) => Json::Object(
+                entries.iter().map(|entry| Some((entry.key.clone(), entry.node.to_json()?))).collect::<Option<_>>()?,
+            ),
+        })
+    }
+
+    /// Describes the value's type for error messages, such as "a list".
+    pub fn kind(&self) -> &'static str {
+        match &self.value {
+            Value::Null => "null",
+            Value::Bool(_) => "a boolean",
+            Value::Int(_) => "a number",
+            Value::Float(_) => "a fraction",
+            Value::Text(_) => "text",
+            Value::Time(_) => "a date or time",
+            Value::List(_) => "a list",
+            Value::Table(_) => "a table",
+        }
+    }
+
+    /// Returns the byte range that covers the value and all values nested in it.
+    pub fn extent(&self) -> Range<usize> {
+        let parts: Vec<Range<usize>> = match &self.value {
+            Value::List(items) => items.iter().map(Node::extent).collect(),
+            Value::Table(entries) => {
+                entries.iter().flat_map(|entry| [entry.span.clone(), entry.node.extent()]).collect()
+            }
+            _ => Vec::new(),
+        };
+        parts.iter().fold(self.span.clone(), |all, part| all.start.min(part.start)..all.end.max(part.end))
+    }
+
+    /// Finds the position of a nested string or key that equals `text`. Keys are compared case-insensitively.
+    pub fn find(&self, text: &str) -> Option<Range<usize>> {
+        match &self.value {
+            Value::Text(own) if own == text => Some(self.span.clone()),
+            Value::List(items) => items.iter().find_map(|item| item.find(text)),
+            Value::Table(entries) => entries.iter().find_map(|entry| match entry.key.eq_ignore_ascii_case(text) {
+                true => Some(entry.span.clone()),
+                false => entry.node.find(text),
+            }),
+            _ => None,
+        }
+    }
+}
+
+fn of_table(table: &DeTable<'_>) -> Value {
+    let mut entries: Vec<Entry> = table
+        .iter()
+        .map(|(key, value)| Entry {
+            key: key.get_ref().to_string(),
+            span: key.span(),
+            node: Node { span: value.span(), value: of_value(value.get_ref()) },
+        })
+        .collect();
+    entries.sort_by_key(|entry| entry.span.start);
+    Value::Table(entries)
+}
+
+fn of_value(value: &DeValue<'_>) -> Value {
+    match value {
+        DeValue::String(text) => Value::Text(text.to_string()),
+        // Saturate an integer that needs more than 128 bits: the later range check rejects it anyway.
+        DeValue::Integer(int) => Value::Int(i128::from_str_radix(int.as_str(), int.radix()).unwrap_or(i128::MAX)),
+        DeValue::Float(float) => Value::Float(float.as_str().parse().unwrap_or(f64::NAN)),
+        DeValue::Boolean(flag) => Value::Bool(*flag),
+        DeValue::Datetime(time) => Value::Time(time.to_string()),
+        DeValue::Array(items) => {
+            Value::List(items.iter().map(|item| Node { span: item.span(), value: of_value(item.get_ref()) }).collect())
+        }
+        DeValue::Table(table) => of_table(table),
+    }
+}
+
+/// A table that is being parsed. It tracks which keys were looked up, so that the rest can be reported as unknown. Keys
+/// are case-insensitive.
+pub struct Table<'n> {
+    pub span: Range<usize>,
+    name: String,
+    entries: &'n [Entry],
+    known: Vec<&'static str>,
+}
+
+impl<'n> Table<'n> {
+    /// Starts parsing `node` as a table, or reports a type error. Error messages call the table `name`.
+    pub fn of(node: &'n Node, name: impl Into<String>, problems: &mut Problems) -> Option<Table<'n>> {
+        let name = name.into();
+        match &node.value {
+            Value::Table(entries) => Some(Table { span: node.span.clone(), name, entries, known: Vec::new() }),
+            _ => {
+                let is_list = matches!(node.value, Value::List(_));
+                let allowed = if is_list { "one table: `[...]` in single brackets, or `{ ... }`" } else { "" };
+                problems.add(&node.span, format!("{name} must be a table, not {}", node.kind()), allowed);
+                None
+            }
+        }
+    }
+
+    /// Looks up an optional key and marks the key as known.
+    pub fn entry(&mut self, key: &'static str) -> Option<&'n Entry> {
+        if !self.known.contains(&key) {
+            self.known.push(key);
+        }
+        self.find(key)
+    }
+
+    /// Looks up a key case-insensitively, preferring an exact match.
+    fn find(&self, key: &str) -> Option<&'n Entry> {
+        let with_capitals = || self.entries.iter().find(|entry| entry.key.eq_ignore_ascii_case(key));
+        self.entries.iter().find(|entry| entry.key == key).or_else(with_capitals)
+    }
+
+    /// The value of an optional key.
+    pub fn get(&mut self, key: &'static str) -> Option<&'n Node> {
+        self.entry(key).map(|entry| &entry.node)
+    }
+
+    /// Looks up a required key. Reports an error if the key is missing.
+    pub fn need(&mut self, key: &'static str, problems: &mut Problems) -> Option<&'n Node> {
+        let found = self.get(key);
+        if found.is_none() {
+            problems.add(&self.span, format!("{} needs `{key}`", self.name), "");
+        }
+        found
+    }
+
+    /// Whether the table has this key. Does not mark the key as read.
+    pub fn has(&self, key: &str) -> bool {
+        self.find(key).is_some()
+    }
+
+    /// Returns the entries that were never looked up.
+    pub fn rest(&self) -> impl Iterator<Item = &'n Entry> {
+        let read =
+            |entry: &Entry| self.known.iter().any(|key| self.find(key).is_some_and(|found| std::ptr::eq(found, entry)));
+        self.entries.iter().filter(move |entry| !read(entry))
+    }
+
+    /// Reports an error for every unknown key. Call this after looking up all known keys.
+    pub fn done(self, problems: &mut Problems) {
+        self.done_with(problems, |_, _| None);
+    }
+
+    /// Like `done`, but with custom errors. `explain` receives the table's name and an unknown key. It may return an
+    /// error message and a description of what is allowed.
+    pub fn done_with(self, problems: &mut Problems, explain: impl Fn(&str, &str) -> Option<(String, String)>) {
+        for entry in self.rest() {
+            let unknown = || {
+                let near = hint(&entry.key, self.known.iter().copied());
+                (format!("{} has no key `{}`{near}", self.name, entry.key), list(self.known.iter().copied()))
+            };
+            let twice = self.known.iter().find(|key| key.eq_ignore_ascii_case(&entry.key));
+            let (what, allowed) = match twice {
+                Some(key) => (format!("{} has `{key}` twice", self.name), String::new()),
+                None => explain(&self.name, &entry.key).unwrap_or_else(unknown),
+            };
+            problems.add(&entry.span, what, allowed);
+        }
+    }
+}

@@ -1,0 +1,84 @@
+//! Maps each scenario key to its table, so that the error for a misplaced key can say where the key belongs.
+
+use super::node::Table;
+use super::problems::Problems;
+
+const TOP: [&str; 8] = ["schedule", "name", "title", "timed", "setup", "step", "expect", "homework"];
+const SETUP: [&str; 22] = [
+    "strategy",
+    "lease_ms",
+    "work_ms",
+    "handler",
+    "renew",
+    "acquire_timeout_ms",
+    "guard",
+    "sink",
+    "clock",
+    "cron",
+    "every_s",
+    "store_timeout_ms",
+    "node_timeout_ms",
+    "margin_ms",
+    "replicas",
+    "gated",
+    "seed",
+    "end_limit_ms",
+    "mutant",
+    "start_time",
+    "replica",
+    "node",
+];
+const EXPECT: [&str; 8] = [
+    "overlaps",
+    "effects_per_slot",
+    "stale_effects",
+    "foreign_releases",
+    "missed_slots",
+    "takeover_ms",
+    "outcomes",
+    "event",
+];
+
+/// Describes where a key belongs in a scenario file. `None` if the key is unknown. A name that is both an action and a
+/// setting is treated as the setting.
+pub(super) fn table_of(key: &str) -> Option<&'static str> {
+    let is_in = |keys: &[&str]| keys.iter().any(|known| known.eq_ignore_ascii_case(key));
+    match () {
+        () if is_in(&SETUP) => Some("below `[setup]`"),
+        () if is_in(&EXPECT) => Some("below `[expect]`"),
+        () if is_in(&["schedule"]) => Some("as its own `[[schedule]]` table, or as the action of a step"),
+        () if is_in(&TOP) => Some("at the top of the file, before the first table header"),
+        () if super::action::is_action(key) => Some("in a step, below a `[[step]]` line"),
+        () => None,
+    }
+}
+
+/// Like [`Table::done`], but the error for a misplaced key says where the key belongs.
+pub(super) fn done(table: Table<'_>, problems: &mut Problems) {
+    table.done_with(problems, |name, key| {
+        Some((format!("`{key}` does not belong in {name}"), format!("`{key}` {}", table_of(key)?)))
+    });
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Scenario;
+    use crate::read::hints::list;
+
+    /// Checks that this module's key lists match the keys that the parser lists as allowed in its "unknown key" error.
+    #[test]
+    fn every_key_is_mapped_to_its_table() {
+        for (text, keys) in [("\"?\" = 1", &TOP[..]), ("[setup]\n\"?\" = 1", &SETUP), ("[expect]\n\"?\" = 1", &EXPECT)]
+        {
+            let problems = Scenario::parse(text).unwrap_err();
+            let unknown = problems.iter().find(|problem| problem.what.contains("no key `?`")).unwrap();
+            let sorted = |text: &str| {
+                let mut names: Vec<String> = text.split(", ").map(str::to_owned).collect();
+                names.sort();
+                names
+            };
+            assert_eq!(sorted(&unknown.allowed), sorted(&list(keys.iter().copied())));
+        }
+    }
+}

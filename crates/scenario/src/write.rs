@@ -1,0 +1,212 @@
+//! Writes scenarios as files, without default values. Reading the file gives the same scenario, apart from the
+//! positions of its steps.
+
+use locks::action::EventPattern;
+use locks::catalog::{Edit, Schedule};
+use locks::guard::Guard;
+use locks::setup::{Clock, Gated, Handler, ReplicaSetup, Setup, SetupChange};
+
+use super::toml_text::{TomlTable, block, json, key, list, one_or_more, quoted};
+use super::{AtOnce, Bound, Expect, Homework, Scenario};
+
+impl Scenario {
+    /// Serializes the scenario as a TOML file.
+    pub fn to_toml(&self) -> String {
+        let mut file = format!("name = {}\ntitle = {}\n", quoted(&self.name), quoted(&self.title));
+        if self.timed {
+            file.push_str("timed = true\n");
+        }
+        if let Some(Homework { exercise, schedule, answer }) = &self.homework {
+            let mut table = TomlTable::default();
+            table.add("exercise", quoted(exercise));
+            table.add("schedule", quoted(schedule));
+            table.add("answer", block(answer));
+            section(&mut file, "[homework]", table);
+        }
+        section(&mut file, "[setup]", setup(&self.setup));
+        for (name, own) in &self.setup.replica {
+            section(&mut file, &format!("[setup.replica.{}]", key(name)), replica(own));
+        }
+        for (name, own) in &self.setup.node {
+            let mut table = TomlTable::default();
+            table.add_some("maxmemory", own.maxmemory.as_deref().map(quoted));
+            table.add_some("maxmemory_policy", own.maxmemory_policy.as_deref().map(quoted));
+            table.add_some("cluster", own.cluster.then(|| "true".to_owned()));
+            section(&mut file, &format!("[setup.node.{}]", key(name)), table);
+        }
+        file.push_str(&catalog(&self.setup.schedules));
+        for step in &self.steps {
+            file.push_str(&format!("\n[[step]]\n{}\n", crate::action::to_toml_inline(&step.action)));
+        }
+        if self.expect != Expect::default() {
+            section(&mut file, "[expect]", expect(&self.expect));
+        }
+        for event in &self.expect.event {
+            let mut table = event_pattern(&event.event);
+            let Bound { min, max } = event.count;
+            table.add_some("min", (min != if max.is_some() { 0 } else { 1 }).then(|| min.to_string()));
+            table.add_some("max", max.map(|max| max.to_string()));
+            table.add_some("within_ms", event.within_ms.map(|ms| ms.to_string()));
+            table.add_some("at_once", event.at_once.as_ref().map(at_once));
+            section(&mut file, "[[expect.event]]", table);
+        }
+        file
+    }
+}
+
+/// Writes schedules as `[[schedule]]` tables.
+pub fn catalog(schedules: &[Schedule]) -> String {
+    let mut file = String::new();
+    for schedule in schedules {
+        let mut table = TomlTable::default();
+        table.add("name", quoted(&schedule.name));
+        add_schedule_settings(&mut table, &Edit::of(schedule));
+        section(&mut file, "[[schedule]]", table);
+    }
+    file
+}
+
+pub(crate) fn add_schedule_settings(table: &mut TomlTable, edit: &Edit) {
+    table.add_some("cron", edit.cron.as_deref().map(quoted));
+    table.add_some("time_zone", edit.time_zone.as_deref().map(quoted));
+    table.add_some("work_ms", edit.work_ms.map(|ms| ms.to_string()).or(edit.resets_work.then(|| quoted("default"))));
+    table.add_some("misfire", edit.misfire.map(|rule| quoted(rule.name())));
+    table.add_some("paused", edit.paused.map(|paused| paused.to_string()));
+}
+
+fn section(file: &mut String, head: &str, table: TomlTable) {
+    file.push_str(&format!("\n{head}\n{}", table.lines()));
+}
+
+/// Builds the `[setup]` table. Settings with default values are omitted, except `strategy` and `replicas`.
+fn setup(setup: &Setup) -> TomlTable {
+    let default = Setup::default();
+    let mut table = TomlTable::default();
+    let number = |now: u64, default: u64| (now != default).then(|| now.to_string());
+    let flag = |now: bool, default: bool| (now != default).then(|| now.to_string());
+    table.add("strategy", quoted(&setup.strategy.to_string()));
+    table.add("replicas", list(&setup.replicas));
+    table.add_some("lease_ms", number(setup.lease_ms, default.lease_ms));
+    table.add_some("work_ms", number(setup.work_ms, default.work_ms));
+    table.add_some("handler", (setup.handler != default.handler).then(|| handler(setup.handler)));
+    table.add_some("renew", flag(setup.renew, default.renew));
+    table.add_some("acquire_timeout_ms", number(setup.acquire_timeout_ms, default.acquire_timeout_ms));
+    table.add_some("guard", (setup.guard != default.guard).then(|| guard(&setup.guard)));
+    table.add_some("sink", (setup.sink != default.sink).then(|| quoted(&setup.sink.to_string())));
+    table.add_some("clock", (setup.clock != default.clock).then(|| clock(setup.clock)));
+    table.add_some("cron", flag(setup.cron, default.cron));
+    table.add_some("every_s", number(setup.every_s, default.every_s));
+    table.add_some(
+        "gated",
+        (setup.gated != default.gated).then(|| match &setup.gated {
+            Gated::No => "false".to_owned(),
+            Gated::Yes(further) => list(further),
+        }),
+    );
+    table.add_some("seed", number(setup.seed, default.seed));
+    table.add_some("store_timeout_ms", number(setup.store_timeout_ms, default.store_timeout_ms));
+    table.add_some("node_timeout_ms", number(setup.node_timeout_ms, default.node_timeout_ms));
+    table.add_some("margin_ms", number(setup.margin_ms, default.margin_ms));
+    table.add_some("end_limit_ms", number(setup.end_limit_ms, default.end_limit_ms));
+    table.add_some("mutant", (!setup.mutant.is_empty()).then(|| list(&setup.mutant)));
+    table.add_some("start_time", setup.start_time.as_deref().map(quoted));
+    table
+}
+
+fn replica(own: &ReplicaSetup) -> TomlTable {
+    let mut table = TomlTable::default();
+    table.add_some("lease_ms", own.lease_ms.map(|ms| ms.to_string()));
+    table.add_some("work_ms", own.work_ms.map(|ms| ms.to_string()));
+    table.add_some("handler", own.handler.map(handler));
+    table.add_some("renew", own.renew.map(|renew| renew.to_string()));
+    table.add_some("acquire_timeout_ms", own.acquire_timeout_ms.map(|ms| ms.to_string()));
+    table.add_some("strategy", own.strategy.as_ref().map(|name| quoted(&name.to_string())));
+    table.add_some("host", own.host.as_deref().map(quoted));
+    table.add_some("time_zone", own.time_zone.as_deref().map(quoted));
+    table.add_some("isolation", own.isolation.as_deref().map(quoted));
+    table.add_some("clock_shift_ms", own.clock_shift_ms.map(|ms| ms.to_string()));
+    table.add_some("zone_rules", (!own.zone_rules.is_empty()).then(|| json(&serde_json::json!(own.zone_rules))));
+    table
+}
+
+/// Builds the TOML table of a `set` step.
+pub(crate) fn setup_change(change: &SetupChange) -> TomlTable {
+    let mut table = TomlTable::default();
+    table.add_some("strategy", change.strategy.as_ref().map(|name| quoted(&name.to_string())));
+    table.add_some("lease_ms", change.lease_ms.map(|ms| ms.to_string()));
+    table.add_some("work_ms", change.work_ms.map(|ms| ms.to_string()));
+    table.add_some("handler", change.handler.map(handler));
+    table.add_some("renew", change.renew.map(|renew| renew.to_string()));
+    table.add_some("acquire_timeout_ms", change.acquire_timeout_ms.map(|ms| ms.to_string()));
+    table.add_some("guard", change.guard.as_deref().map(guard));
+    table.add_some("sink", change.sink.map(|sink| quoted(&sink.to_string())));
+    table.add_some("clock", change.clock.map(clock));
+    table.add_some("cron", change.cron.map(|cron| cron.to_string()));
+    table.add_some("every_s", change.every_s.map(|seconds| seconds.to_string()));
+    table.add_some("store_timeout_ms", change.store_timeout_ms.map(|ms| ms.to_string()));
+    table.add_some("node_timeout_ms", change.node_timeout_ms.map(|ms| ms.to_string()));
+    table.add_some("margin_ms", change.margin_ms.map(|ms| ms.to_string()));
+    table
+}
+
+fn expect(expect: &Expect) -> TomlTable {
+    let mut table = TomlTable::default();
+    table.add_some("overlaps", expect.overlaps.map(bound));
+    table.add_some("effects_per_slot", expect.effects_per_slot.map(bound));
+    table.add_some("stale_effects", expect.stale_effects.map(bound));
+    table.add_some("foreign_releases", expect.foreign_releases.map(bound));
+    table.add_some("missed_slots", expect.missed_slots.map(bound));
+    table.add_some("takeover_ms", expect.takeover_ms.map(bound));
+    if !expect.outcomes.is_empty() {
+        let mut outcomes = TomlTable::default();
+        for (name, of) in &expect.outcomes {
+            outcomes.add(name, list(&of.iter().map(|outcome| outcome.name()).collect::<Vec<_>>()));
+        }
+        table.add("outcomes", outcomes.inline());
+    }
+    table
+}
+
+fn bound(bound: Bound) -> String {
+    match bound {
+        Bound { min, max: Some(max) } if min == max => min.to_string(),
+        Bound { min: 0, max: Some(max) } => format!("{{ max = {max} }}"),
+        Bound { min, max: Some(max) } => format!("{{ min = {min}, max = {max} }}"),
+        Bound { min, max: None } => format!("{{ min = {min} }}"),
+    }
+}
+
+fn at_once(of: &AtOnce) -> String {
+    let by = of.by.as_deref().map_or(String::new(), |field| format!("by = {}, ", quoted(field)));
+    format!("{{ ms = {}, {by}count = {} }}", of.ms, bound(of.count))
+}
+
+pub(crate) fn event_pattern(event: &EventPattern) -> TomlTable {
+    let mut table = TomlTable::default();
+    table.add("kind", quoted(&event.kind));
+    table.add_some("replica", event.replica.as_deref().map(quoted));
+    event.fields.iter().for_each(|(name, value)| table.add(name, json(value)));
+    table
+}
+
+fn handler(handler: Handler) -> String {
+    quoted(match handler {
+        Handler::Cooperative => "cooperative",
+        Handler::Stubborn => "stubborn",
+        Handler::Blocking => "blocking",
+    })
+}
+
+fn clock(clock: Clock) -> String {
+    quoted(match clock {
+        Clock::Store => "store",
+        Clock::Replica => "replica",
+    })
+}
+
+fn guard(guards: &[Guard]) -> String {
+    match guards {
+        [] => quoted("none"),
+        guards => one_or_more(&guards.iter().map(Guard::to_string).collect::<Vec<_>>()),
+    }
+}

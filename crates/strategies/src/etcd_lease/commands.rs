@@ -1,0 +1,75 @@
+//! The requests of `etcd-lease`, and how each one changes the model of the waiting queue.
+
+use locks::ids::{At, Token};
+use locks::strategy::etcd_lease::*;
+
+use crate::recipe::{Action, Request, found, int, nothing, text};
+use crate::wait_queue::WaitQueue;
+use crate::{Language, Reply, Wire};
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub enum EtcdAction {
+    Grant {
+        seconds: u64,
+    },
+    Acquire,
+    Look,
+    LookUnchecked,
+    Renew,
+    Release,
+    /// Revokes the lease of a waiter that never got the lock.
+    Rollback,
+    DeleteAll,
+}
+
+/// Derives an etcd lease id from a token: its FNV-1a hash, cut to 63 bits. Because the replica chooses the id, it can
+/// revoke the lease even if etcd's reply is lost.
+fn lease_id(token: &Token) -> u64 {
+    token
+        .0
+        .bytes()
+        .fold(0xcbf2_9ce4_8422_2325, |hash: u64, byte| (hash ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3))
+        >> 1
+}
+
+fn first_key(line: &WaitQueue) -> Reply {
+    let first = line.places.iter().take(1).flat_map(|(revision, token)| [text(token), int(*revision)]);
+    found([int(line.last_number)].into_iter().chain(first).collect())
+}
+
+impl Action for EtcdAction {
+    type Store = WaitQueue;
+
+    fn wire(&self, Request { lock, token, .. }: &Request) -> Wire {
+        let id = text(lease_id(token));
+        let (name, text, params) = match *self {
+            Self::Grant { seconds } => ("begin", GRANT, vec![id, int(seconds)]),
+            Self::Acquire => ("acquire", ACQUIRE, vec![text(lock), text(token), id]),
+            Self::Look => ("look", LOOK, vec![text(lock), text(token)]),
+            Self::LookUnchecked => ("look", LOOK_UNCHECKED, vec![text(lock)]),
+            Self::Renew => ("renew", RENEW, vec![id]),
+            Self::Release => ("release", REVOKE, vec![id]),
+            Self::Rollback => ("rollback", REVOKE, vec![id]),
+            Self::DeleteAll => ("release", DELETE_ALL, vec![text(lock)]),
+        };
+        Wire { name, language: Language::Etcd, text, params }
+    }
+
+    fn apply(&self, Request { token, .. }: &Request, line: &mut WaitQueue, now: At) -> Reply {
+        line.drop_expired(now);
+        match *self {
+            Self::Grant { seconds } if !line.has_lease(token) => line.grant(token, seconds * 1000, now),
+            Self::Acquire if line.has_lease(token) && !line.has_place(token) => {
+                line.join(token);
+                return first_key(line);
+            }
+            Self::Look if line.has_place(token) => return first_key(line),
+            Self::LookUnchecked => return first_key(line),
+            Self::Renew if line.extend(token, now) => {}
+            Self::Release | Self::Rollback if line.revoke(token) => {}
+            Self::DeleteAll => line.places.clear(),
+            _ => return nothing(),
+        }
+        found(Vec::new())
+    }
+}

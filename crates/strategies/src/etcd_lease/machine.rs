@@ -1,0 +1,108 @@
+//! `etcd-lease` as a [`Recipe`]. A waiter polls until its key is the oldest, and renews its lease meanwhile.
+
+use locks::ids::Endpoint;
+use locks::strategy::Info;
+use locks::ids::{At, Token};
+use locks::setup::Setup;
+use locks::strategy::etcd_lease::*;
+use locks::event::Why;
+
+use crate::etcd_lease::EtcdAction;
+use crate::recipe::{AcquireResult, Ending, Next, Recipe, RecipeMachine, lock_session, took_effect, values};
+use crate::{Param, SessionSpec};
+
+pub type EtcdLease = RecipeMachine<EtcdRecipe>;
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct EtcdRecipe {
+    mutant: Option<&'static str>,
+    host: String,
+    lease_ms: u64,
+    /// When the lease was requested, or when it was last renewed while the replica waited for the lock.
+    renewed: At,
+    /// The etcd revision at which this attempt's key was created.
+    revision: i64,
+    is_first: bool,
+}
+
+impl EtcdRecipe {
+    fn look(&self) -> EtcdAction {
+        if self.mutant == Some(OWN_KEY_UNCHECKED) { EtcdAction::LookUnchecked } else { EtcdAction::Look }
+    }
+
+    fn granted(&self, since: At) -> Next<EtcdAction> {
+        Next::Granted { since, epoch: u64::try_from(self.revision).ok(), slot: None }
+    }
+}
+
+impl Recipe for EtcdRecipe {
+    type Action = EtcdAction;
+    const INFO: &'static Info = &INFO;
+
+    fn new(setup: &Setup, mutant: Option<&'static str>, host: &str) -> Self {
+        let (host, lease_ms) = (host.to_owned(), setup.lease_ms);
+        EtcdRecipe { mutant, host, lease_ms, renewed: At(0), revision: 0, is_first: false }
+    }
+
+    fn sessions(&self) -> Vec<SessionSpec> {
+        vec![lock_session(Endpoint::Etcd, Vec::new())]
+    }
+
+    fn token(&mut self, fresh: Token) -> Token {
+        if self.mutant == Some(HOST_LEASE) { Token(self.host.clone()) } else { fresh }
+    }
+
+    fn start(&mut self) -> EtcdAction {
+        self.is_first = false;
+        EtcdAction::Grant { seconds: self.lease_ms.div_ceil(1000) }
+    }
+
+    fn retry(&mut self, now: At, _: u64) -> EtcdAction {
+        if now >= self.renewed.plus(self.lease_ms / 3) { EtcdAction::Renew } else { self.look() }
+    }
+
+    fn next(&mut self, action: &EtcdAction, answer: &AcquireResult) -> Next<EtcdAction> {
+        let Some(has_worked) = took_effect(answer.reply) else { return Next::after_error(answer.reply) };
+        match (action, values(answer.reply)) {
+            (EtcdAction::Grant { .. }, _) if has_worked || self.mutant == Some(HOST_LEASE) => {
+                self.renewed = answer.sent;
+                Next::Send(EtcdAction::Acquire)
+            }
+            (EtcdAction::Renew, _) if has_worked || self.mutant == Some(OWN_KEY_UNCHECKED) => {
+                self.renewed = answer.sent;
+                if self.is_first { self.granted(answer.sent) } else { Next::Send(self.look()) }
+            }
+            (EtcdAction::Acquire, [Param::Int(own), _, Param::Int(first)]) => {
+                self.revision = *own;
+                if own == first { self.granted(self.renewed) } else { Next::Busy(Why::Busy) }
+            }
+            // Either the key exists already, or the lease has expired. Read the keys to find out which.
+            (EtcdAction::Acquire, _) => Next::Send(EtcdAction::Look),
+            // This attempt's key is now the oldest. Renew the lease first, so that the work starts with a full lease.
+            (EtcdAction::Look, [_, Param::Text(first), Param::Int(revision)]) if *first == answer.request.token.0 => {
+                (self.is_first, self.revision) = (true, *revision);
+                Next::Send(EtcdAction::Renew)
+            }
+            (EtcdAction::Look, _) if has_worked => Next::Busy(Why::Busy),
+            (EtcdAction::LookUnchecked, [_, _, Param::Int(first)]) if *first < self.revision => Next::Busy(Why::Busy),
+            (EtcdAction::LookUnchecked, _) => self.granted(answer.sent),
+            _ => Next::Failed(Why::LeaseExpired),
+        }
+    }
+
+    fn valid_ms(&self) -> u64 {
+        self.lease_ms
+    }
+
+    fn renew(&self) -> EtcdAction {
+        EtcdAction::Renew
+    }
+
+    fn release(&self, ending: Ending) -> Option<EtcdAction> {
+        Some(match ending {
+            Ending::NotGranted => EtcdAction::Rollback,
+            _ if self.mutant == Some(UNLOCK_BY_NAME) => EtcdAction::DeleteAll,
+            _ => EtcdAction::Release,
+        })
+    }
+}

@@ -1,0 +1,6 @@
+//! The state machine of [`locks::strategy::etcd_lease`], and the commands that it sends.
+
+mod commands;
+mod machine;
+pub use commands::EtcdAction;
+pub use machine::EtcdLease;

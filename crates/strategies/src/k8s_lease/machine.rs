@@ -1,0 +1,161 @@
+//! `k8s-lease` as a [`Recipe`]. Between slots, the leader renews the Lease and the other replicas poll it. The leader
+//! also writes the Lease at the start of each slot, and uses that write's revision as the epoch.
+
+use locks::ids::Endpoint;
+use locks::strategy::Info;
+use locks::ids::{At, Token};
+use locks::setup::Setup;
+use locks::strategy::k8s_lease::*;
+use locks::event::Why;
+
+use crate::k8s_lease::LeaseObject;
+use crate::k8s_lease::LeaseObjectAction;
+use crate::k8s_lease::LeaseSpec;
+use super::commands::timestamp;
+use crate::recipe::{AcquireResult, Ending, Next, Recipe, RecipeMachine, Renewal, lock_session, took_effect, values};
+use crate::{Param, Reply, SessionSpec};
+
+pub type K8sLease = RecipeMachine<ElectionRecipe>;
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct ElectionRecipe {
+    mutant: Option<&'static str>,
+    host: String,
+    /// The replica's identity in the election. The first attempt sets it, and later attempts reuse it.
+    identity: String,
+    lease_ms: u64,
+    wall_us: i64,
+    /// The revision and content of the Lease, as this replica has seen it last.
+    seen: (u64, LeaseSpec),
+    /// When this replica first saw that revision.
+    seen_since: At,
+}
+
+impl ElectionRecipe {
+    fn is_leader(&self) -> bool {
+        !self.identity.is_empty() && self.seen.1.holder_identity == self.identity
+    }
+
+    fn may_write(&self, now: At) -> bool {
+        let spec = &self.seen.1;
+        let duration_ms = spec.lease_duration_seconds.saturating_mul(1000);
+        let has_expired = match self.mutant {
+            Some(TRUSTS_TIMES) => {
+                spec.renew_time < timestamp(self.wall_us.saturating_sub_unsigned(duration_ms.saturating_mul(1000)))
+            }
+            _ => now >= self.seen_since.plus(duration_ms),
+        };
+        has_expired || spec.holder_identity.is_empty() || self.is_leader()
+    }
+
+    fn write(&self, name: &'static str, holder: &str) -> LeaseObjectAction {
+        let (revision, mut spec) = self.seen.clone();
+        spec.renew_time = timestamp(self.wall_us);
+        if !self.is_leader() {
+            spec.acquire_time.clone_from(&spec.renew_time);
+            spec.lease_transitions += u64::from(revision > 0);
+        }
+        holder.clone_into(&mut spec.holder_identity);
+        spec.lease_duration_seconds =
+            if self.mutant == Some(WHOLE_SECONDS) { self.lease_ms / 1000 } else { self.lease_ms.div_ceil(1000) };
+        LeaseObjectAction::Write { name, revision, spec }
+    }
+
+    /// Stores the Lease's state from a reply. Returns whether this replica wrote the Lease, or `None` if the reply does
+    /// not contain that information.
+    fn observe(&mut self, action: &LeaseObjectAction, reply: &Reply, now: At) -> Option<bool> {
+        let has_written = took_effect(reply)? && *action != LeaseObjectAction::Look;
+        let seen = match (action, values(reply)) {
+            (LeaseObjectAction::Write { spec, .. }, [Param::Int(revision)]) if has_written => {
+                (revision.unsigned_abs(), spec.clone())
+            }
+            (_, [_, Param::Text(json), Param::Int(revision)]) => {
+                (revision.unsigned_abs(), LeaseObject::parse(json)?.spec)
+            }
+            _ => Default::default(),
+        };
+        if seen != self.seen {
+            (self.seen, self.seen_since) = (seen, now);
+        }
+        Some(has_written)
+    }
+}
+
+impl Recipe for ElectionRecipe {
+    type Action = LeaseObjectAction;
+    const INFO: &'static Info = &INFO;
+
+    fn new(setup: &Setup, mutant: Option<&'static str>, host: &str) -> Self {
+        ElectionRecipe {
+            mutant,
+            host: host.to_owned(),
+            identity: String::new(),
+            lease_ms: setup.lease_ms,
+            wall_us: 0,
+            seen: Default::default(),
+            seen_since: At(0),
+        }
+    }
+
+    fn sessions(&self) -> Vec<SessionSpec> {
+        vec![lock_session(Endpoint::Etcd, Vec::new())]
+    }
+
+    fn token(&mut self, fresh: Token) -> Token {
+        if self.identity.is_empty() {
+            self.identity = if self.mutant == Some(HOST_IDENTITY) { self.host.clone() } else { fresh.0 };
+        }
+        Token(self.identity.clone())
+    }
+
+    fn start(&mut self) -> LeaseObjectAction {
+        LeaseObjectAction::Look
+    }
+
+    fn retry(&mut self, _: At, _: u64) -> LeaseObjectAction {
+        LeaseObjectAction::Look
+    }
+
+    fn next(&mut self, action: &LeaseObjectAction, answer: &AcquireResult) -> Next<LeaseObjectAction> {
+        match self.observe(action, answer.reply, answer.now) {
+            Some(true) => Next::Granted { since: answer.sent, epoch: Some(self.seen.0), slot: None },
+            Some(false) if self.may_write(answer.now) => Next::Send(self.write("acquire", &self.identity)),
+            Some(false) => Next::Busy(Why::NotLeader),
+            None => Next::after_error(answer.reply),
+        }
+    }
+
+    fn valid_ms(&self) -> u64 {
+        self.lease_ms * 2 / 3
+    }
+
+    fn renew(&self) -> LeaseObjectAction {
+        self.write("renew", &self.identity)
+    }
+
+    fn read_renewal(&mut self, action: &LeaseObjectAction, reply: &Reply, now: At) -> Renewal {
+        match self.observe(action, reply, now) {
+            _ if !self.is_leader() => Renewal::Lost,
+            Some(true) => Renewal::Renewed,
+            // This replica is still the leader, so retry. Any write conflict must come from the replica's own earlier
+            // renewal, which timed out but was applied.
+            Some(false) | None => Renewal::TryAgain,
+        }
+    }
+
+    fn release(&self, _: Ending) -> Option<LeaseObjectAction> {
+        None
+    }
+
+    fn between_slots(&self) -> Option<LeaseObjectAction> {
+        Some(if self.is_leader() { self.renew() } else { LeaseObjectAction::Look })
+    }
+
+    fn resign(&self, is_working: bool) -> Option<LeaseObjectAction> {
+        (self.is_leader() && (!is_working || self.mutant == Some(RELEASES_FIRST))).then(|| self.write("release", ""))
+    }
+
+    fn set_wall_clock(&mut self, wall_us: i64) {
+        self.wall_us = wall_us;
+    }
+}

@@ -1,0 +1,6 @@
+//! The state machine of [`locks::strategy::k8s_lease`], and the commands that it sends.
+
+mod commands;
+mod machine;
+pub use commands::{LeaseObject, LeaseObjectAction, LeaseSpec, StoredLease};
+pub use machine::K8sLease;

@@ -1,0 +1,54 @@
+//! One command sent to several stores at once, and their answers. With a single store this is an ordinary call.
+
+use locks::ids::{At, CommandId};
+
+/// Collects the replies to a command that was sent to several stores. Each store is identified by its index in
+/// [`LeaseStrategy::STORES`](super::LeaseStrategy::STORES).
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(super) struct QuorumCall<T> {
+    unanswered: Vec<(CommandId, usize)>,
+    answers: Vec<(usize, T)>,
+    /// The earliest time at which any of the answered commands was sent.
+    sent: Option<At>,
+}
+
+impl<T: Copy + PartialEq> QuorumCall<T> {
+    /// Starts tracking `commands`, given as pairs of command id and store index.
+    pub fn new(commands: Vec<(CommandId, usize)>) -> Self {
+        QuorumCall { unanswered: commands, answers: Vec::new(), sent: None }
+    }
+
+    /// Returns the index of the store that `command` was sent to, or `None` if the command is not pending in this call.
+    pub fn store_of(&self, command: CommandId) -> Option<usize> {
+        self.unanswered.iter().find(|open| open.0 == command).map(|open| open.1)
+    }
+
+    pub fn add_answer(&mut self, command: CommandId, sent: At, answer: T) {
+        if let Some(place) = self.unanswered.iter().position(|open| open.0 == command) {
+            let (_, store) = self.unanswered.remove(place);
+            self.answers.push((store, answer));
+            self.sent = Some(self.sent.map_or(sent, |first| first.min(sent)));
+        }
+    }
+
+    /// Once all stores have answered, returns the earliest send time. Returns `None` until then.
+    pub fn completed(&self) -> Option<At> {
+        self.sent.filter(|_| self.unanswered.is_empty())
+    }
+
+    /// Returns the sorted indices of the stores whose reply satisfies `matches`.
+    pub fn stores(&self, matches: impl Fn(T) -> bool) -> Vec<usize> {
+        let matching = self.answers.iter().filter(|(_, answer)| matches(*answer));
+        let mut stores: Vec<usize> = matching.map(|(store, _)| *store).collect();
+        stores.sort_unstable();
+        stores
+    }
+
+    pub fn count(&self, matches: impl Fn(T) -> bool) -> usize {
+        self.answers.iter().filter(|(_, answer)| matches(*answer)).count()
+    }
+
+    pub fn find_map<U>(&self, map: impl Fn(T) -> Option<U>) -> Option<U> {
+        self.answers.iter().find_map(|(_, answer)| map(*answer))
+    }
+}

@@ -1,0 +1,111 @@
+//! Releasing the lock. The replica sends the release with the same token until every store has answered or the lease
+//! has expired. The release itself cannot be cancelled.
+
+use locks::ids::At;
+
+use super::attempt::{AfterRelease, LeaseAttempt, PendingCall, Phase};
+use super::definition::{ChangeReply, LeaseStrategy, read_change_reply};
+use super::inside::record_answer;
+use super::machine::{LeaseMachine, Outputs};
+use super::quorum_call::QuorumCall;
+use crate::Input;
+use crate::critical_section::{AttemptEnd, end_after_answer};
+
+/// The maximum number of release attempts once the lock is effectively free, that is, once too few stores still hold it
+/// to form a quorum.
+const MAX_TRIES: u16 = 3;
+
+impl<L: LeaseStrategy> LeaseMachine<L> {
+    /// Release the lock. If a renewal is still in flight, wait for its answer first.
+    pub(super) fn begin_release(
+        &mut self,
+        attempt: &mut LeaseAttempt,
+        after: AfterRelease,
+        renewal: PendingCall,
+        out: &mut Outputs<L::Op>,
+    ) {
+        attempt.tries = 0;
+        let remaining: Vec<usize> = (0..L::STORES.len()).collect();
+        let (call, is_renewal) = match renewal {
+            PendingCall::InFlight(_) => (renewal, true),
+            // This broken variant sends no release, and waits until the lease expires.
+            _ if attempt.is_cancelled && self.lease.defects().keeps_lock_when_cancelled => {
+                (PendingCall::Scheduled(attempt.lease_end), false)
+            }
+            PendingCall::Scheduled(_) | PendingCall::Idle => (self.release(attempt, &remaining, out), false),
+        };
+        attempt.phase = Phase::Releasing { after, call, is_renewal, remaining };
+    }
+
+    fn release(&mut self, attempt: &LeaseAttempt, stores: &[usize], out: &mut Outputs<L::Op>) -> PendingCall {
+        let is_retry = attempt.tries > 0;
+        let calls = self.send_to(attempt, stores, is_retry, out, |lease, request, at| lease.release(request, at));
+        PendingCall::InFlight(QuorumCall::new(calls))
+    }
+
+    pub(super) fn on_releasing(
+        &mut self,
+        attempt: &mut LeaseAttempt,
+        now: At,
+        input: &Input,
+        out: &mut Outputs<L::Op>,
+    ) -> Option<AttemptEnd> {
+        let Phase::Releasing { mut after, call, is_renewal, mut remaining } = attempt.phase.clone() else {
+            return None;
+        };
+        let (next, is_renewal) = match (call, input) {
+            (call, Input::EffectAnswered { answer, .. }) => {
+                after = AfterRelease::End(end_after_answer(answer));
+                (Some(call), is_renewal)
+            }
+            (PendingCall::InFlight(mut call), Input::Reply { command, sent, reply }) => {
+                let store = call.store_of(*command)?;
+                record_answer::<L>(&mut call, (*command, store), *sent, read_change_reply(reply), out);
+                match call.completed() {
+                    None => (Some(PendingCall::InFlight(call)), is_renewal),
+                    Some(sent) if is_renewal => {
+                        let may_be_renewed =
+                            call.count(|reply| matches!(reply, ChangeReply::Applied | ChangeReply::Unknown)) > 0;
+                        self.extend_lease_end(attempt, sent, may_be_renewed);
+                        (Some(self.release(attempt, &remaining, out)), false)
+                    }
+                    Some(_) => {
+                        let retries_foreign = self.lease.defects().retries_foreign_release;
+                        let released = call.stores(|reply| {
+                            reply == ChangeReply::Applied || (reply == ChangeReply::NotOwner && !retries_foreign)
+                        });
+                        remaining.retain(|store| !released.contains(store));
+                        let again = now.plus(self.pause_ms(attempt, true));
+                        attempt.tries = attempt.tries.wrapping_add(1);
+                        let is_free = L::STORES.len() - remaining.len() > L::STORES.len() - self.settings.quorum;
+                        let is_done = remaining.is_empty()
+                            || (again >= attempt.lease_end && !retries_foreign)
+                            || (is_free && attempt.tries >= MAX_TRIES);
+                        ((!is_done).then_some(PendingCall::Scheduled(again)), false)
+                    }
+                }
+            }
+            (PendingCall::Scheduled(at), Input::Tick) if now >= at => {
+                let may_hold = now < attempt.lease_end || self.lease.defects().retries_foreign_release;
+                (may_hold.then(|| self.release(attempt, &remaining, out)), false)
+            }
+            _ => return None,
+        };
+        match (next, after) {
+            (Some(call), after) => {
+                attempt.phase = Phase::Releasing { after, call, is_renewal, remaining };
+                None
+            }
+            (None, AfterRelease::End(end)) => Some(end),
+            (None, AfterRelease::AwaitAnswer) => {
+                attempt.phase = Phase::Settling;
+                None
+            }
+            (None, AfterRelease::RetryOrEnd(end)) => {
+                // Retry with a new token, so that a delayed release with the old token cannot free the new lock.
+                attempt.request.token = self.lease.token(attempt.request.token.next());
+                self.retry_later(attempt, now, end)
+            }
+        }
+    }
+}

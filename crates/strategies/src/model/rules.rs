@@ -1,0 +1,290 @@
+//! A model of the lab with two replicas, their stores, a sink, and the messages in flight. The replicas run a real
+//! strategy and compete for the same slot. The sink uses the real guards.
+//!
+//! Every step may happen late or never, which models pauses, crashes and lost messages. In a pause, time passes while a
+//! replica takes no step. A crash is an endless pause. [`Bounds::no_pauses`] forbids delayed steps, so in that mode a
+//! crash is a separate step.
+//!
+//! Only the Redis nodes that both replicas reach matter for mutual exclusion, so the others are simplified: an
+//! unreachable node refuses every command, and a node that only one replica reaches replies at once. The simplification
+//! hides no violation, because late replies are still explored on the shared nodes, and a lost reply only costs the
+//! replica a vote.
+
+use locks::action::Direction;
+use locks::guard::{SinkState, rejects};
+use locks::ids::{AttemptId, Endpoint};
+use locks::setup::{Handler, Setup};
+use locks::strategy::{LockAt, pg_row_lock};
+
+use super::command::{LockChange, ModelCommand};
+use super::world::{CLOSE, GUARDS, LOCK, Message, MessageId, NAMES, Position, World};
+use crate::{EffectAnswer, Input, Op, Output, Param, Reply, Strategy, WorkEnd};
+
+/// Limits the states that a model check explores. Time advances in fixed steps called moments.
+#[derive(Clone)]
+pub struct Bounds {
+    /// The last clock step that the check explores.
+    pub last_moment: u64,
+    /// The length of one clock step. All clocks run at the same speed.
+    pub moment_ms: u64,
+    /// If true, replicas never pause: each takes its next step as soon as it can.
+    pub no_pauses: bool,
+    /// How many replicas may die.
+    pub deaths: u8,
+    /// The Redis nodes that each replica can reach. An empty list means all nodes.
+    pub reach: [&'static [u8]; 2],
+    /// A fault that may happen to a store, once.
+    pub fault: Option<NodeFault>,
+    /// If true, every message arrives before the clock advances. Checks that measure durations need this.
+    pub no_delays: bool,
+    /// If true, a dead replica's connections close at once, as after a process crash. If false, the stores do not
+    /// notice the death, as after a machine or network failure.
+    pub closes: bool,
+    /// The longest that a replica may wait to take over a dead replica's lock.
+    pub takeover_ms: u64,
+}
+
+impl Bounds {
+    /// Bounds that let both replicas pause for any length of time.
+    pub fn paused(last_moment: u64) -> Bounds {
+        Bounds {
+            last_moment,
+            moment_ms: 1,
+            no_pauses: false,
+            deaths: 0,
+            reach: [&[], &[]],
+            fault: None,
+            no_delays: false,
+            closes: false,
+            takeover_ms: 0,
+        }
+    }
+
+    /// Bounds that allow lost messages and one replica crash, but no pauses. The check lasts four clock steps.
+    pub fn no_pauses() -> Bounds {
+        Bounds { no_pauses: true, deaths: 1, ..Bounds::paused(4) }
+    }
+
+    /// Bounds that allow lost messages and one store fault, but no replica pauses or crashes.
+    pub fn faulty(fault: NodeFault) -> Bounds {
+        Bounds { deaths: 0, fault: Some(fault), ..Bounds::no_pauses() }
+    }
+
+    /// Bounds in which replicas never pause and messages arrive instantly. One replica may die, and the other must then
+    /// take over the lock within `takeover_ms`.
+    pub fn no_delays(last_moment: u64, takeover_ms: u64) -> Bounds {
+        Bounds { last_moment, takeover_ms, no_delays: true, ..Bounds::no_pauses() }
+    }
+}
+
+/// A fault of one Redis node.
+#[derive(Clone, Copy)]
+pub enum NodeFault {
+    /// The node loses all its keys, and does not answer for `away_ms`.
+    LosesKeys { node: u8, away_ms: u64 },
+    /// The node's clock jumps ahead.
+    Jumps { node: u8, by_ms: u64 },
+    /// The node's standby becomes the primary, with the data replicated so far. All connections are reset, and the new
+    /// primary gets an empty standby.
+    FailsOver { node: u8 },
+}
+
+/// Decides which steps are possible in a [`World`], and performs them.
+pub struct Rules<'a, S> {
+    /// The initial state machine of each replica.
+    pub strategies: &'a [S; 2],
+    /// The run's settings. The rules read only those for the lease and the handler.
+    pub setup: &'a Setup,
+    pub bounds: &'a Bounds,
+}
+
+impl<S> Rules<'_, S>
+where
+    S: Strategy<Op: ModelCommand>,
+{
+    pub fn attempt(&self, r: usize) -> AttemptId {
+        AttemptId { replica: NAMES[r].to_owned(), incarnation: 1, n: 1 }
+    }
+
+    /// How many stores must grant the lock.
+    pub fn quorum(&self) -> usize {
+        match S::info().lock_at {
+            LockAt::Keys { quorum, .. } => usize::from(quorum),
+            _ => 1,
+        }
+    }
+
+    /// How long a grant by a store is valid.
+    fn grant_ms(&self) -> u64 {
+        match S::info().lock_at {
+            LockAt::RowLock => self.setup.lease_ms * pg_row_lock::IDLE_LIMIT_LEASES,
+            _ => self.setup.lease_ms,
+        }
+    }
+
+    fn reaches(&self, r: usize, to: Endpoint) -> bool {
+        match to {
+            Endpoint::Redis(node) => self.bounds.reach[r].is_empty() || self.bounds.reach[r].contains(&node),
+            _ => true,
+        }
+    }
+
+    /// Feeds an input to the strategy of replica `r`, and performs the resulting outputs. Entering the critical section
+    /// and sending the effect are left to later steps.
+    pub fn feed(&self, world: &mut World<S>, r: usize, input: Input) {
+        let now = world.now;
+        for output in world.replicas[r].strategy.on(now, input) {
+            self.perform(world, r, output);
+        }
+    }
+
+    fn perform(&self, world: &mut World<S>, r: usize, output: Output<S::Op>) {
+        let now = world.now;
+        let attempt = self.attempt(r);
+        let replica = &mut world.replicas[r];
+        match output {
+            Output::Send { command, to, op, .. } if !self.reaches(r, to) => {
+                let no = if op.wire().name == "acquire" { Param::Null } else { Param::Int(0) };
+                self.feed(world, r, Input::Reply { command, sent: now, reply: Reply::Redis(no) });
+            }
+            Output::Send { command, to, op, .. } if !self.reaches(1 - r, to) => {
+                let reply = self.execute(world, r, to, &op);
+                self.feed(world, r, Input::Reply { command, sent: now, reply });
+            }
+            Output::Send { command, to, session, op, timeout_ms, retry, .. } => {
+                replica.unanswered.push((command, now, now.plus(timeout_ms)));
+                let id = MessageId { replica: r, direction: Direction::Request, command: Some(command) };
+                world.in_flight.insert(id, Message::Command { op, to, session, sent: now, retry });
+            }
+            // Commands that were already sent may still arrive, but their replies are lost with the connection.
+            Output::Discard { session: closed } => {
+                world.in_flight.retain(|id, message| {
+                    let lost = matches!(message, Message::Reply { session, .. } if *session == closed);
+                    id.replica != r || !lost
+                });
+                if S::Op::LOCK_SESSION == Some(closed) {
+                    let id = MessageId { replica: r, direction: Direction::Request, command: Some(CLOSE) };
+                    world.in_flight.insert(id, Message::Close { session: closed });
+                }
+            }
+            Output::Enter { epoch, not_after, .. } => {
+                replica.position = Position::AtEnter { not_after };
+                world.observed.awaits_lock_of_dead = None;
+                world.observed.latest = Some(r);
+                world.observed.granted[r] = true;
+                world.observed.newest_epoch = world.observed.newest_epoch.max(epoch);
+            }
+            Output::Extended { .. } => {}
+            Output::Takes { slot, .. } => replica.taken = Some(slot),
+            Output::Stop { .. }
+                if replica.position == Position::Working && self.setup.handler == Handler::Cooperative =>
+            {
+                replica.position = Position::Nowhere;
+                self.feed(world, r, Input::WorkEnded { attempt, how: WorkEnd::Stopped });
+            }
+            Output::Stop { .. } => {}
+            Output::Effect { epoch, not_after, within, .. } if not_after.is_none_or(|until| now < until) => {
+                replica.position = Position::AtEffect { epoch, within };
+            }
+            Output::Effect { .. } => self.feed(world, r, Input::EffectRefused { attempt }),
+            Output::Leave { .. } => {
+                replica.inside = false;
+                self.feed(world, r, Input::Left { attempt });
+            }
+            Output::Finish { outcome, .. } => {
+                replica.outcome = Some(outcome);
+                replica.unanswered.clear();
+                world.drop_replies(r);
+            }
+        }
+    }
+
+    /// Moves replica `r` into its critical section, and records any violation. The caller must have checked the grant's
+    /// deadline.
+    pub fn enter(&self, world: &mut World<S>, r: usize) {
+        world.observed.sections_overlapped |= world.inside() > 0;
+        let has_votes = world.observed.votes_for(r, world.now) >= self.quorum();
+        world.observed.entered_without_lock |= !S::Op::holds(&world.store, NAMES[r], world.now).unwrap_or(has_votes);
+        world.replicas[r].inside = true;
+        world.replicas[r].position = Position::Working;
+        self.feed(world, r, Input::Entered { attempt: self.attempt(r) });
+    }
+
+    /// Runs a command on a store, and records how the command changed the lock.
+    fn execute(&self, world: &mut World<S>, r: usize, at: Endpoint, op: &S::Op) -> Reply {
+        let now = world.now;
+        let reply = op.execute(&mut world.store, world.standby.as_ref(), now);
+        let until = now.plus(self.grant_ms());
+        let observed = &mut world.observed;
+        let has_vote = |who: usize| observed.votes.get(&(who, at)).is_some_and(|until| *until > now);
+        let is_foreign = has_vote(1 - r) && !has_vote(r) && S::Op::LOCK_SESSION.is_none();
+        match op.lock_change(&reply) {
+            LockChange::Granted => {
+                observed.votes.insert((r, at), until);
+                let others = observed.votes_for(1 - r, now);
+                if observed.votes_for(r, now) >= self.quorum() && others >= self.quorum() {
+                    observed.grants_overlapped = true;
+                    observed.wide_grants_overlapped |= others > self.quorum();
+                }
+            }
+            LockChange::Extended | LockChange::Released if is_foreign => observed.foreign_change = true,
+            LockChange::Extended => drop(observed.votes.insert((r, at), until)),
+            LockChange::Released => drop(observed.votes.remove(&(r, at))),
+            LockChange::None => {}
+        }
+        reply
+    }
+
+    /// Delivers the job's write (effect) to every modelled receiver. Each accepts or rejects it by its own guard, with
+    /// the same code as the real bank service.
+    fn settle(&self, world: &mut World<S>, id: MessageId, epoch: Option<u64>) {
+        let current_epoch = S::Op::epoch(&world.store, LOCK);
+        let stale = match epoch {
+            Some(_) => epoch < world.observed.newest_epoch,
+            None => world.observed.latest != Some(id.replica),
+        };
+        for (sink, guard) in world.sinks.iter_mut().zip(GUARDS) {
+            let seen = SinkState { highest_epoch: sink.highest_epoch, current_epoch, effects_of_slot: sink.effects };
+            if rejects(guard.as_slice(), epoch, &seen).is_none() {
+                sink.effects += 1;
+                sink.highest_epoch = sink.highest_epoch.max(epoch);
+                sink.stale += u32::from(stale);
+            }
+        }
+        // Deliver the sink's reply at once. Delaying it would find nothing new, because the model can already delay the
+        // request.
+        if std::mem::take(&mut world.replicas[id.replica].effect_open) {
+            let answer = EffectAnswer::Accepted;
+            self.feed(world, id.replica, Input::EffectAnswered { attempt: self.attempt(id.replica), answer });
+        }
+    }
+
+    pub fn arrive(&self, world: &mut World<S>, id: MessageId, message: Message<S::Op>) {
+        let r = id.replica;
+        match message {
+            Message::Command { op, .. } if !op.can_arrive(&world.store, world.now) => {}
+            Message::Command { op, to, session, sent, .. } => {
+                let reply = self.execute(world, r, to, &op);
+                if world.replicas[r].unanswered.iter().any(|(command, ..)| Some(*command) == id.command) {
+                    let back = MessageId { direction: Direction::Reply, ..id };
+                    world.in_flight.insert(back, Message::Reply { reply, from: to, session, sent });
+                }
+            }
+            Message::Effect { epoch } => self.settle(world, id, epoch),
+            // Commands that were sent earlier on this connection are lost with it.
+            Message::Close { session: closed } => {
+                world.in_flight.retain(|id, message| {
+                    let lost = matches!(message, Message::Command { session, .. } if *session == closed);
+                    id.replica != r || !lost
+                });
+                S::Op::close_connection(&mut world.store, NAMES[r]);
+                world.observed.votes.retain(|(of, _), _| *of != r);
+            }
+            Message::Reply { reply, sent, .. } => {
+                let Some(command) = id.command else { return };
+                world.replicas[r].unanswered.retain(|(unanswered, ..)| *unanswered != command);
+                self.feed(world, r, Input::Reply { command, sent, reply });
+            }
+        }
+    }
+}

@@ -1,0 +1,6 @@
+//! The state machine of [`locks::strategy::own`], and the commands that it sends.
+
+mod machine;
+#[cfg(test)]
+mod tests;
+pub use machine::OwnLock;

@@ -1,0 +1,73 @@
+//! `pg-advisory` as a [`Recipe`]. A waiting replica polls for the lock, and never blocks in Postgres.
+
+use locks::ids::Endpoint;
+use locks::strategy::Info;
+use locks::ids::At;
+use locks::setup::Setup;
+use locks::strategy::pg_advisory::*;
+use locks::strategy::pg_row_lock::idle_limit_ms;
+use locks::event::Why;
+
+use crate::pg_advisory::AdvisoryAction;
+use crate::recipe::{AcquireResult, Ending, LOCK, Next, Recipe, RecipeMachine, lock_session, took_effect};
+use crate::{Session, SessionSpec};
+
+pub type PgAdvisory = RecipeMachine<AdvisoryRecipe>;
+
+/// The second connection, on which the broken variant `pooled` sends its unlock.
+const POOL: Session = Session("pool");
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct AdvisoryRecipe {
+    mutant: Option<&'static str>,
+    idle_ms: u64,
+}
+
+impl Recipe for AdvisoryRecipe {
+    type Action = AdvisoryAction;
+    const INFO: &'static Info = &INFO;
+
+    fn new(setup: &Setup, mutant: Option<&'static str>, _: &str) -> Self {
+        AdvisoryRecipe { mutant, idle_ms: idle_limit_ms(setup.lease_ms) }
+    }
+
+    fn sessions(&self) -> Vec<SessionSpec> {
+        let own = lock_session(Endpoint::Postgres, INFO.texts(self.mutant, &["acquire", "confirm", "release"]));
+        let pool = (self.mutant == Some(POOLED)).then(|| SessionSpec { session: POOL, ..own.clone() });
+        [own].into_iter().chain(pool).collect()
+    }
+
+    fn start(&mut self) -> AdvisoryAction {
+        AdvisoryAction::Acquire { sql: INFO.text_of(self.mutant, "acquire"), idle_ms: self.idle_ms }
+    }
+
+    fn retry(&mut self, _: At, _: u64) -> AdvisoryAction {
+        self.start()
+    }
+
+    fn next(&mut self, _: &AdvisoryAction, answer: &AcquireResult) -> Next<AdvisoryAction> {
+        match took_effect(answer.reply) {
+            Some(true) => Next::Granted { since: answer.sent, epoch: None, slot: None },
+            Some(false) => Next::Busy(Why::Busy),
+            None => Next::after_error(answer.reply),
+        }
+    }
+
+    fn valid_ms(&self) -> u64 {
+        self.idle_ms
+    }
+
+    fn renew(&self) -> AdvisoryAction {
+        AdvisoryAction::Confirm { idle_ms: self.idle_ms }
+    }
+
+    fn release(&self, ending: Ending) -> Option<AdvisoryAction> {
+        let session = if self.mutant == Some(POOLED) { POOL } else { LOCK };
+        let sql = INFO.text_of(self.mutant, "release");
+        (ending != Ending::NotGranted).then_some(AdvisoryAction::Release { sql, session })
+    }
+
+    fn keeps_connection(&self) -> bool {
+        self.mutant == Some(KEEPS_CONNECTION)
+    }
+}

@@ -1,0 +1,6 @@
+//! The state machine of [`locks::strategy::pg_advisory`], and the commands that it sends.
+
+mod commands;
+mod machine;
+pub use commands::{AdvisoryAction, AdvisoryLock};
+pub use machine::PgAdvisory;

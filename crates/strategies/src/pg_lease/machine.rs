@@ -1,0 +1,140 @@
+//! Implements [`LeaseStrategy`] for `pg-lease`: the statements that acquire, renew and release the lock, and how their
+//! replies are parsed.
+
+use locks::ids::{Endpoint, Token};
+use locks::setup::{Clock, Setup};
+use locks::strategy::Info;
+use locks::strategy::pg_lease::sql::*;
+use locks::strategy::pg_lease::{
+    HOST_TOKEN, INFO, LEADS_ON, NO_OWNER_CHECK, REPLICA_CLOCK, TIMEOUT_AS_GRANTED, ZONE_LESS,
+};
+use locks::event::Why;
+
+use super::statements::{LeaseAction, LeaseStatement};
+use crate::lease::{AcquireReply, Defects, LeaseMachine, LeaseStrategy, LockRequest};
+use crate::{Param, Reply, Session};
+
+pub type PgLease = LeaseMachine<PgLeaseCommands>;
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct PgLeaseCommands {
+    /// Set if leases are measured on the replica's clock. The value is how many milliseconds that clock is ahead of the
+    /// store's. Only the model checker uses a value other than 0.
+    replica_clock: Option<i64>,
+    zone_less: bool,
+    skips_owner_check: bool,
+    host_token: Option<Token>,
+    defects: Defects,
+}
+
+impl PgLease {
+    /// For the model checker: set how far this replica's wall clock is ahead of the store's clock.
+    #[must_use]
+    pub fn with_clock_ahead(self, ms: i64) -> Self {
+        self.map(|commands| PgLeaseCommands { replica_clock: commands.replica_clock.map(|_| ms), ..commands })
+    }
+}
+
+impl LeaseStrategy for PgLeaseCommands {
+    type Op = LeaseStatement;
+    const INFO: &'static Info = &INFO;
+    const STORES: &'static [(Endpoint, Session)] = &[(Endpoint::Postgres, Session("lock"))];
+
+    fn new(setup: &Setup, mutant: Option<&'static str>, host: &str) -> Self {
+        let is = |name| mutant == Some(name);
+        PgLeaseCommands {
+            replica_clock: (is(REPLICA_CLOCK) || setup.clock == Clock::Replica && !is(ZONE_LESS)).then_some(0),
+            zone_less: is(ZONE_LESS),
+            skips_owner_check: is(NO_OWNER_CHECK),
+            host_token: is(HOST_TOKEN).then(|| Token(host.to_owned())),
+            defects: Defects {
+                takes_timeout_for_grant: is(TIMEOUT_AS_GRANTED),
+                ignores_deadline: is(LEADS_ON),
+                ..Defects::default()
+            },
+        }
+    }
+
+    fn texts(&self) -> Vec<&'static str> {
+        vec![self.acquire_text(), self.renew_text(), self.release_text()]
+    }
+
+    fn token(&self, fresh: Token) -> Token {
+        self.host_token.clone().unwrap_or(fresh)
+    }
+
+    fn acquire(&self, request: &LockRequest, lease_ms: u64, _: Endpoint) -> LeaseStatement {
+        let owner = request.attempt.clone();
+        let re_entrant = self.host_token.is_some();
+        self.statement(request, self.acquire_text(), LeaseAction::Acquire { owner, lease_ms, re_entrant })
+    }
+
+    fn renew(&self, request: &LockRequest, lease_ms: u64, _: Endpoint) -> LeaseStatement {
+        self.statement(request, self.renew_text(), LeaseAction::Renew { lease_ms })
+    }
+
+    fn release(&self, request: &LockRequest, _: Endpoint) -> LeaseStatement {
+        self.statement(request, self.release_text(), LeaseAction::Release)
+    }
+
+    fn read_acquire_reply(&self, reply: &Reply) -> AcquireReply {
+        match reply {
+            Reply::Rows { affected: 0, .. } | Reply::Busy => AcquireReply::NotGranted(Why::Busy),
+            Reply::Rows { row, .. } => AcquireReply::Granted(match row.first() {
+                Some(Param::Int(epoch)) => u64::try_from(*epoch).ok(),
+                _ => None,
+            }),
+            Reply::Refused { .. } => AcquireReply::NotGranted(Why::Refused),
+            Reply::NotSent => AcquireReply::NotSent,
+            Reply::Unknown | Reply::Adapter { .. } | Reply::Redis(_) => AcquireReply::Unknown,
+        }
+    }
+
+    fn defects(&self) -> Defects {
+        self.defects.clone()
+    }
+}
+
+impl PgLeaseCommands {
+    fn acquire_text(&self) -> &'static str {
+        if self.zone_less {
+            return ACQUIRE_ZONE_LESS;
+        }
+        match (self.host_token.is_some(), self.replica_clock.is_some()) {
+            (false, false) => ACQUIRE,
+            (false, true) => ACQUIRE_REPLICA,
+            (true, false) => OR_SAME_TOKEN,
+            (true, true) => OR_SAME_TOKEN_REPLICA,
+        }
+    }
+
+    fn renew_text(&self) -> &'static str {
+        if self.zone_less {
+            return RENEW_ZONE_LESS;
+        }
+        match (self.skips_owner_check, self.replica_clock.is_some()) {
+            (false, false) => RENEW,
+            (false, true) => RENEW_REPLICA,
+            (true, false) => RENEW_ANY,
+            (true, true) => RENEW_ANY_REPLICA,
+        }
+    }
+
+    fn release_text(&self) -> &'static str {
+        if self.zone_less {
+            return RELEASE_ZONE_LESS;
+        }
+        match (self.skips_owner_check, self.replica_clock.is_some()) {
+            (false, false) => RELEASE,
+            (false, true) => RELEASE_REPLICA,
+            (true, false) => RELEASE_ANY,
+            (true, true) => RELEASE_ANY_REPLICA,
+        }
+    }
+
+    fn statement(&self, request: &LockRequest, text: &'static str, action: LeaseAction) -> LeaseStatement {
+        let skips_owner_check = self.skips_owner_check && !matches!(action, LeaseAction::Acquire { .. });
+        let token = (!skips_owner_check).then(|| request.token.clone());
+        LeaseStatement { action, text, lock: request.lock.clone(), token, replica_clock: self.replica_clock }
+    }
+}

@@ -1,0 +1,272 @@
+//! Lock acquisition for `pg-row-lock`. The replica generates an epoch (fencing token) if effects are fenced, and
+//! creates the lock's row in a separate transaction. It then runs `BEGIN` and `SELECT ... FOR UPDATE`, and stores the
+//! epoch as the lock's current one.
+//!
+//! If a statement fails, the transaction is rolled back. If a statement has no answer, its connection is closed.
+
+use locks::ids::{At, CommandId};
+use locks::machine::Outcome;
+use locks::strategy::pg_row_lock::{NO_ROW, REPEATABLE_READ};
+use locks::event::Why;
+
+use super::machine::{EPOCHS, Outputs, PgRowLock, Phase, RowLockAttempt, SESSION};
+use super::statements::RowLockAction;
+use crate::critical_section::{AttemptEnd, SESSION_LOST};
+use crate::epochs::{EpochStatement, minted_epoch};
+use crate::{Input, Output, Reply, Session};
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(super) enum Acquisition {
+    /// Waiting until this time to retry the acquisition.
+    Waiting(At),
+    Minting(CommandId),
+    /// Creating the row if it is missing.
+    Ensuring(CommandId),
+    Beginning(CommandId),
+    Acquiring(CommandId),
+    Confirming(CommandId),
+    Publishing(CommandId),
+    RollingBack {
+        command: CommandId,
+        /// The attempt's outcome after the rollback, or `None` to retry the acquisition.
+        end: Option<AttemptEnd>,
+        /// The reason to report if no time is left for a retry.
+        why: Why,
+    },
+}
+
+impl Acquisition {
+    pub fn state(&self) -> &'static str {
+        match self {
+            Acquisition::Waiting(_) => "waiting",
+            Acquisition::Minting(_) => "minting",
+            Acquisition::Ensuring(_) => "ensuring",
+            Acquisition::Beginning(_) => "beginning",
+            Acquisition::Acquiring(_) => "acquiring",
+            Acquisition::Confirming(_) => "confirming",
+            Acquisition::Publishing(_) => "publishing",
+            Acquisition::RollingBack { .. } => "rolling back",
+        }
+    }
+
+    fn command(&self) -> Option<CommandId> {
+        match self {
+            Acquisition::Waiting(_) => None,
+            Acquisition::Minting(command)
+            | Acquisition::Ensuring(command)
+            | Acquisition::Beginning(command)
+            | Acquisition::Acquiring(command)
+            | Acquisition::Confirming(command)
+            | Acquisition::Publishing(command)
+            | Acquisition::RollingBack { command, .. } => Some(*command),
+        }
+    }
+}
+
+const CANCELLED: AttemptEnd = (Outcome::Skipped, Why::Cancelled);
+const NOT_HELD: AttemptEnd = (Outcome::Skipped, SESSION_LOST.1);
+
+/// Maps the reply of a failed statement to the attempt's outcome. Returns `None` if the statement succeeded.
+fn failure(reply: &Reply) -> Option<AttemptEnd> {
+    match reply {
+        Reply::Rows { .. } => None,
+        Reply::Busy => Some((Outcome::Skipped, Why::Busy)),
+        Reply::Refused { .. } => Some((Outcome::Skipped, Why::Refused)),
+        Reply::NotSent => Some((Outcome::Skipped, Why::NotSent)),
+        Reply::Unknown | Reply::Adapter { .. } | Reply::Redis(_) => Some((Outcome::Skipped, Why::NoAnswer)),
+    }
+}
+
+impl PgRowLock {
+    /// Starts acquiring the lock. First generates an epoch and creates the lock's row, if those steps are still needed.
+    pub(super) fn begin_acquisition(&mut self, attempt: &mut RowLockAttempt, has_epoch: bool, out: &mut Outputs) {
+        let next = if self.needs_epochs && !has_epoch {
+            Acquisition::Minting(self.send(attempt, RowLockAction::Epoch(EpochStatement::Mint), out))
+        } else if !self.row_exists {
+            Acquisition::Ensuring(self.send(attempt, RowLockAction::Ensure, out))
+        } else {
+            attempt.has_lost_session = false;
+            let begin = RowLockAction::Begin { repeatable: self.is(REPEATABLE_READ), bound_ms: self.bound_ms() };
+            Acquisition::Beginning(self.send(attempt, begin, out))
+        };
+        attempt.phase = Phase::Acquiring(next);
+    }
+
+    /// Handle an input while the lock is being acquired. Returns the attempt's outcome if it has ended.
+    pub(super) fn on_acquiring(
+        &mut self,
+        attempt: &mut RowLockAttempt,
+        now: At,
+        input: &Input,
+        out: &mut Outputs,
+    ) -> Option<AttemptEnd> {
+        let Phase::Acquiring(step) = &attempt.phase else { return None };
+        match (step, input) {
+            (Acquisition::Waiting(_), Input::Cancel { .. } | Input::Shutdown) => return Some(CANCELLED),
+            (Acquisition::Waiting(until), Input::Tick) if now >= *until => {
+                self.begin_acquisition(attempt, false, out);
+            }
+            (Acquisition::Acquiring(_), Input::Cancel { .. } | Input::Shutdown) => {
+                // The statement may be waiting in Postgres. Only closing the connection ends that wait.
+                out.push(Output::Discard { session: SESSION });
+                attempt.is_cancelled = true;
+            }
+            (_, Input::Cancel { .. } | Input::Shutdown) => attempt.is_cancelled = true,
+            (_, Input::Reply { command, sent, reply }) if step.command() == Some(*command) => {
+                return self.on_step_answered(attempt, now, *sent, reply, out);
+            }
+            _ => {}
+        }
+        None
+    }
+
+    fn on_step_answered(
+        &mut self,
+        attempt: &mut RowLockAttempt,
+        now: At,
+        sent: At,
+        reply: &Reply,
+        out: &mut Outputs,
+    ) -> Option<AttemptEnd> {
+        let Phase::Acquiring(step) = attempt.phase.clone() else { return None };
+        if *reply == Reply::Unknown {
+            let session = match step {
+                Acquisition::Minting(_) | Acquisition::Publishing(_) => EPOCHS,
+                _ => SESSION,
+            };
+            discard(session, attempt, out);
+        }
+        let cancelled = attempt.is_cancelled.then_some(CANCELLED);
+        match step {
+            Acquisition::Waiting(_) => None,
+            Acquisition::Minting(_) => match minted_epoch(reply) {
+                Some(epoch) if cancelled.is_none() => {
+                    attempt.epoch = Some(epoch);
+                    self.begin_acquisition(attempt, true, out);
+                    None
+                }
+                _ => cancelled.or(failure(reply)).or(Some((Outcome::Skipped, Why::NoEpoch))),
+            },
+            Acquisition::Ensuring(_) => {
+                // `Busy` is not a failure here: it means that another replica has just created the row. At isolation
+                // levels above READ COMMITTED, Postgres reports this as a serialization error (40001).
+                let failure = failure(reply).filter(|_| *reply != Reply::Busy);
+                self.row_exists = failure.is_none();
+                let end = cancelled.or(failure);
+                if end.is_none() {
+                    self.begin_acquisition(attempt, true, out);
+                }
+                end
+            }
+            Acquisition::Beginning(_) => match (failure(reply), cancelled) {
+                (Some(end), cancelled) => cancelled.or(Some(end)),
+                (None, Some(end)) => self.roll_back(attempt, Some(end), Why::Unstated, out),
+                (None, None) => {
+                    let command = self.send(attempt, RowLockAction::Acquire { waits: self.waits() }, out);
+                    attempt.phase = Phase::Acquiring(Acquisition::Acquiring(command));
+                    None
+                }
+            },
+            // No rollback is needed, because cancelling the attempt closed the connection.
+            Acquisition::Acquiring(_) if attempt.is_cancelled => Some(CANCELLED),
+            Acquisition::Acquiring(_) if attempt.has_lost_session && *reply != Reply::Unknown => Some(NOT_HELD),
+            Acquisition::Acquiring(_) => self.on_lock_answered(attempt, now, sent, reply, out),
+            Acquisition::Confirming(_) | Acquisition::Publishing(_) if attempt.has_lost_session => {
+                cancelled.or(Some(NOT_HELD))
+            }
+            Acquisition::Confirming(_) => match cancelled.or(failure(reply)) {
+                Some(end) => self.roll_back(attempt, Some(end), Why::Unstated, out),
+                None => {
+                    attempt.last_statement = sent;
+                    self.publish_or_enter(attempt, now, out)
+                }
+            },
+            Acquisition::Publishing(_) => match (reply, cancelled) {
+                (_, Some(end)) => self.roll_back(attempt, Some(end), Why::Unstated, out),
+                (Reply::Rows { affected: 0, .. }, None) => self.roll_back(attempt, None, Why::RowOvertaken, out),
+                (Reply::Rows { .. }, None) => self.enter(attempt, now, out),
+                (_, None) => {
+                    self.roll_back(attempt, Some((Outcome::Skipped, Why::RowEpochNotPublished)), Why::Unstated, out)
+                }
+            },
+            Acquisition::RollingBack { end, why, .. } => {
+                cancelled.or(end).or_else(|| self.retry_later(attempt, now, why))
+            }
+        }
+    }
+
+    fn on_lock_answered(
+        &mut self,
+        attempt: &mut RowLockAttempt,
+        now: At,
+        sent: At,
+        reply: &Reply,
+        out: &mut Outputs,
+    ) -> Option<AttemptEnd> {
+        match reply {
+            Reply::Rows { affected: 0, .. } if !self.is(NO_ROW) => {
+                self.row_exists = false;
+                self.roll_back(attempt, None, Why::NoRow, out)
+            }
+            Reply::Rows { .. } => {
+                attempt.tries = 0;
+                attempt.last_statement = sent;
+                if now <= sent.plus(self.settings.timeout_ms) {
+                    return self.publish_or_enter(attempt, now, out);
+                }
+                let command = self.send(attempt, RowLockAction::Confirm, out);
+                attempt.phase = Phase::Acquiring(Acquisition::Confirming(command));
+                None
+            }
+            Reply::Busy if self.stops_on_errors() => {
+                self.is_dead = true;
+                out.push(Output::Discard { session: SESSION });
+                Some((Outcome::Skipped, Why::UnhandledError))
+            }
+            Reply::Busy => self.roll_back(attempt, None, Why::Busy, out),
+            Reply::Unknown | Reply::Adapter { .. } => failure(reply),
+            Reply::Refused { .. } | Reply::NotSent | Reply::Redis(_) => {
+                self.roll_back(attempt, failure(reply), Why::Unstated, out)
+            }
+        }
+    }
+
+    /// If the attempt has an epoch, stores it as the lock's current one. Otherwise enters the critical section at once.
+    fn publish_or_enter(&mut self, attempt: &mut RowLockAttempt, now: At, out: &mut Outputs) -> Option<AttemptEnd> {
+        let Some(epoch) = attempt.epoch else { return self.enter(attempt, now, out) };
+        let publish = EpochStatement::Publish { lock: attempt.lock.clone(), epoch };
+        let command = self.send(attempt, RowLockAction::Epoch(publish), out);
+        attempt.phase = Phase::Acquiring(Acquisition::Publishing(command));
+        None
+    }
+
+    /// Rolls back the transaction. The attempt then finishes with `end`, or retries if `end` is `None`. `why` is the
+    /// reason to report if no time is left for a retry.
+    pub(super) fn roll_back(
+        &mut self,
+        attempt: &mut RowLockAttempt,
+        end: Option<AttemptEnd>,
+        why: Why,
+        out: &mut Outputs,
+    ) -> Option<AttemptEnd> {
+        let command = self.send(attempt, RowLockAction::Rollback, out);
+        attempt.phase = Phase::Acquiring(Acquisition::RollingBack { command, end, why });
+        None
+    }
+
+    fn retry_later(&mut self, attempt: &mut RowLockAttempt, now: At, why: Why) -> Option<AttemptEnd> {
+        let until = now.plus(self.settings.pause_ms(attempt.tries, Some(attempt.jitter), false));
+        if until > attempt.give_up_at {
+            return Some((Outcome::Skipped, why));
+        }
+        attempt.tries = attempt.tries.wrapping_add(1);
+        attempt.phase = Phase::Acquiring(Acquisition::Waiting(until));
+        None
+    }
+}
+
+/// Close a connection after a timeout. This also ends the transaction that is open on it.
+fn discard(session: Session, attempt: &mut RowLockAttempt, out: &mut Outputs) {
+    attempt.has_lost_session |= session == SESSION;
+    out.push(Output::Discard { session });
+}

@@ -1,0 +1,160 @@
+//! The statements of `pg-row-lock`, and their effect on a model of the database: its rows, its open transactions, and
+//! which rows each transaction has locked.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use locks::ids::{At, LockName};
+use locks::strategy::pg_row_lock::sql;
+
+use crate::epochs::{EpochStatement, EpochTables};
+use crate::{Language, Op, Param, Reply, Wire};
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct RowLockStatement {
+    pub lock: LockName,
+    /// The host that sends the statement. Only the store model uses this field, to tell sessions apart.
+    pub host: String,
+    pub action: RowLockAction,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub enum RowLockAction {
+    /// Create the row if it is missing.
+    Ensure,
+    /// Open a transaction.
+    Begin {
+        /// Whether to use REPEATABLE READ. Only a broken variant does.
+        repeatable: bool,
+        /// How long the transaction may be idle, in milliseconds. `None`: no limit.
+        bound_ms: Option<u64>,
+    },
+    /// Lock the row.
+    Acquire {
+        /// Whether to wait in Postgres while another transaction holds the row.
+        waits: bool,
+    },
+    /// Read the row, to check that the transaction is still open.
+    Confirm,
+    /// End the transaction and keep what it wrote.
+    Commit,
+    /// End the transaction and undo what it wrote.
+    Undo,
+    /// End a transaction that did not get the lock.
+    Rollback,
+    /// A statement that generates or stores an epoch. It runs on a separate connection, outside the lock's transaction.
+    Epoch(EpochStatement),
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub struct RowLockTables {
+    /// The rows of the table `row_locks`.
+    pub rows: BTreeSet<LockName>,
+    /// The open transaction of each host.
+    pub open: BTreeMap<String, OpenTransaction>,
+    pub epochs: EpochTables,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub struct OpenTransaction {
+    pub locked_rows: BTreeSet<LockName>,
+    /// Whether a statement failed. The transaction has then lost its locks, and accepts only `commit` and `rollback`.
+    pub has_failed: bool,
+    /// How long the transaction may be idle, in milliseconds.
+    pub bound_ms: Option<u64>,
+    /// The time of the transaction's latest statement.
+    pub idle_since: At,
+}
+
+impl OpenTransaction {
+    fn was_ended_by_postgres(&self, now: At) -> bool {
+        self.bound_ms.is_some_and(|bound_ms| self.idle_since.plus(bound_ms) <= now)
+    }
+}
+
+/// The error that Postgres returns for any statement but `commit` or `rollback` in an aborted transaction.
+fn aborted() -> Reply {
+    let message = "current transaction is aborted, commands ignored until end of transaction block".to_owned();
+    Reply::Refused { code: "25P02".to_owned(), message }
+}
+
+impl Op for RowLockStatement {
+    type Store = RowLockTables;
+
+    fn wire(&self) -> Wire {
+        let name = || vec![Param::Text(self.lock.clone())];
+        let (command, text, params) = match &self.action {
+            RowLockAction::Ensure => ("ensure", sql::ENSURE, name()),
+            RowLockAction::Begin { repeatable, .. } => {
+                ("begin", if *repeatable { sql::BEGIN_REPEATABLE } else { sql::BEGIN }, Vec::new())
+            }
+            RowLockAction::Acquire { waits } => {
+                ("acquire", if *waits { sql::ACQUIRE_WAITING } else { sql::ACQUIRE }, name())
+            }
+            RowLockAction::Confirm => ("confirm", sql::CONFIRM, name()),
+            RowLockAction::Commit => ("release", sql::COMMIT, Vec::new()),
+            RowLockAction::Undo => ("release", sql::ROLLBACK, Vec::new()),
+            RowLockAction::Rollback => ("rollback", sql::ROLLBACK, Vec::new()),
+            RowLockAction::Epoch(statement) => return statement.wire(),
+        };
+        Wire { name: command, language: Language::Sql, text, params }
+    }
+
+    fn apply(&self, store: &mut RowLockTables, now: At) -> Reply {
+        // Postgres closes the session of a transaction that was idle for too long.
+        store.open.retain(|_, transaction| !transaction.was_ended_by_postgres(now));
+        let rows = |affected| Reply::Rows { affected, row: Vec::new() };
+        match &self.action {
+            RowLockAction::Ensure => rows(u64::from(store.rows.insert(self.lock.clone()))),
+            RowLockAction::Begin { bound_ms, .. } => {
+                let fresh = OpenTransaction { bound_ms: *bound_ms, idle_since: now, ..OpenTransaction::default() };
+                let open = store.open.entry(self.host.clone()).or_insert(fresh);
+                open.idle_since = now;
+                if open.has_failed { aborted() } else { rows(0) }
+            }
+            RowLockAction::Acquire { .. } => {
+                let is_locked = store
+                    .open
+                    .iter()
+                    .any(|(host, transaction)| *host != self.host && transaction.locked_rows.contains(&self.lock));
+                let exists = store.rows.contains(&self.lock);
+                let mut own = store.open.get_mut(&self.host);
+                if let Some(own) = &mut own {
+                    own.idle_since = now;
+                    if own.has_failed {
+                        return aborted();
+                    }
+                    if exists && is_locked {
+                        own.has_failed = true;
+                        own.locked_rows.clear();
+                    }
+                }
+                match (exists, is_locked) {
+                    (false, _) => rows(0),
+                    (true, true) => Reply::Busy,
+                    (true, false) => {
+                        if let Some(own) = own {
+                            own.locked_rows.insert(self.lock.clone());
+                        }
+                        Reply::Rows { affected: 1, row: vec![Param::Text(self.lock.clone())] }
+                    }
+                }
+            }
+            RowLockAction::Confirm => {
+                if let Some(own) = store.open.get_mut(&self.host) {
+                    own.idle_since = now;
+                    if own.has_failed {
+                        return aborted();
+                    }
+                }
+                let row: Vec<Param> =
+                    store.rows.contains(&self.lock).then(|| Param::Text(self.lock.clone())).into_iter().collect();
+                Reply::Rows { affected: row.len() as u64, row }
+            }
+            RowLockAction::Commit | RowLockAction::Undo | RowLockAction::Rollback => {
+                store.open.remove(&self.host);
+                rows(0)
+            }
+            RowLockAction::Epoch(statement) => statement.apply(&mut store.epochs),
+        }
+    }
+}

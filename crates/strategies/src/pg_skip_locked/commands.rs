@@ -1,0 +1,125 @@
+//! The statements of `pg-skip-locked`, and their effect on a model of the table `slot_jobs`.
+
+use std::collections::BTreeMap;
+
+use locks::ids::{At, Slot};
+use locks::strategy::pg_skip_locked::*;
+
+use crate::recipe::{Action, Request, found, int, nothing, text};
+use crate::{Language, Param, Reply, Wire};
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub enum JobAction {
+    Ensure,
+    Begin {
+        idle_ms: u64,
+    },
+    Look,
+    Acquire {
+        sql: &'static str,
+    },
+    AcquireChosen(Slot),
+    Confirm,
+    Commit,
+    /// Rolls back the transaction, so that the locked slot is due again.
+    Undo,
+    /// Ends a transaction that got no slot.
+    Rollback,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub struct JobTable {
+    /// For each slot, whether it is done.
+    rows: BTreeMap<Slot, bool>,
+    /// The open transaction of each replica.
+    pub open: BTreeMap<String, Transaction>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct Transaction {
+    locked: Option<Slot>,
+    idle_ms: u64,
+    pub ends: At,
+}
+
+impl JobTable {
+    /// Returns a replica whose open transaction has locked a row, if there is one.
+    pub fn holder(&self, now: At) -> Option<&str> {
+        self.open.iter().find(|(_, open)| open.locked.is_some() && open.ends > now).map(|(name, _)| name.as_str())
+    }
+
+    fn is_free(&self, slot: &Slot) -> bool {
+        self.open.values().all(|open| open.locked.as_ref() != Some(slot))
+    }
+
+    fn due(&self) -> impl Iterator<Item = &Slot> {
+        self.rows.iter().filter(|(_, is_done)| !**is_done).map(|(slot, _)| slot)
+    }
+
+    fn lock(&mut self, replica: &str, slot: Option<Slot>) -> Reply {
+        let Some((open, slot)) = self.open.get_mut(replica).zip(slot) else { return nothing() };
+        found(vec![text(open.locked.insert(slot))])
+    }
+}
+
+impl Action for JobAction {
+    type Store = JobTable;
+
+    fn wire(&self, Request { slot, .. }: &Request) -> Wire {
+        let (name, text, params) = match self {
+            Self::Ensure => ("ensure", ENSURE, vec![text(slot), text(&slot.schedule), Param::Int(slot.fire_ms)]),
+            Self::Begin { .. } => ("begin", BEGIN, Vec::new()),
+            Self::Look => ("look", LOOK, vec![text(&slot.schedule)]),
+            Self::Acquire { sql } => ("acquire", *sql, vec![text(&slot.schedule)]),
+            Self::AcquireChosen(chosen) => ("acquire", ACQUIRE_CHOSEN, vec![text(chosen)]),
+            Self::Confirm => ("confirm", CONFIRM, Vec::new()),
+            Self::Commit => ("release", COMMIT, Vec::new()),
+            Self::Undo => ("release", ROLLBACK, Vec::new()),
+            Self::Rollback => ("rollback", ROLLBACK, Vec::new()),
+        };
+        Wire { name, language: Language::Sql, text, params }
+    }
+
+    fn apply(&self, request: &Request, table: &mut JobTable, now: At) -> Reply {
+        let replica = &request.attempt.replica;
+        table.open.retain(|_, open| open.ends > now);
+        match table.open.get_mut(replica) {
+            Some(open) => open.ends = now.plus(open.idle_ms),
+            // The transaction is gone because Postgres closed the connection, so no reply arrives.
+            None if self.needs_same_connection() => return Reply::Unknown,
+            None => {}
+        }
+        match self {
+            Self::Ensure if table.rows.contains_key(&request.slot) => nothing(),
+            Self::Ensure => {
+                table.rows.insert(request.slot.clone(), false);
+                found(Vec::new())
+            }
+            &Self::Begin { idle_ms } => {
+                table.open.insert(replica.clone(), Transaction { locked: None, idle_ms, ends: now.plus(idle_ms) });
+                nothing()
+            }
+            Self::Look => table.due().next().map_or_else(nothing, |slot| found(vec![text(slot)])),
+            Self::Acquire { .. } => {
+                let oldest = table.due().find(|slot| table.is_free(slot)).cloned();
+                table.lock(replica, oldest)
+            }
+            Self::AcquireChosen(slot) => table.lock(replica, table.is_free(slot).then(|| slot.clone())),
+            Self::Confirm => found(vec![int(1)]),
+            Self::Commit | Self::Undo | Self::Rollback => {
+                if let Some(slot) = table.open.remove(replica).and_then(|open| open.locked)
+                    && *self == Self::Commit
+                {
+                    table.rows.insert(slot, true);
+                }
+                nothing()
+            }
+        }
+    }
+
+    /// On a new connection, `acquire` would run outside the transaction and be committed at once. That would mark the
+    /// slot as done although its job never ran.
+    fn needs_same_connection(&self) -> bool {
+        !matches!(self, Self::Ensure | Self::Begin { .. })
+    }
+}

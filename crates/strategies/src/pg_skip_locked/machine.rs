@@ -1,0 +1,98 @@
+//! The [`Recipe`] of `pg-skip-locked`: which statement follows each reply.
+
+use locks::ids::Endpoint;
+use locks::strategy::Info;
+use locks::ids::At;
+use locks::setup::Setup;
+use locks::strategy::pg_row_lock::idle_limit_ms;
+use locks::strategy::pg_skip_locked::*;
+use locks::event::Why;
+
+use crate::pg_skip_locked::JobAction;
+use crate::recipe::{AcquireResult, Ending, Next, Recipe, RecipeMachine, lock_session, values};
+use crate::{Param, Reply, SessionSpec};
+
+pub type PgSkipLocked = RecipeMachine<JobRecipe>;
+
+/// The planner settings that the variant `LIMIT_IN_SUBQUERY` turns off, so that Postgres runs the subquery once per
+/// row. In production, Postgres picks the same plan if its statistics say that the table has one row.
+const OTHER_PLANS: [&str; 5] =
+    ["enable_hashagg", "enable_hashjoin", "enable_mergejoin", "enable_material", "enable_sort"];
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct JobRecipe {
+    mutant: Option<&'static str>,
+    idle_ms: u64,
+    /// How long the insert may block. It blocks if another replica has just inserted and locked the same row.
+    lock_timeout_ms: u64,
+    is_in_transaction: bool,
+}
+
+impl Recipe for JobRecipe {
+    type Action = JobAction;
+    const INFO: &'static Info = &INFO;
+    const COMMITS_EFFECT: bool = true;
+
+    fn new(setup: &Setup, mutant: Option<&'static str>, _: &str) -> Self {
+        let lock_timeout_ms = setup.store_timeout_ms.div_ceil(2);
+        JobRecipe { mutant, lock_timeout_ms, idle_ms: idle_limit_ms(setup.lease_ms), is_in_transaction: false }
+    }
+
+    fn sessions(&self) -> Vec<SessionSpec> {
+        let mut settings = vec![
+            ("idle_in_transaction_session_timeout", format!("{}ms", self.idle_ms)),
+            ("lock_timeout", format!("{}ms", self.lock_timeout_ms)),
+        ];
+        if self.mutant == Some(LIMIT_IN_SUBQUERY) {
+            settings.extend(OTHER_PLANS.map(|name| (name, "off".to_owned())));
+        }
+        let texts = INFO.texts(self.mutant, &["ensure", "begin", "look", "acquire", "confirm", "release", "rollback"]);
+        vec![SessionSpec { settings, ..lock_session(Endpoint::Postgres, texts) }]
+    }
+
+    fn start(&mut self) -> JobAction {
+        self.is_in_transaction = false;
+        JobAction::Ensure
+    }
+
+    fn retry(&mut self, _: At, _: u64) -> JobAction {
+        JobAction::Begin { idle_ms: self.idle_ms }
+    }
+
+    fn next(&mut self, action: &JobAction, answer: &AcquireResult) -> Next<JobAction> {
+        // A `Busy` reply to the insert is not a failure: another replica has just inserted the same row.
+        if !matches!(answer.reply, Reply::Rows { .. } | Reply::Busy) {
+            return Next::after_error(answer.reply);
+        }
+        self.is_in_transaction = !matches!(action, JobAction::Ensure | JobAction::Rollback);
+        let slot = match values(answer.reply) {
+            [Param::Text(slot)] => slot.parse().ok(),
+            _ => None,
+        };
+        Next::Send(match (action, slot) {
+            (JobAction::Ensure, _) => JobAction::Begin { idle_ms: self.idle_ms },
+            (JobAction::Begin { .. }, _) if self.mutant == Some(READS_BEFORE_LOCK) => JobAction::Look,
+            (JobAction::Begin { .. }, _) => JobAction::Acquire { sql: INFO.text_of(self.mutant, "acquire") },
+            (JobAction::Rollback, _) => return Next::Busy(Why::NoDueSlot),
+            (JobAction::Look, Some(slot)) => JobAction::AcquireChosen(slot),
+            (_, slot @ Some(_)) => return Next::Granted { since: answer.sent, epoch: None, slot },
+            (_, None) => JobAction::Rollback,
+        })
+    }
+
+    fn valid_ms(&self) -> u64 {
+        self.idle_ms
+    }
+
+    fn renew(&self) -> JobAction {
+        JobAction::Confirm
+    }
+
+    fn release(&self, ending: Ending) -> Option<JobAction> {
+        match ending {
+            Ending::NotGranted => self.is_in_transaction.then_some(JobAction::Rollback),
+            Ending::Unfinished => Some(JobAction::Undo),
+            Ending::Done => Some(JobAction::Commit),
+        }
+    }
+}

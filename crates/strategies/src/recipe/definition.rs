@@ -1,0 +1,242 @@
+//! The traits that describe a lock as a series of store commands (a recipe), and the values that they exchange with the
+//! shared state machine.
+
+use std::fmt::Debug;
+use std::hash::Hash;
+
+use locks::ids::{At, AttemptId, Endpoint, LockName, Slot, Token};
+use locks::setup::Setup;
+use locks::strategy::Info;
+use locks::event::Why;
+
+use crate::epochs::{EpochStatement, EpochTables};
+use crate::{Op, Param, Reply, Session, SessionSpec, Wire};
+
+pub const LOCK: Session = Session("lock");
+
+/// Identifies an attempt, and the slot and lock that it asks for.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct Request {
+    pub attempt: AttemptId,
+    pub slot: Slot,
+    pub lock: LockName,
+    pub token: Token,
+}
+
+/// One command of a recipe. The lock, slot and token in the command come from the [`Request`].
+pub trait Action: Clone + Eq + Hash + Debug + Send + 'static {
+    /// The simulated state of the store, for the lock of one scheduled job. See [`Op::Store`].
+    type Store: Clone + Eq + Hash + Debug + Default;
+
+    fn wire(&self, request: &Request) -> Wire;
+
+    fn apply(&self, request: &Request, store: &mut Self::Store, now: At) -> Reply;
+
+    /// How long the command may block in the store, in addition to the usual timeout.
+    fn blocks_ms(&self) -> u64 {
+        0
+    }
+
+    /// Whether the command must not be sent on a new connection. See [`Op::needs_same_connection`].
+    fn needs_same_connection(&self) -> bool {
+        false
+    }
+
+    fn session(&self) -> Session {
+        LOCK
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub enum RecipeCommand<A> {
+    Lock(Request, A),
+    Epoch(EpochStatement),
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub struct RecipeModel<T> {
+    pub lock: T,
+    pub epochs: EpochTables,
+}
+
+impl<A: Action> Op for RecipeCommand<A> {
+    type Store = RecipeModel<A::Store>;
+
+    fn wire(&self) -> Wire {
+        match self {
+            RecipeCommand::Lock(request, action) => action.wire(request),
+            RecipeCommand::Epoch(statement) => statement.wire(),
+        }
+    }
+
+    fn apply(&self, store: &mut Self::Store, now: At) -> Reply {
+        match self {
+            RecipeCommand::Lock(request, action) => action.apply(request, &mut store.lock, now),
+            RecipeCommand::Epoch(statement) => statement.apply(&mut store.epochs),
+        }
+    }
+
+    fn needs_same_connection(&self) -> bool {
+        matches!(self, RecipeCommand::Lock(_, action) if action.needs_same_connection())
+    }
+}
+
+/// The store's reply to a command that was sent to acquire the lock.
+pub struct AcquireResult<'a> {
+    pub request: &'a Request,
+    pub reply: &'a Reply,
+    pub sent: At,
+    pub now: At,
+    /// How much longer the attempt may wait for the lock.
+    pub remaining_wait_ms: u64,
+}
+
+/// What the state machine does next while it acquires the lock.
+pub enum Next<A> {
+    Send(A),
+    Granted {
+        /// The start of the lease: when the replica sent the command that started or last renewed it.
+        since: At,
+        /// The grant's epoch, if the store provides one, such as an etcd revision.
+        epoch: Option<u64>,
+        /// For a queue, the slot that it handed out. This may differ from the slot that started the attempt.
+        slot: Option<Slot>,
+    },
+    /// The lock is busy: try again later. If no time is left, skip the slot and report this reason.
+    Busy(Why),
+    /// The acquisition failed: skip the slot and report this reason.
+    Failed(Why),
+}
+
+impl<A> Next<A> {
+    /// The next step after an error, or after any other reply that the recipe does not expect.
+    pub fn after_error(reply: &Reply) -> Next<A> {
+        match reply {
+            Reply::Busy => Next::Busy(Why::Busy),
+            Reply::NotSent => Next::Failed(Why::NotSent),
+            Reply::Unknown => Next::Failed(Why::NoAnswer),
+            Reply::Rows { .. } | Reply::Redis(_) | Reply::Adapter { .. } | Reply::Refused { .. } => {
+                Next::Failed(Why::Refused)
+            }
+        }
+    }
+}
+
+/// How far an attempt got, which decides how the recipe releases the lock.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Ending {
+    NotGranted,
+    /// The attempt held the lock, but has no confirmation that its effect was accepted.
+    Unfinished,
+    /// The job's effect was accepted, so the slot must not run again.
+    Done,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Renewal {
+    Renewed,
+    Lost,
+    TryAgain,
+}
+
+/// The strategy-specific commands that the shared state machine runs. If [`Info`] declares no lease, the lock is
+/// released when the connection [`LOCK`] closes.
+pub trait Recipe: Clone + Eq + Hash + Debug + Send + 'static {
+    type Action: Action;
+    const INFO: &'static Info;
+    /// Whether the release commits a transaction. If so, an effect written on the lock's connection counts only after
+    /// that commit.
+    const COMMITS_EFFECT: bool = false;
+
+    fn new(setup: &Setup, mutant: Option<&'static str>, host: &str) -> Self;
+
+    fn sessions(&self) -> Vec<SessionSpec>;
+
+    /// Chooses the token that identifies the lock's owner. The default is `fresh`, which is unique to the attempt.
+    fn token(&mut self, fresh: Token) -> Token {
+        fresh
+    }
+
+    /// The first command of an attempt.
+    fn start(&mut self) -> Self::Action;
+
+    /// The first command of a retry after [`Next::Busy`].
+    fn retry(&mut self, now: At, remaining_wait_ms: u64) -> Self::Action;
+
+    fn next(&mut self, action: &Self::Action, answer: &AcquireResult) -> Next<Self::Action>;
+
+    /// How long a grant or a renewal is valid.
+    fn valid_ms(&self) -> u64;
+
+    /// The command that renews the lock. It must fail if the lock was lost.
+    fn renew(&self) -> Self::Action;
+
+    /// Reads the reply to [`Recipe::renew`] or [`Recipe::between_slots`].
+    fn read_renewal(&mut self, _action: &Self::Action, reply: &Reply, _now: At) -> Renewal {
+        match took_effect(reply) {
+            Some(true) => Renewal::Renewed,
+            Some(false) => Renewal::Lost,
+            None => Renewal::TryAgain,
+        }
+    }
+
+    /// The command that releases the lock, or leaves the waiting queue. `None` if no command is needed.
+    fn release(&self, ending: Ending) -> Option<Self::Action>;
+
+    /// The command to send between attempts, once every third of the lease duration.
+    fn between_slots(&self) -> Option<Self::Action> {
+        None
+    }
+
+    /// The command that releases a lock kept between attempts, such as a Kubernetes leader's Lease. `is_working` is
+    /// true if the job handler was told to stop but still runs.
+    fn resign(&self, _is_working: bool) -> Option<Self::Action> {
+        None
+    }
+
+    /// Whether the connection is reused after a timeout. Only deliberately broken variants do that.
+    fn keeps_connection(&self) -> bool {
+        false
+    }
+
+    /// Gives the recipe the wall-clock time. See
+    /// [`Strategy::set_wall_clock`](crate::Strategy::set_wall_clock).
+    fn set_wall_clock(&mut self, _wall_us: i64) {}
+}
+
+pub fn lock_session(to: Endpoint, prepare: Vec<&'static str>) -> SessionSpec {
+    SessionSpec { session: LOCK, to, prepare, settings: Vec::new(), needs_all_keys: false }
+}
+
+/// Whether the command succeeded in the store. `None` after an error or a timeout.
+pub fn took_effect(reply: &Reply) -> Option<bool> {
+    match reply {
+        Reply::Rows { affected, .. } => Some(*affected > 0),
+        Reply::Redis(value) => Some(!matches!(value, Param::Null | Param::Int(0))),
+        _ => None,
+    }
+}
+
+pub fn values(reply: &Reply) -> &[Param] {
+    match reply {
+        Reply::Rows { row, .. } => row,
+        Reply::Redis(value) => std::slice::from_ref(value),
+        _ => &[],
+    }
+}
+
+pub fn found(row: Vec<Param>) -> Reply {
+    Reply::Rows { affected: 1, row }
+}
+
+pub fn nothing() -> Reply {
+    Reply::Rows { affected: 0, row: Vec::new() }
+}
+
+pub fn int(number: u64) -> Param {
+    Param::Int(i64::try_from(number).unwrap_or(i64::MAX))
+}
+
+pub fn text(value: impl ToString) -> Param {
+    Param::Text(value.to_string())
+}

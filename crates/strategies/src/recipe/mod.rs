@@ -1,0 +1,15 @@
+//! The state machine of locks that follow a recipe: a series of commands to one store, in which each reply decides the
+//! next command. Session locks, queues and leader election work like this.
+//!
+//! A strategy supplies the series through the trait `Recipe`. The machine does the rest: waiting, epochs, renewals,
+//! deadlines and the release. It never has more than one command in flight.
+
+mod acquire;
+mod definition;
+mod hold;
+mod machine;
+#[cfg(test)]
+mod tests;
+pub use definition::{AcquireResult, Action, Ending, Next, Recipe, RecipeCommand, RecipeModel, Renewal, Request};
+pub(super) use definition::{LOCK, found, int, lock_session, nothing, text, took_effect, values};
+pub use machine::RecipeMachine;

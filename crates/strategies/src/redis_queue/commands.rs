@@ -1,0 +1,148 @@
+//! The commands of `redis-queue`, and how they change a model of one job's Redis keys.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+use locks::ids::{At, Slot, Token};
+use locks::strategy::redis_queue::*;
+
+use crate::recipe::{Action, Request, int, text};
+use crate::{Language, Param, Reply, Wire};
+
+/// The age at which the script `REAP_BY_AGE` treats a worker as dead. The script tests `age > 1` in whole seconds.
+const REAPED_AFTER_MS: u64 = 2000;
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub enum QueueAction {
+    Ensure {
+        replaces: bool,
+    },
+    Begin {
+        lease_ms: u64,
+    },
+    Reap {
+        by_age: bool,
+    },
+    Acquire,
+    /// Blocks until the queue has a slot. If `wait_ms` is 0, Redis blocks forever.
+    AcquireWaiting {
+        wait_ms: u64,
+    },
+    Pop,
+    Renew {
+        lease_ms: u64,
+    },
+    Complete {
+        unlocks: bool,
+    },
+    Release,
+    /// Unregisters a worker that got no slot.
+    Rollback,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub struct QueueModel {
+    unique: BTreeSet<Slot>,
+    /// The slots that wait for a worker. The front one is handed out next.
+    queue: VecDeque<Slot>,
+    /// The registered workers, each with the times at which it registered and at which its heartbeat expires.
+    workers: BTreeMap<Token, (At, At)>,
+    working: BTreeMap<Token, Slot>,
+}
+
+impl QueueModel {
+    /// The token of a worker that has a slot and whose heartbeat has not expired.
+    pub fn holder(&self, now: At) -> Option<&str> {
+        self.working.keys().find(|token| self.is_alive(token, now)).map(|token| token.0.as_str())
+    }
+
+    fn is_alive(&self, token: &Token, now: At) -> bool {
+        self.workers.get(token).is_some_and(|(_, until)| *until > now)
+    }
+
+    fn move_back(&mut self, token: &Token) -> Option<Slot> {
+        self.working.remove(token).inspect(|slot| self.queue.push_front(slot.clone()))
+    }
+}
+
+impl Action for QueueAction {
+    type Store = QueueModel;
+
+    fn wire(&self, Request { slot, token, .. }: &Request) -> Wire {
+        use Language::{Lua, Redis};
+        let key = |part: &str| Param::Key(key(&slot.schedule, part));
+        let (queue, workers, unique) = (key("queue"), key("workers"), key(&format!("unique:{}", slot.fire_ms)));
+        let (alive, working, token) = (key(&format!("alive:{token}")), key(&format!("working:{token}")), text(token));
+        let (name, language, text, params) = match *self {
+            Self::Ensure { replaces } => {
+                ("ensure", Lua, if replaces { ENSURE_LATEST } else { ENSURE }, vec![unique, queue, text(slot)])
+            }
+            Self::Begin { lease_ms } => ("begin", Lua, BEGIN, vec![workers, alive, token, int(lease_ms)]),
+            Self::Reap { by_age } => {
+                let script = if by_age { REAP_BY_AGE } else { REAP };
+                ("reap", Lua, script, vec![workers, queue, key("alive:"), key("working:")])
+            }
+            Self::Acquire => ("acquire", Redis, ACQUIRE, vec![queue, working]),
+            Self::AcquireWaiting { wait_ms } => {
+                let seconds = format!("{}.{:03}", wait_ms / 1000, wait_ms % 1000);
+                ("acquire", Redis, ACQUIRE_WAITING, vec![queue, working, text(seconds)])
+            }
+            Self::Pop => ("acquire", Redis, POP, vec![queue]),
+            Self::Renew { lease_ms } => ("renew", Redis, RENEW, vec![alive, token, int(lease_ms)]),
+            Self::Complete { unlocks: false } => ("complete", Lua, COMPLETE, vec![workers, alive, working, token]),
+            Self::Complete { unlocks: true } => {
+                ("complete", Lua, COMPLETE_AND_UNLOCK, vec![workers, alive, working, unique, token])
+            }
+            Self::Release => ("release", Lua, RELEASE, vec![workers, alive, working, queue, token]),
+            Self::Rollback => ("rollback", Lua, RELEASE, vec![workers, alive, working, queue, token]),
+        };
+        Wire { name, language, text, params }
+    }
+
+    fn apply(&self, Request { slot, token, .. }: &Request, model: &mut QueueModel, now: At) -> Reply {
+        Reply::Redis(match *self {
+            Self::Ensure { .. } if !model.unique.insert(slot.clone()) => int(0),
+            Self::Ensure { replaces } => {
+                if replaces {
+                    model.queue.clear();
+                }
+                model.queue.push_back(slot.clone());
+                int(model.queue.len() as u64)
+            }
+            Self::Renew { .. } if !model.is_alive(token, now) => Param::Null,
+            Self::Begin { lease_ms } => {
+                model.workers.insert(token.clone(), (now, now.plus(lease_ms)));
+                text("OK")
+            }
+            Self::Renew { lease_ms } => {
+                model.workers.entry(token.clone()).and_modify(|(_, until)| *until = now.plus(lease_ms));
+                text("OK")
+            }
+            Self::Reap { by_age } => {
+                let dies_at = |(since, until): (At, At)| if by_age { since.plus(REAPED_AFTER_MS) } else { until };
+                let dead = model.workers.clone().into_iter().filter(|(_, times)| dies_at(*times) <= now);
+                int(dead.filter_map(|(worker, _)| model.move_back(&worker)).count() as u64)
+            }
+            Self::Acquire | Self::AcquireWaiting { .. } => {
+                let taken = model.queue.pop_front();
+                model.working.extend(taken.clone().map(|slot| (token.clone(), slot)));
+                taken.map_or(Param::Null, text)
+            }
+            Self::Pop => model.queue.pop_front().map_or(Param::Null, text),
+            Self::Complete { unlocks } => {
+                if unlocks {
+                    model.unique.remove(slot);
+                }
+                model.workers.remove(token);
+                int(model.working.remove(token).is_some().into())
+            }
+            Self::Release | Self::Rollback => {
+                model.workers.remove(token);
+                model.move_back(token).map_or(Param::Null, text)
+            }
+        })
+    }
+
+    fn blocks_ms(&self) -> u64 {
+        if let Self::AcquireWaiting { wait_ms } = self { *wait_ms } else { 0 }
+    }
+}

@@ -1,0 +1,100 @@
+//! The [`Recipe`] of `redis-queue`: which command follows each reply.
+
+use locks::ids::Endpoint;
+use locks::strategy::Info;
+use locks::ids::At;
+use locks::setup::Setup;
+use locks::strategy::redis_queue::*;
+use locks::event::Why;
+
+use crate::redis_queue::QueueAction;
+use crate::recipe::{AcquireResult, Ending, Next, Recipe, RecipeMachine, lock_session};
+use crate::{Param, Reply, SessionSpec};
+
+pub type RedisQueue = RecipeMachine<QueueRecipe>;
+
+/// The longest time that a worker blocks on the queue before it checks for dead workers again.
+const MAX_WAIT_MS: u64 = 250;
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct QueueRecipe {
+    mutant: Option<&'static str>,
+    lease_ms: u64,
+    /// When the worker sent the last heartbeat before getting its slot. The lease starts at this time.
+    alive_since: At,
+    /// Whether the last command timed out and may still reach Redis. If so, the worker stays registered: a late
+    /// `acquire` could move a slot to its list, and other workers must be able to requeue that slot.
+    is_in_doubt: bool,
+}
+
+impl QueueRecipe {
+    fn acquire(&self, remaining_wait_ms: u64) -> QueueAction {
+        match (self.mutant, remaining_wait_ms.min(self.lease_ms / 3).min(MAX_WAIT_MS)) {
+            (Some(BRPOP), _) => QueueAction::Pop,
+            (Some(KEEPS_CONNECTION), _) => QueueAction::AcquireWaiting { wait_ms: 0 },
+            // Do not block for 1 ms: Redis may round that down to 0, which means "block forever".
+            (_, 0 | 1) => QueueAction::Acquire,
+            (_, wait_ms) => QueueAction::AcquireWaiting { wait_ms },
+        }
+    }
+}
+
+impl Recipe for QueueRecipe {
+    type Action = QueueAction;
+    const INFO: &'static Info = &INFO;
+
+    fn new(setup: &Setup, mutant: Option<&'static str>, _: &str) -> Self {
+        QueueRecipe { mutant, lease_ms: setup.lease_ms, alive_since: At(0), is_in_doubt: false }
+    }
+
+    fn sessions(&self) -> Vec<SessionSpec> {
+        let scripts = INFO.texts(self.mutant, &["ensure", "begin", "reap", "complete", "release"]);
+        vec![SessionSpec { needs_all_keys: true, ..lock_session(Endpoint::Redis(1), scripts) }]
+    }
+
+    fn start(&mut self) -> QueueAction {
+        QueueAction::Ensure { replaces: self.mutant == Some(LATEST_ONLY) }
+    }
+
+    fn retry(&mut self, _: At, _: u64) -> QueueAction {
+        QueueAction::Begin { lease_ms: self.lease_ms }
+    }
+
+    fn next(&mut self, action: &QueueAction, answer: &AcquireResult) -> Next<QueueAction> {
+        self.is_in_doubt = *answer.reply == Reply::Unknown;
+        let Reply::Redis(value) = answer.reply else { return Next::after_error(answer.reply) };
+        match (action, value) {
+            (QueueAction::Ensure { .. }, _) => Next::Send(QueueAction::Begin { lease_ms: self.lease_ms }),
+            (QueueAction::Begin { .. }, _) => {
+                self.alive_since = answer.sent;
+                Next::Send(QueueAction::Reap { by_age: self.mutant == Some(REAPS_LIVE) })
+            }
+            (QueueAction::Reap { .. }, _) => Next::Send(self.acquire(answer.remaining_wait_ms)),
+            (_, Param::Text(slot)) => match slot.parse() {
+                Ok(slot) => Next::Granted { since: self.alive_since, epoch: None, slot: Some(slot) },
+                Err(_) => Next::Failed(Why::InvalidEntry),
+            },
+            _ => Next::Busy(Why::QueueEmpty),
+        }
+    }
+
+    fn valid_ms(&self) -> u64 {
+        self.lease_ms
+    }
+
+    fn renew(&self) -> QueueAction {
+        QueueAction::Renew { lease_ms: self.lease_ms }
+    }
+
+    fn release(&self, ending: Ending) -> Option<QueueAction> {
+        match ending {
+            Ending::NotGranted => (!self.is_in_doubt).then_some(QueueAction::Rollback),
+            Ending::Unfinished => Some(QueueAction::Release),
+            Ending::Done => Some(QueueAction::Complete { unlocks: self.mutant == Some(UNLOCKS_AT_END) }),
+        }
+    }
+
+    fn keeps_connection(&self) -> bool {
+        self.mutant == Some(KEEPS_CONNECTION)
+    }
+}

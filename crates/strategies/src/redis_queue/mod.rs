@@ -1,0 +1,6 @@
+//! The state machine of [`locks::strategy::redis_queue`], and the commands that it sends.
+
+mod commands;
+mod machine;
+pub use commands::{QueueAction, QueueModel};
+pub use machine::RedisQueue;

@@ -1,0 +1,126 @@
+//! Implements [`LeaseStrategy`] for `redis-set-nx`: the commands that acquire, renew and release the lock, and how
+//! their replies are parsed.
+
+use locks::ids::Endpoint;
+use locks::strategy::{Info, redis_keys};
+use locks::ids::Token;
+use locks::setup::Setup;
+use locks::strategy::redis_set_nx::*;
+use locks::event::Why;
+
+use crate::epochs::EpochStatement;
+use crate::lease::{AcquireReply, Defects, LeaseMachine, LeaseStrategy, LockRequest};
+use crate::redis_keys::{KeyAction, KeyLockCommand, read_acquire_reply};
+use crate::{Param, Reply, Session};
+
+pub type RedisSetNx = LeaseMachine<SetNxCommands>;
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct SetNxCommands {
+    mutant: Option<&'static str>,
+    host: Token,
+    /// How long `WAIT` may block. This is shorter than the command timeout, so that Redis replies in time.
+    wait_ms: u64,
+}
+
+impl SetNxCommands {
+    fn is(&self, mutant: &str) -> bool {
+        self.mutant == Some(mutant)
+    }
+
+    fn command(&self, action: KeyAction, request: &LockRequest, at: Endpoint) -> KeyLockCommand {
+        let mut command = action.command(request, at);
+        command.by_hash = self.is(NO_EVAL);
+        KeyLockCommand::Key(command)
+    }
+}
+
+impl LeaseStrategy for SetNxCommands {
+    type Op = KeyLockCommand;
+    const INFO: &'static Info = &INFO;
+    const STORES: &'static [(Endpoint, Session)] = &[(Endpoint::Redis(1), Session("lock"))];
+
+    fn new(setup: &Setup, mutant: Option<&'static str>, host: &str) -> Self {
+        SetNxCommands { mutant, host: Token(host.to_owned()), wait_ms: (setup.store_timeout_ms / 2).max(1) }
+    }
+
+    fn texts(&self) -> Vec<&'static str> {
+        let mut scripts = vec![redis_keys::EXTEND_OWN, redis_keys::DELETE_OWN];
+        scripts.extend(self.is(HOST_TOKEN).then_some(redis_keys::SET_OR_SAME));
+        scripts.extend(self.is(TWO_KEYS).then_some(redis_keys::DELETE_OWN_AND_SIGNAL));
+        scripts
+    }
+
+    fn needs_all_keys(&self) -> bool {
+        !self.is(ANY_POLICY)
+    }
+
+    fn token(&self, fresh: Token) -> Token {
+        if self.is(HOST_TOKEN) { self.host.clone() } else { fresh }
+    }
+
+    fn acquire(&self, request: &LockRequest, lease_ms: u64, at: Endpoint) -> KeyLockCommand {
+        let action = match self.mutant {
+            Some(LOOK_THEN_TAKE) => KeyAction::Look,
+            Some(SETNX_EXPIRE) => KeyAction::SetWithoutExpiry,
+            Some(WHOLE_SECONDS) => KeyAction::SetSeconds { lease_s: lease_ms / 1000 },
+            Some(HOST_TOKEN) => KeyAction::SetOrSame { lease_ms },
+            _ => KeyAction::Set { lease_ms },
+        };
+        self.command(action, request, at)
+    }
+
+    fn confirm(&self, request: &LockRequest, lease_ms: u64) -> Option<KeyLockCommand> {
+        let action = match self.mutant {
+            Some(LOOK_THEN_TAKE) => KeyAction::Overwrite { lease_ms },
+            Some(SETNX_EXPIRE) => KeyAction::Expire { lease_ms },
+            Some(WAIT_1) => KeyAction::Wait { timeout_ms: self.wait_ms },
+            _ => return None,
+        };
+        Some(self.command(action, request, Self::STORES[0].0))
+    }
+
+    fn renew(&self, request: &LockRequest, lease_ms: u64, at: Endpoint) -> KeyLockCommand {
+        self.command(KeyAction::ExtendOwn { lease_ms }, request, at)
+    }
+
+    fn release(&self, request: &LockRequest, at: Endpoint) -> KeyLockCommand {
+        let action = match self.mutant {
+            Some(PLAIN_DEL) => KeyAction::Delete,
+            Some(TWO_KEYS) => KeyAction::DeleteOwnAndSignal,
+            _ => KeyAction::DeleteOwn,
+        };
+        self.command(action, request, at)
+    }
+
+    fn read_acquire_reply(&self, reply: &Reply) -> AcquireReply {
+        match reply {
+            // The variant `look-then-take` starts with a GET: nil means that the lock is free.
+            Reply::Redis(Param::Null) if self.is(LOOK_THEN_TAKE) => AcquireReply::Granted(None),
+            Reply::Redis(_) if self.is(LOOK_THEN_TAKE) => AcquireReply::NotGranted(Why::Busy),
+            reply => read_acquire_reply(reply),
+        }
+    }
+
+    fn read_confirm_reply(&self, reply: &Reply) -> AcquireReply {
+        match reply {
+            Reply::Redis(Param::Int(0)) if self.is(WAIT_1) => AcquireReply::NotGranted(Why::NotReplicated),
+            reply => read_acquire_reply(reply),
+        }
+    }
+
+    fn epoch_command(&self, statement: EpochStatement) -> Option<KeyLockCommand> {
+        Some(KeyLockCommand::Epoch(statement))
+    }
+
+    fn defects(&self) -> Defects {
+        Defects {
+            ignores_deadline: self.is(LEADS_ON),
+            counts_lease_from_reply: self.is(LATE_COUNT),
+            retries_foreign_release: self.is(INSISTS),
+            skips_jitter: self.is(NO_JITTER),
+            keeps_lock_when_cancelled: self.is(LEAKS_CANCELLED),
+            ..Defects::default()
+        }
+    }
+}

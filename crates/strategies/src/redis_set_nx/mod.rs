@@ -1,0 +1,6 @@
+//! The state machine of [`locks::strategy::redis_set_nx`], and the commands that it sends.
+
+mod machine;
+#[cfg(test)]
+mod tests;
+pub use machine::RedisSetNx;

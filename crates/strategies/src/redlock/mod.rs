@@ -1,0 +1,6 @@
+//! The state machine of [`locks::strategy::redlock`], and the commands that it sends.
+
+mod machine;
+#[cfg(test)]
+mod tests;
+pub use machine::Redlock;

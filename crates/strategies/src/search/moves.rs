@@ -1,0 +1,144 @@
+//! Lists the moves that are possible in a search state, and detects states with a double or lost payment.
+
+use locks::harm::Harm;
+use locks::ids::Gate;
+use locks::machine::Outcome;
+use locks::strategy::LockScope;
+
+use super::scope::{MAX_FAULTS, Scope};
+use super::script::{Activity, Move};
+use super::state::State;
+use crate::Strategy;
+use crate::model::command::ModelCommand;
+use crate::model::rules::Rules;
+use crate::model::world::{NAMES, Step};
+
+/// An upper bound on the number of gates (breakpoints) that one attempt passes.
+const MAX_GATES: usize = 32;
+
+pub(super) struct Moves<'a, S> {
+    pub rules: Rules<'a, S>,
+    pub scope: &'a Scope,
+}
+
+impl<S: Strategy<Op: ModelCommand>> Moves<'_, S> {
+    /// Lists every move that is possible in `state`, with the resulting state. If two paths are equally short, the
+    /// search prefers the move that is listed first.
+    pub fn after(&self, state: &State<S>) -> Vec<(Move, State<S>)> {
+        // Always let replica A move first. The replicas are identical, so starting with B would find nothing new.
+        if !state.world.replicas[0].fired {
+            return self.runs(state, 0);
+        }
+        let mut moves = self.runs(state, 1);
+        moves.extend(self.runs(state, 0));
+        if state.faults() < MAX_FAULTS {
+            moves.extend(
+                [self.crash(state, 0), self.crash(state, 1), self.pause(state), self.restart(state)]
+                    .into_iter()
+                    .flatten(),
+            );
+        }
+        moves
+    }
+
+    /// Lists the moves that advance only replica `r`: one move for each breakpoint that it can reach, farthest first.
+    fn runs(&self, before: &State<S>, r: usize) -> Vec<(Move, State<S>)> {
+        let replica = &before.world.replicas[r];
+        let is_again = replica.outcome == Some(Outcome::Skipped) && !before.has_fired_again;
+        if !replica.alive || (replica.outcome.is_some() && !is_again) {
+            return Vec::new();
+        }
+        let mut state = before.clone();
+        if state.paused[r] {
+            state.activities.push(Activity::Resumes);
+            state.resume(&self.rules, r);
+        }
+        // If the replica reaches the same breakpoint several times, create a move only for the first time. A scenario
+        // could not replay the later ones, because `advance` stops at the first match.
+        let mut seen = Vec::new();
+        if is_again || !replica.fired {
+            state.has_fired_again |= is_again;
+            state.activities.push(if is_again { Activity::GetsSlotAgain } else { Activity::GetsSlot });
+            state.fire(&self.rules, r);
+        } else {
+            seen.extend(before.gate(&self.rules, r));
+        }
+        let mut runs = Vec::new();
+        for _ in 0..MAX_GATES {
+            let Some(gate) = state.reach_gate(&self.rules, r) else { break };
+            if !seen.contains(&gate) {
+                if gate == Gate::Enter && self.scope.has_lock() {
+                    state.activities.push(Activity::TakesLock);
+                }
+                let mut after = state.clone();
+                let (activities, outcome) = (std::mem::take(&mut after.activities), after.world.replicas[r].outcome);
+                runs.push((Move::Run { replica: r, activities, until: gate.clone(), outcome }, after));
+                seen.push(gate.clone());
+            }
+            if gate == Gate::Done || state.pass_gate(&self.rules, r).is_none() {
+                break;
+            }
+        }
+        runs.reverse();
+        runs
+    }
+
+    fn crash(&self, before: &State<S>, r: usize) -> Option<(Move, State<S>)> {
+        let mut state = (before.world.deaths == 0 && is_active(before, r)).then(|| before.clone())?;
+        state.crash(&self.rules, r)?;
+        Some((Move::Crash(r), state))
+    }
+
+    fn pause(&self, before: &State<S>) -> Option<(Move, State<S>)> {
+        let mut state = (self.scope.has_lock() && !before.has_paused).then(|| before.clone())?;
+        (state.has_paused, state.paused) = (true, [0, 1].map(|r| is_active(before, r)));
+        state.pass_time(&self.rules, before.world.now.plus(self.scope.pause_ms()));
+        Some((Move::Pause(state.paused), state))
+    }
+
+    fn restart(&self, before: &State<S>) -> Option<(Move, State<S>)> {
+        // Do not restart Redis while a replica is paused: that replica could not reconnect before its next command.
+        let is_possible = self.scope.has_one_redis() && before.world.faults == 0 && before.paused == [false; 2];
+        let mut state = is_possible.then(|| before.clone())?;
+        self.rules.take_step(&mut state.world, Step::Fault)?;
+        Some((Move::RestartRedis, state))
+    }
+
+    /// Checks `state` for `harm`, such as a double payment. If it is found, returns the extra moves (often none) that a
+    /// scenario needs to demonstrate it.
+    pub fn proof(&self, state: &State<S>, harm: Harm) -> Option<Vec<Move>> {
+        match harm {
+            Harm::Double => (state.payments > 1).then(Vec::new),
+            Harm::TwoHolders => (state.payments > 1 && state.had_two_holders).then(Vec::new),
+            Harm::Lost => self.proof_of_loss(state),
+        }
+    }
+
+    /// Checks for a lost payment. Some strategies make up for an unpaid slot later, so for those it first runs the next
+    /// slot and checks that there is still no payment.
+    fn proof_of_loss(&self, state: &State<S>) -> Option<Vec<Move>> {
+        let replicas = &state.world.replicas;
+        if state.payments > 0 || replicas.iter().any(|replica| replica.alive && replica.outcome.is_none()) {
+            return None;
+        }
+        if S::info().scope != LockScope::Slot {
+            return Some(Vec::new());
+        }
+        let r = (0..NAMES.len()).find(|r| replicas[*r].alive)?;
+        let mut later = state.clone();
+        later.pass_time(&self.rules, state.world.now.plus(self.scope.pause_ms()));
+        later.slot += 1;
+        later.fire(&self.rules, r);
+        if later.gate(&self.rules, r) != Some(Gate::Done) {
+            (_, later) = self.runs(&later, r).into_iter().next()?;
+        }
+        (later.payments == 0).then(|| vec![Move::NextSlot(r)])
+    }
+}
+
+/// Whether replica `r` is running an attempt, or is a leader that holds the lock between attempts.
+fn is_active<S: Strategy>(state: &State<S>, r: usize) -> bool {
+    let replica = &state.world.replicas[r];
+    let leads = |outcome| outcome != Outcome::Skipped && replica.strategy.next_timer().is_some();
+    replica.alive && replica.fired && replica.outcome.is_none_or(leads)
+}

@@ -1,0 +1,121 @@
+//! The set-up and the bounds of a search. A counterexample is later confirmed on real stores, with the same set-up and
+//! durations as in the model.
+
+use locks::guard::Guard;
+use locks::ids::Endpoint;
+use locks::setup::Setup;
+use locks::strategy::pg_row_lock::idle_limit_ms;
+use locks::strategy::{self, Info, LockAt, Mutant, Unknown};
+
+pub(super) const MAX_MOVES: usize = 8;
+pub(super) const MAX_FAULTS: usize = 2;
+/// The longest lease, work time or lock wait in a search. Longer durations are scaled down, so that replaying a
+/// counterexample on real stores is quick.
+pub(super) const MAX_WAIT_MS: u64 = 6000;
+/// The store timeout: long enough that commands do not time out merely because the machine is busy.
+const TIMEOUT_MS: u64 = 2000;
+
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum SearchError {
+    #[error("The model checker cannot search your own lock. Test the lock in the failure matrix at /matrix.")]
+    NoModel,
+    #[error("The lease must be longer than its safety margin of {0} ms.")]
+    ShortLease(u64),
+    #[error(transparent)]
+    Unknown(#[from] Unknown),
+}
+
+#[derive(Clone, Debug)]
+pub struct Scope {
+    pub(super) setup: Setup,
+    pub(super) info: &'static Info,
+    pub(super) mutant: Option<&'static Mutant>,
+    is_shortened: bool,
+}
+
+impl Scope {
+    pub fn of(wanted: &Setup) -> Result<Scope, SearchError> {
+        let (info, mutant) = strategy::find(&wanted.strategy)?;
+        if wanted.strategy.own().is_some() {
+            return Err(SearchError::NoModel);
+        }
+        if wanted.lease_ms <= wanted.margin_ms {
+            return Err(SearchError::ShortLease(wanted.margin_ms));
+        }
+        let grant_ms = grant_ms(info, wanted.lease_ms).max(wanted.lease_ms);
+        // Cap the work time and the lock wait before scaling. All durations share one scale factor, so a huge value
+        // would shrink a short lease to almost zero.
+        let [work_ms, wait_ms] =
+            [wanted.work_ms, wanted.acquire_timeout_ms].map(|ms| ms.min(grant_ms.saturating_mul(2).max(MAX_WAIT_MS)));
+        let longest_ms = grant_ms.max(work_ms).max(wait_ms).max(MAX_WAIT_MS);
+        let scaled = |ms: u64| (u128::from(ms) * u128::from(MAX_WAIT_MS) / u128::from(longest_ms)) as u64;
+        let setup = Setup {
+            strategy: wanted.strategy.clone(),
+            lease_ms: scaled(wanted.lease_ms).max(scaled(wanted.margin_ms) + 1),
+            margin_ms: scaled(wanted.margin_ms),
+            work_ms: scaled(work_ms),
+            acquire_timeout_ms: scaled(wait_ms),
+            handler: wanted.handler,
+            renew: wanted.renew,
+            guard: Guard::ALL.into_iter().filter(|guard| wanted.guard.contains(guard)).collect(),
+            sink: wanted.sink,
+            clock: wanted.clock,
+            store_timeout_ms: TIMEOUT_MS,
+            node_timeout_ms: TIMEOUT_MS,
+            ..Setup::default()
+        };
+        let times = |setup: &Setup| (setup.lease_ms, setup.work_ms, setup.acquire_timeout_ms);
+        Ok(Scope { is_shortened: times(&setup) != times(wanted), setup, info, mutant })
+    }
+
+    pub(super) fn has_lock(&self) -> bool {
+        self.info.lock_at != LockAt::Nowhere
+    }
+
+    pub(super) fn has_one_redis(&self) -> bool {
+        self.info.uses == [Endpoint::Redis(1)]
+    }
+
+    /// A pause long enough for every grant to expire. It includes extra time, because etcd rounds leases up to whole
+    /// seconds and some stores notice an expiry late.
+    pub(super) fn pause_ms(&self) -> u64 {
+        grant_ms(self.info, self.setup.lease_ms).next_multiple_of(1000) + 1000
+    }
+
+    /// Describes the limits of the search to the user.
+    pub fn describe(&self) -> Vec<String> {
+        let Setup { lease_ms, work_ms, acquire_timeout_ms, .. } = self.setup;
+        let faults = match (self.has_lock(), self.has_one_redis()) {
+            (false, _) => "One replica may crash.".to_owned(),
+            (true, false) => "Faults searched: one crash, and one pause that lasts until the lock expires.".to_owned(),
+            (true, true) => {
+                format!(
+                    "The search injects up to {MAX_FAULTS} of these faults: a crash, a pause until the lock expires, a \
+                     Redis restart."
+                )
+            }
+        };
+        let mut lines = vec![
+            format!("The search covers two replicas with the same settings, one slot, and up to {MAX_MOVES} moves. \
+                     If a replica skips the slot, the slot may be fired once more."),
+            faults,
+            "Not searched: network faults, failovers, other faults of stores, wrong clocks, shared host names, and several slots at once.".to_owned(),
+        ];
+        if self.is_shortened {
+            lines.push(format!(
+                "Durations are scaled down so that the replay on real stores is quick: lease \
+                 {lease_ms} ms, work {work_ms} ms, waiting for the lock {acquire_timeout_ms} ms."
+            ));
+        }
+        if let Some(mutant) = self.mutant.filter(|mutant| mutant.broken) {
+            let defect = mutant.text;
+            lines.push(format!("The shortest failure may be unrelated to this variant's deliberate defect: {defect}"));
+        }
+        lines
+    }
+}
+
+/// How long the store keeps a lock after its holder has stopped sending commands.
+pub(super) fn grant_ms(info: &Info, lease_ms: u64) -> u64 {
+    if info.has_lease || info.lock_at == LockAt::Nowhere { lease_ms } else { idle_limit_ms(lease_ms) }
+}

@@ -1,0 +1,182 @@
+//! Converts a counterexample into sentences for the user, and into a scenario that replays it on real stores.
+
+use locks::action::{Action, Advance, Fire, NodeAction, Wait};
+use locks::guard::Guard;
+use locks::harm::Harm;
+use locks::ids::{Endpoint, Gate};
+use locks::machine::Outcome;
+use scenario::{Expect, Scenario, Step};
+
+use super::Scope;
+use crate::model::world::{LOCK, NAMES};
+
+/// The time limit of an `advance` step: enough for a replica to wait for the lock and then do the longest work.
+const ADVANCE_LIMIT_MS: u64 = 20_000;
+/// Time for Postgres to notice a closed connection, and to free its locks.
+const CLOSE_MS: u64 = 300;
+
+/// One move of a counterexample. Replicas are identified by their index in [`NAMES`].
+#[derive(Clone)]
+pub(super) enum Move {
+    Run {
+        replica: usize,
+        activities: Vec<Activity>,
+        until: Gate,
+        outcome: Option<Outcome>,
+    },
+    /// Pauses each replica whose flag is true, until every grant has expired.
+    Pause([bool; 2]),
+    Crash(usize),
+    RestartRedis,
+    /// Waits until every lease has expired, then fires the next slot on the replica with this index.
+    NextSlot(usize),
+}
+
+/// Something that a replica does during a move, such as taking the lock. Used to describe a counterexample in words.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+pub(super) enum Activity {
+    Resumes,
+    GetsSlot,
+    GetsSlotAgain,
+    Waits,
+    TakesLock,
+    Works,
+    WorksLong,
+    GivesUp,
+    Pays,
+    PaysAgain,
+    PaysInTransaction,
+    Commits,
+    CannotPay,
+    IsRejected(Guard),
+}
+
+#[derive(Clone, Debug)]
+pub struct Counterexample {
+    /// The counterexample in words, with one sentence per move.
+    pub moves: Vec<String>,
+    pub scenario: Scenario,
+}
+
+impl Counterexample {
+    pub(super) fn new(scope: &Scope, harm: Harm, moves: &[Move]) -> Counterexample {
+        let actions = moves.iter().enumerate().flat_map(|(index, one)| one.actions(scope, index == 0));
+        let scenario = Scenario {
+            name: format!("search-{}", harm.name()),
+            title: format!("How can this break? {}", harm.title()),
+            timed: false,
+            setup: scope.setup.clone(),
+            steps: actions.map(|action| Step { span: 0..0, action }).collect(),
+            expect: Expect::default(),
+            homework: None,
+        };
+        Counterexample { moves: moves.iter().map(|one| one.sentence(scope)).collect(), scenario }
+    }
+}
+
+impl Move {
+    fn actions(&self, scope: &Scope, is_first: bool) -> Vec<Action> {
+        let name = |r: usize| vec![NAMES[r].to_owned()];
+        let fire = |r, again| Action::Fire(Fire { schedule: LOCK.to_owned(), to: Some(name(r)), again });
+        let advance =
+            |r, gate| Action::Advance(Advance { replica: name(r), until: Some(gate), limit_ms: ADVANCE_LIMIT_MS });
+        let outlast_grants = Action::Wait(Wait::Ms(scope.pause_ms()));
+        match *self {
+            Move::Run { replica, ref activities, ref until, .. } => {
+                let start = activities.iter().filter_map(|activity| match activity {
+                    Activity::Resumes => Some(Action::Resume(name(replica))),
+                    Activity::GetsSlot | Activity::GetsSlotAgain => Some(fire(replica, !is_first)),
+                    _ => None,
+                });
+                start.chain([advance(replica, until.clone())]).collect()
+            }
+            Move::Pause(paused) => (0..NAMES.len())
+                .filter(|r| paused[*r])
+                .map(|r| Action::Pause(name(r)))
+                .chain([outlast_grants])
+                .collect(),
+            Move::Crash(r) if scope.info.has_lease => vec![Action::Kill(name(r))],
+            Move::Crash(r) => vec![Action::Kill(name(r)), Action::Wait(Wait::Ms(CLOSE_MS))],
+            Move::RestartRedis => {
+                [NodeAction::Kill, NodeAction::Start].map(|act| Action::Node(act(Endpoint::Redis(1)))).into()
+            }
+            Move::NextSlot(r) => vec![outlast_grants, fire(r, false), advance(r, Gate::Done)],
+        }
+    }
+
+    fn sentence(&self, scope: &Scope) -> String {
+        let seconds = scope.pause_ms() / 1000;
+        let limit = if scope.info.has_lease { "the lease" } else { "Postgres lets a lock's session stay idle" };
+        match self {
+            Move::Run { replica, activities, until, outcome } => {
+                let (name, end) = (NAMES[*replica], ending(until, *outcome));
+                let activities: Vec<String> = activities.iter().map(|activity| activity.words()).collect();
+                if activities.is_empty() {
+                    format!("{name} {end}.")
+                } else {
+                    format!("{name} {} and {end}.", activities.join(", "))
+                }
+            }
+            Move::Pause(paused) => {
+                let what = match paused {
+                    [false, false] => "Nothing happens",
+                    [true, false] => "A is paused",
+                    [false, true] => "B is paused",
+                    [true, true] => "A and B are paused",
+                };
+                format!("{what} for {seconds} s, longer than {limit}.")
+            }
+            Move::Crash(r) => format!("{} crashes.", NAMES[*r]),
+            Move::RestartRedis => "Redis restarts and loses its keys.".to_owned(),
+            Move::NextSlot(r) => {
+                let replica = NAMES[*r];
+                format!("{seconds} s later, {replica} gets the next slot. The first slot stays unpaid.")
+            }
+        }
+    }
+}
+
+fn ending(gate: &Gate, outcome: Option<Outcome>) -> String {
+    let next = match gate {
+        Gate::Done if outcome == Some(Outcome::Skipped) => return "skips the work".to_owned(),
+        Gate::Done if outcome == Some(Outcome::Lost) => return "finishes without paying".to_owned(),
+        Gate::Done => return "finishes".to_owned(),
+        Gate::Enter => "start the work",
+        Gate::Effect => "pay",
+        Gate::Leave => "leave its critical section",
+        Gate::Send(command) => match command.as_deref() {
+            Some("acquire") => "ask for the lock",
+            Some("release") => "release the lock",
+            Some("publish") => "publish its epoch",
+            Some("complete") => "mark the slot as done",
+            Some("rescue") => "take over the expired claim",
+            Some("key") => "write the slot's idempotency key",
+            Some("expire") => "set the expiry of its lock",
+            Some("confirm") => "confirm its lock",
+            _ => "send its next command",
+        },
+    };
+    format!("is about to {next}")
+}
+
+impl Activity {
+    fn words(self) -> String {
+        match self {
+            Activity::Resumes => "wakes up",
+            Activity::GetsSlot => "gets the slot",
+            Activity::GetsSlotAgain => "gets the same slot again",
+            Activity::Waits => "waits",
+            Activity::TakesLock => "takes the lock",
+            Activity::Works => "does the work",
+            Activity::WorksLong => "works for longer than the lock lasts without renewal",
+            Activity::GivesUp => "stops working (its lock has expired)",
+            Activity::Pays => "pays",
+            Activity::PaysAgain => "makes a second payment",
+            Activity::PaysInTransaction => "pays in its open transaction",
+            Activity::Commits => "commits",
+            Activity::CannotPay => "cannot pay (its connection is closed)",
+            Activity::IsRejected(guard) => return format!("has its payment rejected by the guard {guard}"),
+        }
+        .to_owned()
+    }
+}

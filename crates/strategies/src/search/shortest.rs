@@ -1,0 +1,105 @@
+//! A breadth-first search for the counterexample with the fewest moves. Ties go to the one with the fewest faults.
+
+use std::collections::BTreeSet;
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
+
+use locks::harm::Harm;
+
+use super::moves::Moves;
+use super::scope::{MAX_MOVES, Scope, SearchError};
+use super::script::{Counterexample, Move};
+use super::state::State;
+use crate::model::ModelVisitor;
+use crate::model::command::ModelCommand;
+use crate::model::rules::{Bounds, NodeFault, Rules};
+use crate::model::world::{NAMES, Observations};
+use crate::{Strategy, dispatch_model};
+
+#[derive(Clone, Debug)]
+pub struct SearchResult {
+    pub counterexample: Option<Counterexample>,
+    /// The number of different states that were checked.
+    pub states: usize,
+    /// The search depth that was completed. No counterexample has this many moves or fewer.
+    pub safe_moves: usize,
+    /// Whether the caller stopped the search before it reached its maximum depth.
+    pub was_stopped: bool,
+}
+
+/// Finds the shortest counterexample for `harm`. Calls `must_stop` regularly with the number of states visited, so that
+/// the caller can limit time and memory.
+pub fn search(scope: &Scope, harm: Harm, must_stop: &dyn Fn(usize) -> bool) -> Result<SearchResult, SearchError> {
+    dispatch_model(scope.info.name, Search { scope, harm, must_stop }).ok_or(SearchError::NoModel)
+}
+
+struct Search<'a> {
+    scope: &'a Scope,
+    harm: Harm,
+    must_stop: &'a dyn Fn(usize) -> bool,
+}
+
+impl ModelVisitor for Search<'_> {
+    type Out = SearchResult;
+
+    fn visit<S: Strategy<Op: ModelCommand>>(self) -> SearchResult {
+        let Search { scope, harm, must_stop } = self;
+        let strategies = NAMES.map(|host| S::new(&scope.setup, scope.mutant.map(|mutant| mutant.name), host));
+        let bounds = Bounds { closes: true, ..Bounds::faulty(NodeFault::LosesKeys { node: 1, away_ms: 0 }) };
+        let moves = Moves { rules: Rules { strategies: &strategies, setup: &scope.setup, bounds: &bounds }, scope };
+        // To save memory, keep full states only for the current depth, and only hashes of earlier states.
+        let (mut seen, hasher) = (BTreeSet::new(), BuildHasherDefault::<DefaultHasher>::default());
+        let mut level = vec![(Vec::<Move>::new(), State::new(&moves.rules))];
+        for safe_moves in 0..MAX_MOVES {
+            let mut shortest: Option<(usize, Vec<Move>)> = None;
+            for (path, before) in std::mem::take(&mut level) {
+                if must_stop(seen.len()) {
+                    let counterexample = shortest.map(|(_, path)| Counterexample::new(scope, harm, &path));
+                    return SearchResult { counterexample, states: seen.len(), safe_moves, was_stopped: true };
+                }
+                for (next, mut state) in moves.after(&before) {
+                    // Clear the recorded observations before hashing. They do not affect later moves, but would make
+                    // equivalent states look different.
+                    state.world.observed = Observations::default();
+                    if !seen.insert(hasher.hash_one(&state)) {
+                        continue;
+                    }
+                    let path = [&path[..], &[next]].concat();
+                    if shortest.as_ref().is_none_or(|(faults, _)| state.faults() < *faults)
+                        && let Some(proof) = moves.proof(&state, harm)
+                    {
+                        shortest = Some((state.faults(), [path, proof].concat()));
+                    } else {
+                        level.push((path, state));
+                    }
+                }
+            }
+            if let Some((_, path)) = shortest {
+                return SearchResult {
+                    counterexample: Some(Counterexample::new(scope, harm, &path)),
+                    states: seen.len(),
+                    safe_moves,
+                    was_stopped: false,
+                };
+            }
+        }
+        SearchResult { counterexample: None, states: seen.len(), safe_moves: MAX_MOVES, was_stopped: false }
+    }
+}
+
+impl SearchResult {
+    /// Summarizes the result for the user. The result holds for the model only, not for real stores.
+    pub fn summary(&self) -> String {
+        let SearchResult { states, safe_moves, .. } = self;
+        match (&self.counterexample, self.was_stopped) {
+            (Some(_), _) => "The shortest way in the model:".to_owned(),
+            (None, false) => format!(
+                "The model checker could not cause this failure in up to {safe_moves} moves ({states} states \
+                 checked)."
+            ),
+            (None, true) => format!(
+                "The search reached its limit of time or memory after {states} states. It could not \
+                 cause this failure in up to {safe_moves} moves; longer sequences were not checked."
+            ),
+        }
+    }
+}

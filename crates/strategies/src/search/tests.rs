@@ -1,0 +1,105 @@
+use locks::harm::Harm;
+use locks::guard::Guard::{self, CurrentEpoch, MaxSeen, UniqueSlot};
+use locks::ids::SinkName::{self, Bank, Ledger};
+use locks::setup::Setup;
+use locks::strategy;
+use scenario::Scenario;
+
+use super::*;
+
+fn setup(strategy: &str, guard: &[Guard], sink: SinkName) -> Setup {
+    Setup { strategy: strategy.into(), guard: guard.to_vec(), sink, ..Setup::live() }
+}
+
+fn counterexample(setup: &Setup, harm: Harm) -> Option<Counterexample> {
+    search(&Scope::of(setup).unwrap(), harm, &|_| false).unwrap().counterexample
+}
+
+#[test]
+fn a_paused_holder_is_the_shortest_path_to_two_holders() {
+    assert_eq!(
+        counterexample(&setup("pg-lease", &[], Bank), Harm::TwoHolders).unwrap().moves,
+        [
+            "A gets the slot, takes the lock, does the work and is about to pay.",
+            "A is paused for 3 s, longer than the lease.",
+            "B gets the slot, takes the lock, does the work, pays and finishes.",
+            "A wakes up, makes a second payment and finishes.",
+        ]
+    );
+}
+
+#[test]
+fn strategy_variant_guard_and_sink_decide_which_harm_is_possible() {
+    // For each of `Harm::ALL`: the number of moves in the shortest counterexample, or 0 if there is none.
+    for (setup, expected) in [
+        (setup("none", &[], Bank), [2, 3, 0]),
+        (setup("none", &[UniqueSlot], Bank), [0, 0, 0]),
+        (setup("none", &[CurrentEpoch], Bank), [0, 0, 2]),
+        (setup("pg-lease", &[MaxSeen], Bank), [2, 5, 3]),
+        (setup("pg-lease", &[CurrentEpoch], Bank), [2, 0, 3]),
+        (setup("pg-claim", &[], Bank), [0, 0, 4]),
+        (setup("pg-claim/effect-before-key", &[], Bank), [3, 4, 4]),
+        (setup("pg-row-lock", &[], Bank), [2, 4, 3]),
+        (setup("pg-row-lock", &[], Ledger), [2, 0, 3]),
+        (setup("pg-row-lock/no-row", &[], Ledger), [2, 3, 5]),
+        (setup("pg-skip-locked", &[], Bank), [3, 4, 0]),
+        (setup("pg-skip-locked", &[], Ledger), [0, 0, 0]),
+        (setup("pg-skip-locked/reads-before-lock", &[], Ledger), [3, 0, 0]),
+        (setup("k8s-lease", &[], Bank), [4, 5, 3]),
+    ] {
+        let moves = Harm::ALL
+            .map(|harm| counterexample(&setup, harm).map(|counterexample| counterexample.moves).unwrap_or_default());
+        assert_eq!(
+            moves.each_ref().map(Vec::len),
+            expected,
+            "{} {:?} {}: {moves:#?}",
+            setup.strategy,
+            setup.guard,
+            setup.sink
+        );
+    }
+}
+
+#[test]
+fn work_longer_than_the_lease_is_lost_without_a_fault_unless_the_lease_is_renewed() {
+    let long = Setup { lease_ms: 20_000, work_ms: 60_000, ..setup("pg-lease", &[], Bank) };
+    assert!(Scope::of(&long).unwrap().describe().concat().contains("lease 3000 ms, work 6000 ms"));
+    assert!(counterexample(&long, Harm::Lost).unwrap().moves.iter().all(|text| text.contains("stops working")));
+    assert!(
+        counterexample(&Setup { renew: true, ..long }, Harm::Lost).unwrap().moves.contains(&"A crashes.".to_owned())
+    );
+}
+
+#[test]
+fn every_strategy_and_variant_has_a_counterexample_that_is_a_valid_scenario() {
+    for info in strategy::ALL {
+        let variants = info.mutants.iter().map(|mutant| format!("{}/{}", info.name, mutant.name));
+        for name in variants.chain([info.name.to_owned()]) {
+            let ways = Harm::ALL.map(|harm| counterexample(&setup(&name, &[], Bank), harm));
+            assert!(ways.iter().any(Option::is_some), "{name}");
+            for text in ways.into_iter().flatten().map(|counterexample| counterexample.scenario.to_toml()) {
+                Scenario::parse(&text).expect(&text);
+            }
+        }
+    }
+}
+
+#[test]
+fn a_stopped_search_claims_only_the_depth_that_it_finished() {
+    let scope = Scope::of(&setup("pg-lease", &[], Bank)).unwrap();
+    let summary = search(&scope, Harm::TwoHolders, &|states| states > 0).unwrap().summary();
+    assert!(summary.contains("up to 1 moves; longer sequences were not checked"), "{summary}");
+}
+
+#[test]
+fn extreme_times_give_a_valid_scenario() {
+    for (lease_ms, work_ms) in [(51, 0), (51, u64::MAX), (u64::MAX, 0), (u64::MAX, u64::MAX)] {
+        for name in ["pg-lease", "pg-advisory"] {
+            let text = counterexample(&Setup { lease_ms, work_ms, ..setup(name, &[], Bank) }, Harm::Lost)
+                .unwrap()
+                .scenario
+                .to_toml();
+            Scenario::parse(&text).expect(&text);
+        }
+    }
+}

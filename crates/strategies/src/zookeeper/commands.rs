@@ -1,0 +1,84 @@
+//! The requests of `zookeeper`, and how each one changes the model of the waiting queue.
+
+use locks::ids::{At, Token};
+use locks::strategy::zookeeper::*;
+
+use crate::recipe::{Action, Request, found, int, nothing, text};
+use crate::wait_queue::WaitQueue;
+use crate::{Language, Param, Reply, Wire};
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub enum ZnodeAction {
+    Connect {
+        timeout_ms: u64,
+    },
+    /// Creates the lock's parent node.
+    Ensure,
+    Acquire,
+    Look,
+    /// Waits until `node` is gone, but no longer than `wait_ms`. The reply says whether the node still exists.
+    Wait {
+        node: String,
+        wait_ms: u64,
+    },
+    WaitForAny {
+        wait_ms: u64,
+    },
+    Renew {
+        node: String,
+    },
+    Release,
+    /// Closes the session of a waiter that never got the lock.
+    Rollback,
+}
+
+fn name_of((number, token): (&u64, &Token)) -> Param {
+    text(format!("{token}-{:010}", number - 1))
+}
+
+impl Action for ZnodeAction {
+    type Store = WaitQueue;
+
+    fn wire(&self, Request { lock, token, .. }: &Request) -> Wire {
+        let (name, text, params) = match self {
+            Self::Connect { timeout_ms } => ("begin", CONNECT, vec![int(*timeout_ms)]),
+            Self::Ensure => ("ensure", ENSURE, vec![text(lock)]),
+            Self::Acquire => ("acquire", ACQUIRE, vec![text(lock), text(token)]),
+            Self::Look => ("look", LOOK, vec![text(lock)]),
+            Self::Wait { node, wait_ms } => ("wait", WAIT, vec![text(lock), text(node), int(*wait_ms)]),
+            Self::WaitForAny { wait_ms } => ("wait", WAIT_FOR_ANY, vec![text(lock), int(*wait_ms)]),
+            Self::Renew { node } => ("renew", RENEW, vec![text(lock), text(node)]),
+            Self::Release => ("release", CLOSE, Vec::new()),
+            Self::Rollback => ("rollback", CLOSE, Vec::new()),
+        };
+        Wire { name, language: Language::ZooKeeper, text, params }
+    }
+
+    fn apply(&self, Request { token, .. }: &Request, line: &mut WaitQueue, now: At) -> Reply {
+        line.drop_expired(now);
+        match self {
+            Self::Connect { timeout_ms } => {
+                line.grant(token, *timeout_ms, now);
+                found(vec![int(*timeout_ms)])
+            }
+            _ if !line.extend(token, now) => nothing(),
+            Self::Ensure => found(Vec::new()),
+            Self::Acquire => {
+                let number = line.join(token);
+                found(vec![name_of((&number, token)), int(number)])
+            }
+            Self::Look | Self::WaitForAny { .. } => found(line.places.iter().map(name_of).collect()),
+            Self::Wait { node, .. } | Self::Renew { node } => {
+                if line.places.iter().any(|place| name_of(place) == text(node)) { found(Vec::new()) } else { nothing() }
+            }
+            Self::Release | Self::Rollback => {
+                line.revoke(token);
+                found(Vec::new())
+            }
+        }
+    }
+
+    fn blocks_ms(&self) -> u64 {
+        if let Self::Wait { wait_ms, .. } | Self::WaitForAny { wait_ms } = self { *wait_ms } else { 0 }
+    }
+}

@@ -1,0 +1,117 @@
+//! The [`Recipe`] of `zookeeper`: which request follows each reply.
+
+use locks::ids::Endpoint;
+use locks::strategy::Info;
+use locks::ids::At;
+use locks::setup::Setup;
+use locks::strategy::zookeeper::*;
+use locks::event::Why;
+
+use crate::zookeeper::ZnodeAction;
+use crate::recipe::{AcquireResult, Ending, Next, Recipe, RecipeMachine, lock_session, took_effect, values};
+use crate::{Param, Reply, SessionSpec};
+
+pub type ZooKeeper = RecipeMachine<NodeRecipe>;
+
+/// A waiter blocks this long at most, so that it notices when it is cancelled.
+const MAX_WAIT_MS: u64 = 1000;
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub struct NodeRecipe {
+    mutant: Option<&'static str>,
+    lease_ms: u64,
+    /// The session's timeout. The server may choose a shorter timeout than the requested lease.
+    session_ms: u64,
+    /// The name of the attempt's node. Empty until it is created.
+    node: String,
+    /// The id of the ZooKeeper transaction that created the attempt's node. It serves as the epoch.
+    zxid: u64,
+    /// The name of the preceding node, which the attempt watches.
+    before: String,
+}
+
+impl NodeRecipe {
+    fn find_place(&mut self, answer: &AcquireResult) -> Next<ZnodeAction> {
+        let names =
+            values(answer.reply).iter().filter_map(|name| if let Param::Text(name) = name { Some(name) } else { None });
+        if !names.clone().any(|name| *name == self.node) && self.mutant != Some(OLD_NODE) {
+            return Next::Failed(Why::SessionExpired);
+        }
+        match names.filter(|name| parse_node(name) < parse_node(&self.node)).max_by_key(|name| parse_node(name)) {
+            Some(before) => {
+                self.before.clone_from(before);
+                Next::Busy(Why::Busy)
+            }
+            None => Next::Granted { since: answer.sent, epoch: Some(self.zxid), slot: None },
+        }
+    }
+}
+
+impl Recipe for NodeRecipe {
+    type Action = ZnodeAction;
+    const INFO: &'static Info = &INFO;
+
+    fn new(setup: &Setup, mutant: Option<&'static str>, _: &str) -> Self {
+        NodeRecipe { mutant, lease_ms: setup.lease_ms, ..NodeRecipe::default() }
+    }
+
+    fn sessions(&self) -> Vec<SessionSpec> {
+        vec![lock_session(Endpoint::ZooKeeper, Vec::new())]
+    }
+
+    fn start(&mut self) -> ZnodeAction {
+        self.node.clear();
+        ZnodeAction::Connect { timeout_ms: self.lease_ms }
+    }
+
+    fn retry(&mut self, _: At, remaining_wait_ms: u64) -> ZnodeAction {
+        let wait_ms = remaining_wait_ms.min(self.session_ms / 3).min(MAX_WAIT_MS);
+        match self.mutant {
+            Some(WATCHES_ALL) => ZnodeAction::WaitForAny { wait_ms },
+            _ => ZnodeAction::Wait { node: self.before.clone(), wait_ms },
+        }
+    }
+
+    fn next(&mut self, action: &ZnodeAction, answer: &AcquireResult) -> Next<ZnodeAction> {
+        Next::Send(match (action, took_effect(answer.reply), values(answer.reply)) {
+            (ZnodeAction::Connect { .. }, Some(true), [Param::Int(granted_ms)]) => {
+                self.session_ms = self.lease_ms.min(granted_ms.unsigned_abs());
+                if self.node.is_empty() { ZnodeAction::Ensure } else { ZnodeAction::Look }
+            }
+            (ZnodeAction::Ensure, Some(true), _) => ZnodeAction::Acquire,
+            (ZnodeAction::Acquire, Some(true), [Param::Text(node), Param::Int(zxid)]) => {
+                (self.node, self.zxid) = (node.clone(), zxid.unsigned_abs());
+                ZnodeAction::Look
+            }
+            (ZnodeAction::Acquire, ..)
+                if *answer.reply == Reply::Unknown
+                    && self.mutant == Some(CREATES_AGAIN)
+                    && answer.remaining_wait_ms > 0 =>
+            {
+                ZnodeAction::Acquire
+            }
+            (ZnodeAction::Look, Some(true), _) => return self.find_place(answer),
+            (ZnodeAction::Look, ..) if self.mutant == Some(OLD_NODE) => {
+                ZnodeAction::Connect { timeout_ms: self.lease_ms }
+            }
+            (ZnodeAction::Wait { .. }, Some(true), _) => return Next::Busy(Why::Busy),
+            // The watched node is gone, or the connection was lost. The session may still exist, so list the nodes
+            // again.
+            (ZnodeAction::Wait { .. } | ZnodeAction::WaitForAny { .. }, ..) => ZnodeAction::Look,
+            (_, Some(false), _) => return Next::Failed(Why::SessionExpired),
+            _ => return Next::after_error(answer.reply),
+        })
+    }
+
+    fn valid_ms(&self) -> u64 {
+        self.session_ms
+    }
+
+    fn renew(&self) -> ZnodeAction {
+        ZnodeAction::Renew { node: self.node.clone() }
+    }
+
+    fn release(&self, ending: Ending) -> Option<ZnodeAction> {
+        Some(if ending == Ending::NotGranted { ZnodeAction::Rollback } else { ZnodeAction::Release })
+    }
+}

@@ -1,0 +1,53 @@
+//! Adapts `strategies::model` to the model checker Stateright.
+
+use locks::setup::Setup;
+use stateright::{Model, Property};
+use strategies::Strategy;
+use strategies::model::rules::Rules;
+pub use strategies::model::rules::{Bounds, NodeFault};
+use strategies::model::world::{Step, World};
+
+use crate::report::Checkable;
+
+/// An invariant's description, paired with the predicate that must hold in every state.
+pub type Invariant<S> = (&'static str, fn(&Lab<S>, &World<S>) -> bool);
+
+/// The input of one model check: strategies, bounds and invariants.
+#[derive(Clone)]
+pub struct Lab<S: Strategy> {
+    /// The initial state machine of each replica.
+    pub strategies: [S; 2],
+    /// The run's configuration. The model reads only its lease and job handler settings.
+    pub setup: Setup,
+    pub bounds: Bounds,
+    pub invariants: Vec<Invariant<S>>,
+}
+
+impl<S: Strategy> Lab<S> {
+    pub fn rules(&self) -> Rules<'_, S> {
+        Rules { strategies: &self.strategies, setup: &self.setup, bounds: &self.bounds }
+    }
+}
+
+impl<S: Checkable> Model for Lab<S> {
+    type State = World<S>;
+    type Action = Step;
+
+    fn init_states(&self) -> Vec<World<S>> {
+        vec![self.rules().first_world()]
+    }
+
+    fn actions(&self, world: &World<S>, steps: &mut Vec<Step>) {
+        self.rules().possible_steps(world, steps);
+    }
+
+    fn next_state(&self, last: &World<S>, step: Step) -> Option<World<S>> {
+        let mut world = last.clone();
+        self.rules().take_step(&mut world, step)?;
+        Some(world)
+    }
+
+    fn properties(&self) -> Vec<Property<Self>> {
+        self.invariants.iter().map(|(name, invariant)| Property::always(name, *invariant)).collect()
+    }
+}

@@ -1,0 +1,121 @@
+//! Runs model checks. Prints how many states each check explored, and each counterexample step by step.
+
+use std::fmt::Write as _;
+
+use locks::setup::Setup;
+use stateright::{Checker, Model, Path};
+use strategies::model::command::ModelCommand;
+use strategies::model::world::{GUARDS, Message, MessageId, NAMES, Step, World};
+use strategies::{Op, Strategy};
+
+use crate::lab::{Invariant, Lab};
+use crate::scenario::{NotScriptable, ScenarioHeader, scenario_for};
+
+/// A strategy that the model can run.
+pub trait Checkable: Strategy<Op: Sync + ModelCommand<Store: Send + Sync>> + Sync {}
+impl<S: Strategy<Op: Sync + ModelCommand<Store: Send + Sync>> + Sync> Checkable for S {}
+
+/// Checks that `lab.invariants` hold in all reachable states, and that each invariant in `violated` has a
+/// counterexample.
+pub fn check<S: Checkable>(name: &str, lab: Lab<S>, violated: &[fn() -> Invariant<S>]) {
+    let right = lab.invariants.clone();
+    let wrong = violated.iter().map(|invariant| invariant());
+    if !right.is_empty() {
+        let checker = Lab { invariants: right.clone(), ..lab.clone() }.checker().threads(2).spawn_bfs().join();
+        println!("{name}: {} states, {} of them different", checker.state_count(), checker.unique_state_count());
+        for (invariant, _) in right {
+            match checker.discovery(invariant) {
+                None => println!("  holds: {invariant}"),
+                Some(path) => panic!("{name}: violated: {invariant}\n{}", report(&path)),
+            }
+        }
+    }
+    for invariant in wrong {
+        match find_counterexample(&lab, invariant) {
+            None => panic!("{name}: no counterexample to: {}", invariant.0),
+            Some(path) => println!("{name}: violated: {}\n{}{}", invariant.0, report(&path), as_scenario(&lab, &path)),
+        }
+    }
+}
+
+/// Finds a shortest counterexample. The search uses one invariant and one thread, so the result is deterministic.
+pub fn find_counterexample<S: Checkable>(lab: &Lab<S>, invariant: Invariant<S>) -> Option<Path<World<S>, Step>> {
+    let checker = Lab { invariants: vec![invariant], ..lab.clone() }.checker().spawn_bfs().join();
+    println!("  {} states until a counterexample", checker.state_count());
+    checker.discovery(invariant.0)
+}
+
+/// Renders a counterexample as a scenario file, or explains why that is impossible. Returns an empty string unless
+/// `PRINT_SCENARIOS` is set.
+fn as_scenario<S: Checkable>(lab: &Lab<S>, path: &Path<World<S>, Step>) -> String {
+    if std::env::var_os("PRINT_SCENARIOS").is_none() {
+        return String::new();
+    }
+    let setup = Setup { strategy: lab.setup.strategy.clone(), lease_ms: 6000, ..Setup::default() };
+    match scenario_for(lab, path, ScenarioHeader { name: "counterexample", title: "A counterexample", setup }) {
+        Ok(scenario) => scenario.to_toml(),
+        Err(NotScriptable(why)) => format!("    no scenario: {why}\n"),
+    }
+}
+
+/// Describes a counterexample, one line per step.
+fn report<S: Checkable>(path: &Path<World<S>, Step>) -> String {
+    let mut text = String::new();
+    let states = path.clone().into_states();
+    for (step, (before, after)) in path.clone().into_actions().iter().zip(states.iter().zip(&states[1..])) {
+        if *step == Step::Time {
+            continue;
+        }
+        let _ = write!(text, "    t={} {}", before.now.0, describe(step, before));
+        for (r, (was, is)) in before.replicas.iter().zip(&after.replicas).enumerate() {
+            if was.strategy.state() != is.strategy.state() {
+                let _ = write!(text, "; {} {} → {}", NAMES[r], was.strategy.state(), is.strategy.state());
+            }
+            if let (None, Some(outcome)) = (was.outcome, is.outcome) {
+                let _ = write!(text, " ({})", outcome.name());
+            }
+        }
+        for ((was, is), guard) in before.sinks.iter().zip(&after.sinks).zip(GUARDS) {
+            let guard = guard.map_or("none".to_owned(), |guard| guard.to_string());
+            if was.effects < is.effects {
+                let _ = write!(
+                    text,
+                    "; accepted under {guard}{}",
+                    if is.stale > was.stale { ", though stale" } else { "" }
+                );
+            }
+        }
+        if before.inside() < after.inside() {
+            let _ = write!(text, "; inside: {}", after.inside());
+        }
+        text.push('\n');
+    }
+    text
+}
+
+fn describe<S: Checkable>(step: &Step, before: &World<S>) -> String {
+    let message = |id: &MessageId| match before.in_flight.get(id) {
+        Some(Message::Command { op, .. }) => format!("{}'s {}", NAMES[id.replica], op.wire().name),
+        Some(Message::Reply { reply, .. }) => format!("the answer {reply:?} to {}", NAMES[id.replica]),
+        Some(Message::Effect { epoch: Some(epoch) }) => {
+            format!("{}'s effect with epoch {epoch}", NAMES[id.replica])
+        }
+        Some(Message::Effect { epoch: None }) => format!("{}'s effect", NAMES[id.replica]),
+        Some(Message::Close { .. }) => format!("the end of {}'s connection", NAMES[id.replica]),
+        None => "nothing".to_owned(),
+    };
+    match step {
+        Step::Time => "time passes".to_owned(),
+        Step::Fire(r) => format!("{} gets the slot", NAMES[*r]),
+        Step::Tick(r) => format!("{} handles a timer", NAMES[*r]),
+        Step::Enter(r) => format!("{} enters", NAMES[*r]),
+        Step::Finish(r) => format!("{} ends its work", NAMES[*r]),
+        Step::SendEffect(r) => format!("{} sends its effect", NAMES[*r]),
+        Step::Arrive(id) => format!("{} arrives", message(id)),
+        Step::TimedOut(r) => format!("{} times out waiting for the store", NAMES[*r]),
+        Step::EffectTimedOut(r) => format!("{} times out waiting for the sink", NAMES[*r]),
+        Step::Die(r) => format!("{} is killed", NAMES[*r]),
+        Step::Fault => "the fault of the node happens".to_owned(),
+        Step::CatchUp => "the node's replica catches up".to_owned(),
+    }
+}

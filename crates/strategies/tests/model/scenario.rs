@@ -1,0 +1,236 @@
+//! Turns a counterexample into a scenario, so that it can be repeated with real replicas and stores. The script
+//! advances each replica to the gate (breakpoint) that matches its position in the model, and repeats pauses, kills and
+//! faults. Where a lease expires in the model, the script waits for the real lease to expire. At the end all replicas
+//! continue, and the model's results become the expectations.
+//!
+//! Not every path can become a scenario: no script can force a command to time out at an exact moment, for example.
+
+use std::collections::BTreeSet;
+
+use locks::action::{Action, Advance, Direction, Fire, Links, NodeAction, Wait};
+use locks::ids::{Endpoint, Gate};
+use locks::machine::{LockState, Outcome};
+use locks::setup::Setup;
+use scenario::{Bound, Expect, Scenario, Step as ScriptStep};
+use stateright::{Model, Path};
+use strategies::Op;
+use strategies::model::world::{LOCK, Message, NAMES, Position, Step, World};
+
+use crate::lab::{Lab, NodeFault};
+use crate::report::Checkable;
+
+/// The timeout of each scenario step. For a step that waits for a lease to expire, the lease duration is added.
+const LIMIT_MS: u64 = 10_000;
+
+/// The reason why a counterexample cannot be converted to a scenario.
+#[derive(Debug)]
+pub struct NotScriptable(pub String);
+
+/// The parts of a scenario that cannot be derived from a counterexample. The leases and timeouts in `setup` must be
+/// long enough for real stores.
+pub struct ScenarioHeader {
+    pub name: &'static str,
+    pub title: &'static str,
+    pub setup: Setup,
+}
+
+pub fn scenario_for<S: Checkable>(
+    lab: &Lab<S>,
+    path: &Path<World<S>, Step>,
+    header: ScenarioHeader,
+) -> Result<Scenario, NotScriptable> {
+    let ScenarioHeader { name, title, setup } = header;
+    let mut world = lab.init_states().remove(0);
+    let mut script = Script {
+        lab,
+        setup,
+        actions: Vec::new(),
+        at: Default::default(),
+        between_gates: None,
+        paused: BTreeSet::new(),
+    };
+    for step in path.clone().into_actions() {
+        world = script.add(world, step)?;
+    }
+    for r in (0..NAMES.len()).rev() {
+        while world.replicas[r].alive && world.replicas[r].outcome.is_none() {
+            let step = lab
+                .next_undisturbed_step(&world, r)
+                .ok_or_else(|| NotScriptable(format!("the attempt of {} does not end", NAMES[r])))?;
+            world = script.add(world, step)?;
+        }
+    }
+    let expect = expected(&world, &script.setup);
+    let steps = script.actions.into_iter().map(|action| ScriptStep { span: 0..0, action }).collect();
+    Ok(Scenario {
+        name: name.to_owned(),
+        title: title.to_owned(),
+        timed: false,
+        setup: script.setup,
+        steps,
+        expect,
+        homework: None,
+    })
+}
+
+/// Converts the model's final state to scenario expectations. Each replica makes one attempt, so critical sections
+/// overlap at most once.
+fn expected<S: Checkable>(world: &World<S>, setup: &Setup) -> Expect {
+    let sink = world.sink(setup.guard.first().copied());
+    let outcomes = NAMES.iter().zip(&world.replicas);
+    Expect {
+        overlaps: Some(Bound::exactly(u64::from(world.observed.sections_overlapped))),
+        effects_per_slot: Some(Bound::exactly(sink.effects.into())),
+        stale_effects: Some(Bound::exactly(sink.stale.into())),
+        foreign_releases: Some(Bound::exactly(u64::from(world.observed.foreign_change))),
+        outcomes: outcomes.map(|(name, is)| ((*name).to_owned(), vec![is.outcome.unwrap_or(Outcome::Open)])).collect(),
+        ..Expect::default()
+    }
+}
+
+impl<S: Checkable> Lab<S> {
+    /// Returns the step that replica `r` takes next if no further fault occurs.
+    fn next_undisturbed_step(&self, world: &World<S>, r: usize) -> Option<Step> {
+        let arrives = world.in_flight.keys().find(|id| id.replica == r).map(|id| Step::Arrive(*id));
+        let works = (world.replicas[r].position == Position::Working).then_some(Step::Finish(r));
+        arrives.or_else(|| self.rules().own_step(world, r)).or(works)
+    }
+}
+
+/// Builds a scenario's actions from the steps of a counterexample.
+struct Script<'l, S: Checkable> {
+    lab: &'l Lab<S>,
+    setup: Setup,
+    actions: Vec<Action>,
+    /// The breakpoint at which the script has left each replica.
+    at: [Option<Gate>; NAMES.len()],
+    /// The replica that is between two breakpoints in the model, if any. The scenario must first let it reach its next
+    /// breakpoint.
+    between_gates: Option<usize>,
+    paused: BTreeSet<usize>,
+}
+
+impl<S: Checkable> Script<'_, S> {
+    /// Take a step in the model, and add the matching actions to the script.
+    fn add(&mut self, before: World<S>, step: Step) -> Result<World<S>, NotScriptable> {
+        let not_scriptable = |what: &str| NotScriptable(format!("at {:?}, {step:?}: {what}", before.now));
+        let after =
+            self.lab.next_state(&before, step.clone()).ok_or_else(|| not_scriptable("not possible in this state"))?;
+        let of = match &step {
+            Step::Time | Step::Fault | Step::CatchUp | Step::Die(_) | Step::Fire(_) => None,
+            Step::Arrive(id) => Some(id.replica),
+            Step::Tick(r) | Step::Enter(r) | Step::Finish(r) | Step::SendEffect(r) => Some(*r),
+            Step::TimedOut(r) | Step::EffectTimedOut(r) => Some(*r),
+        };
+        if self.between_gates.is_some() && self.between_gates != of {
+            return Err(not_scriptable("a replica is between two gates"));
+        }
+        match &step {
+            Step::Fire(r) => self.fire(*r, before.replicas.iter().any(|replica| replica.fired)),
+            Step::Time => self.pass_time(&before, &after),
+            Step::Fault => self.fault().ok_or_else(|| not_scriptable("no script can cause this fault"))?,
+            Step::Die(r) => self.actions.push(Action::Kill(vec![NAMES[*r].to_owned()])),
+            Step::Finish(r) if !matches!(after.replicas[*r].position, Position::AtEffect { .. }) => {
+                return Err(not_scriptable("no script can end the work at this moment"));
+            }
+            Step::Tick(r) if before.replicas[*r].strategy.state() != "releasing" => {
+                return Err(not_scriptable("a timer"));
+            }
+            Step::TimedOut(_) | Step::EffectTimedOut(_) => return Err(not_scriptable("a timeout")),
+            Step::CatchUp => return Err(not_scriptable("no script can force the node's replica to catch up")),
+            Step::Arrive(id) if id.direction == Direction::Request => self.between_gates = Some(id.replica),
+            Step::SendEffect(r) => self.between_gates = Some(*r),
+            Step::Arrive(_) | Step::Tick(_) | Step::Enter(_) | Step::Finish(_) => {}
+        }
+        for r in 0..NAMES.len() {
+            self.advance(r, current_gate(&after, r));
+        }
+        Ok(after)
+    }
+
+    fn fire(&mut self, r: usize, again: bool) {
+        let replica = vec![NAMES[r].to_owned()];
+        let to = Some(replica.clone());
+        self.actions.push(Action::Fire(Fire { schedule: LOCK.to_owned(), to, again }));
+        self.at[r] = Some(Gate::Send(Some("acquire".to_owned())));
+        let reach = self.lab.bounds.reach[r];
+        let out_of_reach = |node: &u8| !reach.is_empty() && !reach.contains(node);
+        let endpoint: Vec<_> = (1..=Endpoint::REDIS_NODES).filter(out_of_reach).map(Endpoint::Redis).collect();
+        if !endpoint.is_empty() {
+            self.actions.push(Action::Hold { links: Links { replica, endpoint }, what: Direction::Request });
+        }
+    }
+
+    /// Adds a wait for the lock's expiry if this clock step ends a grant. Replicas that still believe they hold the
+    /// lock are paused during the wait.
+    fn pass_time(&mut self, before: &World<S>, after: &World<S>) {
+        let holds = |world: &World<S>, r| world.observed.votes_for(r, world.now) >= self.lab.rules().quorum();
+        if !(0..NAMES.len()).any(|r| holds(before, r) && !holds(after, r)) {
+            return;
+        }
+        for (r, replica) in before.replicas.iter().enumerate() {
+            let believes = replica.inside || matches!(replica.position, Position::AtEnter { .. });
+            if replica.alive && believes && self.paused.insert(r) {
+                self.actions.push(Action::Pause(vec![NAMES[r].to_owned()]));
+            }
+        }
+        let limit_ms = self.setup.lease_ms + LIMIT_MS;
+        self.actions.push(Action::Wait(Wait::Lock { states: vec![LockState::Expired], limit_ms }));
+    }
+
+    fn fault(&mut self) -> Option<()> {
+        match self.lab.bounds.fault? {
+            NodeFault::LosesKeys { node, away_ms: 0 } => {
+                let node = Endpoint::Redis(node);
+                self.actions.extend([Action::Node(NodeAction::Kill(node)), Action::Node(NodeAction::Start(node))]);
+            }
+            NodeFault::LosesKeys { .. } | NodeFault::FailsOver { .. } => return None,
+            NodeFault::Jumps { node, by_ms } => {
+                let ms = by_ms * self.setup.lease_ms / self.lab.setup.lease_ms;
+                let clock_shift = Endpoint::Redis(node);
+                self.actions.push(Action::Node(NodeAction::ClockShift { clock_shift, ms: i64::try_from(ms).ok()? }));
+            }
+        }
+        Some(())
+    }
+
+    /// Adds an action that runs replica `r` up to the breakpoint `gate`. If the previous action also advances this
+    /// replica, the new action replaces it.
+    fn advance(&mut self, r: usize, gate: Option<Gate>) {
+        if gate.is_none() || gate == self.at[r] {
+            return;
+        }
+        self.at[r] = gate.clone();
+        self.between_gates = self.between_gates.filter(|between_gates| *between_gates != r);
+        let replica = vec![NAMES[r].to_owned()];
+        if self.paused.remove(&r) {
+            self.actions.push(Action::Resume(replica.clone()));
+        }
+        if matches!(self.actions.last(), Some(Action::Advance(last)) if last.replica == replica) {
+            self.actions.pop();
+        }
+        self.actions.push(Action::Advance(Advance { replica, until: gate, limit_ms: LIMIT_MS }));
+    }
+}
+
+/// Returns the breakpoint at which replica `r` waits in the model. Returns `None` if the replica has not started an
+/// attempt, is dead, or is between two breakpoints.
+fn current_gate<S: Checkable>(world: &World<S>, r: usize) -> Option<Gate> {
+    let replica = &world.replicas[r];
+    match replica.position {
+        _ if !replica.alive || !replica.fired => None,
+        _ if replica.outcome.is_some() => Some(Gate::Done),
+        Position::AtEnter { .. } => Some(Gate::Enter),
+        Position::Working | Position::AtEffect { .. } => Some(Gate::Effect),
+        Position::Nowhere => {
+            let asks = world.in_flight.iter().filter(|(id, _)| id.replica == r).filter_map(|(id, message)| {
+                let awaited = replica.unanswered.iter().any(|(command, ..)| Some(*command) == id.command);
+                match message {
+                    Message::Command { op, .. } if awaited => Some(op.wire().name),
+                    _ => None,
+                }
+            });
+            asks.last().map(|name| Gate::Send(Some(name.to_owned())))
+        }
+    }
+}

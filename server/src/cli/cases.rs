@@ -1,0 +1,137 @@
+//! `aegis cases`: shows which of the lab's own scenario files detects which broken variant of a strategy.
+//!
+//! A case is a pair of files. `NAME.toml` runs the correct strategy. `NAME-wrong.toml` runs a broken variant of it and
+//! expects the failure.
+
+use std::process::ExitCode;
+
+use clap::Args as ClapArgs;
+use engine::output;
+use include_dir::{Dir, include_dir};
+use locks::setup::BROKEN_PARTS;
+use locks::strategy::{self, Info};
+use scenario::{Problem, Scenario};
+use serde_json::json;
+
+static FILES: Dir = include_dir!("$CARGO_MANIFEST_DIR/scenarios");
+
+/// The file name suffix of a scenario that runs a deliberately broken variant of a strategy.
+const WRONG_SUFFIX: &str = "-wrong";
+
+#[derive(Clone, Debug, ClapArgs)]
+pub struct Args {
+    /// Print Markdown (the default).
+    #[arg(long)]
+    markdown: bool,
+    /// Print one JSON object.
+    #[arg(long, conflicts_with = "markdown")]
+    json: bool,
+}
+
+pub fn main(args: &Args) -> ExitCode {
+    let scenarios = match scenarios() {
+        Ok(scenarios) => scenarios,
+        Err(problems) => {
+            output::error(problems);
+            return ExitCode::from(3);
+        }
+    };
+    let caught = caught(&scenarios);
+    output::line(if args.json { json(&caught).to_string() } else { markdown(&caught) }.trim_end());
+    ExitCode::SUCCESS
+}
+
+/// The lab's own scenarios, sorted by name. The error lists the problems of all files that cannot be read.
+pub fn scenarios() -> Result<Vec<Scenario>, String> {
+    let mut scenarios = Vec::new();
+    let mut problems = String::new();
+    for file in FILES.files() {
+        let name = file.path().display().to_string();
+        match Scenario::parse(file.contents_utf8().unwrap_or_default()) {
+            Ok(scenario) => scenarios.push(scenario),
+            Err(found) => problems.push_str(&Problem::render_all(&found, &name)),
+        }
+    }
+    scenarios.sort_by(|a, b| a.name.cmp(&b.name));
+    if problems.is_empty() { Ok(scenarios) } else { Err(problems) }
+}
+
+/// A deliberately broken variant of a strategy, and the test scenarios that detect it.
+pub struct DetectedVariant<'a> {
+    /// The variant's name, in the form `<strategy>/<mutant>`. For a defect outside the lock strategies, a name from
+    /// `BROKEN_PARTS`.
+    pub variant: String,
+    /// How the variant differs from the correct strategy.
+    pub text: &'static str,
+    /// The scenarios that detect this variant. Each is a `NAME.toml` whose counterpart `NAME-wrong.toml` runs the
+    /// variant.
+    pub by: Vec<&'a Scenario>,
+}
+
+pub fn caught(scenarios: &[Scenario]) -> Vec<DetectedVariant<'_>> {
+    let variants = |info: &'static Info| {
+        let broken = info.mutants.iter().filter(|mutant| mutant.broken);
+        broken.map(move |mutant| (format!("{}/{}", info.name, mutant.name), mutant.text))
+    };
+    let parts = BROKEN_PARTS.iter().map(|part| (part.name.to_owned(), part.text));
+    let all = strategy::ALL.iter().copied().flat_map(variants).chain(parts);
+    all.map(|(variant, text)| {
+        let has_wrong = |right: &&Scenario| {
+            let wrong = format!("{}{WRONG_SUFFIX}", right.name);
+            scenarios.iter().any(|scenario| scenario.name == wrong && broken(scenario).contains(&variant))
+        };
+        DetectedVariant { by: scenarios.iter().filter(has_wrong).collect(), variant, text }
+    })
+    .collect()
+}
+
+/// Returns the scenario's `mutant` and `strategy` settings, since either can select a broken variant.
+fn broken(scenario: &Scenario) -> Vec<String> {
+    let strategy = scenario.setup.strategy.to_string();
+    scenario.setup.mutant.iter().cloned().chain([strategy]).collect()
+}
+
+fn markdown(caught: &[DetectedVariant]) -> String {
+    let mut out = "| variant | what differs | caught by |\n|---|---|---|\n".to_owned();
+    for DetectedVariant { variant, text, by } in caught {
+        let by: Vec<_> = by.iter().map(|scenario| format!("{} ({})", scenario.name, scenario.title)).collect();
+        out.push_str(&format!("| `{variant}` | {text} | {} |\n", by.join("; ")));
+    }
+    out
+}
+
+fn json(caught: &[DetectedVariant]) -> serde_json::Value {
+    caught
+        .iter()
+        .map(|DetectedVariant { variant, text, by }| {
+            json!({
+                "variant": variant,
+                "text": text,
+                "caught_by": by.iter().map(|scenario| &scenario.name).collect::<Vec<_>>(),
+            })
+        })
+        .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_broken_variant_is_detected_by_a_case() {
+        let scenarios = scenarios().unwrap();
+        for DetectedVariant { variant, by, .. } in caught(&scenarios) {
+            assert!(!by.is_empty(), "no case detects {variant}");
+        }
+    }
+
+    #[test]
+    fn variant_without_its_case_is_reported_as_undetected() {
+        let all = scenarios().unwrap();
+        let some: Vec<_> = all.iter().filter(|scenario| !scenario.name.starts_with("c30-")).cloned().collect();
+        let missed = |scenarios: &[Scenario]| -> Vec<String> {
+            caught(scenarios).into_iter().filter(|of| of.by.is_empty()).map(|of| of.variant).collect()
+        };
+        assert_eq!((missed(&all), missed(&some)), (vec![], vec!["redis-set-nx/two-keys".to_owned()]));
+    }
+}

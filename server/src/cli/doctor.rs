@@ -1,0 +1,213 @@
+//! `aegis doctor`: checks what the lab needs on this machine, and tells how to install what is missing. It starts no
+//! processes, and changes nothing except that it creates the data folder.
+
+use std::net::{IpAddr, TcpListener};
+use std::path::PathBuf;
+use std::process::ExitCode;
+
+use clap::Args as ClapArgs;
+use engine::address;
+use engine::arena::shared;
+use engine::data_dir::DataDir;
+use engine::error::LabError;
+use engine::lab::{LabConfig, check_environment};
+use engine::output;
+use engine::stores::StoreError;
+use engine::stores::coordinators::programs::Installed;
+use engine::stores::programs::{Postgres, find_redis};
+use engine::stores::user::store_user;
+use locks::ids::Endpoint;
+
+use crate::control::DATABASE_URL;
+use crate::http::origin::{AllowedHosts, host_name};
+use crate::site::Site;
+
+/// The options of `aegis serve` that `aegis doctor` checks.
+#[derive(Clone, Debug, ClapArgs)]
+pub struct Args {
+    /// Address that the lab will listen on.
+    #[arg(long, value_name = "ADDRESS", env = "AEGIS_HOST", default_value = "127.0.0.1")]
+    pub host: IpAddr,
+    /// Port that the lab will listen on.
+    #[arg(long, env = "AEGIS_PORT", default_value_t = 3000)]
+    pub port: u16,
+    /// Further host names that the lab will accept, separated by commas.
+    #[arg(long, value_name = "NAMES", env = "AEGIS_ALLOWED_HOSTS", value_delimiter = ',', value_parser = host_name)]
+    pub allowed_hosts: Vec<String>,
+    /// Folder with the built files that the browser loads.
+    #[arg(long, env = "AEGIS_SITE", hide = true)]
+    pub site_root: Option<PathBuf>,
+    #[command(flatten)]
+    pub lab: LabConfig,
+}
+
+struct Finding {
+    what: &'static str,
+    state: State,
+    /// The result of the check, or advice on how to fix the problem.
+    text: String,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum State {
+    Good,
+    /// The lab can start, but some features will not work.
+    Warning,
+    /// A problem that prevents the lab from starting.
+    Problem,
+}
+
+impl State {
+    fn name(self) -> &'static str {
+        match self {
+            State::Good => "ok",
+            State::Warning => "lacking",
+            State::Problem => "problem",
+        }
+    }
+}
+
+impl Finding {
+    fn new(what: &'static str, result: Result<String, String>) -> Finding {
+        match result {
+            Ok(text) => Finding { what, state: State::Good, text },
+            Err(text) => Finding { what, state: State::Problem, text },
+        }
+    }
+}
+
+/// Print all findings. Fails if the lab would not start.
+pub fn main(args: Args) -> ExitCode {
+    let findings = match tokio::runtime::Builder::new_current_thread().enable_all().build() {
+        Ok(runtime) => runtime.block_on(check(&args)),
+        Err(error) => vec![Finding::new("runtime", Err(error.to_string()))],
+    };
+    for Finding { what, state, text } in &findings {
+        output::line(format_args!("{:<8} {what:<16} {text}", state.name()));
+    }
+    let count = |state| findings.iter().filter(|finding| finding.state == state).count();
+    match count(State::Problem) {
+        0 => {
+            output::line(match count(State::Warning) {
+                0 => "The lab can start.",
+                _ => "The lab can start, but some features will not work: see above.",
+            });
+            ExitCode::SUCCESS
+        }
+        1 => fail("The lab cannot start because of one problem: see above."),
+        _ => fail("The lab cannot start because of several problems: see above."),
+    }
+}
+
+fn fail(text: &str) -> ExitCode {
+    output::line(text);
+    ExitCode::FAILURE
+}
+
+#[derive(Default)]
+struct Findings(Vec<Finding>);
+
+impl Findings {
+    fn add(&mut self, what: &'static str, result: Result<String, String>) {
+        self.0.push(Finding::new(what, result));
+    }
+}
+
+async fn check(args: &Args) -> Vec<Finding> {
+    let mut all = Findings::default();
+    all.add("aegis", Ok(format!("{} ({})", env!("CARGO_PKG_VERSION"), own_path())));
+    match (&args.lab.postgres_url, args.lab.redis_urls.as_slice()) {
+        (None, []) => {
+            if let Err(error) = check_environment() {
+                all.add("environment", Err(error.to_string()));
+            }
+            all.add("postgres", with_message(Postgres::find().map(|postgres| postgres.postgres.to_string())));
+            all.add("redis", with_message(find_redis().map(|redis| redis.to_string())));
+            for (what, store) in [("etcd", Endpoint::Etcd), ("zookeeper", Endpoint::ZooKeeper)] {
+                all.0.push(match Installed::find(store) {
+                    Ok(found) => Finding::new(what, Ok(format!("starts on demand ({})", found.program().display()))),
+                    Err(text) => Finding { what, state: State::Warning, text: text.to_owned() },
+                });
+            }
+        }
+        (Some(postgres), [_, ..]) => {
+            let found = shared::SharedConfig::find(postgres, &args.lab.redis_urls).await;
+            let advice = found.as_ref().map(|config| config.advice().to_vec()).unwrap_or_default();
+            let text = found.map(|config| {
+                let connections = config.budget().capacity();
+                format!("Postgres and five Redis nodes respond; Postgres has {connections} connections for runs")
+            });
+            all.add("shared stores", with_message(text));
+            let lacking = |text| Finding { what: "shared stores", state: State::Warning, text };
+            all.0.extend(advice.into_iter().map(lacking));
+        }
+        _ => all.add("shared stores", Err("set both AEGIS_POSTGRES_URL and AEGIS_REDIS_URLS, or neither".to_owned())),
+    }
+    let user = store_user();
+    all.add(
+        "store user",
+        match &user {
+            Ok(None) => Ok("the current user".to_owned()),
+            Ok(Some(user)) => Ok(format!("{} (because Postgres refuses to run as root)", user.name)),
+            Err(error) => Err(error.to_string()),
+        },
+    );
+    let data = DataDir::open(args.lab.data_dir.as_deref(), user.ok().flatten().as_ref());
+    let data = data.and_then(|data| data.check_writable().map(|()| data));
+    all.add("data folder", with_message(data.as_ref().map(|data| data.root().display().to_string())));
+    let control = match &args.lab.database_url {
+        None => with_message(own_control(data.as_ref().ok())),
+        Some(url) => {
+            with_message(check_database(url).await.map(|()| "the database in DATABASE_URL responds".to_owned()))
+        }
+    };
+    all.add("control plane", control);
+    let port = match TcpListener::bind((args.host, args.port)) {
+        Ok(_) => Ok(format!("{} on {} is free", args.port, args.host)),
+        Err(error) => Err(format!(
+            "{port} on {host} cannot be used: {error}. Choose another port with --port, or stop the program that \
+             uses it",
+            port = args.port,
+            host = args.host
+        )),
+    };
+    all.add("port", port);
+    all.add("host names", Ok(AllowedHosts::new(args.host, &args.allowed_hosts).to_string()));
+    let links = TcpListener::bind(("127.0.0.1", 0))
+        .map(|_| "127.0.0.1 has free ports for the connections of replicas".to_owned());
+    all.add("loopback", with_message(links));
+    let site = Site::find(args.site_root.as_deref());
+    // Missing web page files are not fatal, because scenarios can run without a browser.
+    all.0.push(match site.problem() {
+        None => Finding::new("page", Ok(site.to_string())),
+        Some(text) => Finding { what: "page", state: State::Warning, text },
+    });
+    all.0
+}
+
+/// Checks that the control plane's private Postgres can start. An existing cluster can only be opened with the major
+/// version that created it.
+fn own_control(data: Option<&DataDir>) -> Result<String, StoreError> {
+    let major = data.and_then(DataDir::control_version);
+    let postgres = major.map(Postgres::find_major).transpose()?;
+    let program = postgres.map(|postgres| format!(", opened with {}", postgres.postgres)).unwrap_or_default();
+    Ok(format!("a private Postgres in the data folder{program}"))
+}
+
+fn with_message<E: std::fmt::Display>(result: Result<String, E>) -> Result<String, String> {
+    result.map_err(|error| error.to_string())
+}
+
+fn own_path() -> String {
+    std::env::current_exe().map_or_else(|_| "path unknown".to_owned(), |path| path.display().to_string())
+}
+
+async fn check_database(url: &str) -> Result<(), LabError> {
+    use sqlx::{ConnectOptions, Connection};
+    let options = address::postgres(DATABASE_URL, url)?;
+    let limit = std::time::Duration::from_secs(5);
+    match tokio::time::timeout(limit, options.connect()).await {
+        Ok(connection) => Ok(connection.map_err(|error| address::no_answer(DATABASE_URL, url, error))?.close().await?),
+        Err(_) => Err(LabError::Silent { what: "the database in DATABASE_URL".to_owned(), limit }),
+    }
+}

@@ -1,0 +1,338 @@
+//! `aegis matrix`: measures the failure matrix, several cells in parallel, and compares it with the expected results.
+//! Exit codes are those of `aegis run`: 0 all as expected, 1 a difference, 2 wrong usage, 3 inconclusive or the lab
+//! failed.
+
+use std::fmt::Display;
+use std::num::NonZeroUsize;
+use std::path::{Path, PathBuf};
+use std::pin::pin;
+use std::process::ExitCode;
+use std::sync::Arc;
+use std::time::Duration;
+
+use clap::Args as ClapArgs;
+use engine::lab::{Lab, LabConfig};
+use engine::matrix::cell::{Cell, CellError, Measured};
+use engine::matrix::faults::{self, Fault};
+use engine::matrix::timing::Timing;
+use engine::run::export::Export;
+use engine::{output, own};
+use indicatif::{ProgressBar, ProgressStyle};
+use locks::guard::Guard;
+use locks::matrix::Coverage;
+use locks::setup::StrategyName;
+use locks::strategy;
+use tokio::sync::Semaphore;
+use tokio::task::{JoinError, JoinSet};
+use tokio_util::sync::CancellationToken;
+
+use super::command::{self, EXIT_INCONCLUSIVE, EXIT_MISMATCH, EXIT_OK};
+use super::lock_options::{LockOptions, Programs};
+use crate::matrix::report::Matrix;
+use crate::matrix::report::default_folder;
+
+#[derive(Clone, Debug, ClapArgs)]
+pub struct Args {
+    /// Strategies, separated by commas; `strategy/mutant` for a broken variant (default: all strategies).
+    #[arg(long, value_name = "NAMES", value_delimiter = ',')]
+    strategies: Vec<String>,
+    /// Faults, separated by commas (default: all).
+    #[arg(long, value_name = "NAMES", value_delimiter = ',')]
+    faults: Vec<String>,
+    /// How the receiver checks the job's writes, separated by commas: none, max-seen, current-epoch, unique-slot, or
+    /// all.
+    #[arg(long, value_name = "NAMES", value_delimiter = ',', default_value = "none")]
+    guards: Vec<String>,
+    /// Exit with 1 unless these faults are covered. If you supply your own locks, only they are checked. Faults that
+    /// are not listed here run only if --faults names them.
+    #[arg(long, value_name = "FAULTS", value_delimiter = ',')]
+    require: Vec<String>,
+    /// Also write the results to this file as a JUnit report.
+    #[arg(long, value_name = "FILE")]
+    junit: Option<PathBuf>,
+    /// Print the results as one JSON object.
+    #[arg(long, conflicts_with = "markdown")]
+    json: bool,
+    /// Print Markdown (the default).
+    #[arg(long)]
+    markdown: bool,
+    /// Write the run of each cell as a JSON file into this folder (default: `matrix` in the data folder).
+    #[arg(long, value_name = "FOLDER")]
+    record: Option<PathBuf>,
+    /// How many cells to run in parallel (default: four per core).
+    #[arg(long, value_name = "NUMBER")]
+    jobs: Option<NonZeroUsize>,
+    #[command(flatten)]
+    locks: LockOptions,
+    #[command(flatten)]
+    timing: Timing,
+    #[command(flatten)]
+    lab: LabConfig,
+}
+
+/// How many matrix cells run in parallel per core. A run mostly sleeps, so one core can handle several.
+const CELLS_PER_CORE: usize = 4;
+
+pub fn main(args: Args) -> ExitCode {
+    let (selection, lab) = (Selection::read(&args), args.lab.clone());
+    command::run(selection, lab, |selection, lab, cancel| measure(args, selection, lab, cancel))
+}
+
+/// The part of the matrix to measure.
+struct Selection {
+    strategies: Vec<StrategyName>,
+    faults: Vec<&'static Fault>,
+    guards: Vec<Option<Guard>>,
+    programs: Programs,
+    timing: Timing,
+}
+
+impl Selection {
+    fn read(args: &Args) -> Result<Selection, Vec<String>> {
+        let mut problems = Vec::new();
+        let programs = args.locks.programs().map_err(|error| vec![error])?;
+        let mut strategies: Vec<StrategyName> = args
+            .strategies
+            .iter()
+            .map(|name| match strategy::info(name).is_none() && programs.contains_key(name) {
+                true => format!("own/{name}").into(),
+                false => name.as_str().into(),
+            })
+            .collect();
+        if strategies.is_empty() {
+            strategies = strategy::ALL.iter().map(|info| info.name.into()).collect();
+        }
+        // Select every user-supplied lock, unless --strategies already names at least one.
+        if strategies.iter().all(|name| name.own().is_none()) {
+            strategies.extend(programs.keys().map(|name| format!("own/{name}").into()));
+        }
+        for lock in strategies.iter().filter_map(StrategyName::own).filter(|lock| !programs.contains_key(*lock)) {
+            problems.push(format!("--strategies: {}", engine::run::ActError::NoOwnLock(lock.to_owned())));
+        }
+        for name in &strategies {
+            if let Err(error) = strategy::find(name) {
+                problems.push(format!("--strategies: {error}"));
+            }
+        }
+        let mut faults: Vec<&Fault> = Vec::new();
+        let required = args.require.iter().map(|name| ("--require", name));
+        for (option, name) in args.faults.iter().map(|name| ("--faults", name)).chain(required) {
+            match faults::find(name) {
+                Some(_) if faults.iter().any(|fault| fault.name == name) => {}
+                Some(fault) => faults.push(fault),
+                None => {
+                    let names: Vec<_> = faults::ALL.iter().map(|fault| fault.name).collect();
+                    problems.push(format!("{option}: there is no fault {name:?}. Choose from {}", names.join(", ")));
+                }
+            }
+        }
+        if faults.is_empty() {
+            faults.extend(faults::ALL);
+        }
+        let mut guards = Vec::new();
+        for name in &args.guards {
+            match (name.as_str(), name.parse()) {
+                ("none", _) => guards.push(None),
+                ("all", _) => guards.extend([None].into_iter().chain(Guard::ALL.map(Some))),
+                (_, Ok(guard)) => guards.push(Some(guard)),
+                (_, Err(error)) => problems.push(format!("--guards: {error}")),
+            }
+        }
+        guards.sort();
+        guards.dedup();
+        if let Some(file) = args.junit.as_ref().filter(|_| problems.is_empty())
+            && let Err(error) = std::fs::write(file, "")
+        {
+            problems.push(format!("--junit {}: {error}; choose a writable file", file.display()));
+        }
+        if problems.is_empty() {
+            Ok(Selection { strategies, faults, guards, programs, timing: args.timing })
+        } else {
+            Err(problems)
+        }
+    }
+
+    /// Returns the selected cells in execution order. Cells that must run alone come last.
+    fn cells(&self, lab: &Lab) -> Vec<Cell> {
+        let mut cells = Vec::new();
+        for &guard in &self.guards {
+            for &fault in &self.faults {
+                cells.extend(self.strategies.iter().map(|name| Cell {
+                    fault,
+                    strategy: name.clone(),
+                    guard,
+                    own: own::find(lab, name),
+                    timing: self.timing,
+                }));
+            }
+        }
+        cells.sort_by_key(|cell| cell.fault.heavy);
+        cells
+    }
+}
+
+/// The URL prefix under which `aegis serve` shows the recorded runs in the default folder.
+pub fn recorded_url() -> String {
+    format!("http://localhost:{}/matrix/recorded/", std::env::var("AEGIS_PORT").as_deref().unwrap_or("3000"))
+}
+
+async fn measure(args: Args, selection: Selection, lab: Arc<Lab>, cancel: CancellationToken) -> u8 {
+    if let Err(status) = super::lock::load_or_close(&lab, &selection.programs, &cancel).await {
+        return status;
+    }
+    let cores = std::thread::available_parallelism().map_or(1, NonZeroUsize::get);
+    let jobs = args.jobs.map_or(cores * CELLS_PER_CORE, NonZeroUsize::get);
+    let cells = selection.cells(&lab);
+    let mut results = Results {
+        folder: args.record.clone().unwrap_or_else(|| default_folder(&lab)),
+        bar: progress(cells.len()),
+        status: EXIT_OK,
+        measured: Vec::new(),
+    };
+    let mut running = start(&lab, cells, jobs, &cancel);
+    {
+        let mut collect = pin!(async {
+            while let Some(joined) = running.join_next().await {
+                results.add(joined);
+            }
+        });
+        if cancel.run_until_cancelled(&mut collect).await.is_none() {
+            lab.finish_or_kill(collect).await;
+        }
+    }
+    lab.close().await;
+    results.bar.finish_and_clear();
+    let Results { mut status, mut measured, .. } = results;
+    let row = |fault: &Fault| faults::ALL.iter().position(|other| other.name == fault.name);
+    measured.sort_by_key(|measured| (measured.cell.guard, row(measured.cell.fault)));
+    let matrix = Matrix {
+        strategies: selection.strategies,
+        guards: selection.guards,
+        cells: measured,
+        own_locks: own::all(&lab),
+        required: args.require.iter().filter_map(|name| Some(faults::find(name)?.name)).collect(),
+        link: Some(
+            args.record
+                .as_ref()
+                .map_or_else(|| (recorded_url(), ""), |folder| (folder.join("").display().to_string(), ".json")),
+        ),
+    };
+    if matrix.cells.iter().any(|measured| matrix.misses_requirement(measured))
+        || matrix.rejected_locks().next().is_some()
+    {
+        status = status.max(EXIT_MISMATCH);
+    }
+    if let Some(file) = &args.junit
+        && let Err(error) = std::fs::write(file, super::junit::report(&matrix))
+    {
+        output::error(format_args!("{}: {error}", file.display()));
+        status = EXIT_INCONCLUSIVE;
+    }
+    if args.json {
+        output::line(matrix.json());
+    } else {
+        output::line(matrix.markdown().trim_end());
+        if matrix.cells.iter().any(|measured| !matrix.explanation(measured).is_empty()) {
+            output::line(match args.record {
+                Some(_) => "\nTo see a run, import its file on the lab's page /runs.",
+                None => "\nThe links in this report work while `aegis serve` runs with the same data folder.",
+            });
+        }
+        if let Some(summary) = summary(&matrix.cells) {
+            output::line(format_args!("\n{summary}"));
+        }
+    }
+    status
+}
+
+/// Counts the measured cells whose result was as expected. Returns `None` if no measured cell has an expected result.
+fn summary(cells: &[Measured]) -> Option<String> {
+    let compared = || cells.iter().filter(|measured| measured.figures.is_some() && measured.cell.expected().is_some());
+    let (total, good) = (compared().count(), compared().filter(|measured| status_of(measured) == EXIT_OK).count());
+    (total > 0).then(|| {
+        format!("{good} of {total} results were as expected. Cells without an expected result are not counted.")
+    })
+}
+
+/// Collects the results of the cells as they finish.
+struct Results {
+    folder: PathBuf,
+    bar: ProgressBar,
+    /// The highest exit code of all cells.
+    status: u8,
+    measured: Vec<Measured>,
+}
+
+impl Results {
+    fn add(&mut self, joined: Result<Result<Measured, CellError>, JoinError>) {
+        self.bar.inc(1);
+        let cell = match joined {
+            Ok(Ok(cell)) => cell,
+            Ok(Err(error)) => return self.failed(error),
+            Err(error) => return self.failed(format_args!("a cell was aborted: {error}")),
+        };
+        self.bar.set_message(format!("{} · {}", cell.cell.fault.title, cell.cell.strategy));
+        self.status = self.status.max(status_of(&cell));
+        if let Err(error) = record(&self.folder, &cell) {
+            let folder = self.folder.display().to_string();
+            self.failed(format_args!("{folder}: {error}"));
+        }
+        self.measured.push(Measured { run: None, longer_run: None, ..cell });
+    }
+
+    fn failed(&mut self, why: impl Display) {
+        self.bar.suspend(|| output::error(why));
+        self.status = EXIT_INCONCLUSIVE;
+    }
+}
+
+/// Spawns a task for each matrix cell. At most `jobs` cells run at the same time.
+fn start(
+    lab: &Arc<Lab>,
+    cells: Vec<Cell>,
+    jobs: usize,
+    cancel: &CancellationToken,
+) -> JoinSet<Result<Measured, CellError>> {
+    let permits = Arc::new(Semaphore::new(jobs));
+    let mut running = JoinSet::new();
+    for cell in cells {
+        let (lab, permits, cancel) = (lab.clone(), permits.clone(), cancel.clone());
+        let needed = u32::try_from(if cell.fault.heavy { jobs } else { 1 }).unwrap_or(u32::MAX);
+        running.spawn(async move {
+            // Acquiring cannot fail, because the semaphore is never closed.
+            let _permits = permits.acquire_many_owned(needed).await;
+            cell.measure(&lab, &cancel).await
+        });
+    }
+    running
+}
+
+fn progress(cells: usize) -> ProgressBar {
+    let bar = ProgressBar::new(cells as u64);
+    let style = ProgressStyle::with_template("{bar:30} {pos}/{len} cells, {elapsed} {wide_msg}");
+    bar.set_style(style.unwrap_or_else(|_| ProgressStyle::default_bar()));
+    bar.enable_steady_tick(Duration::from_millis(500));
+    bar
+}
+
+fn status_of(measured: &Measured) -> u8 {
+    if measured.differs() {
+        EXIT_MISMATCH
+    } else if measured.coverage == Coverage::Inconclusive {
+        EXIT_INCONCLUSIVE
+    } else {
+        EXIT_OK
+    }
+}
+
+/// Write the runs of a cell as files, replacing those of an earlier measurement.
+pub fn record(folder: &Path, measured: &Measured) -> std::io::Result<()> {
+    let name = measured.cell.file_stem();
+    for (run, file) in [(&measured.run, format!("{name}.json")), (&measured.longer_run, format!("{name}--beyond.json"))]
+    {
+        let Some((scenario, events)) = run else { continue };
+        std::fs::create_dir_all(folder)?;
+        std::fs::write(folder.join(file), Export::new(scenario.clone(), events.clone()).to_json()?)?;
+    }
+    Ok(())
+}

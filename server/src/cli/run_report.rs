@@ -1,0 +1,159 @@
+//! Renders the report of `aegis run` as text or JSON. A report shows the run's outcome and the judge's counts. For each
+//! expectation, it shows the observed value and the first event that violated the expectation.
+
+use std::collections::BTreeMap;
+use std::fmt::{self, Display, Write};
+use std::sync::Arc;
+
+use engine::run::runner::{Finished, Outcome};
+use locks::event::Event;
+use locks::judge::{Finding, Verdict};
+use locks::machine::Outcome as LockOutcome;
+use locks::setup::Gated;
+use scenario::{Checked, Scenario};
+use serde_json::{Value, json};
+
+/// The report of a run as text.
+pub fn text(file: &str, run: &Finished) -> String {
+    let mut text = String::new();
+    // Writing to a string cannot fail.
+    let _ = write_text(&mut text, file, run);
+    text
+}
+
+fn write_text(out: &mut String, file: &str, run: &Finished) -> fmt::Result {
+    let (word, why) = result(run);
+    writeln!(out, "{word}  {file}  {}{}", run.scenario.name, conditions(&run.scenario))?;
+    if let Some(why) = why {
+        writeln!(out, "    {why}")?;
+    }
+    if !run.events.is_empty() && run.scenario.homework.is_none() {
+        writeln!(out, "    {}", figures(&run.verdict))?;
+    }
+    for failure in engine::run::adapters::failures(&run.events) {
+        writeln!(out, "    {failure}")?;
+    }
+    for check in &run.checks {
+        let mark = if check.holds { "ok  " } else { "FAIL" };
+        writeln!(out, "    {mark} {}: wanted {}, observed {}", check.what, check.expected, check.observed)?;
+        if let Some(event) = breaking_event(run, check) {
+            writeln!(out, "         first broken by event {}", line(event))?;
+        }
+    }
+    Ok(())
+}
+
+/// Formats the strategy and guards for a report's heading, such as ` under pg-lease, guard none`. Returns an empty
+/// string for a homework run, which uses the learner's code instead of a strategy.
+pub fn conditions(scenario: &Scenario) -> String {
+    if scenario.homework.is_some() {
+        return String::new();
+    }
+    let strategies: Vec<String> = scenario.strategies().into_iter().map(ToString::to_string).collect();
+    let guards: Vec<String> = scenario.setup.guard.iter().map(ToString::to_string).collect();
+    let guards = if guards.is_empty() { "none".to_owned() } else { guards.join(" + ") };
+    format!(" under {}, guard {guards}", strategies.join(", then "))
+}
+
+/// The report of a run as one JSON object.
+pub fn json(file: &str, run: &Finished) -> Value {
+    let (_, why) = result(run);
+    json!({
+        "file": file,
+        "name": run.scenario.name,
+        "strategy": run.scenario.setup.strategy,
+        "guard": run.scenario.setup.guard,
+        "outcome": self::word(run).replace(' ', "_"),
+        "why": why,
+        "verdict": run.verdict,
+        "adapter_failures": engine::run::adapters::failures(&run.events),
+        "checks": run.checks.iter().map(|check| json!({
+            "what": check.what,
+            "wanted": check.expected,
+            "observed": check.observed,
+            "held": check.holds,
+            "broken_by": breaking_event(run, check),
+        })).collect::<Vec<_>>(),
+    })
+}
+
+/// The note printed for a run whose scenario has no expectations.
+const NO_EXPECTATIONS: &str =
+    "the scenario has no expectations, so this run proves nothing; add them under [expect] (see `aegis format`)";
+
+/// The note printed for a run whose scenario has neither expectations nor breakpoints that force the order of events.
+const NO_GATES: &str =
+    "the scenario has no expectations and does not force an order of events, so this run proves nothing";
+
+/// The maximum number of outcomes that a report lists for one replica. Above this, it shows only counts.
+const MAX_LISTED_OUTCOMES: usize = 8;
+
+/// The summary line for several runs: how many met their expectations, and which did not.
+pub fn sum(runs: usize, held: usize, others: &[String]) -> String {
+    let others = if others.is_empty() { String::new() } else { format!("; the others: {}", others.join(", ")) };
+    format!("{held} of {runs} runs held{others}")
+}
+
+/// The result of a run in one or two words, in lower case.
+pub fn word(run: &Finished) -> String {
+    result(run).0.trim_end().to_lowercase()
+}
+
+/// Returns the run's outcome as a fixed-width label, such as `FAILED`, and the reason if there is one.
+fn result(run: &Finished) -> (&'static str, Option<&str>) {
+    match &run.outcome {
+        Outcome::Held if !run.scenario.expects_something() => {
+            ("RAN         ", Some(if run.scenario.setup.gated == Gated::No { NO_GATES } else { NO_EXPECTATIONS }))
+        }
+        Outcome::Held => ("HELD        ", None),
+        Outcome::Failed => ("FAILED      ", None),
+        Outcome::BadScenario(why) => ("BAD SCENARIO", Some(why)),
+        Outcome::Inconclusive(why) | Outcome::NotApplicable(why) => ("INCONCLUSIVE", Some(why)),
+        Outcome::LabFailed(why) => ("LAB FAILED  ", Some(why)),
+        Outcome::Interrupted => ("INTERRUPTED ", None),
+    }
+}
+
+fn figures(verdict: &Verdict) -> impl Display {
+    let mut text = format!(
+        "overlaps {}, effects per slot {}, stale effects {}, foreign releases {}, missed slots {}",
+        counted(&verdict.overlaps),
+        verdict.most_effects(),
+        counted(&verdict.stale_effects),
+        counted(&verdict.foreign_releases),
+        verdict.missed_slots.len(),
+    );
+    for (replica, outcomes) in &verdict.outcomes {
+        let _ = write!(text, "; {replica} {}", outcomes_in_words(outcomes));
+    }
+    text
+}
+
+/// Lists the outcomes of a replica's attempts. A long list is summarized as one count per outcome.
+fn outcomes_in_words(outcomes: &[LockOutcome]) -> String {
+    if outcomes.len() <= MAX_LISTED_OUTCOMES {
+        return outcomes.iter().map(|outcome| outcome.name()).collect::<Vec<_>>().join(", ");
+    }
+    let mut counts = BTreeMap::new();
+    outcomes.iter().for_each(|outcome| *counts.entry(outcome.name()).or_insert(0) += 1);
+    counts.iter().map(|(name, count)| format!("{count} {name}")).collect::<Vec<_>>().join(", ")
+}
+
+fn counted(findings: &[Finding]) -> String {
+    let certain = findings.iter().filter(|finding| finding.certain).count();
+    match findings.len() - certain {
+        0 => certain.to_string(),
+        undecided => format!("{certain} (and {undecided} undecided)"),
+    }
+}
+
+fn breaking_event<'a>(run: &'a Finished, check: &Checked) -> Option<&'a Arc<Event>> {
+    let seq = check.first_event?;
+    run.events.iter().find(|event| event.seq == seq)
+}
+
+/// Formats an event as one line: sequence number, source and JSON content.
+fn line(event: &Event) -> String {
+    let what = serde_json::to_string(&event.kind).unwrap_or_default();
+    format!("{} ({}): {what}", event.seq, event.source)
+}

@@ -1,0 +1,228 @@
+//! `aegis serve`: opens the lab and serves its pages until a signal arrives. Then it closes event streams, live
+//! sessions and stores in this order. The shutdown takes at most 30 seconds, even if the process supervisor hangs, and
+//! leaves no process behind.
+
+use std::io;
+use std::net::{IpAddr, SocketAddr};
+use std::path::PathBuf;
+use std::process::ExitCode;
+use std::sync::Arc;
+use std::time::Duration;
+
+use clap::Args as ClapArgs;
+use engine::error::LabError;
+use engine::lab::{Lab, LabConfig};
+use engine::output;
+use locks::setup::Setup;
+use tokio::net::TcpListener;
+use tokio_util::sync::CancellationToken;
+
+use crate::cli::schedule::file::CatalogFile;
+use crate::control::Control;
+use crate::control::archive::RunStore;
+use crate::http::listen;
+use crate::http::problem::Causes;
+use crate::http::{App, homework, metrics, origin, router, sse};
+use crate::live::{Limits, Sessions};
+use crate::matrix::board::Board;
+use crate::matrix::queue::MatrixQueue;
+use crate::shutdown::Shutdown;
+use crate::site::Site;
+use crate::tutor::Tutor;
+
+/// How long open requests may continue after the shutdown has begun.
+const DRAIN_LIMIT: Duration = Duration::from_secs(5);
+
+/// How long the whole shutdown may take.
+const SHUTDOWN_LIMIT: Duration = Duration::from_secs(30);
+
+#[derive(Clone, Debug, ClapArgs)]
+pub struct Args {
+    /// Address to listen on. With an address other than loopback, other machines can use your lab.
+    #[arg(long, value_name = "ADDRESS", env = "AEGIS_HOST", default_value = "127.0.0.1")]
+    pub host: IpAddr,
+    /// Port to listen on; 0 chooses a free one.
+    #[arg(long, env = "AEGIS_PORT", default_value_t = 3000)]
+    pub port: u16,
+    /// Further host names that the lab accepts, separated by commas.
+    #[arg(long, value_name = "NAMES", env = "AEGIS_ALLOWED_HOSTS", value_delimiter = ',', value_parser = origin::host_name)]
+    pub allowed_hosts: Vec<String>,
+    /// How many visitors may run a lab at the same time; the others wait in a queue (default: depends on cores and
+    /// memory).
+    #[arg(long, value_name = "N", env = "AEGIS_LABS", value_parser = clap::value_parser!(u16).range(1..))]
+    pub labs: Option<u16>,
+    /// Start each lab with the schedules in this catalog file (create one with `aegis schedule`).
+    #[arg(long, value_name = "FILE")]
+    pub catalog: Option<PathBuf>,
+    /// Folder with the built files that the browser loads.
+    #[arg(long, env = "AEGIS_SITE", hide = true)]
+    pub site_root: Option<PathBuf>,
+    #[command(flatten)]
+    pub locks: crate::cli::lock_options::LockOptions,
+    #[command(flatten)]
+    pub lab: LabConfig,
+}
+
+#[derive(Debug, thiserror::Error)]
+enum ServeError {
+    #[error(
+        "port {port} on {host} is already in use. Stop the program that uses it, or choose another port with --port"
+    )]
+    PortInUse { host: IpAddr, port: u16 },
+    #[error("cannot listen on {host}:{port}")]
+    Listen {
+        host: IpAddr,
+        port: u16,
+        #[source]
+        cause: io::Error,
+    },
+    #[error("the server failed")]
+    Io(#[from] io::Error),
+    #[error(transparent)]
+    Lab(#[from] LabError),
+    #[error("{0}")]
+    Options(String),
+    #[error(transparent)]
+    OwnLock(#[from] engine::own::OwnError),
+}
+
+pub fn main(args: Args) -> ExitCode {
+    let runtime = match tokio::runtime::Builder::new_multi_thread().enable_all().build() {
+        Ok(runtime) => runtime,
+        Err(error) => {
+            output::error(format_args!("cannot start threads: {error}"));
+            return ExitCode::FAILURE;
+        }
+    };
+    let shutdown = CancellationToken::new();
+    let served = shut_down_on_signal(shutdown.clone())
+        .map_err(ServeError::Io)
+        .and_then(|()| runtime.block_on(serve(args, shutdown)));
+    match served {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(error) => {
+            output::error(Causes(&error));
+            ExitCode::FAILURE
+        }
+    }
+}
+
+async fn serve(args: Args, shutdown: CancellationToken) -> Result<(), ServeError> {
+    // Bind first, so that a busy port is reported before any store starts.
+    let listener = bind(args.host, args.port).await?;
+    let address = listener.local_addr()?;
+    let names = origin::AllowedHosts::new(args.host, &args.allowed_hosts);
+
+    let programs = args.locks.programs().map_err(ServeError::Options)?;
+    let catalog = args.catalog.as_deref().map(CatalogFile::open).transpose().map_err(ServeError::Options)?;
+    let setup = Setup { schedules: catalog.map(|file| file.schedules).unwrap_or_default(), ..Setup::live() };
+    let mut limits = Limits::default();
+    limits.sessions = args.labs.map_or(limits.sessions, usize::from);
+
+    // This goes to standard error, because scripts read the address from the first line of standard output.
+    output::error("setting up the stores; the first start takes a few seconds ...");
+    let lab = Lab::open(args.lab).await?;
+    if let Err(error) = engine::own::load_all(&lab, &programs).await {
+        lab.close().await;
+        return Err(error.into());
+    }
+    let sessions = |run_store| Sessions::starting_with(lab.clone(), run_store, limits, setup);
+    let served =
+        serve_lab(&lab, listener, address, &shutdown, Site::find(args.site_root.as_deref()), names, sessions).await;
+    lab.close().await;
+    served
+}
+
+/// Serves HTTP requests until shutdown, then saves all live sessions. The caller must close the lab.
+async fn serve_lab(
+    lab: &Arc<Lab>,
+    listener: TcpListener,
+    address: SocketAddr,
+    shutdown: &CancellationToken,
+    site: Site,
+    names: origin::AllowedHosts,
+    sessions: impl FnOnce(RunStore) -> Sessions,
+) -> Result<(), ServeError> {
+    // Start the control plane's database now, so that the first request does not wait for it. This also makes a second
+    // `aegis serve` on the same data folder fail immediately.
+    Control::of(&lab).await?;
+    let run_store = RunStore::new(lab.clone());
+    let sessions = Arc::new(sessions(run_store.clone()));
+    sessions.recover().await;
+    let matrix_queue = Arc::new(MatrixQueue::new(lab.clone(), run_store.clone()));
+    let board = Arc::new(Board::new(lab.clone(), run_store.clone(), sessions.clone(), matrix_queue.clone()));
+    let tutor = Tutor::new(lab.clone(), run_store.clone(), sessions.clone());
+    if let Some(problem) = site.problem() {
+        output::error(problem);
+    }
+    let app = App {
+        names: Arc::new(names),
+        lab: lab.clone(),
+        sessions: sessions.clone(),
+        run_store,
+        matrix_queue: matrix_queue.clone(),
+        board,
+        tutor: tutor.clone(),
+        homework: Arc::new(homework::Submissions::new(lab.clone())),
+        site: site.open(lab.new_folder())?,
+        shutdown: shutdown.clone(),
+        metrics: Arc::new(metrics::Metrics::new()),
+        streams: sse::Streams::default(),
+    };
+    output::line(format_args!("Aegis is at {}", url(address)));
+    if address.ip().is_unspecified() {
+        for own in origin::listening_on(address.ip()) {
+            output::line(format_args!("Other machines can open http://{}:{}", origin::in_url(own), address.port()));
+        }
+    }
+
+    let ended = async {
+        shutdown.cancelled().await;
+        tokio::time::sleep(DRAIN_LIMIT).await;
+        tracing::warn!("requests were still open after {DRAIN_LIMIT:?}");
+    };
+    tokio::select! {
+        () = listen::serve(listener, router(app), shutdown) => {}
+        () = lab.warden_died() => return Err(LabError::WardenGone.into()),
+        () = ended => {}
+    }
+    lab.finish_or_kill(async {
+        tokio::join!(sessions.close_all(), matrix_queue.close(), tutor.close());
+    })
+    .await;
+    Ok(())
+}
+
+async fn bind(host: IpAddr, port: u16) -> Result<TcpListener, ServeError> {
+    TcpListener::bind((host, port)).await.map_err(|cause| match cause.kind() {
+        io::ErrorKind::AddrInUse => ServeError::PortInUse { host, port },
+        _ => ServeError::Listen { host, port, cause },
+    })
+}
+
+/// The URL to open in a browser.
+fn url(address: SocketAddr) -> String {
+    let ip = address.ip();
+    if ip.is_loopback() || ip.is_unspecified() {
+        format!("http://localhost:{}", address.port())
+    } else {
+        format!("http://{address}")
+    }
+}
+
+/// Cancels `shutdown` on the first signal. Exits on a second signal or after `SHUTDOWN_LIMIT`, leaving the clean-up to
+/// the process supervisor. Signals are handled on a dedicated thread, so they work even if all other threads are busy.
+fn shut_down_on_signal(shutdown: CancellationToken) -> io::Result<()> {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+    let mut signals = runtime.block_on(async { Shutdown::listen() })?;
+    let wait = async move {
+        signals.requested().await;
+        output::line("Stopping ...");
+        shutdown.cancel();
+        if tokio::time::timeout(SHUTDOWN_LIMIT, signals.forced()).await.is_err() {
+            output::error("the shutdown took too long; stopping at once");
+        }
+        std::process::exit(130);
+    };
+    std::thread::Builder::new().name("signals".to_owned()).spawn(move || runtime.block_on(wait)).map(drop)
+}

@@ -1,0 +1,290 @@
+//! Stores finished runs in the control plane's database: the log, a scenario that replays the run, and the verdict.
+//! Logs never change. Verdicts from an older version of the log checker are recomputed. Learners can delete their own
+//! runs.
+//!
+//! Recently read logs stay in memory, because a page loads the log that it shows in many small requests.
+
+use std::collections::VecDeque;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration as Time;
+
+use app::run::data::{RunLine, RunMetrics};
+use app::run::stage::setup_period;
+use chrono::{DateTime, Duration, Utc};
+use engine::error::LabError;
+use engine::lab::Lab;
+use engine::run::export::judged;
+use engine::run::log::{Log, RunId};
+use engine::run::{journal, script};
+use locks::event::{EndReason, Event, Kind};
+use locks::judge::{self, Judge, Verdict};
+use locks::setup::Setup;
+use tokio::time::timeout;
+
+use crate::control::Control;
+use crate::control::runs::StoredRun;
+
+/// How many of a learner's runs are listed per category (the first part of a run's tag, such as `homework`).
+const MAX_LISTED: u32 = 200;
+
+/// The capacity of the log cache, in events. The most recently read log is never evicted.
+const MAX_CACHED_EVENTS: u64 = 100_000;
+
+/// How long [`RunStore::list`] waits for outdated verdicts to be recomputed. The rest finish in the background.
+const JUDGING_LIMIT: Time = Time::from_secs(2);
+
+#[derive(Clone)]
+pub struct RunStore {
+    lab: Arc<Lab>,
+    cache: Arc<Mutex<LogCache>>,
+    /// Held while outdated verdicts are recomputed, so that concurrent requests do not check the same log twice.
+    judging: Arc<tokio::sync::Mutex<()>>,
+}
+
+/// A cache of recently read event logs.
+#[derive(Default)]
+struct LogCache {
+    /// The cached logs, with the newest entry at the back.
+    logs: VecDeque<(RunId, Arc<Log>)>,
+    /// Counts run deletions. If the count changes while a log is loading, that log is not cached, because its run may
+    /// have been deleted.
+    deleted: u64,
+}
+
+impl LogCache {
+    fn insert(&mut self, id: &str, log: &Arc<Log>) {
+        self.logs.retain(|(other, _)| other != id);
+        self.logs.push_back((id.to_owned(), log.clone()));
+        while self.logs.len() > 1 && self.logs.iter().map(|(_, log)| log.newest()).sum::<u64>() > MAX_CACHED_EVENTS {
+            self.logs.pop_front();
+        }
+    }
+
+    fn remove(&mut self, id: &str) {
+        self.logs.retain(|(other, _)| other != id);
+        self.deleted += 1;
+    }
+}
+
+/// Why a stored run cannot be read or written.
+#[derive(Debug, thiserror::Error)]
+pub enum RunStoreError {
+    #[error("there is no such run")]
+    NotFound,
+    #[error("the stored run cannot be read: {0}")]
+    Broken(String),
+    #[error("the run cannot be stored: {0}")]
+    Unstorable(String),
+    /// The database of the control plane failed.
+    #[error(transparent)]
+    Lab(#[from] LabError),
+}
+
+impl RunStore {
+    pub fn new(lab: Arc<Lab>) -> RunStore {
+        RunStore { lab, cache: Arc::default(), judging: Arc::default() }
+    }
+
+    /// A poisoned mutex is safe to use here, because a panic cannot leave an entry half written.
+    fn cache(&self) -> MutexGuard<'_, LogCache> {
+        self.cache.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Checks that the control plane's database replies within a timeout.
+    pub async fn ping(&self) -> Result<(), RunStoreError> {
+        Ok(Control::of(&self.lab).await?.ping().await?)
+    }
+
+    /// Stores a run that has ended and returns its id. Storing it again changes nothing.
+    pub async fn save(&self, owner: Option<&str>, events: &[Arc<Event>]) -> Result<RunId, RunStoreError> {
+        let unstorable = |what: &str| RunStoreError::Unstorable(what.to_owned());
+        let run = to_row(owner, events).ok_or_else(|| {
+            unstorable("a run's log must start with the event `began` and finish with the event `ended`")
+        })?;
+        let log = journal::to_json_lines(events).map_err(|error| unstorable(&error.to_string()))?;
+        let log = String::from_utf8(log).map_err(|error| unstorable(&error.to_string()))?;
+        let control = Control::of(&self.lab).await?;
+        if let Some(owner) = owner {
+            control.touch_learner(owner).await?;
+        }
+        control.save_run(&run, &log).await?;
+        Ok(run.id)
+    }
+
+    /// Loads the event log of a stored run, from the cache if possible.
+    pub async fn log(&self, id: &str) -> Result<Arc<Log>, RunStoreError> {
+        check_id(id)?;
+        let deleted = {
+            let cache = self.cache();
+            if let Some((_, log)) = cache.logs.iter().find(|(other, _)| other == id) {
+                return Ok(log.clone());
+            }
+            cache.deleted
+        };
+        let text = Control::of(&self.lab).await?.load_log(id).await?.ok_or(RunStoreError::NotFound)?;
+        let events: Result<Vec<Event>, _> = text.lines().map(serde_json::from_str).collect();
+        let log = Arc::new(Log::from_events(events.map_err(|error| RunStoreError::Broken(error.to_string()))?));
+        let mut cache = self.cache();
+        if cache.deleted == deleted {
+            cache.insert(id, &log);
+        }
+        Ok(log)
+    }
+
+    /// Deletes a run of this learner.
+    pub async fn delete(&self, owner: &str, id: &str) -> Result<(), RunStoreError> {
+        match Control::of(&self.lab).await?.delete_run(owner, id).await? {
+            true => {
+                self.cache().remove(id);
+                Ok(())
+            }
+            false => Err(RunStoreError::NotFound),
+        }
+    }
+
+    /// Lists the learner's runs, newest first. Outdated verdicts are recomputed beforehand. If that takes too long, the
+    /// remaining outdated runs are listed without their violation counts.
+    pub async fn list(&self, owner: &str) -> Result<Vec<RunLine>, RunStoreError> {
+        let control = Control::of(&self.lab).await?;
+        let mut runs = control.list_runs(owner, MAX_LISTED).await?;
+        if runs.iter().any(is_outdated) {
+            let (run_store, whose) = (self.clone(), owner.to_owned());
+            let judging = tokio::spawn(async move {
+                if let Err(error) = run_store.judge_again(&whose).await {
+                    tracing::warn!(%error, "could not recompute the verdicts of stored runs");
+                }
+            });
+            // If this wait times out, the task keeps running, because dropping its handle does not stop it.
+            _ = timeout(JUDGING_LIMIT, judging).await;
+            runs = control.list_runs(owner, MAX_LISTED).await?;
+        }
+        let mut names = control.run_names(&runs.iter().map(|run| run.id.as_str()).collect::<Vec<_>>()).await?;
+        runs.into_iter()
+            .map(|run| to_run_line(StoredRun { title: names.remove(&run.id).unwrap_or(run.title), ..run }))
+            .collect()
+    }
+
+    /// Returns all events of a live or stored log. If the run was renamed, the `began` event gets the new name as
+    /// title.
+    pub async fn named_events(&self, id: &str, log: &Log) -> Result<Vec<Arc<Event>>, RunStoreError> {
+        let name = Control::of(&self.lab).await?.run_names(&[id]).await?.remove(id);
+        let mut events = log.after(0);
+        if let Some((name, first)) = name.zip(events.first_mut())
+            && let Kind::Began { title, .. } = &mut Arc::make_mut(first).kind
+        {
+            *title = name;
+        }
+        Ok(events)
+    }
+
+    /// Names a live or stored run. The caller must check who owns the run.
+    pub async fn rename(&self, id: &str, name: &str) -> Result<(), RunStoreError> {
+        Ok(Control::of(&self.lab).await?.name_run(id, name).await?)
+    }
+
+    pub async fn owner(&self, id: &str) -> Result<Option<String>, RunStoreError> {
+        check_id(id)?;
+        Ok(Control::of(&self.lab).await?.load_run(id).await?.and_then(|run| run.owner))
+    }
+
+    /// Recomputes the verdict of each of the learner's runs if an older version of the log checker computed it.
+    async fn judge_again(&self, owner: &str) -> Result<(), RunStoreError> {
+        let _alone = self.judging.lock().await;
+        let control = Control::of(&self.lab).await?;
+        for id in control.outdated_runs(owner, judge::VERSION).await? {
+            // The run may have been deleted in the meantime.
+            let Some(log) = control.load_log(&id).await? else { continue };
+            let judged = tokio::task::spawn_blocking(move || verdict_of(&log)).await;
+            let verdict = judged.map_err(|error| RunStoreError::Broken(error.to_string()))?;
+            if let Err(error) = &verdict {
+                tracing::warn!(%id, %error, "a stored run keeps its old verdict, because its log cannot be read");
+            }
+            control.judge_run(&id, verdict.ok().as_ref(), judge::VERSION).await?;
+        }
+        Ok(())
+    }
+}
+
+fn check_id(id: &str) -> Result<(), RunStoreError> {
+    let is_valid = id.len() == 32 && id.bytes().all(|byte| byte.is_ascii_hexdigit());
+    if is_valid { Ok(()) } else { Err(RunStoreError::NotFound) }
+}
+
+/// Was the verdict computed by an earlier version of the log checker?
+fn is_outdated(run: &StoredRun) -> bool {
+    run.judge < judge::VERSION
+}
+
+/// Checks a stored log, which has one event per line, and returns the verdict as JSON.
+fn verdict_of(log: &str) -> Result<serde_json::Value, serde_json::Error> {
+    let mut judge = Judge::default();
+    for line in log.lines() {
+        judge.push(&serde_json::from_str(line)?);
+    }
+    serde_json::to_value(judge.verdict())
+}
+
+/// The database row of a run. `None` if the log is incomplete.
+fn to_row(owner: Option<&str>, events: &[Arc<Event>]) -> Option<StoredRun> {
+    let (first, last) = (events.first()?, events.last()?);
+    let Kind::Began { run, name, title, tag, script, wall_ms, setup, .. } = &first.kind else { return None };
+    let Kind::Ended { why } = &last.kind else { return None };
+    let started_at: DateTime<Utc> = DateTime::from_timestamp_millis(*wall_ms)?;
+    let took_us = i64::try_from(last.at_us.saturating_sub(first.at_us)).ok()?;
+    let setup = setup_at_end(setup, events);
+    Some(StoredRun {
+        id: run.clone(),
+        owner: owner.map(str::to_owned),
+        name: name.clone(),
+        title: title.clone(),
+        tag: tag.clone(),
+        script: script.clone(),
+        strategy: setup_period::listed(&setup_period::setup_periods(events.iter().map(|event| &**event))),
+        started_at,
+        ended_at: started_at + Duration::microseconds(took_us),
+        reason: reason(*why)?,
+        verdict: serde_json::to_value(judged(events)).ok()?,
+        judge: judge::VERSION,
+        setup: serde_json::to_value(setup).ok()?,
+        events: i64::try_from(events.len()).ok()?,
+        scenario: script::of_log(events).to_toml(),
+    })
+}
+
+/// Converts a database row into an entry of the run list.
+fn to_run_line(run: StoredRun) -> Result<RunLine, RunStoreError> {
+    let judged = !is_outdated(&run);
+    let broken = |error: serde_json::Error| RunStoreError::Broken(error.to_string());
+    let verdict: Verdict = serde_json::from_value(run.verdict).map_err(broken)?;
+    let of_homework = run.tag.as_ref().is_some_and(|tag| tag.starts_with("homework/"));
+    // Omit the counts for a homework run in which no lock attempt finished. It has no critical sections to count.
+    let counted = (judged && (!of_homework || !verdict.outcomes.is_empty())).then(|| RunMetrics {
+        overlaps: verdict.overlaps.iter().filter(|finding| finding.certain).count() as u32,
+        effects_per_slot: verdict.most_effects(),
+    });
+    Ok(RunLine {
+        id: run.id,
+        name: run.name,
+        tag: run.tag,
+        title: run.title,
+        strategy: run.strategy,
+        began_ms: run.started_at.timestamp_millis(),
+        events: run.events.unsigned_abs(),
+        ended: Some(serde_json::from_value(run.reason.into()).map_err(broken)?),
+        counted,
+        judged,
+    })
+}
+
+fn setup_at_end(begun: &Setup, events: &[Arc<Event>]) -> Setup {
+    let changed = events.iter().rev().find_map(|event| match &event.kind {
+        Kind::Set { setup, .. } => Some((**setup).clone()),
+        _ => None,
+    });
+    changed.unwrap_or_else(|| begun.clone())
+}
+
+/// Returns the serialized name of an [`EndReason`], as used in the event log.
+fn reason(why: EndReason) -> Option<String> {
+    serde_json::to_value(why).ok()?.as_str().map(str::to_owned)
+}

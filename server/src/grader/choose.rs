@@ -1,0 +1,255 @@
+//! Grades exercise `choose`, in which the learner picks a lock set-up for each use case ("story"). Runs the story's
+//! scenarios with that set-up, and checks the verdicts against the story's requirements. A set-up that needs an
+//! unavailable store fails without a run.
+
+use std::sync::Arc;
+
+use course::homework::choose::choices::{Choice, read};
+use course::homework::choose::stories::{STORIES, Story};
+use course::homework::{Failure, Graded, Mistake};
+use engine::lab::Lab;
+use engine::run::runner::{Finished, Outcome, run};
+use locks::event::{Event, Kind};
+use locks::ids::Endpoint;
+use locks::strategy;
+use scenario::{Problem, Scenario};
+use tokio::sync::Semaphore;
+
+use super::Progress;
+
+const MISSED: &str = "missed";
+
+/// The number of scenarios of one submission that run at the same time.
+const CONCURRENT_RUNS: usize = 3;
+
+/// A requirement that the learner's chosen lock set-up failed to meet.
+struct Violation {
+    /// A short identifier for the kind of failure. These identifiers must stay stable.
+    reason: &'static str,
+    /// An explanation for the learner.
+    why: &'static str,
+    expected: String,
+    observed: String,
+    /// The sequence number of the event that shows the violation, or 0 if no scenario was run.
+    at: u64,
+}
+
+/// Tests the learner's lock set-up for every use case in `STORIES`, and reports the first failure.
+pub(super) async fn grade(lab: &Lab, text: &str, progress: &Progress) -> Graded {
+    let choices = match read(text) {
+        Ok(choices) => choices,
+        Err(mistake) => return Graded::YourError(mistake),
+    };
+    progress.set_total(STORIES.len());
+    let permits = Semaphore::new(CONCURRENT_RUNS);
+    let stories = STORIES.iter().zip(&choices).enumerate().map(|(index, (story, choice))| {
+        let (permits, number) = (&permits, index + 1);
+        async move {
+            let played = Box::pin(play_story(lab, permits, number, story, choice));
+            progress.track(&number.to_string(), story.title, played).await
+        }
+    });
+    let mut played = 0;
+    for result in futures_util::future::join_all(stories).await {
+        match result {
+            Ok(scenarios) => played += scenarios,
+            Err(graded) => return *graded,
+        }
+    }
+    let details = choices.iter().zip(1..).map(|(choice, n)| format!("{n}: {}", choice.words()));
+    Graded::Passed { schedules: played, score: None, details: Some(details.collect::<Vec<_>>().join("; ")) }
+}
+
+/// Runs the scenarios of one use case and returns how many ran. An `Err` holds the grading result for the whole
+/// submission.
+async fn play_story(
+    lab: &Lab,
+    permits: &Semaphore,
+    number: usize,
+    story: &Story,
+    choice: &Choice,
+) -> Result<u32, Box<Graded>> {
+    if let Some(violation) = missing_store(story, choice) {
+        return Err(failed(number, story, choice, String::new(), violation, &[]));
+    }
+    for file in story.scenarios {
+        let scenario = with_choice(file, choice).map_err(|why| Box::new(Graded::LabFailed { why }))?;
+        // Acquiring cannot fail, because the semaphore is never closed.
+        let _permit = permits.acquire().await;
+        let play = || Box::pin(run(lab, &scenario, Some(format!("homework/choose/{number}"))));
+        let mut finished = play().await;
+        // A stalled machine can make a good lock look stuck, so confirm the result with a second run.
+        let is_missed = broken_limit(story, &finished).is_some_and(|violation| violation.reason == MISSED);
+        if is_missed || matches!(finished.outcome, Outcome::Inconclusive(_)) {
+            finished = play().await;
+        }
+        match &finished.outcome {
+            Outcome::Held | Outcome::Failed => {}
+            Outcome::Inconclusive(what) | Outcome::NotApplicable(what) => {
+                let violation = Violation {
+                    reason: "nobody came",
+                    why: "The scenario could not continue, because a replica never reached an expected state.",
+                    expected: "The scenario runs to its end.".to_owned(),
+                    observed: format!("{what}."),
+                    at: last_event(&finished.events),
+                };
+                return Err(failed(number, story, choice, scenario.to_toml(), violation, &finished.events));
+            }
+            Outcome::BadScenario(message) => {
+                let message = format!("story {number}: {message}");
+                return Err(Box::new(Graded::YourError(Mistake { message, ..Mistake::default() })));
+            }
+            Outcome::LabFailed(why) => return Err(Box::new(Graded::LabFailed { why: why.clone() })),
+            Outcome::Interrupted => {
+                return Err(Box::new(Graded::LabFailed { why: "the lab was stopped".to_owned() }));
+            }
+        }
+        if let Some(violation) = broken_limit(story, &finished) {
+            return Err(failed(number, story, choice, scenario.to_toml(), violation, &finished.events));
+        }
+    }
+    Ok(u32::try_from(story.scenarios.len()).unwrap_or(u32::MAX))
+}
+
+/// Parses a scenario file and applies the learner's strategy, guard, lease and renewal setting.
+fn with_choice(file: &str, choice: &Choice) -> Result<Scenario, String> {
+    let mut scenario = Scenario::parse(file).map_err(|problems| Problem::render_all(&problems, "the scenario"))?;
+    scenario.setup.strategy = choice.strategy.clone();
+    scenario.setup.guard = choice.guard.into_iter().collect();
+    scenario.setup.lease_ms = choice.lease_ms;
+    scenario.setup.renew = choice.renew;
+    Ok(scenario)
+}
+
+/// Returns a violation if the learner's set-up needs a store that is unavailable in this use case.
+fn missing_store(story: &Story, choice: &Choice) -> Option<Violation> {
+    let info = strategy::info(&choice.strategy.strategy)?;
+    let violation = |why, expected: &str, observed: String| {
+        Some(Violation { reason: "not there", why, expected: expected.to_owned(), observed, at: 0 })
+    };
+    let uses = |postgres: bool| info.uses.iter().any(|endpoint| (*endpoint == Endpoint::Postgres) == postgres);
+    if !story.has_postgres && uses(true) {
+        let observed = format!("`{}` keeps its lock in Postgres.", info.name);
+        return violation("This story's system has no Postgres.", "A lock in Redis.", observed);
+    }
+    if let Some(guard) = choice.guard.filter(|guard| !story.has_postgres && guard.needs_epoch()) {
+        let observed = format!("Guard `{guard}` needs epochs (fencing tokens), which only Postgres generates.");
+        return violation(
+            "This story's system has no Postgres.",
+            "A guard that works without epochs, or no guard.",
+            observed,
+        );
+    }
+    if !story.has_redis && uses(false) {
+        let observed = format!("`{}` keeps its lock in Redis.", info.name);
+        return violation("This story's system has no Redis.", "A lock in Postgres.", observed);
+    }
+    None
+}
+
+/// Returns the first requirement of the use case that the run violated.
+fn broken_limit(story: &Story, finished: &Finished) -> Option<Violation> {
+    let Finished { verdict, events, .. } = finished;
+    let end = last_event(events);
+    let violation = |reason, why, expected: &str, observed: String, at| {
+        Some(Violation { reason, why, expected: expected.to_owned(), observed, at })
+    };
+    if story.forbids_overlaps
+        && let Some(overlap) = verdict.overlaps.iter().find(|found| found.certain)
+    {
+        let at = overlap.events.last().copied().unwrap_or(end);
+        let why = "Two replicas were in their critical sections at the same time.";
+        return violation("overlap", why, "Critical sections do not overlap.", overlap.text.clone(), at);
+    }
+    if story.forbids_duplicates
+        && let Some(stale) = verdict.stale_effects.iter().find(|found| found.certain)
+    {
+        let at = stale.events.last().copied().unwrap_or(end);
+        let why = "A stale effect was accepted.";
+        return violation("stale effect", why, "No stale effect is accepted.", stale.text.clone(), at);
+    }
+    if story.forbids_duplicates && verdict.most_effects() > 1 {
+        let observed = format!("{} accepted effects of one slot.", verdict.most_effects());
+        let why = "The job took effect more than once for the same slot.";
+        return violation("two effects", why, "The job takes effect once per slot.", observed, end);
+    }
+    if story.needs_concurrent_slots && !verdict.missed_slots.is_empty() {
+        let expected = "Three replicas work in parallel and finish all 60 slots within 2 s.";
+        let observed = "B could not start the next slot while A was working. Without parallelism, \
+            60 slots of 50 ms take at \
+             least 3 s.";
+        return violation(
+            "too slow",
+            "Your lock lets only one job run at a time, but the jobs must run in parallel.",
+            expected,
+            observed.to_owned(),
+            end,
+        );
+    }
+    if story.needs_every_slot && !verdict.missed_slots.is_empty() {
+        let observed = "The job never took effect for one of the slots.".to_owned();
+        return violation(MISSED, "A slot was missed.", "The job takes effect for every slot.", observed, end);
+    }
+    if let Some(max_ms) = story.max_takeover_ms {
+        let limit = format!("Another replica gets the lock within {max_ms} ms.");
+        for takeover in &verdict.takeover_ms {
+            let observed = match takeover {
+                Some(ms) if *ms <= max_ms => continue,
+                Some(ms) => format!("The takeover took {ms} ms."),
+                None => "Replica B waited for the lock, but never got it.".to_owned(),
+            };
+            return violation("takeover", "The takeover took too long.", &limit, observed, end);
+        }
+    }
+    if let Some(max) = story.max_redis_commands {
+        let count = redis_commands(events);
+        if count > max {
+            let limit = format!("At most {max} commands to Redis per slot.");
+            let observed = format!("A sent {count} commands for its slot.");
+            return violation("load", "The lock needs too many commands.", &limit, observed, end);
+        }
+    }
+    None
+}
+
+/// Counts the commands that replica A sent to Redis for a complete attempt. Returns 0 if a fault kept A from releasing
+/// the lock.
+fn redis_commands(events: &[Arc<Event>]) -> usize {
+    let sent = |event: &Arc<Event>| match &event.kind {
+        Kind::Sent { attempt: Some(attempt), command, .. }
+            if attempt.replica == "A" && command.to != Endpoint::Postgres =>
+        {
+            Some(command.name.clone())
+        }
+        _ => None,
+    };
+    let sent: Vec<String> = events.iter().filter_map(sent).collect();
+    if sent.iter().any(|name| name == "release") { sent.len() } else { 0 }
+}
+
+fn last_event(events: &[Arc<Event>]) -> u64 {
+    events.last().map_or(0, |event| event.seq)
+}
+
+fn failed(
+    number: usize,
+    story: &Story,
+    choice: &Choice,
+    steps: String,
+    violation: Violation,
+    events: &[Arc<Event>],
+) -> Box<Graded> {
+    let Violation { reason, why, expected, observed, at } = violation;
+    Box::new(Graded::Failed(Box::new(Failure {
+        schedule: number.to_string(),
+        title: format!("{}, with {}", story.title, choice.words()),
+        reason: reason.to_owned(),
+        why: why.to_owned(),
+        expected,
+        observed,
+        steps,
+        evidence: events.iter().map(|event| (**event).clone()).collect(),
+        at,
+        run: None,
+    })))
+}

@@ -1,0 +1,231 @@
+//! Records a homework test schedule as an ordinary event log, so that a failure can be stored, opened and replayed like
+//! a run. The log contains only what the grader itself sent, received and read.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use course::homework::Exercise;
+use course::homework::schedule::{ExerciseSettings, Schedule};
+use engine::clock;
+use engine::run::log::{RunId, new_run_id};
+use engine::run::runner::script_hash;
+use locks::action::Action;
+use locks::event::{
+    Blame, EndReason, Event, Kind, Param, Problem, ProcessName, ProcessState, Reply, Schedule as OfCatalog, Source,
+    StoreCommand,
+};
+use locks::ids::{CommandId, Endpoint};
+use locks::setup::{Gated, Setup};
+use scenario::{Expect, Homework, Scenario, Step as ScenarioStep};
+use serde_json::Value;
+
+use super::graded::Stopwatch;
+
+/// The name of the grader's own database sessions in the event log.
+pub const GRADER: &str = "grader";
+
+/// An event log under construction.
+pub struct Evidence {
+    id: RunId,
+    events: Vec<Event>,
+    endpoint: Endpoint,
+    lock: String,
+    steps: u32,
+    commands: u32,
+    /// The id and send time of each replica's pending command.
+    pending: BTreeMap<String, (CommandId, u64)>,
+    started_replicas: BTreeSet<String>,
+    sessions: BTreeSet<(String, String)>,
+    scenario: Scenario,
+    watch: Stopwatch,
+    /// The duration of the learner's slowest statement, excluding statements that may block on another session.
+    pub slowest: Duration,
+}
+
+impl Evidence {
+    pub fn new(
+        exercise: &Exercise,
+        schedule: &Schedule,
+        environment: &ExerciseSettings,
+        answer: &str,
+        watch: &Stopwatch,
+    ) -> Evidence {
+        let scenario = Scenario {
+            name: format!("{}-{}", exercise.slug, schedule.name),
+            title: format!("{}: {}", exercise.title, schedule.title),
+            timed: false,
+            setup: Setup {
+                strategy: environment.strategy.into(),
+                replicas: environment.replicas.iter().map(|name| (*name).to_owned()).collect(),
+                gated: Gated::No,
+                cron: false,
+                ..Setup::default()
+            },
+            steps: schedule.steps.iter().map(|step| ScenarioStep { span: 0..0, action: step.action() }).collect(),
+            expect: Expect::default(),
+            homework: Some(Homework {
+                exercise: exercise.slug.to_owned(),
+                schedule: schedule.name.clone(),
+                answer: answer.to_owned(),
+            }),
+        };
+        let mut evidence = Evidence {
+            id: new_run_id(),
+            events: Vec::new(),
+            endpoint: environment.endpoint,
+            lock: environment.lock.to_owned(),
+            steps: 0,
+            commands: 0,
+            pending: BTreeMap::new(),
+            started_replicas: BTreeSet::new(),
+            sessions: BTreeSet::new(),
+            scenario,
+            watch: watch.clone(),
+            slowest: Duration::ZERO,
+        };
+        let scenario = &evidence.scenario;
+        let began = Kind::Began {
+            run: evidence.id.clone(),
+            name: scenario.name.clone(),
+            title: scenario.title.clone(),
+            tag: Some(format!("homework/{}/{}", exercise.slug, schedule.name)),
+            // Leave the scenario's hash empty. Only stored logs need it, so `finish` computes it.
+            script: String::new(),
+            wall_ms: chrono::Utc::now().timestamp_millis(),
+            setup: Box::new(scenario.setup.clone()),
+            // Name the cron job after the lock, because the UI groups a lock's commands by the job's name.
+            catalog: vec![OfCatalog {
+                handler: exercise.title.to_owned(),
+                ..OfCatalog::new(environment.lock, "*/5 * * * * *")
+            }],
+        };
+        evidence.runner(began);
+        evidence
+    }
+
+    /// Renders the test schedule as a scenario file.
+    pub fn steps_as_file(&self) -> String {
+        self.scenario.to_toml()
+    }
+
+    pub fn answer(&self) -> &str {
+        self.scenario.homework.as_ref().map_or("", |homework| &homework.answer)
+    }
+
+    /// Returns the sequence number of the latest event.
+    pub fn newest(&self) -> u64 {
+        self.events.len() as u64
+    }
+
+    fn push(&mut self, at_us: u64, source: Source, kind: Kind) -> u64 {
+        let seq = self.newest() + 1;
+        self.events.push(Event { seq, at_us, until_us: None, source, kind });
+        seq
+    }
+
+    fn runner(&mut self, kind: Kind) -> u64 {
+        self.push(clock::now_us(), Source::Runner, kind)
+    }
+
+    fn replica(&mut self, name: &str, kind: Kind) -> u64 {
+        let source = Source::Replica { name: name.to_owned(), incarnation: 1 };
+        self.push(clock::now_us(), source, kind)
+    }
+
+    pub fn step_began(&mut self, action: Action) {
+        self.steps += 1;
+        let step = self.steps;
+        self.runner(Kind::StepBegan { step, action });
+    }
+
+    /// Whether any command was sent to the store.
+    pub fn has_commands(&self) -> bool {
+        self.commands > 0
+    }
+
+    pub fn steps_begun(&self) -> usize {
+        self.steps as usize
+    }
+
+    pub fn step_ended(&mut self) {
+        let step = self.steps;
+        self.runner(Kind::StepEnded { step, problem: None });
+    }
+
+    /// Records that a replica opened a session. `pid` is the store's process that serves it. Repeated calls do nothing.
+    pub fn session_opened(&mut self, replica: &str, session: &str, pid: u32) {
+        if self.started_replicas.insert(replica.to_owned()) {
+            let process = ProcessName::Replica(replica.to_owned());
+            self.runner(Kind::Process { process, pid, incarnation: 1, state: ProcessState::Started });
+            self.replica(replica, Kind::Ready);
+        }
+        if !self.sessions.insert((replica.to_owned(), session.to_owned())) {
+            return;
+        }
+        let (endpoint, settings) = (self.endpoint, BTreeMap::new());
+        self.replica(replica, Kind::SessionOpened { endpoint, session: session.to_owned(), settings });
+    }
+
+    pub fn command_sent(&mut self, replica: &str, name: &str, text: &str, params: Vec<Param>, timeout_ms: u64) {
+        self.commands += 1;
+        let command = CommandId(self.commands);
+        self.pending.insert(replica.to_owned(), (command, clock::now_us()));
+        let command = StoreCommand {
+            command,
+            name: name.to_owned(),
+            to: self.endpoint,
+            session: name.to_owned(),
+            text: text.to_owned(),
+            params,
+            timeout_ms,
+            binding: None,
+        };
+        let lock = self.lock.clone();
+        self.replica(replica, Kind::Sent { attempt: None, lock, command });
+    }
+
+    /// Records the store's reply to the replica's latest command.
+    pub fn command_answered(&mut self, replica: &str, name: &str, reply: Reply) -> u64 {
+        let (command, at) = self.pending.remove(replica).unwrap_or((CommandId(0), clock::now_us()));
+        let took_us = clock::now_us().saturating_sub(at);
+        if name != GRADER {
+            self.watch.add(took_us);
+        }
+        let lock = self.lock.clone();
+        self.replica(replica, Kind::Answered { attempt: None, lock, command, name: name.to_owned(), reply, took_us })
+    }
+
+    /// Records a command that the grader sent directly, rather than on behalf of a replica.
+    pub fn outsider(&mut self, text: &str, answer: &str) {
+        let to = self.endpoint;
+        self.runner(Kind::Outsider { to, text: text.to_owned(), answer: answer.to_owned() });
+    }
+
+    /// Records a row change. `row` is `None` for a deletion.
+    pub fn row(&mut self, table: &str, key: &str, row: Option<&serde_json::Map<String, Value>>) -> u64 {
+        let row = row.map(|row| row.iter().map(|(name, value)| (name.clone(), value.clone())).collect());
+        let source = Source::Store(self.endpoint);
+        self.push(clock::now_us(), source, Kind::Row { table: table.to_owned(), key: key.to_owned(), row })
+    }
+
+    /// Records a change to a Redis key. `value` is `None` if the key was deleted or has expired.
+    pub fn key(&mut self, key: &str, value: Option<String>, pttl_ms: i64) -> u64 {
+        let source = Source::Store(self.endpoint);
+        self.push(clock::now_us(), source, Kind::Key { key: key.to_owned(), value, pttl_ms })
+    }
+
+    /// Appends a rule violation and ends the log. Returns the violation's sequence number and all events.
+    pub fn finish_violated(mut self, why: &str) -> (u64, Vec<Event>) {
+        let text = why.to_owned();
+        let at = self.runner(Kind::Trouble { problem: Problem { whose: Blame::Answer, text } });
+        (at, self.finish())
+    }
+
+    pub fn finish(mut self) -> Vec<Event> {
+        if let Some(Event { kind: Kind::Began { script, .. }, .. }) = self.events.first_mut() {
+            *script = script_hash(&self.scenario);
+        }
+        self.runner(Kind::Ended { why: EndReason::Done });
+        self.events
+    }
+}

@@ -1,0 +1,183 @@
+//! Parses a homework test case from a scenario file.
+//!
+//! The file may reorder the exercise's steps and change their parameters. It may not add or change any of the grader's
+//! own statements, because those run with higher privileges.
+
+use std::collections::BTreeSet;
+use std::mem::discriminant;
+
+use course::homework::schedule::{
+    Arg, ExerciseSettings, Replica, Schedule, Session, Step, command_line, grader, learner, unescape,
+};
+use locks::action::{Action, Wait};
+use scenario::Scenario;
+use serde_json::{Map, Value};
+
+/// The replicas and test schedules that an exercise defines. A scenario file may use only the replicas and steps that
+/// appear here.
+pub struct ExerciseSteps<'a> {
+    pub environment: &'a ExerciseSettings,
+    pub schedules: &'a [Schedule],
+}
+
+/// Converts a scenario's steps to the steps of a test schedule. The error describes the first invalid step.
+pub fn steps(scenario: &Scenario, known: &ExerciseSteps) -> Result<Vec<Step>, String> {
+    let mut waiting = BTreeSet::new();
+    let mut steps = Vec::new();
+    for (number, step) in (1..).zip(&scenario.steps) {
+        let read = known.step(&step.action, &waiting).and_then(|step| {
+            check_order(&step, &mut waiting)?;
+            Ok(step)
+        });
+        steps.push(read.map_err(|what| format!("step {number}, `{}`: {what}", step.action.name()))?);
+    }
+    Ok(steps)
+}
+
+/// Checks that a session reads each reply before it sends its next statement. `waiting` tracks the sessions with an
+/// unread reply.
+pub(super) fn check_order(step: &Step, waiting: &mut BTreeSet<Session>) -> Result<(), String> {
+    let (by, sends, reads) = match step {
+        Step::Send(by, ..) => (learner(by), true, false),
+        Step::SendOwn(by, _) => (grader(by), true, false),
+        Step::Answer(by) => (*by, false, true),
+        Step::Settle(by) if waiting.contains(by) => return Ok(()),
+        Step::Settle(by) => return Err(format!("{} has no unanswered statement", by.replica)),
+        Step::Submit(by, _) => (learner(by), false, false),
+        Step::Begin(by) | Step::Commit(by) | Step::Rollback(by) | Step::Set(by, ..) => (*by, false, false),
+        Step::Pass(_) | Step::Wait(_) | Step::Elapse(_) | Step::Sql(_) | Step::Redis(_) => return Ok(()),
+    };
+    match (reads, waiting.contains(&by)) {
+        (true, false) => Err(format!("{} has no unanswered statement", by.replica)),
+        (false, true) => Err(format!("replica {} must first read the reply to its previous statement", by.replica)),
+        (true, true) => {
+            waiting.remove(&by);
+            Ok(())
+        }
+        (false, false) => {
+            if sends {
+                waiting.insert(by);
+            }
+            Ok(())
+        }
+    }
+}
+
+impl ExerciseSteps<'_> {
+    fn all(&self) -> impl Iterator<Item = &Step> {
+        self.schedules.iter().flat_map(|schedule| &schedule.steps)
+    }
+
+    fn step(&self, action: &Action, waiting: &BTreeSet<Session>) -> Result<Step, String> {
+        let not_known = "the statement must be copied from one of the exercise's built-in schedules";
+        let step = match action {
+            Action::Session(fields) => self.session(fields.iter().map(|(k, v)| (k.clone(), v.clone())).collect())?,
+            Action::Wait(Wait::Ms(ms)) => Step::Wait(*ms),
+            Action::Wait(Wait::Blocked { replica, .. }) => {
+                let replica = self.replica(replica)?;
+                let grader = grader(replica);
+                Step::Settle(if waiting.contains(&grader) { grader } else { learner(replica) })
+            }
+            Action::Elapse { ms } => Step::Elapse(i64::try_from(*ms).map_err(|_| "`ms` is too large")?),
+            Action::Sql(sql) => {
+                self.all().find(|step| matches!(step, Step::Sql(known) if known == sql)).cloned().ok_or(not_known)?
+            }
+            Action::Redis { command: text, .. } => {
+                let is = |step: &&Step| matches!(step, Step::Redis(parts) if command_line(parts) == *text);
+                self.all().find(is).cloned().ok_or(not_known)?
+            }
+            _ => return Err("this action is not allowed in a homework scenario".to_owned()),
+        };
+        match self.all().any(|known| discriminant(known) == discriminant(&step)) {
+            true => Ok(step),
+            false => {
+                Err("this kind of step is not allowed, because the exercise's built-in schedules do not use it"
+                    .to_owned())
+            }
+        }
+    }
+
+    fn replica(&self, name: &str) -> Result<Replica, String> {
+        let names = self.environment.replicas;
+        let found = names.iter().find(|replica| **replica == name).copied();
+        found.ok_or_else(|| format!("the exercise has no replica {name}; its replicas are {}", names.join(", ")))
+    }
+
+    fn session(&self, fields: Map<String, Value>) -> Result<Step, String> {
+        let text = |name: &str| fields.get(name).and_then(Value::as_str);
+        let replica = self.replica(text("replica").unwrap_or_default())?;
+        let is_own = fields.get("own").and_then(Value::as_bool).unwrap_or(false);
+        let by = Session { replica, is_grader: is_own };
+        if let Some(set) = fields.get("set").and_then(Value::as_object) {
+            return self.setting(by, set);
+        }
+        let learner_only = |step: Step| {
+            if is_own {
+                Err("remove `own = true`: only the learner's session can run this step".to_owned())
+            } else {
+                Ok(step)
+            }
+        };
+        match text("do").unwrap_or_default() {
+            "begin" => Ok(Step::Begin(by)),
+            "commit" => Ok(Step::Commit(by)),
+            "rollback" => Ok(Step::Rollback(by)),
+            "answer" => Ok(Step::Answer(by)),
+            "pass" => learner_only(Step::Pass(replica)),
+            "submit" => learner_only(Step::Submit(replica, self.args(fields.get("with"))?)),
+            _ if is_own => {
+                let sql = text("sql").unwrap_or_default();
+                let is = |step: &&Step| matches!(step, Step::SendOwn(by, known) if *by == replica && known == sql);
+                self.all().find(is).cloned().ok_or_else(|| {
+                    "with `own = true`, only statements of the exercise's schedules may be used".to_owned()
+                })
+            }
+            _ => Ok(Step::Send(replica, self.args(fields.get("with"))?, self.gate(text("until"))?)),
+        }
+    }
+
+    fn setting(&self, by: Session, set: &Map<String, Value>) -> Result<Step, String> {
+        let [(name, value)] = &set.iter().collect::<Vec<_>>()[..] else {
+            return Err("`set` must contain exactly one Postgres setting".to_owned());
+        };
+        let known = self.all().find_map(|step| match step {
+            Step::Set(_, known, _) if known == name => Some(*known),
+            _ => None,
+        });
+        let known = known.ok_or_else(|| {
+            format!("the setting {name} is not allowed, because the exercise's built-in schedules do not change it")
+        })?;
+        Ok(Step::Set(by, known, value.as_str().unwrap_or_default().to_owned()))
+    }
+
+    fn gate(&self, name: Option<&str>) -> Result<Option<&'static str>, String> {
+        let Some(name) = name else { return Ok(None) };
+        let known = self.all().find_map(|step| match step {
+            Step::Send(_, _, Some(known)) if *known == name => Some(*known),
+            _ => None,
+        });
+        known.map(Some).ok_or_else(|| format!("the exercise has no gate {name}"))
+    }
+
+    /// Parses a step's `with` parameters. Their number and types must match the parameters in the exercise's built-in
+    /// test cases.
+    fn args(&self, with: Option<&Value>) -> Result<Vec<Arg>, String> {
+        let like = self.all().find_map(|step| match step {
+            Step::Submit(_, args) | Step::Send(_, args, _) => Some(args.as_slice()),
+            _ => None,
+        });
+        let (like, with) = (like.unwrap_or_default(), with.and_then(Value::as_array).map_or(&[][..], Vec::as_slice));
+        let args = like.iter().zip(with).map(|(like, value)| arg(like, value));
+        let args: Option<Vec<Arg>> = if like.len() == with.len() { args.collect() } else { None };
+        args.ok_or_else(|| format!("`with` must list the submission's {} parameters, in order", like.len()))
+    }
+}
+
+fn arg(like: &Arg, value: &Value) -> Option<Arg> {
+    match like {
+        Arg::Text(_) => Some(Arg::text(value.as_str()?)),
+        Arg::Bytes(_) => Some(Arg::Bytes(unescape(value.as_str()?)?)),
+        Arg::Int(_) => value.as_i64().map(Arg::Int),
+        Arg::Clock(_) => value.get("clock_ms")?.as_i64().map(Arg::Clock),
+    }
+}

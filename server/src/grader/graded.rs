@@ -1,0 +1,106 @@
+//! Converts the outcome of a test schedule to a grading result, and enforces the time limit for grading.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+use course::homework::reason::Violation;
+use course::homework::reason::{BrokenRule, Reason};
+use course::homework::schedule::Schedule;
+use course::homework::{Failure, Graded, Mistake};
+use tokio::time::timeout;
+
+use super::evidence::Evidence;
+use super::stop::Stop;
+
+/// The time limit for grading one submission across all test schedules. The reference solution needs a few seconds.
+const TOTAL_LIMIT: Duration = Duration::from_secs(90);
+/// A grading timeout is blamed on the learner's code if that code ran for at least this percentage of [`TOTAL_LIMIT`].
+/// Otherwise it is blamed on a busy machine.
+const SLOW_PERCENT: u64 = 70;
+
+/// A stopwatch for the total running time of the learner's code across all test schedules, in microseconds.
+#[derive(Clone, Debug, Default)]
+pub struct Stopwatch(Arc<AtomicU64>);
+
+impl Stopwatch {
+    pub fn add(&self, us: u64) {
+        self.0.fetch_add(us, Ordering::Relaxed);
+    }
+}
+
+/// Converts the outcome of one test case to a grading result. `Ok(None)` means that it passed. If the store crashed,
+/// the test case is returned as `Err`.
+pub fn result_of(
+    played: Result<(), Stop>,
+    schedule: Schedule,
+    evidence: Evidence,
+    reason: fn(&BrokenRule) -> Reason,
+) -> Result<Option<Graded>, Schedule> {
+    match played {
+        Ok(()) => Ok(None),
+        Err(Stop::Violated(violation)) => {
+            let broken = BrokenRule { schedule: &schedule.name, rule: violation.rule, answer: evidence.answer() };
+            let reason = reason(&broken);
+            Ok(Some(failed(schedule, reason, violation, evidence)))
+        }
+        Err(Stop::Mistake(mistake)) => {
+            Ok(Some(Graded::YourError(Mistake { schedule: Some(schedule.name), ..mistake })))
+        }
+        Err(Stop::Crashed) => Err(schedule),
+        Err(Stop::Lab(why)) => Ok(Some(Graded::LabFailed { why })),
+    }
+}
+
+fn failed(schedule: Schedule, (reason, why): Reason, violation: Violation, evidence: Evidence) -> Graded {
+    let steps = evidence.steps_as_file();
+    let (at, evidence) = evidence.finish_violated(why);
+    Graded::Failed(Box::new(Failure {
+        schedule: schedule.name,
+        title: schedule.title,
+        reason: reason.to_owned(),
+        why: why.to_owned(),
+        expected: violation.expected,
+        observed: violation.observed,
+        steps,
+        evidence,
+        at,
+        run: None,
+    }))
+}
+
+/// Runs `grading` with a timeout of [`TOTAL_LIMIT`]. A timeout caused by a busy machine is reported as an internal
+/// error.
+pub async fn within_limit<E>(watch: &Stopwatch, grading: impl Future<Output = Result<Graded, E>>) -> Result<Graded, E> {
+    timeout(TOTAL_LIMIT, grading).await.unwrap_or_else(|_| Ok(timed_out(watch.0.load(Ordering::Relaxed))))
+}
+
+/// Returns the result for a submission that hit [`TOTAL_LIMIT`]. `ran_us` is how long the learner's code ran.
+fn timed_out(ran_us: u64) -> Graded {
+    let limit = TOTAL_LIMIT.as_secs();
+    if ran_us < TOTAL_LIMIT.as_micros() as u64 * SLOW_PERCENT / 100 {
+        let why = format!("the machine is too busy: grading did not finish within {limit} s");
+        return Graded::LabFailed { why };
+    }
+    Graded::YourError(Mistake {
+        message: format!("your code is too slow: all test schedules together took more than {limit} s"),
+        still_running: Some("your code, which had not finished all test schedules".to_owned()),
+        ..Mistake::default()
+    })
+}
+
+/// Turns each line of `text` into a TOML comment.
+pub fn commented(text: &str) -> String {
+    text.lines().map(|line| format!("# {line}\n")).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_timeout_on_a_busy_machine_is_not_the_learners_error() {
+        assert_eq!(timed_out(1_000_000).name(), "lab_failed");
+        assert_eq!(timed_out(80_000_000).name(), "your_error");
+    }
+}

@@ -1,0 +1,321 @@
+//! Grades exercise `keep`. A violation is recorded as an event log, which can be opened and stepped through like a run.
+//!
+//! The log comes from a state-space search, not from real processes, and its title says so. One tick of the search is
+//! one second in the log.
+
+use course::homework::keep::search::{self, Trace, search};
+use course::homework::keep::state::{Call, LEASE, Move, Phase, Row, State, StoreReply, Timer};
+use course::homework::keep::table::Table;
+use course::homework::{Graded, keep};
+use engine::run::log::new_run_id;
+use locks::event::{
+    Blame, EndReason, Event, Kind, Param, Problem, ProcessName, ProcessState, Reply, Schedule, Source, StoreCommand,
+};
+use locks::ids::{AttemptId, CommandId, Endpoint, Slot, Token};
+use locks::machine::{LockState, Outcome, TaskState};
+use locks::setup::{Gated, Setup};
+
+const SCHEDULE: &str = "settle-invoices";
+const TICK_US: u64 = 1_000_000;
+/// The gap between the log timestamps of two state transitions within the same simulated clock tick.
+const MOVE_US: u64 = 40_000;
+
+pub(super) fn grade(text: &str) -> Graded {
+    let mut graded = keep::grade(text);
+    if let (Graded::Failed(failure), Ok(table)) = (&mut graded, Table::read(text))
+        && let search::Outcome::Violation(_, trace) = search(&table)
+    {
+        let title = format!(
+            "Exercise “Keep it, or let go”: {} (a counterexample from the model checker; 1 tick = 1 s)",
+            failure.title
+        );
+        failure.evidence = Log::of(&table, &trace, title, &failure.schedule, &failure.why);
+        // Point at the violation, which is the second to last event. Sequence numbers start at 1.
+        failure.at = failure.evidence.len() as u64 - 1;
+    }
+    graded
+}
+
+/// An event log under construction.
+struct Log {
+    events: Vec<Event>,
+    at_us: u64,
+    commands: u64,
+    /// The last command: its id, its name, and when it was sent.
+    last_command: (CommandId, &'static str, u64),
+}
+
+impl Log {
+    fn of(table: &Table, trace: &Trace, title: String, schedule: &str, why: &str) -> Vec<Event> {
+        let mut log = Log { events: Vec::new(), at_us: TICK_US, commands: 0, last_command: (CommandId(0), "", 0) };
+        log.begin(table, title, schedule);
+        let (mut before, mut within) = (State::start(), 0);
+        for (by, state) in trace {
+            within = if state.now == before.now { within + 1 } else { 0 };
+            log.at_us = (u64::from(state.now) + 1) * TICK_US + within * MOVE_US;
+            log.note_move(*by, &before, state);
+            before = *state;
+        }
+        let problem = Problem { whose: Blame::Answer, text: why.to_owned() };
+        log.push(Source::Runner, Kind::Trouble { problem });
+        log.push(Source::Runner, Kind::Ended { why: EndReason::Done });
+        log.events
+    }
+
+    fn push(&mut self, source: Source, kind: Kind) {
+        let seq = self.events.len() as u64 + 1;
+        self.events.push(Event { seq, at_us: self.at_us, until_us: None, source, kind });
+        // Keep timestamps strictly increasing, because the UI sorts events by time.
+        self.at_us += 1;
+    }
+
+    fn by(&mut self, name: &str, kind: Kind) {
+        self.push(Source::Replica { name: name.to_owned(), incarnation: 1 }, kind);
+    }
+
+    fn begin(&mut self, table: &Table, title: String, schedule: &str) {
+        let ms = |ticks: u8| u64::from(ticks) * TICK_US / 1000;
+        let setup = Setup {
+            strategy: "pg-lease".into(),
+            lease_ms: ms(LEASE),
+            margin_ms: ms(table.margin),
+            store_timeout_ms: ms(table.timeout),
+            renew: true,
+            cron: false,
+            gated: Gated::No,
+            ..Setup::default()
+        };
+        let schedule_info = Schedule::new(SCHEDULE, "*/5 * * * * *");
+        let began = Kind::Began {
+            run: new_run_id(),
+            name: "keep-searched".to_owned(),
+            title,
+            tag: Some(format!("homework/keep/{schedule}")),
+            script: String::new(),
+            wall_ms: chrono::Utc::now().timestamp_millis(),
+            setup: Box::new(setup),
+            catalog: vec![schedule_info],
+        };
+        self.push(Source::Runner, began);
+        for name in ["A", "B"] {
+            let process = ProcessName::Replica(name.to_owned());
+            let started = Kind::Process { process, pid: 0, incarnation: 1, state: ProcessState::Started };
+            self.push(Source::Runner, started);
+            self.by(name, Kind::Ready);
+        }
+        self.begin_attempt("A");
+        self.send("A", "acquire");
+    }
+
+    fn note_move(&mut self, by: Move, before: &State, state: &State) {
+        match by {
+            Move::Tick if before.row == Row::HeldByA && before.now < before.expires && state.now >= state.expires => {
+                self.report(LockState::Expired, None, None);
+            }
+            Move::Tick => {}
+            Move::Reaches(StoreReply::Ok) => self.grant("A", 1, state),
+            Move::ReachesLate if state.row == Row::HeldByA && state.expires != before.expires => {
+                self.grant("A", 1, state)
+            }
+            Move::Reaches(_) | Move::ReachesLate => {}
+            Move::Deletes => {
+                let text = format!("delete from locks where name = '{SCHEDULE}'");
+                let answer = "DELETE 1".to_owned();
+                self.push(Source::Runner, Kind::Outsider { to: Endpoint::Postgres, text, answer });
+                self.report(LockState::Free, None, None);
+            }
+            Move::TakesOver => {
+                self.begin_attempt("B");
+                self.send("B", "acquire");
+                self.grant("B", 2, state);
+                self.answer("B", granted(2));
+                let until_us = self.at_us + u64::from(LEASE) * TICK_US;
+                self.enter("B", 2, until_us);
+            }
+            Move::Reads(answer) => {
+                let epoch = if before.a == Phase::Asking { Some(1) } else { None };
+                self.answer("A", reply(answer, epoch));
+            }
+            Move::ReadsTooLate => {
+                self.answer("A", granted(1));
+                self.task("A", TaskState::Acquiring, TaskState::Skipped);
+                self.finish("A", Outcome::Skipped, "its grant came too late");
+            }
+            Move::Due(Timer::Timeout) => self.answer("A", Reply::Unknown),
+            Move::Due(Timer::Deadline | Timer::RenewDue) => {}
+        }
+        self.note_a(by, before, state);
+    }
+
+    /// Logs what replica A did in one search step, by comparing the states before and after the step.
+    fn note_a(&mut self, by: Move, before: &State, state: &State) {
+        let trusted_until_us = (u64::from(state.deadline) + 1) * TICK_US;
+        if before.a == Phase::Asking && state.is_a_inside() {
+            return self.enter("A", 1, trusted_until_us);
+        }
+        if before.is_a_inside() && state.is_a_inside() && state.deadline != before.deadline {
+            self.by("A", Kind::Extended { attempt: attempt("A"), trusted_until_us });
+        }
+        let goes_on = (before.a, before.call, before.sent) == (state.a, state.call, state.sent);
+        if state.a == Phase::Renewing && state.call == Call::Asked && !goes_on {
+            self.send("A", "renew");
+        }
+        if before.is_a_inside() && state.a == Phase::Stopped {
+            let why = match by {
+                Move::Due(Timer::Deadline) => "its deadline is reached",
+                Move::Due(Timer::RenewDue) => "a renewal was due",
+                Move::Due(Timer::Timeout) => "its call timed out",
+                _ => "the answer to its renewal",
+            };
+            self.by("A", Kind::StopAsked { attempt: attempt("A") });
+            self.by("A", Kind::Left { attempt: attempt("A"), lock: SCHEDULE.to_owned(), why: why.to_owned().into() });
+            self.task("A", TaskState::Running, TaskState::Lost);
+            self.finish("A", Outcome::Lost, why);
+        }
+    }
+
+    fn begin_attempt(&mut self, name: &str) {
+        let lock = SCHEDULE.to_owned();
+        self.by(name, Kind::SlotDue { attempt: attempt(name), slot: slot(), lock, by_timer: false });
+        self.task(name, TaskState::Due, TaskState::Acquiring);
+    }
+
+    fn send(&mut self, name: &str, what: &'static str) {
+        self.commands += 1;
+        self.last_command = (CommandId(self.commands as _), what, self.at_us);
+        let command = StoreCommand {
+            command: self.last_command.0,
+            name: what.to_owned(),
+            to: Endpoint::Postgres,
+            session: format!("{SCHEDULE}/lock"),
+            text: format!("{what}, for {LEASE} ticks"),
+            params: Vec::new(),
+            timeout_ms: 0,
+            binding: None,
+        };
+        self.by(name, Kind::Sent { attempt: Some(attempt(name)), lock: SCHEDULE.to_owned(), command });
+    }
+
+    fn answer(&mut self, name: &str, reply: Reply) {
+        let (command, what, sent_us) = self.last_command;
+        let took_us = self.at_us.saturating_sub(sent_us);
+        let (attempt, lock, name_of) = (Some(attempt(name)), SCHEDULE.to_owned(), what.to_owned());
+        self.by(name, Kind::Answered { attempt, lock, command, name: name_of, reply, took_us });
+    }
+
+    fn enter(&mut self, name: &str, epoch: u64, trusted_until_us: u64) {
+        let lock = SCHEDULE.to_owned();
+        let granted = Kind::Granted {
+            attempt: attempt(name),
+            lock: lock.clone(),
+            token: token(name),
+            epoch: Some(epoch),
+            trusted_until_us: Some(trusted_until_us),
+            nodes: vec![Endpoint::Postgres],
+        };
+        self.by(name, granted);
+        self.task(name, TaskState::Acquiring, TaskState::Running);
+        self.by(name, Kind::Entered { attempt: attempt(name), lock, epoch: Some(epoch) });
+    }
+
+    fn task(&mut self, name: &str, from: TaskState, to: TaskState) {
+        self.by(name, Kind::Task { attempt: attempt(name), from, to });
+    }
+
+    fn finish(&mut self, name: &str, outcome: Outcome, why: &str) {
+        self.by(name, Kind::Finished { attempt: attempt(name), slot: slot(), outcome, why: why.to_owned().into() });
+    }
+
+    /// Records that the store granted or extended the lock.
+    fn grant(&mut self, name: &str, epoch: u64, state: &State) {
+        let left = match name {
+            "A" => i64::from(state.expires) - i64::from(state.now),
+            _ => i64::from(LEASE),
+        };
+        self.report(LockState::Held, Some((name, epoch)), Some(left * (TICK_US / 1000) as i64));
+    }
+
+    /// Records the lock's state in the store.
+    fn report(&mut self, state: LockState, holder: Option<(&str, u64)>, ttl_ms: Option<i64>) {
+        let (token, owner) = (holder.map(|(name, _)| token(name)), holder.map(|(name, _)| attempt(name)));
+        let (lock, epoch) = (SCHEDULE.to_owned(), holder.map(|(_, epoch)| epoch));
+        let report = Kind::StoreSays { lock, state, token, owner, epoch, ttl_ms };
+        self.push(Source::Store(Endpoint::Postgres), report);
+    }
+}
+
+fn attempt(name: &str) -> AttemptId {
+    AttemptId { replica: name.to_owned(), incarnation: 1, n: 1 }
+}
+
+fn slot() -> Slot {
+    Slot { schedule: SCHEDULE.to_owned(), fire_ms: 0 }
+}
+
+fn token(name: &str) -> Token {
+    Token(name.to_lowercase())
+}
+
+fn granted(epoch: i64) -> Reply {
+    Reply::Rows { affected: 1, row: vec![Param::Int(epoch)] }
+}
+
+fn reply(answer: StoreReply, epoch: Option<i64>) -> Reply {
+    match answer {
+        StoreReply::Ok => Reply::Rows { affected: 1, row: epoch.map(Param::Int).into_iter().collect() },
+        StoreReply::Zero => Reply::Rows { affected: 0, row: Vec::new() },
+        StoreReply::Error => Reply::Refused { code: "error".to_owned(), message: "nothing was changed".to_owned() },
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use super::*;
+    use engine::run::export::judged;
+
+    fn failed(text: &str) -> (String, Vec<Arc<Event>>, u64) {
+        match grade(text) {
+            Graded::Failed(failure) => {
+                (failure.reason.clone(), failure.evidence.into_iter().map(Arc::new).collect(), failure.at)
+            }
+            other => panic!("{text}\n{other:?}"),
+        }
+    }
+
+    #[test]
+    fn the_judge_confirms_the_violation_in_the_log() {
+        let model = keep::EXERCISE.model;
+        for (from, to, reason, overlaps) in [
+            ("margin = 1", "margin = 0", "both inside", 1),
+            ("timeout = \"Holding\"", "timeout = \"Holding+\"", "both inside", 1),
+            ("\"sent\"", "\"answered\"", "both inside", 1),
+            ("zero = \"Stopped\"", "zero = \"Holding\"", "went on after \"not yours\"", 0),
+            ("ok = \"Holding+\"", "ok = \"Holding\"", "let go without trouble", 0),
+            ("margin = 1", "margin = 6", "let go without trouble", 0),
+        ] {
+            let text = model.replacen(from, to, 1);
+            assert_ne!(text, model);
+            let (found, events, at) = failed(&text);
+            assert_eq!(found, reason, "{from}");
+            assert!(events.iter().zip(1..).all(|(event, seq)| event.seq == seq));
+            assert!(events.windows(2).all(|pair| pair[0].at_us < pair[1].at_us), "events are in order of time");
+            assert!(matches!(events[at as usize - 1].kind, Kind::Trouble { .. }));
+            let verdict = judged(&events);
+            assert_eq!(verdict.overlaps.len(), overlaps, "{from}: {:?}", verdict.overlaps);
+            let left = events.iter().any(|event| matches!(event.kind, Kind::Left { .. }));
+            assert_eq!(left, reason.starts_with("let go") && to != "margin = 6", "{from}");
+        }
+        let sent = events_named(&failed(keep::EXERCISE.starter).1);
+        assert_eq!(sent, ["acquire", "renew"], "{sent:?}");
+    }
+
+    fn events_named(events: &[Arc<Event>]) -> Vec<String> {
+        let name = |event: &Arc<Event>| match &event.kind {
+            Kind::Sent { command, .. } => Some(command.name.clone()),
+            _ => None,
+        };
+        events.iter().filter_map(name).collect()
+    }
+}

@@ -1,0 +1,112 @@
+//! Grades the learner's Redis scripts.
+
+use course::homework::lua::LuaExercise;
+use course::homework::schedule::Schedule;
+use course::homework::{Graded, Mistake};
+use engine::error::LabError;
+use engine::lab::Lab;
+use locks::event::Event;
+
+use super::Progress;
+use super::evidence::Evidence;
+use super::graded::{Stopwatch, result_of, within_limit};
+use super::play_lua::{Scripts, play};
+use super::sandbox::redis::{Sandbox, SandboxFactory};
+use super::series::{Played, Player, play_all};
+use super::stop::Stop;
+
+/// Runs the learner's scripts through all test schedules.
+pub(super) async fn grade(
+    lab: &Lab,
+    factory: &SandboxFactory,
+    task: &LuaExercise,
+    text: &str,
+    progress: &Progress,
+) -> Result<Graded, LabError> {
+    let schedules = match Scripts::of(task, text) {
+        Ok(scripts) => (task.schedules)(scripts.len()),
+        Err(mistake) => return Ok(Graded::YourError(mistake)),
+    };
+    let watch = Stopwatch::default();
+    let mut sandbox = Sandbox::open(lab, factory).await?;
+    let mut player = LuaPlayer { sandbox: &mut sandbox, task, text, watch: &watch };
+    let graded = within_limit(&watch, play_all(&mut player, schedules, task.reason, progress)).await;
+    sandbox.close().await;
+    match graded {
+        Ok(graded) => Ok(graded),
+        Err(schedule) => blame_for_crash(lab, factory, task, &schedule).await,
+    }
+}
+
+/// Grades the learner's scripts on one test schedule. Also returns the event log if they pass.
+pub(super) async fn grade_schedule(
+    lab: &Lab,
+    factory: &SandboxFactory,
+    task: &LuaExercise,
+    text: &str,
+    schedule: Schedule,
+) -> Result<(Graded, Vec<Event>), LabError> {
+    let mut sandbox = Sandbox::open(lab, factory).await?;
+    let (played, evidence) = play_once(&mut sandbox, task, text, &schedule, &Stopwatch::default()).await;
+    sandbox.close().await;
+    if played.is_ok() {
+        return Ok((Graded::passed(1), evidence.finish()));
+    }
+    Ok(match result_of(played, schedule, evidence, task.reason) {
+        Ok(graded) => (graded.unwrap_or(Graded::passed(1)), Vec::new()),
+        Err(schedule) => (blame_for_crash(lab, factory, task, &schedule).await?, Vec::new()),
+    })
+}
+
+struct LuaPlayer<'a> {
+    sandbox: &'a mut Sandbox,
+    task: &'a LuaExercise,
+    text: &'a str,
+    watch: &'a Stopwatch,
+}
+
+impl Player for LuaPlayer<'_> {
+    async fn play_submission(&mut self, schedule: &Schedule) -> Played {
+        play_once(self.sandbox, self.task, self.text, schedule, self.watch).await
+    }
+
+    async fn play_model_answer(&mut self, schedule: &Schedule) -> Played {
+        play_once(self.sandbox, self.task, self.task.exercise.model, schedule, &Stopwatch::default()).await
+    }
+}
+
+async fn play_once(
+    sandbox: &mut Sandbox,
+    task: &LuaExercise,
+    text: &str,
+    schedule: &Schedule,
+    watch: &Stopwatch,
+) -> Played {
+    let mut evidence = Evidence::new(task.exercise, schedule, &task.environment, text, watch);
+    let played = match Scripts::of(task, text) {
+        Ok(scripts) => play(sandbox, task, &scripts, &schedule.steps, &mut *(task.judge)(), &mut evidence).await,
+        Err(mistake) => Err(Stop::Mistake(mistake)),
+    };
+    (played, evidence)
+}
+
+/// Decides whether the learner's script crashed Redis. The script is blamed if the reference solution passes the same
+/// test schedule on a fresh server.
+async fn blame_for_crash(
+    lab: &Lab,
+    factory: &SandboxFactory,
+    task: &LuaExercise,
+    schedule: &Schedule,
+) -> Result<Graded, LabError> {
+    let mut sandbox = Sandbox::open(lab, factory).await?;
+    let (played, _) = play_once(&mut sandbox, task, task.exercise.model, schedule, &Stopwatch::default()).await;
+    sandbox.close().await;
+    Ok(match played {
+        Ok(()) => Graded::YourError(Mistake {
+            message: "your script crashed the Redis server".to_owned(),
+            schedule: Some(schedule.name.clone()),
+            ..Mistake::default()
+        }),
+        Err(_) => Graded::LabFailed { why: "the sandbox's Redis crashes even with the model answer".to_owned() },
+    })
+}

@@ -1,0 +1,252 @@
+//! Grades the homework.
+//!
+//! SQL and Lua submissions run on a store in a sandbox, which is created for one submission and removed afterwards. A
+//! test schedule is a sequence of steps by several replicas. The grader runs fixed schedules, then random ones, and a
+//! model checks the store's replies and changes. The same submission always gets the same result. Other exercises are
+//! graded by state-space search, by property checks, or by running scenarios.
+//!
+//! The exercises themselves are in `course::homework`. This module contains only the code that needs a store or a run.
+//!
+//! | module | what it holds |
+//! |---|---|
+//! | `keep`, `redlock`, `break_it`, `choose`, `own_lock` | grading of the exercise of the same name |
+//! | `sql`, `lua` | grading of SQL statements and Redis scripts |
+//! | `series`, `progress` | plays all schedules, reduces a random one that failed, and reports progress |
+//! | `play_sql`, `play_lua` | plays one schedule in a store |
+//! | `sql_values` | converts parameters and replies for Postgres |
+//! | `sandbox` | the store of one submission |
+//! | `evidence` | writes a schedule down as an event log |
+//! | `graded`, `stop`, `cpu_time` | turns the end of a schedule into a result |
+//! | `submission` | stores submissions with their results |
+//! | `from_file`, `replay` | plays a schedule from a scenario file |
+
+mod break_it;
+mod choose;
+mod cpu_time;
+mod evidence;
+mod from_file;
+mod graded;
+mod keep;
+mod lua;
+pub mod own_lock;
+mod play_lua;
+mod play_sql;
+mod progress;
+mod redlock;
+mod replay;
+mod sandbox;
+mod series;
+mod sql;
+mod sql_values;
+mod stop;
+mod submission;
+
+use std::sync::Arc;
+
+use course::homework::lua::LuaExercise;
+use course::homework::sql::SqlExercise;
+use course::homework::{Exercise, Graded, LUA_EXERCISES, Language, Mistake, SQL_EXERCISES};
+use engine::error::LabError;
+use engine::lab::Lab;
+pub use graded::commented;
+pub use progress::Progress;
+pub use replay::run_scenario;
+use sandbox::{postgres, redis};
+pub use submission::store_submission;
+use tokio::sync::{OnceCell, Semaphore};
+
+/// The maximum number of submissions that are graded at the same time.
+const MAX_GRADING: usize = 2;
+/// The maximum number of submissions that are being graded or waiting.
+const MAX_QUEUED: usize = 20;
+
+/// The grader's shared state: the submission queue, the Postgres and Redis binaries, and the Postgres template cluster.
+pub struct Homework {
+    grading: Semaphore,
+    queue: Semaphore,
+    postgres: OnceCell<postgres::SandboxFactory>,
+    redis: OnceCell<redis::SandboxFactory>,
+}
+
+impl Default for Homework {
+    fn default() -> Self {
+        let (grading, queue) = (Semaphore::new(MAX_GRADING), Semaphore::new(MAX_QUEUED));
+        Homework { grading, queue, postgres: OnceCell::new(), redis: OnceCell::new() }
+    }
+}
+
+pub async fn grade(lab: &Arc<Lab>, exercise: &'static Exercise, submission: &[u8]) -> Graded {
+    grade_with_progress(lab, exercise, submission, &Progress::default()).await
+}
+
+pub async fn grade_with_progress(
+    lab: &Arc<Lab>,
+    exercise: &'static Exercise,
+    submission: &[u8],
+    progress: &Progress,
+) -> Graded {
+    let text = match decode(exercise, submission) {
+        Ok(text) => text,
+        Err(mistake) => return Graded::YourError(mistake),
+    };
+    match grade_text(lab, exercise, text, progress).await {
+        Graded::YourError(mistake) => Graded::YourError(mistake.explain_typography(text)),
+        graded => graded,
+    }
+}
+
+async fn grade_text(lab: &Arc<Lab>, exercise: &'static Exercise, text: &str, progress: &Progress) -> Graded {
+    // Submissions to these exercises are data, not code for a store, so they need no sandbox.
+    match exercise.slug {
+        "keep" => return keep::grade(text),
+        "redlock" => return redlock::grade(lab, text, progress).await,
+        "break" => return break_it::grade(lab, text, progress).await,
+        "choose" => return choose::grade(lab, text, progress).await,
+        _ => {}
+    }
+    let failed = |why: String| Graded::LabFailed { why };
+    let homework = lab.extension::<Homework>();
+    let Ok(_place) = homework.queue.try_acquire() else {
+        return failed(format!("{MAX_QUEUED} submissions are already being graded or waiting. Try again shortly"));
+    };
+    let Ok(_permit) = homework.grading.acquire().await else { return failed("the lab is shutting down".to_owned()) };
+    if exercise.language == Language::Program {
+        return Box::pin(own_lock::grade(lab, text, progress)).await;
+    }
+    let (lab, text, progress) = (lab.clone(), text.to_owned(), progress.clone());
+    // Grade in a separate task, so that the sandbox is removed even if this future is dropped.
+    match tokio::spawn(async move { grade_in_sandbox(&lab, exercise, &text, &progress).await }).await {
+        Ok(Ok(graded)) => graded,
+        Ok(Err(error)) => failed(error.to_string()),
+        Err(error) => failed(format!("grading failed: {error}")),
+    }
+}
+
+/// Returns the grading task of a SQL exercise, or `None` if the exercise does not use SQL.
+fn sql_task(exercise: &Exercise) -> Option<&'static SqlExercise> {
+    SQL_EXERCISES.into_iter().find(|task| task.exercise.slug == exercise.slug)
+}
+
+fn lua_task(exercise: &Exercise) -> Result<&'static LuaExercise, LabError> {
+    let task = LUA_EXERCISES.into_iter().find(|task| task.exercise.slug == exercise.slug);
+    task.ok_or_else(|| LabError::Lab(format!("the exercise {} is neither a SQL nor a Lua exercise", exercise.slug)))
+}
+
+async fn grade_in_sandbox(
+    lab: &Lab,
+    exercise: &'static Exercise,
+    text: &str,
+    progress: &Progress,
+) -> Result<Graded, LabError> {
+    let homework = lab.extension::<Homework>();
+    match sql_task(exercise) {
+        Some(task) => sql::grade(lab, homework.postgres(lab).await?, task, text, progress).await,
+        None => lua::grade(lab, homework.redis().await?, lua_task(exercise)?, text, progress).await,
+    }
+}
+
+impl Homework {
+    async fn postgres(&self, lab: &Lab) -> Result<&postgres::SandboxFactory, LabError> {
+        self.postgres.get_or_try_init(|| postgres::SandboxFactory::open(lab)).await
+    }
+
+    async fn redis(&self) -> Result<&redis::SandboxFactory, LabError> {
+        self.redis.get_or_try_init(|| async { redis::SandboxFactory::open() }).await
+    }
+}
+
+/// Decodes a submission as UTF-8. Rejects input that is invalid, empty or too long. Also rejects NUL bytes, because
+/// some stores stop reading there.
+fn decode<'a>(exercise: &Exercise, submission: &'a [u8]) -> Result<&'a str, Mistake> {
+    let refused = |message: String| Err(Mistake { message, ..Mistake::default() });
+    let max = exercise.language.max_bytes();
+    // Strip the byte order mark that some editors write.
+    let submission = submission.strip_prefix(b"\xef\xbb\xbf").unwrap_or(submission);
+    if submission.len() > max {
+        return refused(format!("the answer is too long; at most {max} bytes are allowed"));
+    }
+    let text = match std::str::from_utf8(submission) {
+        Ok(text) => text,
+        Err(error) => return refused(format!("the answer is not valid UTF-8 at byte {}", error.valid_up_to() + 1)),
+    };
+    if let Some(at) = text.find('\0') {
+        return refused(format!("the answer contains a NUL character at byte {}", at + 1));
+    }
+    if text.trim().is_empty() {
+        return refused("the answer is empty".to_owned());
+    }
+    Ok(text)
+}
+
+#[cfg(test)]
+mod tests {
+    use app::homework::content::Text;
+    use course::homework::schedule::{ExerciseSettings, Schedule};
+    use course::homework::{LUA_EXERCISES, SQL_EXERCISES, release};
+    use scenario::{Problem, Scenario};
+
+    use super::evidence::Evidence;
+    use super::from_file::{self, ExerciseSteps};
+    use super::graded::Stopwatch;
+    use super::play_lua::Scripts;
+
+    #[test]
+    fn every_schedule_can_be_written_to_a_file_and_read_back() {
+        let mut count = 0;
+        let mut check = |exercise, schedules: Vec<Schedule>, environment: &ExerciseSettings| {
+            let known = ExerciseSteps { environment, schedules: &schedules };
+            for schedule in &schedules {
+                let text =
+                    Evidence::new(exercise, schedule, environment, "answer", &Stopwatch::default()).steps_as_file();
+                let scenario = Scenario::parse(&text).unwrap_or_else(|problems| {
+                    panic!("{}\n{text}", Problem::render_all(&problems, &schedule.name));
+                });
+                let steps = from_file::steps(&scenario, &known).unwrap_or_else(|what| panic!("{what}\n{text}"));
+                assert_eq!(steps, schedule.steps, "{text}");
+                count += 1;
+            }
+        };
+        for task in SQL_EXERCISES {
+            check(task.exercise, (task.schedules)(), &task.environment);
+        }
+        for task in LUA_EXERCISES {
+            check(task.exercise, (task.schedules)(Scripts::MAX), &task.environment);
+        }
+        assert!(count > 300, "{count}");
+    }
+
+    #[test]
+    fn the_text_lists_what_the_store_allows() {
+        let allowed = |slug: &str| {
+            let text = Text::of(slug).unwrap();
+            let (_, meaning) = text.contract.iter().find(|(name, _)| name == "may use").unwrap();
+            meaning.replace("<code>", "`").replace("</code>", "`")
+        };
+        for task in SQL_EXERCISES {
+            let (slug, rights) = (task.exercise.slug, task.tables.rights);
+            let text = allowed(slug);
+            assert!(text.contains(rights) && text.contains(super::play_sql::FUNCTIONS), "{slug}: {text}");
+        }
+        for task in LUA_EXERCISES {
+            let (text, commands) = (allowed(task.exercise.slug), super::redis::commands());
+            assert!(text.ends_with(&commands), "{text}: {commands}");
+        }
+    }
+
+    #[test]
+    fn the_text_says_how_many_schedules_there_are() {
+        let check = |slug: &str, count: usize| {
+            let text = Text::of(slug).unwrap();
+            let (_, last) = text.schedules.last().unwrap();
+            assert!(last.contains(&format!(" {count} schedules")), "{slug} has {count}, and the text says {last:?}");
+        };
+        for task in SQL_EXERCISES {
+            check(task.exercise.slug, (task.schedules)().len());
+        }
+        for task in LUA_EXERCISES {
+            check(task.exercise.slug, (task.schedules)(1).len());
+        }
+        // Each additional script in a submission adds one test schedule.
+        assert_eq!((release::LUA.schedules)(3).len(), (release::LUA.schedules)(1).len() + 2);
+    }
+}

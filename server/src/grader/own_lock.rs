@@ -1,0 +1,113 @@
+//! Grades exercise `own-lock`. A submission is the name of a lock that was registered on the command line. Submitted
+//! text is never executed as a command.
+
+use std::sync::Arc;
+
+use course::homework::own_lock::FAULTS;
+use course::homework::{Failure, Graded};
+use engine::lab::Lab;
+use engine::matrix::cell::{Cell, TrialResult};
+use engine::matrix::faults;
+use engine::own::{self, OwnError, OwnLock};
+use engine::protocol::adapter::Program;
+use engine::run::export::judged;
+use futures_util::future::join_all;
+use locks::matrix::Coverage;
+use tokio::sync::Semaphore;
+use tokio_util::sync::CancellationToken;
+
+use super::Progress;
+
+const CONCURRENT_RUNS: usize = 3;
+const RESTART_ROW: u32 = 8;
+
+pub(super) async fn grade(lab: &Lab, text: &str, progress: &Progress) -> Graded {
+    let name = text.trim().to_ascii_lowercase();
+    let offered = own::all(lab);
+    let Some(lock) = offered.iter().find(|lock| lock.name == name.trim_start_matches("own/")) else {
+        let names: Vec<_> = offered.iter().map(|lock| lock.name.as_str()).collect();
+        return Graded::mistake(match names.is_empty() {
+            true => "the lab was started without a lock of your own; restart it with: aegis serve --lock \
+                mine='python3 my_lock.py'"
+                .to_owned(),
+            false => format!("the answer must be just the name of one of your own locks: {}", names.join(", ")),
+        });
+    };
+    grade_program(lab, &lock.name, &lock.program, progress).await
+}
+
+pub async fn grade_program(lab: &Lab, name: &str, program: &Program, progress: &Progress) -> Graded {
+    progress.set_total(1 + FAULTS.len());
+    let lock = match progress.track("0", "the protocol", own::load(lab, name, program)).await {
+        Ok(lock) if lock.problems.is_empty() => lock,
+        Ok(lock) => return Graded::Failed(Box::new(failed_check(&lock.problems))),
+        Err(OwnError::Adapter { mistake, .. }) => return Graded::mistake(mistake),
+        Err(error) => return Graded::LabFailed { why: error.to_string() },
+    };
+    let permits = Semaphore::new(CONCURRENT_RUNS);
+    let plays = FAULTS.into_iter().filter_map(faults::find).zip(1..).map(|(fault, number): (_, u32)| {
+        // The exercise page lists the two store restart faults as one test, so give them the same number.
+        let (lock, permits, number) = (&lock, &permits, number.min(RESTART_ROW));
+        async move {
+            let _permit = permits.acquire().await;
+            progress.track(&number.to_string(), fault.title, Box::pin(play(lab, lock, fault, number))).await
+        }
+    });
+    join_all(plays)
+        .await
+        .into_iter()
+        .sum::<Result<u32, _>>()
+        .map_or_else(|graded| *graded, |survived| Graded::passed(1 + survived))
+}
+
+fn failed_check(problems: &[String]) -> Failure {
+    Failure {
+        schedule: "0".to_owned(),
+        title: "The protocol, without faults".to_owned(),
+        reason: "protocol".to_owned(),
+        why: problems.iter().filter_map(|problem| problem.lines().next()).collect::<Vec<_>>().join(" "),
+        expected: "No mistakes.".to_owned(),
+        observed: format!("Mistakes: {}.", problems.len()),
+        steps: problems.join("\n"),
+        evidence: Vec::new(),
+        at: 0,
+        run: None,
+    }
+}
+
+/// Tests the learner's lock under one injected fault. Returns the number of passed scenarios: 1, or 0 if the fault does
+/// not apply to the lock's store.
+async fn play(lab: &Lab, lock: &Arc<OwnLock>, fault: &'static faults::Fault, number: u32) -> Result<u32, Box<Graded>> {
+    let lab_failed = |why: String| Box::new(Graded::LabFailed { why });
+    let cell = Cell { own: Some(lock.clone()), ..Cell::new(fault, lock.strategy(), None) };
+    let Some(mut trial) = cell.trial().map_err(|error| lab_failed(error.to_string()))? else { return Ok(0) };
+    trial.tag = format!("homework/own-lock/{number}");
+    let result = trial.run(lab, &CancellationToken::new()).await.map_err(|error| lab_failed(error.to_string()))?;
+    match result.coverage {
+        Coverage::Covered => Ok(1),
+        Coverage::NotCovered => Err(Box::new(Graded::Failed(Box::new(failure(fault, number, result))))),
+        _ => Err(lab_failed(format!("{} was inconclusive: {}", fault.name, result.why.unwrap_or_default()))),
+    }
+}
+
+fn failure(fault: &faults::Fault, number: u32, TrialResult { figures, scenario, events, .. }: TrialResult) -> Failure {
+    let verdict = judged(&events);
+    let finding = verdict.overlaps.iter().chain(&verdict.stale_effects).find(|finding| finding.certain);
+    let counts =
+        format!("Missed slots: {}. Most effects of one slot: {}.", figures.missed_slots, figures.effects_per_slot);
+    let mut observed = vec![finding.map_or(counts, |finding| format!("{}.", finding.text))];
+    observed.extend(figures.adapter_failures);
+    Failure {
+        schedule: number.to_string(),
+        title: fault.title.to_owned(),
+        reason: fault.name.to_owned(),
+        why: figures.advice.map(|advice| advice.cost).unwrap_or_default(),
+        expected: "Only one replica runs the job at a time, and each scheduled run takes effect exactly once."
+            .to_owned(),
+        observed: observed.join(" "),
+        steps: scenario.to_toml(),
+        evidence: events.iter().map(|event| (**event).clone()).collect(),
+        at: finding.and_then(|finding| finding.events.last().copied()).unwrap_or(0),
+        run: None,
+    }
+}

@@ -1,0 +1,390 @@
+//! Runs a test schedule against Redis. Executes the learner's scripts and reads all keys after each step.
+//!
+//! A [`LuaJudge`] checks the keys and replies. This module itself reports only scripts that fail, time out, or crash
+//! Redis.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use course::homework::Mistake;
+use course::homework::lua::LuaExercise;
+use course::homework::lua::Response;
+use course::homework::lua::{Keys, LuaJudge, Observation};
+use course::homework::reason::truncated;
+use course::homework::schedule::{Arg, Replica, Step, command_line, escape};
+use locks::event::{Param, Reply};
+use tokio::time::timeout;
+
+use super::cpu_time::{CpuTime, starvation};
+use super::evidence::Evidence;
+use super::sandbox::redis::{Sandbox, commands};
+use super::sandbox::resp::Resp;
+use super::stop::Stop;
+
+/// The timeout for a learner's script. On timeout Redis is killed, because it cannot abort a script that has written
+/// data.
+const SCRIPT_LIMIT: Duration = Duration::from_secs(2);
+/// How long to wait for Redis to exit after a connection error. An exit within this time counts as a crash.
+const END_LIMIT: Duration = Duration::from_millis(500);
+
+/// The scripts of a submission, each with the line on which it begins.
+#[derive(Clone, Debug)]
+pub struct Scripts {
+    parts: Vec<(String, u32)>,
+}
+
+impl Scripts {
+    /// The maximum number of scripts in one submission.
+    pub const MAX: usize = 4;
+
+    /// Splits a submission into its scripts, at lines with `---`.
+    fn read(text: &str) -> Result<Scripts, Mistake> {
+        let mut parts = vec![(String::new(), 1)];
+        for (line, number) in text.split_inclusive('\n').zip(1..) {
+            match parts.last_mut() {
+                Some((part, _)) if line.trim_end() != "---" => part.push_str(line),
+                _ => parts.push((String::new(), number + 1)),
+            }
+        }
+        if parts.len() > Scripts::MAX {
+            let message = format!("at most {} scripts are allowed, but your answer has {}", Scripts::MAX, parts.len());
+            return Err(Mistake { message, ..Mistake::default() });
+        }
+        Ok(Scripts { parts })
+    }
+
+    pub fn of(lua: &LuaExercise, text: &str) -> Result<Scripts, Mistake> {
+        if lua.allows_several_scripts { Scripts::read(text) } else { Ok(Scripts { parts: vec![(text.to_owned(), 1)] }) }
+    }
+
+    pub fn len(&self) -> usize {
+        self.parts.len()
+    }
+}
+
+/// A call of a multi-script submission that is paused after one script and before the next.
+struct Pending {
+    /// The scripts' arguments: `KEYS[1]`, followed by the values of `ARGV`.
+    args: Vec<Vec<u8>>,
+    /// The index of the next script.
+    next: usize,
+    /// The previous script's return value, which is passed to the next script.
+    previous_answer: Vec<u8>,
+}
+
+struct Play<'a> {
+    sandbox: &'a mut Sandbox,
+    lua: &'a LuaExercise,
+    scripts: &'a Scripts,
+    evidence: &'a mut Evidence,
+    learner: Option<Resp>,
+    pending: BTreeMap<Replica, Pending>,
+    keys: Keys,
+    /// The number of keys that have expired since the server's start.
+    expired: u64,
+}
+
+/// Runs a test schedule, stopping at the first step that fails.
+pub async fn play(
+    sandbox: &mut Sandbox,
+    lua: &LuaExercise,
+    scripts: &Scripts,
+    steps: &[Step],
+    judge: &mut dyn LuaJudge,
+    evidence: &mut Evidence,
+) -> Result<(), Stop> {
+    let (pending, keys) = (BTreeMap::new(), Keys::new());
+    let mut play = Play { sandbox, lua, scripts, evidence, learner: None, pending, keys, expired: 0 };
+    for empty in [vec!["SCRIPT", "FLUSH", "SYNC"], vec!["FLUSHALL"]] {
+        let parts: Vec<Vec<u8>> = empty.into_iter().map(|word| word.as_bytes().to_vec()).collect();
+        play.admin(&parts).await?;
+    }
+    play.expired = play.count_expired().await?;
+    for step in steps {
+        play.evidence.step_began(step.action());
+        let seen = play.step(step).await;
+        play.evidence.step_ended();
+        judge.check(step, &seen?)?;
+    }
+    Ok(())
+}
+
+impl Play<'_> {
+    async fn step(&mut self, step: &Step) -> Result<Observation, Stop> {
+        let began_ms = chrono::Utc::now().timestamp_millis();
+        let mut answer = None;
+        match step {
+            Step::Submit(by, args) => {
+                self.begin(by, args);
+                answer = Some(self.run(by, usize::MAX).await?);
+            }
+            Step::Send(by, args, gate) => {
+                self.begin(by, args);
+                let before = gate.and_then(|gate| gate.rsplit('-').next()?.parse::<usize>().ok());
+                answer = Some(self.run(by, before.map_or(usize::MAX, |number| number - 1)).await?);
+            }
+            Step::Answer(by) => answer = Some(self.run(by.replica, usize::MAX).await?),
+            Step::Elapse(ms) => self.elapse(*ms).await?,
+            Step::Redis(parts) => {
+                let answer = self.admin(parts).await?;
+                self.evidence.outsider(&command_line(parts), &answer);
+            }
+            Step::Wait(ms) => tokio::time::sleep(Duration::from_millis(*ms)).await,
+            _ => return Err(Stop::Lab("this exercise uses Redis, so it has no Postgres sessions".to_owned())),
+        }
+        let ended_ms = self.read_keys().await?;
+        let expired = self.count_expired().await?;
+        let before = std::mem::replace(&mut self.expired, expired);
+        Ok(Observation { answer, keys: self.keys.clone(), has_expired: self.expired > before, began_ms, ended_ms })
+    }
+
+    /// The number of expired keys, as the server counts them.
+    async fn count_expired(&mut self) -> Result<u64, Stop> {
+        let mut stats = redis::cmd("INFO");
+        stats.arg("stats");
+        let stats: String = self.query(stats).await?;
+        let count = stats.lines().find_map(|line| line.strip_prefix("expired_keys:")?.trim().parse().ok());
+        Ok(count.unwrap_or_default())
+    }
+
+    fn begin(&mut self, by: Replica, args: &[Arg]) {
+        let args = args.iter().map(Arg::bytes).collect();
+        self.pending.insert(by, Pending { args, next: 0, previous_answer: Vec::new() });
+    }
+
+    /// Runs a replica's remaining scripts up to index `end` (exclusive), and returns the last reply.
+    async fn run(&mut self, by: Replica, end: usize) -> Result<Response, Stop> {
+        let mut last = Response::Nil;
+        let Some(mut pending) = self.pending.remove(by) else { return Ok(last) };
+        while pending.next < end.min(self.scripts.len()) {
+            last = self.script(by, &pending).await?;
+            pending.previous_answer = match &last {
+                Response::Int(number) => number.to_string().into_bytes(),
+                Response::Text(text) => text.clone(),
+                _ => Vec::new(),
+            };
+            pending.next += 1;
+        }
+        self.pending.insert(by, pending);
+        Ok(last)
+    }
+
+    async fn script(&mut self, by: Replica, pending: &Pending) -> Result<Response, Stop> {
+        let scripts = self.scripts;
+        let Some((text, first_line)) = scripts.parts.get(pending.next) else { return Ok(Response::Nil) };
+        if self.learner.is_none() {
+            self.learner = Some(self.sandbox.learner().await.map_err(Stop::Lab)?);
+        }
+        self.evidence.session_opened(by, "submission", self.sandbox.pid());
+        let Some(learner) = &mut self.learner else { return Ok(Response::Nil) };
+        let slug = self.lua.exercise.slug;
+        let name = if pending.next == 0 { slug.to_owned() } else { format!("{slug}-{}", pending.next + 1) };
+        let mut args: Vec<&[u8]> = pending.args.iter().map(Vec::as_slice).collect();
+        if self.lua.allows_several_scripts {
+            args.push(&pending.previous_answer);
+        }
+        let params = args.iter().map(|arg| Param::Text(escape(arg))).collect();
+        self.evidence.command_sent(by, &name, text, params, SCRIPT_LIMIT.as_millis() as u64);
+        let parts = [vec![&b"EVAL"[..], text.as_bytes(), b"1"], args].concat();
+        let cpu_time = CpuTime::of(self.sandbox.pid());
+        let response = timeout(SCRIPT_LIMIT, learner.request(&parts)).await;
+        let reply = match &response {
+            Ok(response) => reply(response),
+            Err(_) => Reply::Unknown,
+        };
+        self.evidence.command_answered(by, &name, reply);
+        match response {
+            Err(_) => {
+                let busy = starvation(self.sandbox.pid(), cpu_time);
+                self.sandbox.kill().await;
+                if let Some(why) = busy {
+                    return Err(Stop::Lab(why));
+                }
+                Err(Stop::Mistake(Mistake {
+                    message: format!(
+                        "your script did not end within {} s, and its server was killed, because Redis cannot stop a \
+                         script that has written data",
+                        SCRIPT_LIMIT.as_secs()
+                    ),
+                    still_running: Some(format!("script {} of {by}'s {slug}", pending.next + 1)),
+                    ..Mistake::default()
+                }))
+            }
+            Ok(Response::Error(words)) => Err(Stop::Mistake(mistake(&words, *first_line))),
+            Ok(Response::Closed | Response::TooLong) => {
+                if self.sandbox.ends_within(END_LIMIT).await {
+                    return Err(Stop::Crashed);
+                }
+                let message = "your script returned more than 1 MB, so Redis closed the connection".to_owned();
+                Err(Stop::Mistake(Mistake { message, ..Mistake::default() }))
+            }
+            Ok(response) => {
+                if matches!(response, Response::Other(_)) {
+                    // The rest of an invalid reply may still arrive, so the next script gets a new connection.
+                    self.learner = None;
+                }
+                Ok(response)
+            }
+        }
+    }
+
+    /// Runs a command on the grader's admin connection, and formats the reply as text.
+    async fn admin(&mut self, parts: &[Vec<u8>]) -> Result<String, Stop> {
+        let mut command = redis::Cmd::new();
+        parts.iter().for_each(|part| _ = command.arg(part));
+        let answer: redis::Value = self.query(command).await?;
+        Ok(match answer {
+            redis::Value::Nil => "(nil)".to_owned(),
+            redis::Value::Okay => "OK".to_owned(),
+            redis::Value::Int(number) => number.to_string(),
+            redis::Value::BulkString(bytes) => escape(&bytes),
+            redis::Value::SimpleString(text) => text,
+            _ => "(more)".to_owned(),
+        })
+    }
+
+    async fn query<T: redis::FromRedisValue>(&mut self, command: redis::Cmd) -> Result<T, Stop> {
+        let answer = command.query_async(self.sandbox.admin()).await;
+        self.checked(answer).await
+    }
+
+    /// Converts a Redis error to `Stop::Crashed` if Redis has exited, and to `Stop::Lab` otherwise.
+    async fn checked<T>(&self, answer: redis::RedisResult<T>) -> Result<T, Stop> {
+        match answer {
+            Ok(answer) => Ok(answer),
+            Err(_) if self.sandbox.ends_within(END_LIMIT).await => Err(Stop::Crashed),
+            Err(error) => Err(Stop::Lab(format!("the sandbox's Redis: {error}"))),
+        }
+    }
+
+    async fn elapse(&mut self, ms: i64) -> Result<(), Stop> {
+        for (key, (_, expires_ms)) in self.keys.clone() {
+            if let Some(at) = expires_ms {
+                let mut command = redis::cmd("PEXPIREAT");
+                command.arg(key).arg(at - ms);
+                self.query::<i64>(command).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Reads all keys and logs the ones that changed. Returns the time of reading, in Unix milliseconds.
+    async fn read_keys(&mut self) -> Result<i64, Stop> {
+        let mut all = redis::cmd("KEYS");
+        all.arg("*");
+        let mut keys = Keys::new();
+        let mut names = self.query::<Vec<Vec<u8>>>(all).await?;
+        // Also read previously seen keys that the `KEYS` command no longer lists. Redis expires keys lazily, and may
+        // not count a key in `expired_keys` until it is accessed.
+        names.extend(self.keys.keys().filter(|name| !names.contains(name)).cloned().collect::<Vec<_>>());
+        if !names.is_empty() {
+            let mut read = redis::pipe();
+            for name in &names {
+                read.cmd("GET").arg(name).add_command(self.sandbox.expiry(name));
+            }
+            let read = read.query_async::<Vec<redis::Value>>(self.sandbox.admin()).await;
+            let read = self.checked(read).await?;
+            for (name, pair) in names.into_iter().zip(read.chunks(2)) {
+                if let Some(key) = value_and_expiry(pair) {
+                    keys.insert(name, key);
+                }
+            }
+        }
+        let now_ms = chrono::Utc::now().timestamp_millis();
+        let mut names: Vec<&Vec<u8>> = keys.keys().chain(self.keys.keys()).collect();
+        names.sort();
+        names.dedup();
+        for name in names {
+            match (self.keys.get(name), keys.get(name)) {
+                (before, after) if before == after => {}
+                (_, Some((value, expires))) => {
+                    let pttl_ms = expires.map_or(-1, |at| at - now_ms);
+                    self.evidence.key(&escape(name), Some(escape(value)), pttl_ms);
+                }
+                (_, None) => _ = self.evidence.key(&escape(name), None, -2),
+            }
+        }
+        self.keys = keys;
+        Ok(now_ms)
+    }
+}
+
+/// Parses a key's value and expiry from two replies. Returns `None` if the key does not exist or expired between the
+/// two commands.
+fn value_and_expiry(answers: &[redis::Value]) -> Option<(Vec<u8>, Option<i64>)> {
+    match answers {
+        [redis::Value::BulkString(value), redis::Value::Int(-1)] => Some((value.clone(), None)),
+        [redis::Value::BulkString(value), redis::Value::Int(at @ 0..)] => Some((value.clone(), Some(*at))),
+        _ => None,
+    }
+}
+
+/// Converts a Redis error to a message for the learner. Strips Redis internals, and maps the script's line number to a
+/// line of the submission.
+fn mistake(words: &str, first_line: u32) -> Mistake {
+    let line = words.split("user_script:").nth(1).and_then(|rest| {
+        let digits: String = rest.chars().take_while(char::is_ascii_digit).collect();
+        digits.parse::<u32>().ok()
+    });
+    // Before Redis 7, the message begins with the script's internal name and repeats the line number.
+    let old = words.split_once(" Error running script (call to ").and_then(|(code, rest)| {
+        let (_, message) = rest.split_once(": @user_script:")?.1.split_once(": ")?;
+        Some(format!("{code} {message}"))
+    });
+    let message = old.as_deref().unwrap_or(words).split(" script: ").next().unwrap_or(words);
+    let is_refused =
+        ["can't run this command", "no permissions to run"].iter().any(|refused| message.contains(refused));
+    let message = if is_refused { format!("{message} (allowed: {})", commands()) } else { message.to_owned() };
+    // Replace control characters, because a script can raise errors with any text.
+    let message: String = message.chars().map(|c| if c.is_control() { '\u{fffd}' } else { c }).collect();
+    Mistake {
+        message: truncated(&message),
+        line: line.map(|line| line + first_line - 1),
+        code: words.split(' ').next().map(truncated),
+        ..Mistake::default()
+    }
+}
+
+fn reply(response: &Response) -> Reply {
+    match response {
+        Response::Int(number) => Reply::Redis(Param::Int(*number)),
+        Response::Nil => Reply::Redis(Param::Null),
+        Response::Text(text) => Reply::Redis(Param::Text(truncated(&escape(text)))),
+        Response::Other(what) => Reply::Redis(Param::Text(truncated(what))),
+        Response::Error(words) => {
+            let code = words.split(' ').next().unwrap_or_default().to_owned();
+            Reply::Refused { code: truncated(&code), message: truncated(words) }
+        }
+        Response::TooLong | Response::Closed => Reply::Unknown,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn key_that_expires_between_two_reads_is_gone() {
+        use redis::Value::{BulkString, Int, Nil};
+        let value = || BulkString(b"t".to_vec());
+        assert_eq!(value_and_expiry(&[value(), Int(-1)]), Some((b"t".to_vec(), None)));
+        assert_eq!(value_and_expiry(&[value(), Int(5)]), Some((b"t".to_vec(), Some(5))));
+        assert_eq!(value_and_expiry(&[value(), Int(-2)]), None);
+        assert_eq!(value_and_expiry(&[Nil, Int(-2)]), None);
+    }
+
+    #[test]
+    fn mistakes_have_the_line_in_the_whole_submission() {
+        let scripts = Scripts::read("return 1\n---\nlocal x\nreturn x\n").unwrap();
+        assert_eq!(scripts.parts, [("return 1\n".to_owned(), 1), ("local x\nreturn x\n".to_owned(), 3)]);
+        assert!(Scripts::read(&"---\n".repeat(4)).is_err());
+        let found = mistake("ERR user_script:2: Script attempted script: f_abc, on @user_script:2.", 3);
+        assert_eq!((found.line, found.message.as_str()), (Some(4), "ERR user_script:2: Script attempted"));
+        let from_redis_6 =
+            "ERR Error running script (call to f_ab): @user_script:2: user_script:2: attempt to call a nil value";
+        let found = mistake(from_redis_6, 1);
+        assert_eq!((found.line, &*found.message), (Some(2), "ERR user_script:2: attempt to call a nil value"));
+        let found = mistake("ERR The user executing the script can't run this command or subcommand script: ab, on", 1);
+        assert!(found.message.contains("allowed: GET, SET"), "{}", found.message);
+    }
+}

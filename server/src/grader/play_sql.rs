@@ -1,0 +1,429 @@
+//! Runs a test schedule against Postgres. Executes the learner's statement in each replica's session, and reads the row
+//! changes from an audit log.
+//!
+//! A [`SqlJudge`] checks the replies and changes. This module itself reports only statements that fail, time out, or
+//! begin or end a transaction.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use course::homework::Mistake;
+use course::homework::reason::truncated;
+use course::homework::schedule::{Arg, Session, Step, grader, learner};
+use course::homework::sql::Tables;
+use course::homework::sql::{Change, Observation, QueryResult, RowMap, SqlJudge, plain_text};
+use engine::wire::postgres::ServerError;
+use locks::event::Param;
+use sqlx::{AssertSqlSafe, Row};
+use tokio::time::{Instant, timeout};
+
+use super::cpu_time::{CpuTime, grader_delay, starvation};
+use super::evidence::{Evidence, GRADER};
+use super::sandbox::postgres::Sandbox;
+use super::sandbox::wire::{PostgresSession, Response};
+use super::sql_values::{line_and_column, logged_reply, time_zone, typed_param};
+use super::stop::Stop;
+
+/// The grader's own timeout for a statement. Postgres usually cancels the statement earlier, after
+/// [`STATEMENT_LIMIT_MS`].
+const DEADLINE: Duration = Duration::from_secs(3);
+/// How often Postgres is asked whether a session waits for a lock. Postgres sends no notification for this.
+const POLL_INTERVAL: Duration = Duration::from_millis(2);
+/// A copy of the sandbox's `statement_timeout`, for the event log. Changing this constant does not change the timeout.
+const STATEMENT_LIMIT_MS: u64 = 2000;
+
+/// SQLSTATE `insufficient_privilege`.
+const NOT_ALLOWED: &str = "42501";
+/// Describes the SQL functions that the learner may call. Shown in permission errors.
+pub const FUNCTIONS: &str = "every function except those that wait, lock, notify, return random values, \
+    change settings, run SQL, or access files or other sessions";
+
+/// SQLSTATEs of statements that timed out, or were ended because of a timeout.
+const TIMED_OUT: [&str; 4] = ["57014", "55P03", "57P01", "25P03"];
+
+struct OpenSession {
+    wire: PostgresSession,
+    /// Whether a `Begin` step has opened a transaction in this session, and no step has ended it yet.
+    in_transaction: bool,
+    /// When the pending statement was sent, or `None` if the session is idle.
+    sent_us: Option<i64>,
+    /// The processor time of the session's backend when the current statement was sent.
+    cpu_time: Option<CpuTime>,
+    /// The value of [`Play::waited`] when the current statement was sent. It is used to distinguish planned sleeps from
+    /// delays on a busy machine.
+    waited: Duration,
+    /// Whether the grader has arranged for the pending statement to pause midway, by blocking on an advisory lock.
+    is_gated: bool,
+}
+
+struct Play<'a> {
+    sandbox: &'a mut Sandbox,
+    tables: &'a Tables,
+    submission: &'a str,
+    evidence: &'a mut Evidence,
+    sessions: BTreeMap<Session, OpenSession>,
+    /// The last logged version of each row, keyed by table and row key.
+    logged: BTreeMap<(String, String), RowMap>,
+    /// The total time slept in the test schedule's `Wait` steps.
+    waited: Duration,
+}
+
+/// Runs a test schedule, stopping at the first step that fails.
+pub async fn play(
+    sandbox: &mut Sandbox,
+    tables: &Tables,
+    submission: &str,
+    steps: &[Step],
+    judge: &mut dyn SqlJudge,
+    evidence: &mut Evidence,
+) -> Result<(), Stop> {
+    let (sessions, logged) = (BTreeMap::new(), BTreeMap::new());
+    let mut play = Play { sandbox, tables, submission, evidence, sessions, logged, waited: Duration::ZERO };
+    play.admin(tables.clear).await?;
+    let state = play.state().await?;
+    judge.check(&Step::Wait(0), &Observation { state: Some(state), ..Observation::default() })?;
+    for step in steps {
+        play.evidence.step_began(step.action());
+        let began = Instant::now();
+        let seen = play.step(step).await;
+        if matches!(step, Step::Submit(..)) {
+            play.evidence.slowest = play.evidence.slowest.max(began.elapsed());
+        }
+        play.evidence.step_ended();
+        judge.check(step, &Observation { ended_us: now_us(), ..seen? })?;
+        play.check_sessions()?;
+    }
+    Ok(())
+}
+
+impl Play<'_> {
+    async fn step(&mut self, step: &Step) -> Result<Observation, Stop> {
+        let mut seen = Observation::default();
+        let mut is_changed_by_grader = matches!(step, Step::Elapse(_) | Step::Sql(_));
+        match step {
+            Step::Begin(by) => {
+                self.run_plain(*by, "begin").await?;
+                self.open(*by).await?.in_transaction = true;
+            }
+            Step::Commit(by) | Step::Rollback(by) => {
+                let word = if matches!(step, Step::Commit(_)) { "commit" } else { "rollback" };
+                self.open(*by).await?.in_transaction = false;
+                self.run_plain(*by, word).await?;
+                is_changed_by_grader = by.is_grader;
+            }
+            Step::Set(by, name, value) => {
+                let value = time_zone(value).replace('\'', "''");
+                self.run_plain(*by, &format!("set {name} = '{value}'")).await?;
+            }
+            Step::Submit(by, args) => {
+                self.send(learner(by), args, None).await?;
+                seen.answer = Some(self.answer(learner(by)).await?);
+            }
+            Step::Send(by, args, gate) => self.send(learner(by), args, *gate).await?,
+            Step::SendOwn(by, sql) => {
+                self.note_sent(grader(by), sql, &[]).await?;
+                let open = self.open(grader(by)).await?;
+                open.wire.send_plain(sql).await;
+                open.sent_us = Some(now_us());
+            }
+            Step::Settle(by) => seen.is_blocked = self.settle(*by).await?,
+            Step::Answer(by) => {
+                seen.answer = Some(self.answer(*by).await?);
+                is_changed_by_grader = by.is_grader;
+            }
+            Step::Pass(by) => self.pass(learner(by)).await?,
+            Step::Wait(ms) => {
+                tokio::time::sleep(Duration::from_millis(*ms)).await;
+                self.waited += Duration::from_millis(*ms);
+            }
+            Step::Elapse(ms) => {
+                self.admin(&self.tables.elapse.replace("$1", &ms.to_string())).await?;
+            }
+            Step::Sql(sql) => {
+                self.admin(sql).await?;
+                self.evidence.outsider(sql, "done");
+            }
+            Step::Redis(_) => {
+                return Err(Stop::Lab("this exercise uses Postgres, so it cannot run Redis commands".to_owned()));
+            }
+        }
+        if !matches!(step, Step::Begin(_) | Step::Set(..) | Step::Wait(_) | Step::Elapse(_) | Step::Sql(_)) {
+            seen.changes = self.changes().await?;
+        }
+        if is_changed_by_grader {
+            let state = self.state().await?;
+            self.note_rows(&state);
+            seen.state = Some(state);
+        }
+        Ok(seen)
+    }
+
+    /// Returns the Postgres connection for `session`, and opens it on first use.
+    async fn open(&mut self, session: Session) -> Result<&mut OpenSession, Stop> {
+        if !self.sessions.contains_key(&session) {
+            let opened = if session.is_grader { self.sandbox.grader().await } else { self.sandbox.learner().await };
+            let wire = opened.map_err(|why| self.lost(why))?;
+            self.evidence.session_opened(session.replica, name(session), wire.pid());
+            self.sessions.insert(
+                session,
+                OpenSession {
+                    wire,
+                    in_transaction: false,
+                    sent_us: None,
+                    cpu_time: None,
+                    waited: Duration::ZERO,
+                    is_gated: false,
+                },
+            );
+        }
+        self.sessions
+            .get_mut(&session)
+            .ok_or_else(|| Stop::Lab("the grader lost track of one of its Postgres sessions".to_owned()))
+    }
+
+    /// Decides whether a lost connection to Postgres is an internal error, or a crash that the learner's statement may
+    /// have caused.
+    fn lost(&self, why: String) -> Stop {
+        if self.evidence.has_commands() { Stop::Crashed } else { Stop::Lab(why) }
+    }
+
+    /// Runs a statement without parameters in a session, such as `begin`.
+    async fn run_plain(&mut self, session: Session, sql: &str) -> Result<(), Stop> {
+        self.note_sent(session, sql, &[]).await?;
+        self.open(session).await?.wire.send_plain(sql).await;
+        let response = self.response(session).await?;
+        self.evidence.command_answered(session.replica, name(session), logged_reply(&response));
+        match response {
+            Response::Rows { .. } => Ok(()),
+            // The grader's own `sql` is valid, so the error must have been caused by the learner's earlier statement in
+            // this session.
+            Response::Error(error) => Err(self.mistake(error, session)),
+            _ => Err(Stop::Crashed),
+        }
+    }
+
+    async fn note_sent(&mut self, session: Session, text: &str, args: &[Param]) -> Result<(), Stop> {
+        self.open(session).await?;
+        self.evidence.command_sent(session.replica, name(session), text, args.to_vec(), STATEMENT_LIMIT_MS);
+        Ok(())
+    }
+
+    async fn send(&mut self, session: Session, args: &[Arg], gate: Option<&'static str>) -> Result<(), Stop> {
+        self.open(session).await?;
+        if gate.is_some() {
+            let open = self.open(session).await?;
+            open.is_gated = true;
+            let pid = open.wire.pid();
+            self.admin(&format!("insert into gate.closed values ({pid}); select pg_advisory_lock({pid})")).await?;
+        }
+        let submission = self.submission;
+        let now = now_us();
+        let bound: Vec<_> = args.iter().map(|arg| typed_param(arg, now)).collect();
+        let params = bound.iter().map(|bound| Param::Text(bound.text.clone())).collect::<Vec<_>>();
+        self.note_sent(session, submission, &params).await?;
+        let waited = self.waited;
+        let open = self.open(session).await?;
+        open.sent_us = Some(now);
+        (open.cpu_time, open.waited) = (CpuTime::of(open.wire.pid()), waited);
+        open.wire.send(submission, &bound).await;
+        if gate.is_some() {
+            // Wait until the statement either blocks at its breakpoint or completes without reaching it.
+            self.settle(session).await?;
+        }
+        Ok(())
+    }
+
+    async fn pass(&mut self, session: Session) -> Result<(), Stop> {
+        let open = self.open(session).await?;
+        if !std::mem::take(&mut open.is_gated) {
+            return Ok(());
+        }
+        let pid = open.wire.pid();
+        self.admin(&format!("delete from gate.closed where pid = {pid}; select pg_advisory_unlock({pid})")).await
+    }
+
+    /// Waits until the session's statement completes or blocks on a lock. Returns `true` if it is blocked.
+    async fn settle(&mut self, session: Session) -> Result<bool, Stop> {
+        let until = Instant::now() + DEADLINE;
+        loop {
+            let open = self.open(session).await?;
+            let pid = open.wire.pid();
+            if timeout(POLL_INTERVAL, open.wire.ready()).await.is_ok() {
+                return Ok(false);
+            }
+            let waits = sqlx::query_scalar::<_, bool>(
+                "select exists (select from pg_stat_activity where pid = $1 and wait_event_type = 'Lock')",
+            );
+            let waits = waits.bind(pid as i32).fetch_one(self.sandbox.admin()).await;
+            if waits.map_err(|error| self.lost(error.to_string()))? {
+                return Ok(true);
+            }
+            if Instant::now() > until {
+                return Err(self.overdue(session).await);
+            }
+        }
+    }
+
+    async fn answer(&mut self, session: Session) -> Result<QueryResult, Stop> {
+        let reading_us = now_us();
+        let response = self.response(session).await?;
+        let answered_us = now_us();
+        let sent_us = self.open(session).await?.sent_us.take().unwrap_or(answered_us);
+        self.evidence.command_answered(session.replica, name(session), logged_reply(&response));
+        let mistake = |message: &str| Mistake { message: message.to_owned(), ..Mistake::default() };
+        match response {
+            Response::Rows { rows, .. } => Ok(QueryResult { rows, sent_us, answered_us }),
+            Response::Error(error) if session.is_grader => {
+                Err(Stop::Lab(format!("the grader's statement: {}", error.message)))
+            }
+            Response::Error(error) => {
+                let passed = Duration::from_micros((reading_us - sent_us).unsigned_abs());
+                Err(self.lab_timeout(&error, session, passed).unwrap_or_else(|| self.mistake(error, session)))
+            }
+            Response::Copy => {
+                Err(Stop::Mistake(mistake("the grader does not support COPY FROM STDIN or COPY TO STDOUT")))
+            }
+            Response::TooLong => Err(Stop::Mistake(mistake("your statement returned more than 1 MB"))),
+            Response::Closed => Err(Stop::Crashed),
+        }
+    }
+
+    /// Reads the response to the session's statement. Terminates the session on timeout.
+    async fn response(&mut self, session: Session) -> Result<Response, Stop> {
+        let open = self.open(session).await?;
+        match timeout(DEADLINE, open.wire.response()).await {
+            Ok(response) => Ok(response),
+            Err(_) => Err(self.overdue(session).await),
+        }
+    }
+
+    /// Returns an internal error if the statement timed out only because the machine was busy.
+    fn lab_timeout(&self, error: &ServerError, session: Session, passed: Duration) -> Option<Stop> {
+        // Check the message too: a `NOWAIT` failure has the same SQLSTATE as a lock timeout, but is not a timeout.
+        let timed_out = TIMED_OUT.contains(&error.code.as_str()) && error.message.contains("timeout");
+        let open = self.sessions.get(&session).filter(|_| timed_out)?;
+        let why = starvation(open.wire.pid(), open.cpu_time);
+        why.or_else(|| grader_delay(passed, self.waited.saturating_sub(open.waited))).map(Stop::Lab)
+    }
+
+    async fn overdue(&mut self, session: Session) -> Stop {
+        let (pid, cpu_time) = match self.sessions.get(&session) {
+            Some(open) => (open.wire.pid(), open.cpu_time),
+            None => (0, None),
+        };
+        if let Some(why) = starvation(pid, cpu_time) {
+            return Stop::Lab(why);
+        }
+        // Try to end only this backend. If that fails, closing the sandbox kills the whole Postgres server.
+        let ended = self.sandbox.terminate(pid).await;
+        let how = if ended { "its session was ended" } else { "its whole server was killed" };
+        Stop::Mistake(Mistake {
+            message: format!("your statement did not end within {} s; {how}", DEADLINE.as_secs()),
+            still_running: Some(running(session)),
+            ..Mistake::default()
+        })
+    }
+
+    /// Converts a Postgres error to a message for the learner, with the line and column in the submission.
+    fn mistake(&self, error: ServerError, session: Session) -> Stop {
+        let place = error.position.map(|position| line_and_column(self.submission, position));
+        let timed_out = TIMED_OUT.contains(&error.code.as_str());
+        let message = match error.code.as_str() {
+            NOT_ALLOWED => format!("{} (allowed: {}; {FUNCTIONS})", truncated(&error.message), self.tables.rights),
+            _ => truncated(&error.message),
+        };
+        Stop::Mistake(Mistake {
+            message,
+            line: place.map(|(line, _)| line),
+            column: place.map(|(_, column)| column),
+            still_running: timed_out.then(|| running(session)),
+            code: Some(error.code),
+            ..Mistake::default()
+        })
+    }
+
+    /// Checks that no statement of the learner began or ended a transaction, or closed its session.
+    fn check_sessions(&self) -> Result<(), Stop> {
+        let answered = self.sessions.iter().filter(|(_, open)| open.sent_us.is_none());
+        for (session, open) in answered {
+            if open.wire.is_closed() || open.wire.in_transaction() != open.in_transaction {
+                return Err(Stop::Mistake(Mistake {
+                    message: format!(
+                        "your statement must not begin or end a transaction, but did so when replica {} ran it",
+                        session.replica
+                    ),
+                    ..Mistake::default()
+                }));
+            }
+        }
+        Ok(())
+    }
+
+    /// Runs statements in the grader's administrative connection.
+    async fn admin(&mut self, sql: &str) -> Result<(), Stop> {
+        let done = sqlx::raw_sql(AssertSqlSafe(sql.to_owned())).execute(self.sandbox.admin()).await;
+        done.map(drop).map_err(|error| self.lost(error.to_string()))
+    }
+
+    /// The changes that were committed since the last call.
+    async fn changes(&mut self) -> Result<Vec<Change>, Stop> {
+        let rows = sqlx::query(
+            "with seen as (delete from audit.change returning seq, name, old::text as old, new::text as new) \
+             select name, old, new from seen order by seq",
+        );
+        let rows = rows.fetch_all(self.sandbox.admin()).await.map_err(|error| self.lost(error.to_string()))?;
+        let mut changes = Vec::new();
+        for row in rows {
+            let side =
+                |name: &str| -> Option<RowMap> { serde_json::from_str(&row.try_get::<String, _>(name).ok()?).ok() };
+            let change = Change { table: row.try_get("name").unwrap_or_default(), old: side("old"), new: side("new") };
+            let key = key(self.tables, &change.table, change.new.as_ref().or(change.old.as_ref()));
+            self.evidence.row(&change.table, &key, change.new.as_ref());
+            self.logged.insert((change.table.clone(), key), change.new.clone().unwrap_or_default());
+            changes.push(change);
+        }
+        Ok(changes)
+    }
+
+    /// Logs the rows that the grader inserted, changed or removed.
+    fn note_rows(&mut self, state: &[RowMap]) {
+        let Some((table, _)) = self.tables.keys.first() else { return };
+        let present: BTreeSet<String> = state.iter().map(|row| key(self.tables, table, Some(row))).collect();
+        for ((_, key), _) in self.logged.extract_if(.., |(name, key), _| name == table && !present.contains(key)) {
+            self.evidence.row(table, &key, None);
+        }
+        for row in state {
+            let key = key(self.tables, table, Some(row));
+            let logged = self.logged.get(&((*table).to_owned(), key.clone()));
+            if logged != Some(row) {
+                self.evidence.row(table, &key, Some(row));
+                self.logged.insert(((*table).to_owned(), key), row.clone());
+            }
+        }
+    }
+
+    async fn state(&mut self) -> Result<Vec<RowMap>, Stop> {
+        let rows = sqlx::query_scalar::<_, String>(self.tables.read).fetch_all(self.sandbox.admin()).await;
+        let rows = rows.map_err(|error| self.lost(error.to_string()))?;
+        Ok(rows.iter().filter_map(|text| serde_json::from_str(text).ok()).collect())
+    }
+}
+
+/// The value that identifies a row.
+fn key(tables: &Tables, table: &str, row: Option<&RowMap>) -> String {
+    let column = tables.keys.iter().find(|(name, _)| *name == table);
+    column.zip(row).and_then(|((_, column), row)| row.get(*column)).map(plain_text).unwrap_or_default()
+}
+
+/// The wall clock in microseconds since the Unix epoch. The database runs on this machine and has the same clock.
+pub fn now_us() -> i64 {
+    chrono::Utc::now().timestamp_micros()
+}
+
+fn name(session: Session) -> &'static str {
+    if session.is_grader { GRADER } else { "submission" }
+}
+
+fn running(session: Session) -> String {
+    format!("{}'s statement", session.replica)
+}

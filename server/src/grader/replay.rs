@@ -1,0 +1,104 @@
+//! Replays a homework test schedule from a scenario file, for `aegis run`. Uses the same sandbox and checks as grading,
+//! and reports the result like any other run.
+
+use std::sync::Arc;
+
+use course::homework::schedule::Schedule;
+use course::homework::{Exercise, Graded, exercise};
+use engine::error::LabError;
+use engine::lab::Lab;
+use engine::run::export::judged;
+use engine::run::runner::{Finished, Outcome, not_started, run_cancellable};
+use futures_util::future::{BoxFuture, FutureExt};
+use locks::event::Event;
+use scenario::{Checked, Scenario};
+use tokio_util::sync::CancellationToken;
+
+use super::from_file::{self, ExerciseSteps};
+use super::play_lua::Scripts;
+use super::{Homework, decode, lua, lua_task, sql, sql_task};
+
+/// Runs any scenario. Homework scenarios run in a grading sandbox, and all others on the lab's regular stores.
+pub fn run_scenario<'a>(
+    lab: &'a Lab,
+    scenario: &'a Scenario,
+    tag: Option<String>,
+    cancel: &'a CancellationToken,
+) -> BoxFuture<'a, Finished> {
+    let Some(homework) = &scenario.homework else { return run_cancellable(lab, scenario, tag, cancel).boxed() };
+    async move {
+        let played = cancel.run_until_cancelled(replay(lab, scenario, homework)).await;
+        played.unwrap_or_else(|| not_started(scenario, Outcome::Interrupted))
+    }
+    .boxed()
+}
+
+async fn replay(lab: &Lab, scenario: &Scenario, homework: &scenario::Homework) -> Finished {
+    let (outcome, checks, events) = match read_schedule(scenario, homework) {
+        Ok((exercise, schedule)) => match grade(lab, exercise, &homework.answer, schedule).await {
+            Ok((graded, log)) => run_result(exercise, graded, log),
+            Err(error) => (Outcome::LabFailed(error.to_string()), Vec::new(), Vec::new()),
+        },
+        Err(what) => (Outcome::BadScenario(what), Vec::new(), Vec::new()),
+    };
+    let events: Vec<_> = events.into_iter().map(Arc::new).collect();
+    Finished { scenario: scenario.clone(), outcome, verdict: judged(&events), checks, events }
+}
+
+/// Extracts the exercise and test schedule from a homework scenario. The error explains why the scenario is invalid.
+fn read_schedule(scenario: &Scenario, homework: &scenario::Homework) -> Result<(&'static Exercise, Schedule), String> {
+    let exercise = exercise(&homework.exercise).ok_or("there is no such exercise")?;
+    decode(exercise, homework.answer.as_bytes()).map_err(|mistake| mistake.message)?;
+    let (environment, schedules) = match sql_task(exercise) {
+        Some(task) => (&task.environment, (task.schedules)()),
+        None => {
+            let lua = lua_task(exercise).map_err(|error| error.to_string())?;
+            (&lua.environment, (lua.schedules)(Scripts::MAX))
+        }
+    };
+    let steps = from_file::steps(scenario, &ExerciseSteps { environment, schedules: &schedules })?;
+    Ok((exercise, Schedule { name: homework.schedule.clone(), title: scenario.title.clone(), steps }))
+}
+
+/// Grades a submission on one test schedule. Returns the grade and, if the submission passes, the event log.
+async fn grade(
+    lab: &Lab,
+    exercise: &'static Exercise,
+    answer: &str,
+    schedule: Schedule,
+) -> Result<(Graded, Vec<Event>), LabError> {
+    let homework = lab.extension::<Homework>();
+    // Acquiring cannot fail, because the semaphore is never closed.
+    let _permit = homework.grading.acquire().await;
+    match sql_task(exercise) {
+        Some(task) => sql::grade_schedule(lab, homework.postgres(lab).await?, task, answer, schedule).await,
+        None => lua::grade_schedule(lab, homework.redis().await?, lua_task(exercise)?, answer, schedule).await,
+    }
+}
+
+fn run_result(exercise: &Exercise, graded: Graded, log: Vec<Event>) -> (Outcome, Vec<Checked>, Vec<Event>) {
+    let rules = format!("the rules of {:?}", exercise.title);
+    match graded {
+        Graded::Passed { .. } => {
+            let (expected, observed) = ("no rule is broken".to_owned(), "no rule was broken".to_owned());
+            let held = Checked { what: rules, expected, observed, holds: true, undecided: false, first_event: None };
+            (Outcome::Held, vec![held], log)
+        }
+        Graded::Failed(failure) => {
+            let broken = Checked {
+                what: failure.reason,
+                expected: failure.expected,
+                observed: failure.observed,
+                holds: false,
+                undecided: false,
+                first_event: Some(failure.at),
+            };
+            (Outcome::Failed, vec![broken], failure.evidence)
+        }
+        Graded::YourError(mistake) => {
+            let place = mistake.line.map_or(String::new(), |line| format!(" in line {line}"));
+            (Outcome::BadScenario(format!("an error in the answer{place}: {}", mistake.message)), Vec::new(), log)
+        }
+        Graded::LabFailed { why } => (Outcome::LabFailed(why), Vec::new(), log),
+    }
+}

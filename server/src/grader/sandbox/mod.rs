@@ -1,0 +1,49 @@
+//! The store in which one submission runs: a private Postgres or Redis in which the submission has minimal rights. The
+//! process supervisor starts it under the kernel's resource limits, and everything is removed afterwards. Nothing here
+//! depends on an exercise.
+//!
+//! | module | what it holds |
+//! |---|---|
+//! | [`postgres`] | the Postgres cluster of a submission |
+//! | [`wire`] | the learner's connection to Postgres |
+//! | [`redis`] | the Redis server of a submission |
+//! | [`resp`] | the learner's connection to Redis |
+
+pub mod postgres;
+pub mod redis;
+pub mod resp;
+pub mod wire;
+
+use std::path::{Path, PathBuf};
+
+use engine::error::LabError;
+use engine::lab::Lab;
+use engine::stores::sockets::Sockets;
+use engine::stores::{at, private_folder};
+
+/// The folder of a sandbox. It is removed on drop.
+struct Folder {
+    path: PathBuf,
+    sockets: Sockets,
+}
+
+impl Folder {
+    fn new(lab: &Lab) -> Result<Folder, LabError> {
+        let path = lab.new_folder();
+        private_folder(&path, lab.store_user())?;
+        let sockets = Sockets::for_folder(&path, lab.store_user())?;
+        Ok(Folder { path, sockets })
+    }
+
+    fn path(&self) -> &Path {
+        &self.path
+    }
+}
+
+impl Drop for Folder {
+    fn drop(&mut self) {
+        if let Err(error) = at(&self.path, std::fs::remove_dir_all(&self.path)) {
+            tracing::warn!(%error, "the folder of a sandbox could not be removed");
+        }
+    }
+}

@@ -1,0 +1,240 @@
+//! The Redis server of one submission. The learner's scripts may run about twenty commands, on keys `lock:*` only.
+//!
+//! Redis cannot stop a script that has written data, so the grader kills the whole server if a script takes too long.
+//! The kernel limits the memory, because `maxmemory` limits neither a running script nor Lua's own memory.
+
+use std::time::{Duration, Instant};
+
+use course::homework::lua::Response;
+use engine::error::LabError;
+use engine::lab::Lab;
+use engine::stores::programs::{self, Program};
+use engine::stores::redis_node::{connect, unix};
+use engine::stores::{StoreError, environment, log_file, log_tail};
+use engine::warden::limits::ResourceLimits;
+use engine::warden::{Io, Process, Spawn};
+use redis::aio::MultiplexedConnection;
+use redis::{IntoConnectionInfo, RedisConnectionInfo};
+
+use super::Folder;
+use super::resp::Resp;
+
+/// From this version on, Redis has `PEXPIRETIME`, and options to disable debug and module commands.
+const REDIS_7: (u32, u32) = (7, 0);
+
+const LEARNER: &str = "learner";
+
+/// The ACL rules of the Redis user that runs the learner's scripts.
+const RIGHTS: &str = "reset on nopass ~lock:* resetchannels -@all +eval +get +set +del +unlink +exists +getdel +getex \
+                      +pttl +ttl +pexpire +expire +pexpireat +strlen +type +getrange";
+/// The ACL rule that allows `PEXPIRETIME`, which exists only in Redis 7 and later.
+const RIGHT_SINCE_7: &str = "+pexpiretime";
+
+/// Emulates `PEXPIRETIME` before Redis 7. The script retries until it reads the TTL and the clock within the same
+/// millisecond.
+const EXPIRY_SCRIPT: &str = "
+local function now() local time = redis.call('TIME') return time[1] * 1000 + math.floor(time[2] / 1000) end
+while true do
+  local before, left = now(), redis.call('PTTL', KEYS[1])
+  if left < 0 then return left end
+  if now() == before then return before + left end
+end";
+
+/// Lists the Redis commands that the learner's script may call, for error messages.
+pub fn commands() -> String {
+    let rights = RIGHTS.split_whitespace().filter_map(|right| right.strip_prefix('+')).filter(|name| *name != "eval");
+    let names: Vec<String> = rights.map(str::to_uppercase).collect();
+    format!("{}; from Redis 7 on {}", names.join(", "), RIGHT_SINCE_7[1..].to_uppercase())
+}
+
+/// Limits the size of a response. Redis versions before 7 accept these values only as separate arguments.
+const OUTPUT_LIMIT: [&str; 5] = ["--client-output-buffer-limit", "normal", "1mb", "1mb", "0"];
+
+/// Limits Redis to 400 MB of memory. File size needs no limit, because this Redis writes no files.
+const LIMITS: ResourceLimits = ResourceLimits { memory_kb: Some(400 * 1024), file_blocks: None };
+
+/// How long Redis may take to become ready.
+const START_LIMIT: Duration = Duration::from_secs(5);
+/// The interval between readiness checks while Redis starts.
+const POLL_INTERVAL: Duration = Duration::from_millis(2);
+
+/// The Redis binary that all sandboxes use. Located once per lab.
+#[derive(Clone, Debug)]
+pub struct SandboxFactory {
+    redis: Program,
+}
+
+impl SandboxFactory {
+    pub fn open() -> Result<SandboxFactory, LabError> {
+        Ok(SandboxFactory { redis: programs::find_redis()? })
+    }
+
+    /// Whether the server is Redis 7 or later. Valkey always qualifies, because its first version is 7.2.
+    fn is_redis_7(&self) -> bool {
+        self.redis.version >= REDIS_7
+    }
+}
+
+pub struct Sandbox {
+    process: Process,
+    admin: MultiplexedConnection,
+    is_redis_7: bool,
+    /// The sandbox's folder, which is removed after Redis exits. `None` once the sandbox is closed.
+    folder: Option<Folder>,
+}
+
+impl Sandbox {
+    pub async fn open(lab: &Lab, factory: &SandboxFactory) -> Result<Sandbox, LabError> {
+        let folder = Folder::new(lab)?;
+        let (socket, log) = (folder.sockets.folder().join("redis.sock"), folder.path().join("redis.log"));
+        let password = format!("{:032x}", rand::random::<u128>());
+        let place = (folder.path().display().to_string(), socket.display().to_string());
+        let mut args = vec![
+            ("--port", "0"),
+            ("--unixsocket", &place.1),
+            ("--unixsocketperm", "700"),
+            ("--dir", &place.0),
+            ("--daemonize", "no"),
+            ("--requirepass", &password),
+            ("--save", ""),
+            ("--appendonly", "no"),
+            // Discard the log, because scripts can write to it without limit.
+            ("--logfile", "/dev/null"),
+            ("--databases", "1"),
+            ("--maxmemory", "32mb"),
+            ("--maxmemory-policy", "noeviction"),
+            ("--proto-max-bulk-len", "1mb"),
+            ("--maxclients", "40"),
+            // Redis 7 renamed this option to `busy-reply-threshold`, but still accepts the old name.
+            ("--lua-time-limit", "200"),
+        ];
+        let is_redis_7 = factory.is_redis_7();
+        if is_redis_7 {
+            args.extend([("--enable-debug-command", "no"), ("--enable-module-command", "no")]);
+        }
+        let spawned = lab
+            .warden()
+            .spawn(Spawn {
+                program: factory.redis.path.clone(),
+                args: args
+                    .iter()
+                    .flat_map(|(name, value)| [*name, *value])
+                    .chain(OUTPUT_LIMIT)
+                    .map(str::to_owned)
+                    .collect(),
+                env: environment(),
+                folder: folder.path().to_owned(),
+                user: lab.store_user().cloned(),
+                limits: LIMITS,
+                io: Io::Nothing,
+                errors: log_file(&log)?,
+            })
+            .await?;
+        let process = spawned.process;
+        let login = RedisConnectionInfo::default().set_password(&password);
+        let until = Instant::now() + START_LIMIT;
+        let opened = loop {
+            if socket.exists() {
+                let to = unix(&socket).into_connection_info()?.set_redis_settings(login.clone());
+                if let Ok(admin) = connect(to).await {
+                    break prepare(admin, is_redis_7).await;
+                }
+            }
+            let what = "the sandbox's Redis".to_owned();
+            if let Some(exit) = process.exit() {
+                break Err(StoreError::Died { what, exit: exit.to_string(), log: log_tail(&log) }.into());
+            }
+            if Instant::now() > until {
+                break Err(StoreError::Silent { what, limit: START_LIMIT, log: log_tail(&log) }.into());
+            }
+            tokio::time::sleep(POLL_INTERVAL).await;
+        };
+        match opened {
+            Ok(admin) => Ok(Sandbox { process, admin, is_redis_7, folder: Some(folder) }),
+            Err(error) => {
+                end(process, folder).await;
+                Err(error)
+            }
+        }
+    }
+
+    /// The grader's administrative connection.
+    pub fn admin(&mut self) -> &mut MultiplexedConnection {
+        &mut self.admin
+    }
+
+    /// Builds the command that reads a key's expiry time, in milliseconds since the Unix epoch. The reply is -1 if the
+    /// key does not expire, and -2 if there is no such key.
+    pub fn expiry(&self, key: &[u8]) -> redis::Cmd {
+        let mut command = redis::cmd(if self.is_redis_7 { "PEXPIRETIME" } else { "EVAL" });
+        if !self.is_redis_7 {
+            command.arg(EXPIRY_SCRIPT).arg(1);
+        }
+        command.arg(key);
+        command
+    }
+
+    /// Opens a connection as the restricted Redis user that runs the learner's scripts.
+    pub async fn learner(&self) -> Result<Resp, String> {
+        let socket = self.folder.as_ref().map(|folder| folder.sockets.folder().join("redis.sock")).unwrap_or_default();
+        let mut resp = Resp::open(&socket).await.map_err(|error| error.to_string())?;
+        match resp.request(&[b"AUTH", LEARNER.as_bytes(), b"any"]).await {
+            Response::Text(_) => Ok(resp),
+            response => Err(format!("cannot log in to the sandbox's Redis as the learner: {response:?}")),
+        }
+    }
+
+    pub fn pid(&self) -> u32 {
+        self.process.pid()
+    }
+
+    /// Kills the server, even while it runs a script.
+    pub async fn kill(&self) {
+        if let Err(error) = self.process.kill().await {
+            tracing::warn!(%error, "cannot kill the sandbox's Redis server");
+        }
+    }
+
+    /// Returns whether Redis exits within `limit`. Use this to tell whether a closed connection means a crash.
+    pub async fn ends_within(&self, limit: Duration) -> bool {
+        tokio::time::timeout(limit, self.process.exited()).await.is_ok()
+    }
+
+    /// Ends the server and removes its folder.
+    pub async fn close(mut self) {
+        if let Some(folder) = self.folder.take() {
+            end(self.process.clone(), folder).await;
+        }
+    }
+}
+
+impl Drop for Sandbox {
+    fn drop(&mut self) {
+        let Some(folder) = self.folder.take() else { return };
+        // No tokio runtime means that the lab is exiting. The process supervisor then kills Redis.
+        if let Ok(runtime) = tokio::runtime::Handle::try_current() {
+            runtime.spawn(end(self.process.clone(), folder));
+        }
+    }
+}
+
+/// Creates the restricted Redis user that runs the learner's scripts.
+async fn prepare(mut admin: MultiplexedConnection, is_redis_7: bool) -> Result<MultiplexedConnection, LabError> {
+    let mut rights = redis::cmd("ACL");
+    rights.arg("SETUSER").arg(LEARNER);
+    RIGHTS.split_whitespace().for_each(|right| _ = rights.arg(right));
+    if is_redis_7 {
+        rights.arg(RIGHT_SINCE_7);
+    }
+    rights.query_async::<()>(&mut admin).await?;
+    Ok(admin)
+}
+
+async fn end(process: Process, folder: Folder) {
+    if let Err(error) = process.kill().await
+        && process.exit().is_none()
+    {
+        tracing::warn!(%error, "cannot kill the sandbox's Redis server");
+    }
+    drop(folder);
+}

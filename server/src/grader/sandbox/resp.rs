@@ -1,0 +1,95 @@
+//! The learner's connection to Redis: sends one command at a time and reads its response.
+//!
+//! A script can make the server send anything, even invalid protocol. So the size of a response is limited, and no
+//! command is ever sent twice.
+
+use std::path::Path;
+
+use course::homework::lua::Response;
+use engine::wire::redis::{Item, value};
+use engine::wire::{Cursor, Unreadable, text};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::UnixStream;
+
+/// The maximum size of a response. This limit is only a safeguard: Redis itself closes the connection when a reply
+/// exceeds 1 MB.
+const MAX_BYTES: usize = 2 << 20;
+
+pub struct Resp {
+    stream: UnixStream,
+    bytes: Vec<u8>,
+}
+
+impl Resp {
+    pub async fn open(socket: &Path) -> std::io::Result<Resp> {
+        Ok(Resp { stream: UnixStream::connect(socket).await?, bytes: Vec::new() })
+    }
+
+    /// Sends a command and reads its response.
+    pub async fn request(&mut self, command: &[&[u8]]) -> Response {
+        if self.stream.write_all(&redis::Cmd::new().arg(command).get_packed_command()).await.is_err() {
+            return Response::Closed;
+        }
+        loop {
+            let mut input = Cursor(&self.bytes);
+            match parse(&mut input) {
+                Ok(response) => {
+                    self.bytes = input.0.to_vec();
+                    // Only one command was sent, so any further bytes are a protocol error.
+                    return if self.bytes.is_empty() {
+                        response
+                    } else {
+                        Response::Other("more than one answer".to_owned())
+                    };
+                }
+                Err(Unreadable::Invalid) => return Response::Other("invalid protocol".to_owned()),
+                Err(Unreadable::Incomplete) if self.bytes.len() > MAX_BYTES => return Response::TooLong,
+                Err(Unreadable::Incomplete) => {}
+            }
+            if !matches!(self.stream.read_buf(&mut self.bytes).await, Ok(1..)) {
+                return Response::Closed;
+            }
+        }
+    }
+}
+
+/// Parses the first response in `input`.
+fn parse(input: &mut Cursor) -> Result<Response, Unreadable> {
+    let mut first = None;
+    value(input, |item| _ = first.get_or_insert(item))?;
+    Ok(match first.ok_or(Unreadable::Invalid)? {
+        Item::Int(number) => Response::Int(number),
+        Item::Nil => Response::Nil,
+        Item::Text(bytes) => Response::Text(bytes.to_vec()),
+        Item::Error(bytes) => Response::Error(text(bytes)),
+        Item::Other(bytes) => Response::Other(text(bytes)),
+        Item::List(length) => Response::Other(format!("a list of {length}")),
+        Item::Map(length) => Response::Other(format!("a map of {length}")),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn parsed(bytes: &[u8]) -> Result<Response, Unreadable> {
+        parse(&mut Cursor(bytes))
+    }
+
+    #[test]
+    fn parses_responses_of_every_kind() {
+        assert_eq!(parsed(b":1\r\n"), Ok(Response::Int(1)));
+        assert_eq!(parsed(b"$-1\r\n"), Ok(Response::Nil));
+        assert_eq!(parsed(b"$3\r\na\r\n\r\n"), Ok(Response::Text(b"a\r\n".to_vec())));
+        assert_eq!(parsed(b"-ERR no\r\n"), Ok(Response::Error("ERR no".to_owned())));
+        assert_eq!(parsed(b"*2\r\n:1\r\n$1\r\nx\r\n"), Ok(Response::Other("a list of 2".to_owned())));
+        assert_eq!(parsed(b"$3\r\nab"), Err(Unreadable::Incomplete));
+        assert_eq!(parsed(b"x\r\n"), Err(Unreadable::Invalid));
+    }
+
+    #[test]
+    fn deeply_nested_lists_are_parsed() {
+        let deep = [b"*1\r\n".repeat(100_000), b":1\r\n".to_vec()].concat();
+        assert_eq!(parsed(&deep), Ok(Response::Other("a list of 1".to_owned())));
+    }
+}

@@ -1,0 +1,100 @@
+//! Runs an exercise's test schedules in order until one fails. Reduces a failed random schedule to the steps that cause
+//! the failure.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use course::homework::Graded;
+use course::homework::reason::{BrokenRule, Reason};
+use course::homework::schedule::{Schedule, Step};
+use tokio::time::Instant;
+
+use super::Progress;
+use super::evidence::Evidence;
+use super::from_file::check_order;
+use super::graded::result_of;
+use super::stop::Stop;
+
+/// The time limit for shrinking a failing test schedule. After that, the shortest one found so far is reported.
+const REDUCE_LIMIT: Duration = Duration::from_secs(20);
+
+pub(super) type Played = (Result<(), Stop>, Evidence);
+
+/// Runs test schedules in one sandbox. Each schedule starts with an empty store.
+pub(super) trait Player: Send {
+    fn play_submission(&mut self, schedule: &Schedule) -> impl Future<Output = Played> + Send;
+    fn play_model_answer(&mut self, schedule: &Schedule) -> impl Future<Output = Played> + Send;
+}
+
+/// Runs the test schedules until one fails. If the store crashes, returns the current schedule as `Err`.
+pub(super) async fn play_all(
+    player: &mut impl Player,
+    schedules: Vec<Schedule>,
+    reason: fn(&BrokenRule) -> Reason,
+    progress: &Progress,
+) -> Result<Graded, Schedule> {
+    let count = schedules.len();
+    progress.set_total(count);
+    for mut schedule in schedules {
+        let mut played = progress.track(&schedule.name, &schedule.title, player.play_submission(&schedule)).await;
+        if let (Err(Stop::Violated(violation)), evidence) = &played
+            && schedule.is_random()
+        {
+            progress.start_reducing();
+            schedule.steps.truncate(evidence.steps_begun());
+            if let Some(reduced) = reduce(player, &schedule, violation.rule).await {
+                (schedule, played) = reduced;
+            }
+        }
+        if let Some(graded) = result_of(played.0, schedule, played.1, reason)? {
+            return Ok(graded);
+        }
+    }
+    Ok(Graded::passed(count as u32))
+}
+
+/// Shrinks a failing test schedule: removes steps as long as the submission still violates `rule`. Returns `None` if no
+/// step can be removed.
+async fn reduce(player: &mut impl Player, original: &Schedule, rule: &str) -> Option<(Schedule, Played)> {
+    let deadline = Instant::now() + REDUCE_LIMIT;
+    let (mut steps, mut shortest) = (original.steps.clone(), None);
+    // Cycle through the steps repeatedly, because removing one step can make another step unnecessary.
+    let (mut index, mut tries_left) = (0, steps.len());
+    while tries_left > 0 && Instant::now() < deadline {
+        index = (index + steps.len() - 1) % steps.len();
+        tries_left -= 1;
+        let Some(fewer) = without(&steps, index) else { continue };
+        let title = format!("{}, reduced from {} steps to {}", original.title, original.steps.len(), fewer.len());
+        let candidate = Schedule::new(original.name.clone(), title, fewer);
+        let played = player.play_submission(&candidate).await;
+        match &played.0 {
+            Err(Stop::Violated(violation)) if violation.rule == rule => {
+                steps.clone_from(&candidate.steps);
+                tries_left = steps.len();
+                shortest = Some((candidate, played));
+            }
+            Err(Stop::Crashed | Stop::Lab(_)) => return None,
+            _ => {}
+        }
+    }
+    // Use the reduced schedule only if the reference solution passes it. Removing steps can make it unsolvable.
+    let (schedule, played) = shortest?;
+    player.play_model_answer(&schedule).await.0.is_ok().then_some((schedule, played))
+}
+
+/// Removes the step at `index`, and the later steps that depend on it, such as the commit of a removed `begin`. Returns
+/// `None` if the step can only be removed together with an earlier one.
+fn without(steps: &[Step], index: usize) -> Option<Vec<Step>> {
+    if matches!(steps[index], Step::Commit(_) | Step::Rollback(_) | Step::Answer(_) | Step::Settle(_) | Step::Pass(_)) {
+        return None;
+    }
+    let (mut waiting, mut transactions) = (BTreeSet::new(), BTreeSet::new());
+    let mut rest = steps.to_vec();
+    rest.remove(index);
+    rest.retain(|step| match step {
+        Step::Begin(by) => transactions.insert(*by),
+        Step::Commit(by) | Step::Rollback(by) => transactions.remove(by),
+        _ => check_order(step, &mut waiting).is_ok(),
+    });
+    Some(rest)
+}

@@ -1,0 +1,138 @@
+//! Grades the learner's SQL statement. Runs the exercise's test schedules in order until one fails.
+
+use std::time::Duration;
+
+use course::homework::schedule::Schedule;
+use course::homework::sql::SqlExercise;
+use course::homework::{Graded, Mistake};
+use engine::error::LabError;
+use engine::lab::Lab;
+use locks::event::Event;
+
+use super::Progress;
+use super::evidence::Evidence;
+use super::graded::{Stopwatch, result_of, within_limit};
+use super::play_sql::play;
+use super::sandbox::postgres::{Sandbox, SandboxFactory};
+use super::series::{Played, Player, play_all};
+
+/// If a statement takes longer than this, a short test case is retried. Short test cases aim at an exact moment, such
+/// as just before a lease expires. A busy machine may miss that moment and let a wrong submission pass.
+const MAX_STATEMENT_TIME: Duration = Duration::from_millis(40);
+const MAX_TRIES: u32 = 5;
+/// A fixed test schedule with at most this many steps counts as short, and may be retried (see [`MAX_STATEMENT_TIME`]).
+/// Longer schedules and random schedules do not depend on exact timing.
+const MAX_SHORT_STEPS: usize = 12;
+
+/// Runs the learner's statement through all test schedules of the exercise.
+pub async fn grade(
+    lab: &Lab,
+    factory: &SandboxFactory,
+    task: &SqlExercise,
+    text: &str,
+    progress: &Progress,
+) -> Result<Graded, LabError> {
+    let watch = Stopwatch::default();
+    let mut sandbox = Sandbox::open(lab, factory, task.tables.schema).await?;
+    let mut player = SqlPlayer { sandbox: &mut sandbox, task, text, watch: &watch };
+    let graded = within_limit(&watch, play_all(&mut player, (task.schedules)(), task.reason, progress)).await;
+    sandbox.close().await;
+    match graded {
+        Ok(graded) => Ok(graded),
+        Err(schedule) => blame_for_crash(lab, factory, task, &schedule).await,
+    }
+}
+
+/// Grades the learner's statement on one test schedule. Also returns the event log if the statement passes.
+pub async fn grade_schedule(
+    lab: &Lab,
+    factory: &SandboxFactory,
+    task: &SqlExercise,
+    text: &str,
+    schedule: Schedule,
+) -> Result<(Graded, Vec<Event>), LabError> {
+    let mut sandbox = Sandbox::open(lab, factory, task.tables.schema).await?;
+    let (played, evidence) = play_promptly(&mut sandbox, task, text, &schedule, &Stopwatch::default()).await;
+    sandbox.close().await;
+    if played.is_ok() {
+        return Ok((Graded::passed(1), evidence.finish()));
+    }
+    Ok(match result_of(played, schedule, evidence, task.reason) {
+        Ok(graded) => (graded.unwrap_or(Graded::passed(1)), Vec::new()),
+        Err(schedule) => (blame_for_crash(lab, factory, task, &schedule).await?, Vec::new()),
+    })
+}
+
+struct SqlPlayer<'a> {
+    sandbox: &'a mut Sandbox,
+    task: &'a SqlExercise,
+    text: &'a str,
+    watch: &'a Stopwatch,
+}
+
+impl Player for SqlPlayer<'_> {
+    async fn play_submission(&mut self, schedule: &Schedule) -> Played {
+        play_promptly(self.sandbox, self.task, self.text, schedule, self.watch).await
+    }
+
+    async fn play_model_answer(&mut self, schedule: &Schedule) -> Played {
+        play_once(self.sandbox, self.task, self.task.exercise.model, schedule, &Stopwatch::default()).await
+    }
+}
+
+/// Runs a test schedule, and retries if a statement took longer than [`MAX_STATEMENT_TIME`] and so may have missed the
+/// moment under test.
+async fn play_promptly(
+    sandbox: &mut Sandbox,
+    task: &SqlExercise,
+    text: &str,
+    schedule: &Schedule,
+    watch: &Stopwatch,
+) -> Played {
+    let mut tries = 1;
+    loop {
+        let (played, evidence) = play_once(sandbox, task, text, schedule, watch).await;
+        let may_have_missed =
+            !schedule.is_random() && schedule.steps.len() <= MAX_SHORT_STEPS && evidence.slowest > MAX_STATEMENT_TIME;
+        if played.is_err() || !may_have_missed || tries == MAX_TRIES {
+            return (played, evidence);
+        }
+        tries += 1;
+    }
+}
+
+async fn play_once(
+    sandbox: &mut Sandbox,
+    task: &SqlExercise,
+    text: &str,
+    schedule: &Schedule,
+    watch: &Stopwatch,
+) -> Played {
+    let mut evidence = Evidence::new(task.exercise, schedule, &task.environment, text, watch);
+    let mut model = (task.judge)();
+    let played = play(sandbox, &task.tables, text, &schedule.steps, &mut *model, &mut evidence).await;
+    (played, evidence)
+}
+
+/// Decides whether the learner's statement crashed Postgres or closed its sessions. The statement is blamed if the
+/// reference solution passes the same test schedule on a fresh server.
+async fn blame_for_crash(
+    lab: &Lab,
+    factory: &SandboxFactory,
+    task: &SqlExercise,
+    schedule: &Schedule,
+) -> Result<Graded, LabError> {
+    let mut sandbox = Sandbox::open(lab, factory, task.tables.schema).await?;
+    let (played, _) = play_promptly(&mut sandbox, task, task.exercise.model, schedule, &Stopwatch::default()).await;
+    sandbox.close().await;
+    Ok(match played {
+        Ok(()) => Graded::YourError(Mistake {
+            message: "your statement closed its connection or crashed Postgres".to_owned(),
+            schedule: Some(schedule.name.clone()),
+            ..Mistake::default()
+        }),
+        Err(stop) => {
+            Graded::LabFailed { why: format!("the sandbox's Postgres fails even with the model answer: {stop:?}") }
+        }
+    })
+}

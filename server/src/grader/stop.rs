@@ -1,0 +1,28 @@
+//! The reasons why a homework test schedule can stop early.
+
+use course::homework::Mistake;
+use course::homework::reason::Violation;
+use engine::error::LabError;
+
+#[derive(Debug)]
+pub enum Stop {
+    Violated(Violation),
+    /// The submitted code could not be run.
+    Mistake(Mistake),
+    /// The store crashed while the submitted code was running.
+    Crashed,
+    /// An internal error of the lab, with its message.
+    Lab(String),
+}
+
+impl From<LabError> for Stop {
+    fn from(error: LabError) -> Stop {
+        Stop::Lab(error.to_string())
+    }
+}
+
+impl From<Violation> for Stop {
+    fn from(violation: Violation) -> Stop {
+        Stop::Violated(violation)
+    }
+}

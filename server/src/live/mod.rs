@@ -1,0 +1,301 @@
+//! Live sessions are runs that learners control in the browser. [`Sessions`] opens, finds and closes them, limits their
+//! number, and recovers their logs after a server crash. A learner has at most one session per kind of page, such as
+//! the lab or the lesson. If all lab sessions are in use, learners wait in a queue.
+
+mod limits;
+mod queue;
+mod session;
+mod shortcuts;
+mod watchdog;
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Instant;
+
+use futures_util::future::join_all;
+use locks::setup::Setup;
+
+pub use self::limits::Limits;
+use self::queue::WaitingQueue;
+pub use self::session::{DecisionSummary, LiveSession, WatchGuard};
+use crate::control::archive::RunStore;
+use engine::lab::Lab;
+use engine::run::error::ActError;
+use engine::run::journal::{self, Journal};
+use engine::run::log::{Log, RunId};
+
+/// Why a session could not be opened.
+#[derive(Clone, Debug, thiserror::Error)]
+pub enum OpenError {
+    #[error("all labs are in use; you are number {position} in the line")]
+    InLine { position: usize },
+    /// The server has too many lesson sessions, or the shared Postgres has too few free connections.
+    #[error("{0}")]
+    Full(String),
+    #[error("the lab could not be opened: {0}")]
+    Lab(String),
+}
+
+/// All live sessions of a server. Clones share the same sessions.
+#[derive(Clone)]
+pub struct Sessions(Arc<Shared>);
+
+struct Shared {
+    lab: Arc<Lab>,
+    run_store: RunStore,
+    limits: Limits,
+    initial_setup: Setup,
+    /// The folder with the journal files of open sessions, used for crash recovery.
+    folder: PathBuf,
+    open: Mutex<Vec<Arc<LiveSession>>>,
+    /// Held while a session is opened, so that two pages of one learner get the same session.
+    opening: tokio::sync::Mutex<()>,
+    line: Mutex<WaitingQueue>,
+    /// The run id and set-up of each learner's lab session that was closed for being idle. The entry is removed when
+    /// the learner sees their next session.
+    suspended: Mutex<BTreeMap<String, (RunId, Setup)>>,
+}
+
+impl Sessions {
+    pub fn new(lab: Arc<Lab>, run_store: RunStore, limits: Limits) -> Sessions {
+        Sessions::starting_with(lab, run_store, limits, Setup::live())
+    }
+
+    pub fn starting_with(lab: Arc<Lab>, run_store: RunStore, limits: Limits, initial_setup: Setup) -> Sessions {
+        let folder = lab.data_dir().root().join("live");
+        let (open, opening, suspended) = (Mutex::default(), tokio::sync::Mutex::default(), Mutex::default());
+        Sessions(Arc::new(Shared {
+            lab,
+            run_store,
+            limits,
+            initial_setup,
+            folder,
+            open,
+            opening,
+            line: Mutex::default(),
+            suspended,
+        }))
+    }
+
+    /// The set-up of a learner's first lab.
+    pub fn initial_setup(&self) -> Setup {
+        self.0.initial_setup.clone()
+    }
+
+    /// Saves the runs of the sessions that a server crash interrupted. Call this once, before any session is opened.
+    pub async fn recover(&self) {
+        let interrupted = match journal::read_interrupted(&self.0.folder) {
+            Ok(interrupted) => interrupted,
+            Err(error) => return tracing::error!(%error, "interrupted runs cannot be read"),
+        };
+        for run in interrupted {
+            match self.0.run_store.save(Some(&run.owner), &run.events).await {
+                Ok(_) => run.discard(),
+                Err(error) => {
+                    tracing::error!(%error, "an interrupted run could not be stored; its journal is kept on disk")
+                }
+            }
+        }
+    }
+
+    /// The learner's lab session. If there is none, opens one with the previous lab's set-up, or the default.
+    pub async fn open(&self, owner: &str) -> Result<Arc<LiveSession>, OpenError> {
+        let previous = self.0.suspended().get(owner).map(|(_, setup)| setup.clone());
+        self.open_with(owner, previous.unwrap_or_else(|| self.initial_setup())).await
+    }
+
+    /// The learner's lab session. Opens one with the given set-up if there is none.
+    pub async fn open_with(&self, owner: &str, setup: Setup) -> Result<Arc<LiveSession>, OpenError> {
+        if let Some(live) = self.find(owner, None) {
+            live.note_activity();
+            return Ok(live);
+        }
+        self.open_lab(owner, setup, false).await
+    }
+
+    /// Closes the learner's lab session, if any, and opens a new one. No waiting learner can take the freed place in
+    /// between.
+    pub async fn replace(&self, owner: &str, setup: Setup) -> Result<Arc<LiveSession>, OpenError> {
+        self.open_lab(owner, setup, true).await
+    }
+
+    async fn open_lab(&self, owner: &str, setup: Setup, replaces: bool) -> Result<Arc<LiveSession>, OpenError> {
+        let reservation = self.reserve(owner)?;
+        run_detached(async move {
+            let Reservation { sessions, owner } = &reservation;
+            let _guard = sessions.0.opening.lock().await;
+            match sessions.find(owner, None) {
+                Some(live) if replaces => live.close().await,
+                Some(live) => return Ok(live),
+                None => {}
+            }
+            if replaces {
+                sessions.0.suspended().remove(owner);
+            }
+            sessions.begin(owner, None, setup).await
+        })
+        .await
+    }
+
+    fn reserve(&self, owner: &str) -> Result<Reservation, OpenError> {
+        let mut line = self.0.line();
+        match line.position(owner, self.labs(), &self.0.lab_owners(), Instant::now()) {
+            0 => line.reserve(owner),
+            position => return Err(OpenError::InLine { position }),
+        }
+        Ok(Reservation { sessions: self.clone(), owner: owner.to_owned() })
+    }
+
+    /// Adds the learner to the waiting queue if needed, and returns their position. 0 means that they can open a lab
+    /// session now.
+    pub fn wait_in_queue(&self, owner: &str) -> usize {
+        self.0.line().position(owner, self.labs(), &self.0.lab_owners(), Instant::now())
+    }
+
+    /// The maximum number of concurrent sessions on the lab page.
+    pub fn labs(&self) -> usize {
+        self.0.limits.sessions
+    }
+
+    /// Opens a session for a page other than the lab, such as the lesson. A learner has one session per kind of page,
+    /// so opening `lesson/4` first closes `lesson/3`.
+    pub async fn open_labelled(
+        &self,
+        owner: &str,
+        called: SessionLabel,
+        setup: Setup,
+    ) -> Result<Arc<LiveSession>, OpenError> {
+        let (sessions, owner) = (self.clone(), owner.to_owned());
+        run_detached(async move {
+            let _guard = sessions.0.opening.lock().await;
+            while let Some(before) = sessions.find(&owner, Some(tag_prefix(&called.tag))) {
+                before.close().await;
+            }
+            sessions.begin(&owner, Some(called), setup).await
+        })
+        .await
+    }
+
+    async fn begin(
+        &self,
+        owner: &str,
+        called: Option<SessionLabel>,
+        setup: Setup,
+    ) -> Result<Arc<LiveSession>, OpenError> {
+        let scenes = self.0.open().iter().filter(|live| live.tag().is_some()).count();
+        if called.is_some() && scenes >= self.labs() {
+            let why = format!("the server is at its limit of {scenes} running lesson sessions. Try again in a minute");
+            return Err(OpenError::Full(why));
+        }
+        let opened = LiveSession::open(&self.0, owner, called, setup).await;
+        let live = opened.map_err(|error| match error {
+            ActError::NoConnections(why) => OpenError::Full(why),
+            error => OpenError::Lab(error.to_string()),
+        })?;
+        self.0.open().push(live.clone());
+        tokio::spawn(watchdog::supervise(live.clone()));
+        Ok(live)
+    }
+
+    /// Finds the learner's open session whose tag has the prefix `to`, such as `lesson`. `None` finds the session of
+    /// the lab page, which has no tag.
+    pub fn find(&self, owner: &str, to: Option<&str>) -> Option<Arc<LiveSession>> {
+        let its =
+            |live: &&Arc<LiveSession>| live.owner() == owner && live.tag().map(tag_prefix) == to && !live.is_over();
+        self.0.open().iter().find(its).cloned()
+    }
+
+    /// Removes and returns the run id of the learner's previous lab session, if that session was closed for being idle.
+    pub fn take_suspended(&self, owner: &str) -> Option<RunId> {
+        self.0.suspended().remove(owner).map(|(id, _)| id)
+    }
+
+    /// Finds the live session that continues run `id`, which is one of the session's earlier log segments.
+    pub fn continuing(&self, id: &str) -> Option<Arc<LiveSession>> {
+        self.0.open().iter().find(|live| live.continues(id)).cloned()
+    }
+
+    /// The session whose current log segment has this id.
+    pub fn get(&self, id: &str) -> Option<Arc<LiveSession>> {
+        self.0.open().iter().find(|live| live.id() == id).cloned()
+    }
+
+    /// The number of open sessions.
+    pub fn count(&self) -> usize {
+        self.0.open().len()
+    }
+
+    /// Closes and stores all sessions, before the server ends.
+    pub async fn close_all(&self) {
+        let all = self.0.open().clone();
+        join_all(all.iter().map(|live| live.close())).await;
+    }
+}
+
+/// Makes a learner's lab session count toward the session limit while it is still starting. Dropping this value ends
+/// the reservation.
+struct Reservation {
+    sessions: Sessions,
+    owner: String,
+}
+
+impl Drop for Reservation {
+    fn drop(&mut self) {
+        self.sessions.0.line().release(&self.owner);
+    }
+}
+
+/// Opens a session in its own task, so that a client that disconnects does not leave it half open.
+async fn run_detached(
+    opening: impl Future<Output = Result<Arc<LiveSession>, OpenError>> + Send + 'static,
+) -> Result<Arc<LiveSession>, OpenError> {
+    tokio::spawn(opening).await.unwrap_or_else(|error| Err(OpenError::Lab(error.to_string())))
+}
+
+impl Shared {
+    /// Locks the waiting queue. To avoid a deadlock, never call this while holding the `open` mutex.
+    fn line(&self) -> MutexGuard<'_, WaitingQueue> {
+        self.line.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn lab_owners(&self) -> Vec<String> {
+        self.open()
+            .iter()
+            .filter(|live| live.tag().is_none() && !live.is_over())
+            .map(|live| live.owner().to_owned())
+            .collect()
+    }
+
+    /// A poisoned mutex is safe to use here, because a panic cannot leave a session half added or removed.
+    fn open(&self) -> MutexGuard<'_, Vec<Arc<LiveSession>>> {
+        self.open.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// A poisoned mutex is safe to use here, because a panic cannot leave an entry half written.
+    fn suspended(&self) -> MutexGuard<'_, BTreeMap<String, (RunId, Setup)>> {
+        self.suspended.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Saves a finished log segment to the database, then deletes its journal file.
+    async fn store(&self, owner: &str, log: &Log, journal: Option<Journal>) {
+        match self.run_store.save(Some(owner), &log.after(0)).await {
+            Ok(_) => drop(journal.map(Journal::discard)),
+            Err(error) => tracing::error!(%error, "a run could not be saved to the database; its journal file is kept"),
+        }
+    }
+}
+
+/// The tag and title of a session opened outside the lab page, for example by the lesson.
+#[derive(Clone, Debug)]
+pub struct SessionLabel {
+    /// What the session belongs to, such as `lesson/3`. [`Sessions::find`] looks for the part before the first slash.
+    pub tag: String,
+    /// The title shown in the list of stored runs.
+    pub title: String,
+}
+
+/// Returns the part of a session's tag before the first slash: `lesson` for `lesson/3`.
+fn tag_prefix(tag: &str) -> &str {
+    tag.split('/').next().unwrap_or(tag)
+}

@@ -1,0 +1,329 @@
+//! One live session. Each click in the browser becomes an action, which is executed at once and written to the event
+//! log, so that the session can later be saved as a scenario. Actions are executed one at a time.
+//!
+//! The module `supervisor` pauses and closes sessions that nobody uses. A closed session is stored as a run.
+
+use std::collections::BTreeSet;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::time::Duration;
+
+use engine::run::decisions::{self, Decision, Decisions, Position};
+use engine::run::environment::{Environment, Plan};
+use engine::run::error::ActError;
+use engine::run::journal::Journal;
+use engine::run::log::{Log, RunId};
+use engine::run::runner::script_hash;
+use engine::run::undo::StepRunner;
+use engine::run::{actions, script};
+use locks::action::Action;
+use locks::event::{EndReason, Kind};
+use locks::setup::{Gated, Setup, SetupChange};
+use scenario::Scenario;
+use tokio::time::{Instant, timeout};
+use tokio_util::sync::CancellationToken;
+
+use super::watchdog::Activity;
+use super::{SessionLabel, Shared};
+
+/// How long `decision_summary` waits for a running action to finish.
+const SUMMARY_LIMIT: Duration = Duration::from_millis(100);
+
+/// How long a replay waits for the replicas to process one action before it executes the next.
+const SETTLE_LIMIT: Duration = Duration::from_millis(500);
+
+/// A run that a learner controls in the browser.
+pub struct LiveSession {
+    owner: String,
+    tag: Option<String>,
+    pub(super) env: Environment,
+    /// The learner's past actions. This mutex is held during each action, so actions run one at a time.
+    history: tokio::sync::Mutex<History>,
+    /// A summary of `history` that can be read while a running action holds the `history` mutex.
+    summary: Mutex<DecisionSummary>,
+    activity: Mutex<Activity>,
+    /// The ids of the earlier log segments.
+    full_segments: Mutex<Vec<RunId>>,
+    /// Cancelled when the session is closed. The running action is aborted, and new ones are refused.
+    pub(super) ending: CancellationToken,
+    /// Writes the current log segment to disk.
+    journal: Mutex<Option<Journal>>,
+    pub(super) shared: Weak<Shared>,
+}
+
+/// The learner's actions in this session, kept for undo and replay.
+struct History {
+    /// The step number under which the latest action was logged.
+    step: u32,
+    decisions: Decisions,
+    /// When the latest action ended.
+    last_action_at: Instant,
+    /// The number of undos so far. `play` and `play_moves` stop when this number changes.
+    undo_count: u32,
+}
+
+/// What the page shows about the learner's actions so far.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct DecisionSummary {
+    /// A URL that replays the learner's actions.
+    pub address: String,
+    /// The number of actions that the learner has performed.
+    pub count: usize,
+    /// The action that was just undone. The next action resets this to `None`.
+    pub taken_back: Option<String>,
+}
+
+impl DecisionSummary {
+    fn of(decisions: &Decisions, taken_back: Option<String>) -> DecisionSummary {
+        DecisionSummary { address: decisions.address(), count: decisions.made.len(), taken_back }
+    }
+}
+
+impl LiveSession {
+    pub(super) async fn open(
+        shared: &Arc<Shared>,
+        owner: &str,
+        called: Option<SessionLabel>,
+        setup: Setup,
+    ) -> Result<Arc<LiveSession>, ActError> {
+        let empty = Scenario { setup: Setup { cron: false, ..setup.clone() }, ..script::of_log(&[]) };
+        let script = script_hash(&empty);
+        let (tag, title) = called.map_or((None, empty.title), |called| (Some(called.tag), called.title));
+        let plan =
+            Plan { name: empty.name, title, tag: tag.clone(), script, setup, pairs: BTreeSet::new(), live: true };
+        let decisions = Decisions::new(plan.setup.clone());
+        let env = Environment::open(&shared.lab, plan).await?;
+        let summary = Mutex::new(DecisionSummary::of(&decisions, None));
+        let history = History { step: 0, decisions, last_action_at: Instant::now(), undo_count: 0 };
+        let live = LiveSession {
+            owner: owner.to_owned(),
+            tag,
+            env,
+            history: tokio::sync::Mutex::new(history),
+            summary,
+            activity: Mutex::new(Activity::now()),
+            full_segments: Mutex::default(),
+            ending: CancellationToken::new(),
+            journal: Mutex::default(),
+            shared: Arc::downgrade(shared),
+        };
+        live.start_journal(shared);
+        Ok(Arc::new(live))
+    }
+
+    /// The learner who may control the session.
+    pub fn owner(&self) -> &str {
+        &self.owner
+    }
+
+    /// Identifies the page that opened the session, such as `lesson/3`. `None` for the lab page.
+    pub fn tag(&self) -> Option<&str> {
+        self.tag.as_deref()
+    }
+
+    /// The run id of the current log segment.
+    pub fn id(&self) -> RunId {
+        self.env.state().id.clone()
+    }
+
+    /// Returns the current log segment. When a segment ends with `EndReason::Segment`, call this again to get the next
+    /// one.
+    pub fn log(&self) -> Arc<Log> {
+        self.env.recorder.log()
+    }
+
+    pub fn setup(&self) -> Setup {
+        self.env.state().setup.clone()
+    }
+
+    /// Waits for all earlier actions to end, then executes `action`. Returns the step number under which it is logged.
+    pub async fn act(&self, action: Action) -> Result<u32, ActError> {
+        self.note_activity();
+        self.act_in_script(action, None).await
+    }
+
+    /// Pauses an idle lab: replicas finish their attempts, and their timers fire no more slots.
+    pub(super) async fn stop_timers(&self) {
+        let change = SetupChange { cron: Some(false), ..SetupChange::default() };
+        if let Err(error) = self.act_in_script(Action::Set(change), None).await {
+            tracing::debug!(%error, "could not stop the cron timers of all replicas in an idle session");
+        }
+    }
+
+    /// Replays the actions from a shared URL. After each action, waits until the replicas have handled it, so that lock
+    /// requests are answered in their original order.
+    pub async fn play_moves(&self, moves: impl IntoIterator<Item = Action>) {
+        let undo_count = self.history.lock().await.undo_count;
+        for action in moves {
+            if self.act_in_script(action, Some(undo_count)).await.is_err() {
+                return;
+            }
+            // Continue after a timeout: a replica that is blocked on a lock or by a network fault gets no reply.
+            self.env.state_watch.until(SETTLE_LIMIT, |run| run.has_all_replies().then_some(())).await;
+        }
+    }
+
+    /// Executes the actions in order. Stops if one fails, which is logged, or if the learner undoes an action.
+    pub async fn play(&self, script: impl IntoIterator<Item = Action>) {
+        let undo_count = self.history.lock().await.undo_count;
+        for action in script {
+            if self.act_in_script(action, Some(undo_count)).await.is_err() {
+                return;
+            }
+        }
+    }
+
+    /// Executes an action. If the action is part of a script, `script` holds the `undo_count` from when that script
+    /// began, and the action is refused if the learner has used undo since then.
+    async fn act_in_script(&self, action: Action, script: Option<u32>) -> Result<u32, ActError> {
+        let mut history = self.history.lock().await;
+        if self.is_over() || script.is_some_and(|undo_count| undo_count != history.undo_count) {
+            return Err(ActError::Ended);
+        }
+        let (before, thinking_time, began) =
+            (self.env.state_watch.look(Position::of), history.last_action_at.elapsed(), Instant::now());
+        history.step += 1;
+        let step = history.step;
+        let done = self.ending.run_until_cancelled(actions::step(&self.env, step, &action)).await;
+        done.unwrap_or_else(|| {
+            let problem = Some(ActError::Ended.problem());
+            self.env.recorder.note(Kind::StepEnded { step, problem });
+            Err(ActError::Ended)
+        })?;
+        history.last_action_at = Instant::now();
+        match action {
+            Action::Reset => history.decisions = Decisions::new(self.setup()),
+            action => history.decisions.made.push(Decision { action, before, thinking_time, took: began.elapsed() }),
+        }
+        self.publish_summary(DecisionSummary::of(&history.decisions, None));
+        Ok(step)
+    }
+
+    /// Undoes the latest move and returns a summary of the remaining moves.
+    pub async fn undo(&self) -> Result<DecisionSummary, ActError> {
+        self.note_activity();
+        let mut history = self.history.lock().await;
+        let history = &mut *history;
+        if self.is_over() {
+            return Err(ActError::Ended);
+        }
+        if self.setup().gated == Gated::No {
+            return Err(ActError::BadValue("moves can only be undone in step-by-step mode".to_owned()));
+        }
+        if history.decisions.made.is_empty() {
+            return Err(ActError::NothingToTakeBack);
+        }
+        history.undo_count += 1;
+        let mut steps = StepRunner { env: &self.env, step: &mut history.step };
+        let back = self.ending.run_until_cancelled(steps.undo_last(&mut history.decisions)).await;
+        let back = back.unwrap_or(Err(ActError::Ended));
+        history.last_action_at = Instant::now();
+        let taken = back.as_ref().ok().map(|last| decisions::short_form(&last.action));
+        let summary = DecisionSummary::of(&history.decisions, taken);
+        self.publish_summary(summary.clone());
+        back.map(|_| summary)
+    }
+
+    /// Returns a summary of the learner's actions. If an action is running, waits briefly in order to include it.
+    pub async fn decision_summary(&self) -> DecisionSummary {
+        drop(timeout(SUMMARY_LIMIT, self.history.lock()).await);
+        self.summary.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    /// A poisoned mutex is safe to use here, because the summary is replaced in one assignment.
+    fn publish_summary(&self, summary: DecisionSummary) {
+        *self.summary.lock().unwrap_or_else(PoisonError::into_inner) = summary;
+    }
+
+    /// Builds a scenario that replays the session so far.
+    pub fn scenario(&self) -> Scenario {
+        script::of_log(&self.log().after(0))
+    }
+
+    /// Keeps the session open until the returned guard is dropped.
+    pub fn watch(self: &Arc<Self>) -> WatchGuard {
+        self.activity().pages += 1;
+        WatchGuard(self.clone())
+    }
+
+    /// Records user activity, which restarts the idle timeout.
+    pub(super) fn note_activity(&self) {
+        self.activity().acted_at = Instant::now();
+    }
+
+    pub(super) fn activity(&self) -> MutexGuard<'_, Activity> {
+        self.activity.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(super) fn continues(&self, id: &str) -> bool {
+        self.full_segments.lock().unwrap_or_else(PoisonError::into_inner).iter().any(|full| full == id)
+    }
+
+    /// Has the session ended, or is it about to end?
+    pub fn is_over(&self) -> bool {
+        self.ending.is_cancelled()
+    }
+
+    /// Ends and stores the session. Returns when all its processes are gone.
+    pub async fn close(&self) {
+        self.end(EndReason::Closed).await;
+    }
+
+    /// Like [`LiveSession::close`], but remembers the set-up, so that the owner's next lab session starts with it.
+    pub async fn suspend(&self) {
+        if let Some(shared) = self.shared.upgrade().filter(|_| self.tag.is_none()) {
+            let setup = self.setup();
+            let previous = (self.id(), Setup { cron: setup.gated == Gated::No, ..setup });
+            shared.suspended().insert(self.owner.clone(), previous);
+        }
+        self.close().await;
+    }
+
+    pub(super) async fn end(&self, why: EndReason) {
+        self.ending.cancel();
+        // Wait for the cancelled action to release the `history` mutex.
+        let _guard = self.history.lock().await;
+        if self.log().is_ended() {
+            return;
+        }
+
+        self.env.end(why).await;
+        let Some(shared) = self.shared.upgrade() else { return };
+        let journal = self.journal().take();
+        shared.store(&self.owner, &self.log(), journal).await;
+        shared.open().retain(|live| !std::ptr::eq(&**live, self));
+    }
+
+    pub(super) async fn new_segment(&self) {
+        let _guard = self.history.lock().await;
+        let Some(shared) = self.shared.upgrade().filter(|_| !self.is_over()) else { return };
+        let (old, id) = (self.log(), self.id());
+        self.full_segments.lock().unwrap_or_else(PoisonError::into_inner).push(id);
+        self.env.new_segment();
+        let journal = self.journal().take();
+        self.start_journal(&shared);
+        shared.store(&self.owner, &old, journal).await;
+    }
+
+    fn start_journal(&self, shared: &Shared) {
+        match Journal::start(&shared.folder, &self.id(), &self.owner, self.log()) {
+            Ok(journal) => *self.journal() = Some(journal),
+            Err(error) => tracing::error!(%error, "cannot create the file for a live session's event log"),
+        }
+    }
+
+    /// A poisoned mutex is safe to use here, because the journal is replaced in one assignment.
+    fn journal(&self) -> MutexGuard<'_, Option<Journal>> {
+        self.journal.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// Keeps a live session from timing out while a page is watching it.
+pub struct WatchGuard(Arc<LiveSession>);
+
+impl Drop for WatchGuard {
+    fn drop(&mut self) {
+        let mut activity = self.0.activity();
+        activity.pages -= 1;
+        activity.watched_at = Instant::now();
+    }
+}

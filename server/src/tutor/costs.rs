@@ -1,0 +1,65 @@
+//! Computes each strategy's costs (acquire latency, commands per slot, takeover time) from the learner's runs in the
+//! failure matrix.
+
+use std::sync::PoisonError;
+
+use course::lesson::cost_of;
+use course::lesson::Record;
+use engine::error::LabError;
+use film::Cost;
+use locks::strategy;
+
+use super::service::Tutor;
+use crate::control::Control;
+use crate::control::archive::RunStoreError;
+
+/// The failure matrix scenarios in which latency and command counts are measured: two replicas competing without a
+/// fault, and a lock holder crashing.
+const MEASURED_FAULTS: [&str; 2] = ["two-at-once", "crash-while-holding"];
+/// The number of runs whose costs are cached.
+const MAX_CACHED: usize = 512;
+
+impl Tutor {
+    /// Returns each strategy's acquire latency, commands per slot and takeover time. Values that the learner has not
+    /// measured are `None`.
+    pub(super) async fn costs(&self, learner: &str) -> Result<Vec<(String, Cost)>, LabError> {
+        let measured = Control::of(&self.0.lab).await?.measured(learner).await?;
+        let mut costs = Vec::new();
+        for info in strategy::ALL {
+            let mut cost = Cost::default();
+            for script in MEASURED_FAULTS {
+                let is_cell = |row: &&crate::control::matrix::MeasuredRow| {
+                    row.script == script && row.strategy == info.name && row.guard == "none"
+                };
+                if let Some(run) = measured.iter().find(is_cell).and_then(|row| row.run.as_ref()) {
+                    cost = cost.or(self.cost_of(run, script).await);
+                }
+            }
+            costs.push((info.name.to_owned(), cost));
+        }
+        Ok(costs)
+    }
+
+    async fn cost_of(&self, run: &str, script: &str) -> Cost {
+        if let Some(cost) = self.0.costs.lock().unwrap_or_else(PoisonError::into_inner).get(run) {
+            return *cost;
+        }
+        let cost = match self.0.run_store.log(run).await {
+            Ok(log) => cost_of(&Record::of(log.after(0).iter().map(|event| &**event))),
+            // The run was deleted, so its costs are unknown.
+            Err(RunStoreError::NotFound) => Cost::default(),
+            Err(error) => {
+                tracing::warn!(%error, run, "cannot read a run's event log to compute its strategy's costs");
+                return Cost::default();
+            }
+        };
+        // A fault distorts the number of store commands, so take that number only from the fault-free run.
+        let cost = if script == MEASURED_FAULTS[0] { cost } else { Cost { commands: None, ..cost } };
+        let mut costs = self.0.costs.lock().unwrap_or_else(PoisonError::into_inner);
+        if costs.len() >= MAX_CACHED {
+            costs.clear();
+        }
+        costs.insert(run.to_owned(), cost);
+        cost
+    }
+}

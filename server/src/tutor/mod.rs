@@ -1,0 +1,29 @@
+//! The server side of the guided lesson: runs its scenarios, checks its tasks, and stores the learner's answers and
+//! evidence of completed tasks (proofs). The lesson steps are defined in `course::lesson`, and their pages in
+//! `app::lesson::pages` and `app::lesson::scenes`.
+//!
+//! | module | what it holds |
+//! |---|---|
+//! | [`service`] | the data of the lesson's pages, and the learner's answers |
+//! | [`stages`] | looks up a lesson scenario (stage) by its name |
+//! | `scenes` | which scene and run a step's page shows, and when a result counts |
+//! | `playback` | how much of a run the learner may see |
+//! | `sessions` | starts the run of a scene, and steps its replicas by hand |
+//! | `tasks` | checks activities, and stores proofs |
+//! | `own` | runs scenarios that the learner wrote |
+//! | `costs` | what each strategy costs, measured in the learner's runs |
+//! | [`progress`] | the learner's progress, and its export and import as a file |
+
+#[cfg(test)]
+mod claims;
+mod costs;
+mod own;
+mod playback;
+pub mod progress;
+mod scenes;
+pub mod service;
+mod sessions;
+pub mod stages;
+mod tasks;
+
+pub use crate::tutor::service::{Tutor, TutorError};

@@ -1,0 +1,262 @@
+//! Runs scenarios that a learner wrote on a lesson page, in the same way as `aegis run`. Only a few run at a time,
+//! because each needs its own stores.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use app::lesson::scenes::data::{OwnRun, OwnState};
+use course::lesson::{Record, ScenarioRun};
+use engine::error::LabError;
+use engine::run::export::judged;
+use engine::run::runner::{Outcome, script_hash};
+use locks::action::Action;
+use locks::event::Event;
+use locks::matrix::Figures;
+use locks::setup::StrategyName;
+use scenario::{Problem, Scenario};
+use serde_json::{Value, json};
+use tokio::time::{Instant, sleep};
+use tokio_util::sync::CancellationToken;
+
+use super::service::{LESSON, Tutor, TutorError};
+use crate::control::Control;
+use crate::grader::run_scenario;
+use crate::matrix::job;
+
+/// The maximum number of learner-written scenarios that run concurrently on the server.
+pub(super) const MAX_RUNNING: usize = 2;
+/// The time limit of a run. Time spent in the queue does not count.
+const RUN_LIMIT: Duration = Duration::from_secs(180);
+/// The storage key of the scenario that the learner last submitted.
+const OWN_SCENARIO_KEY: &str = "lesson/own";
+/// The storage key of the results of the learner's scenarios.
+const FINISHED_RUNS_KEY: &str = "lesson/tried";
+/// The maximum number of stored results of a learner. Older results are dropped.
+const MAX_FINISHED: usize = 60;
+/// The file name that parse errors show for a scenario from the editor.
+const FILE: &str = "own.toml";
+
+impl Tutor {
+    /// Runs the scenario in `script` with `strategy` in the background. An empty `script` stops the current run
+    /// instead, or resets the editor to the lesson's example if nothing is running.
+    pub(super) fn start_own(&self, learner: &str, script: &str, strategy: &str) -> Result<(), TutorError> {
+        let (script, strategy) = (script.replace("\r\n", "\n"), strategy.to_owned());
+        if script.contains('\0') || strategy.contains('\0') {
+            return Err(TutorError::Bad("A scenario must not contain a NUL character.".to_owned()));
+        }
+        if script.trim().is_empty() && self.stop_own(learner) {
+            return Ok(());
+        }
+        let (run, scenario) = match script.trim().is_empty() {
+            true => (None, None),
+            false => {
+                let (state, scenario) = match read(&script, &strategy) {
+                    Ok(scenario) => (OwnState::Runs, Some(scenario)),
+                    Err(why) => (OwnState::Refused(why), None),
+                };
+                (Some(OwnRun { script, strategy, state }), scenario)
+            }
+        };
+        self.set_own(learner, run.clone())?;
+        let (tutor, learner) = (self.clone(), learner.to_owned());
+        self.0.tasks.spawn(async move {
+            if let Err(error) = tutor.store_own(&learner, run.as_ref()).await {
+                tracing::error!(%error, "cannot store a learner's scenario");
+            }
+            if let Some((run, scenario)) = run.zip(scenario) {
+                tutor.run_to_end(&learner, run, scenario).await;
+            }
+        });
+        Ok(())
+    }
+
+    /// Stops the learner's current run. Returns whether there was one.
+    fn stop_own(&self, learner: &str) -> bool {
+        let stop = self.0.stops().get(learner).cloned();
+        stop.inspect(CancellationToken::cancel).is_some()
+    }
+
+    /// Replaces the learner's scenario. Fails if the previous scenario is still running.
+    fn set_own(&self, learner: &str, run: Option<OwnRun>) -> Result<(), TutorError> {
+        let mut own = self.0.own();
+        if own.get(learner).is_some_and(|own| own.state == OwnState::Runs) {
+            let text = "Your last scenario is still running. Wait for it to finish, or press “Stop the run”.";
+            return Err(TutorError::Bad(text.to_owned()));
+        }
+        if run.as_ref().is_some_and(|run| run.state == OwnState::Runs) {
+            self.0.stops().insert(learner.to_owned(), self.0.ending.child_token());
+        }
+        match run {
+            Some(run) => drop(own.insert(learner.to_owned(), run)),
+            None => drop(own.remove(learner)),
+        }
+        drop(own);
+        self.0.changed();
+        Ok(())
+    }
+
+    async fn store_own(&self, learner: &str, run: Option<&OwnRun>) -> Result<(), LabError> {
+        let kept = run.map_or(Value::Null, |run| json!({ "script": run.script, "strategy": run.strategy }));
+        Control::of(&self.0.lab).await?.set_progress(learner, OWN_SCENARIO_KEY, &kept).await
+    }
+
+    async fn run_to_end(&self, learner: &str, run: OwnRun, scenario: Scenario) {
+        let stop = self.0.stops().get(learner).cloned().unwrap_or_else(|| self.0.ending.child_token());
+        // Acquiring cannot fail, because the semaphore is never closed. If the run is stopped while it waits for a
+        // permit, `run_scenario` below returns immediately.
+        let _permit = stop.run_until_cancelled(self.0.permits.acquire()).await;
+        let tag = format!("{LESSON}/7/own");
+        let began = Instant::now();
+        let in_time = run_scenario(&self.0.lab, &scenario, Some(tag), &stop);
+        let late = async {
+            sleep(RUN_LIMIT).await;
+            stop.cancel();
+            std::future::pending().await
+        };
+        let finished = tokio::select! { finished = in_time => finished, finished = late => finished };
+        self.0.stops().remove(learner);
+        let (exit, mut outcome) = self::exit(&finished.outcome);
+        if matches!(finished.outcome, Outcome::Interrupted) && !self.0.ending.is_cancelled() {
+            outcome = match began.elapsed() >= RUN_LIMIT {
+                true => format!("the run was stopped at this page's time limit of {RUN_LIMIT:?}"),
+                false => "stopped by you".to_owned(),
+            };
+        }
+        let mut stored = None;
+        if !finished.events.is_empty() {
+            match self.0.run_store.save(Some(learner), &finished.events).await {
+                Ok(id) => stored = Some(id),
+                Err(error) => outcome = format!("{outcome}; the run could not be stored: {error}"),
+            }
+        }
+        if let Some(id) = &stored {
+            let result = scenario_run(&scenario, exit, false, id, &finished.events);
+            if let Err(error) = self.add_finished(learner, result).await {
+                tracing::error!(%error, "cannot store the result of a learner's scenario");
+            }
+        }
+        let checks = finished.checks.into_iter().map(|check| (check.what, check.expected, check.observed, check.holds));
+        let state = OwnState::Over { exit, outcome, checks: checks.collect(), run: stored };
+        self.0.note_own(learner, OwnRun { state, ..run });
+    }
+
+    /// Records a run that the learner imported from a file. One lesson task needs this to compare a run exported by
+    /// `aegis run` with a run of the same scenario on the lesson page.
+    pub async fn imported(
+        &self,
+        learner: &str,
+        scenario: &Scenario,
+        run: &str,
+        events: &[Arc<Event>],
+    ) -> Result<(), TutorError> {
+        if scenario.timed {
+            return Ok(());
+        }
+        self.add_finished(learner, scenario_run(scenario, 0, true, run, events)).await?;
+        self.0.changed();
+        Ok(())
+    }
+
+    /// The results of the scenarios that the learner ran.
+    pub(super) async fn finished_runs(&self, learner: &str) -> Result<Vec<ScenarioRun>, LabError> {
+        self.stored(learner, FINISHED_RUNS_KEY).await
+    }
+
+    async fn add_finished(&self, learner: &str, run: ScenarioRun) -> Result<(), LabError> {
+        let _guard = self.0.updating_runs.lock().await;
+        let mut runs = self.finished_runs(learner).await?;
+        runs.push(run);
+        let from = runs.len().saturating_sub(MAX_FINISHED);
+        Control::of(&self.0.lab).await?.set_progress(learner, FINISHED_RUNS_KEY, &json!(runs[from..])).await
+    }
+
+    /// The scenario that the learner ran last.
+    pub(super) async fn own(&self, learner: &str) -> Result<Option<OwnRun>, LabError> {
+        if let Some(own) = self.0.own().get(learner) {
+            return Ok(Some(own.clone()));
+        }
+        let kept: Value = self.stored(learner, OWN_SCENARIO_KEY).await?;
+        let text = |key: &str| kept[key].as_str().map(str::to_owned);
+        Ok(text("script").zip(text("strategy")).map(|(script, strategy)| OwnRun {
+            script,
+            strategy,
+            state: OwnState::NotRun,
+        }))
+    }
+}
+
+/// Parses a scenario and sets its strategy. The error tells the learner why the scenario cannot run.
+fn read(text: &str, strategy: &str) -> Result<Scenario, String> {
+    let mut scenario = Scenario::parse(text).map_err(|problems| Problem::render_all(&problems, FILE))?;
+    let name: StrategyName = strategy.into();
+    locks::strategy::find(&name).map_err(|error| error.to_string())?;
+    scenario.setup.strategy = name;
+    match job::refusal(&scenario) {
+        Some(why) => Err(why),
+        None if !scenario.expects_something() => {
+            Err("This scenario has no expectations, so no run of it can fail. Add `[expect]`.".to_owned())
+        }
+        None => Ok(scenario),
+    }
+}
+
+/// Hashes the scenario without its strategy, so that its runs under different strategies get the same id.
+fn script_id(scenario: &Scenario) -> String {
+    let mut scenario = scenario.clone();
+    scenario.setup.strategy = "none".into();
+    script_hash(&scenario)
+}
+
+/// Summarizes a run. The summary is stored with the learner's progress.
+fn scenario_run(scenario: &Scenario, exit: u8, is_imported: bool, run: &str, events: &[Arc<Event>]) -> ScenarioRun {
+    let record = Record::of(events.iter().map(|event| &**event));
+    let has_chaos = scenario.steps.iter().any(|step| matches!(step.action, Action::Chaos { .. }));
+    ScenarioRun {
+        script: script_id(scenario),
+        strategy: scenario.setup.strategy.to_string(),
+        exit,
+        replicas: scenario.setup.replicas.len(),
+        is_holder_hit: record.has_hit(),
+        has_chaos,
+        figures: figures(events),
+        is_imported,
+        run: run.to_owned(),
+        event: record.seq,
+    }
+}
+
+/// Formats a run's counts of overlaps and other violations, for comparison with another run. Durations are omitted,
+/// because they differ from run to run.
+fn figures(events: &[Arc<Event>]) -> String {
+    let Figures { overlaps, effects_per_slot, stale_effects, missed_slots, .. } = Figures::of(&judged(events));
+    format!("overlaps {overlaps}, effects per slot {effects_per_slot}, stale {stale_effects}, missed {missed_slots}")
+}
+
+/// Maps an outcome to the exit status of `aegis run` and a short description.
+fn exit(outcome: &Outcome) -> (u8, String) {
+    match outcome {
+        Outcome::Held => (0, "all expectations held".to_owned()),
+        Outcome::Failed => (1, "an expectation failed".to_owned()),
+        Outcome::BadScenario(why) => (2, why.clone()),
+        Outcome::Inconclusive(why) | Outcome::NotApplicable(why) => (3, format!("inconclusive: {why}")),
+        Outcome::LabFailed(why) => (3, format!("the lab failed: {why}")),
+        Outcome::Interrupted => (3, "interrupted".to_owned()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const TEXT: &str = "name = \"x\"\ntitle = \"x\"\n[setup]\nreplicas = [\"A\"]\n[[step]]\nfire = { schedule = \"settle-invoices\" }\n";
+
+    #[test]
+    fn a_scenario_without_expectations_is_refused() {
+        assert!(read(TEXT, "pg-lease").unwrap_err().contains("no run of it can fail"));
+        assert!(read("name = 3", "pg-lease").unwrap_err().contains(FILE));
+        let text = format!("{TEXT}[expect]\noverlaps = 0\n");
+        assert!(read(&text, "pg-leese").is_err());
+        let (one, other) = (read(&text, "pg-lease").unwrap(), read(&text, "none").unwrap());
+        assert_eq!(script_id(&one), script_id(&other), "the strategy does not change the script");
+    }
+}

@@ -1,0 +1,249 @@
+//! Loads the data of the lesson's pages. Stores the learner's answers, and the final "Your decision" form.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use app::homework::HomeworkProgress;
+use app::lesson::pages::certificate::CertificateData;
+use app::lesson::pages::guide::Guide;
+use app::lesson::pages::{Lesson, LessonProgress, Text};
+use app::lesson::scenes::data::{Activity, LearnerState, OwnRun, ScenePage};
+use app::lesson::scenes::decision::Decision;
+use chrono::Utc;
+use course::lesson::{STEPS, Step};
+use engine::error::LabError;
+use engine::lab::Lab;
+use engine::run::ActError;
+use film::Cost;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use serde_json::json;
+use tokio::sync::{Semaphore, watch as signal};
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
+
+use super::progress::{self, File};
+use crate::control::Control;
+use crate::control::archive::{RunStore, RunStoreError};
+use crate::control::lesson::AnswerRow;
+use crate::live::{OpenError, Sessions};
+
+/// Runs that the lesson starts get a tag with this prefix.
+pub(super) const LESSON: &str = "lesson";
+
+#[derive(Debug, thiserror::Error)]
+pub enum TutorError {
+    #[error("There is no such step.")]
+    NoStep,
+    /// The request is invalid. Contains the message for the learner.
+    #[error("{0}")]
+    Bad(String),
+    #[error("This lesson step has no run to continue. Start a run first.")]
+    NoRun,
+    #[error("Answer the question first, then press “See what happens”.")]
+    OpenQuestion,
+    #[error(transparent)]
+    Act(#[from] ActError),
+    #[error(transparent)]
+    Open(#[from] OpenError),
+    #[error(transparent)]
+    Lab(#[from] LabError),
+    #[error(transparent)]
+    RunStore(#[from] RunStoreError),
+}
+
+#[derive(Clone)]
+pub struct Tutor(pub(super) Arc<Shared>);
+
+pub(super) struct Shared {
+    pub(super) lab: Arc<Lab>,
+    pub(super) run_store: RunStore,
+    pub(super) sessions: Arc<Sessions>,
+    /// Incremented whenever any learner's lesson page needs a refresh.
+    changed: signal::Sender<u64>,
+    /// The scenario that each learner last submitted in the editor.
+    own: Mutex<BTreeMap<String, OwnRun>>,
+    /// The cancellation token of each learner's running scenario.
+    stops: Mutex<BTreeMap<String, CancellationToken>>,
+    /// Caches the latencies and command counts measured in each run, keyed by run id.
+    pub(super) costs: Mutex<BTreeMap<String, Cost>>,
+    /// Serializes read-modify-write updates of the stored run results.
+    pub(super) updating_runs: tokio::sync::Mutex<()>,
+    /// Limits how many scenarios run at the same time.
+    pub(super) permits: Semaphore,
+    /// Cancelled when the server shuts down.
+    pub(super) ending: CancellationToken,
+    pub(super) tasks: TaskTracker,
+}
+
+impl Tutor {
+    pub fn new(lab: Arc<Lab>, run_store: RunStore, sessions: Arc<Sessions>) -> Tutor {
+        Tutor(Arc::new(Shared {
+            lab,
+            run_store,
+            sessions,
+            changed: signal::Sender::new(0),
+            own: Mutex::default(),
+            stops: Mutex::default(),
+            costs: Mutex::default(),
+            updating_runs: tokio::sync::Mutex::default(),
+            permits: Semaphore::new(super::own::MAX_RUNNING),
+            ending: CancellationToken::new(),
+            tasks: TaskTracker::new(),
+        }))
+    }
+
+    /// Stops all scenarios of learners, and waits until they have ended. Called when the server shuts down.
+    pub async fn close(&self) {
+        self.0.ending.cancel();
+        self.0.tasks.close();
+        self.0.tasks.wait().await;
+    }
+
+    /// Notifies when any lesson page may have changed.
+    pub fn changes(&self) -> signal::Receiver<u64> {
+        self.0.changed.subscribe()
+    }
+
+    /// Loads the learner's answers, and the references to log events that prove progress on lesson tasks.
+    pub async fn lesson_progress(&self, learner: &str) -> Result<LessonProgress, LabError> {
+        progress::lesson_progress(&*Control::of(&self.0.lab).await?, learner).await
+    }
+
+    pub async fn page(&self, learner: &str, step: &'static Step) -> Result<ScenePage, TutorError> {
+        let learned = self.learned(learner, step).await?;
+        Ok(ScenePage { learned, ..text(step)?.page.clone() })
+    }
+
+    /// Loads the learner's answers, results and completed tasks for one lesson step.
+    pub(super) async fn table(&self, learner: &str, step: &Step) -> Result<LearnerState, LabError> {
+        let lesson_progress = self.lesson_progress(learner).await?;
+        let results = self.stored(learner, &progress::results_key(step.number)).await?;
+        let prefix = format!("{}/", step.number);
+        let answers = lesson_progress.answers.iter();
+        let answers = answers.filter_map(|(id, answer)| Some((id.strip_prefix(&prefix)?.to_owned(), answer.clone())));
+        let done =
+            step.tasks.iter().filter(|task| lesson_progress.is_done(step.number, task)).map(|task| task.id.to_owned());
+        Ok(LearnerState {
+            steps: lesson_progress.steps(),
+            answers: answers.collect(),
+            results,
+            done: done.collect(),
+            ..LearnerState::default()
+        })
+    }
+
+    pub async fn guide(&self, learner: &str) -> Result<Guide, LabError> {
+        let mut tables = BTreeMap::new();
+        for step in STEPS {
+            tables.insert(step.number, self.table(learner, step).await?);
+        }
+        let decision = self.stored(learner, progress::DECISION_KEY).await?;
+        let steps = self.lesson_progress(learner).await?.steps();
+        Ok(Guide { decision, steps, tables, at_ms: Utc::now().timestamp_millis() })
+    }
+
+    pub async fn decide(&self, learner: &str, decision: &Decision) -> Result<(), TutorError> {
+        decision.check().map_err(|error| TutorError::Bad(error.to_string()))?;
+        Ok(self.store(learner, progress::DECISION_KEY, decision).await?)
+    }
+
+    /// Loads the learner's proofs of completed tasks, and checks which of the runs that they cite still exist.
+    pub async fn proved(&self, learner: &str) -> Result<CertificateData, TutorError> {
+        let lesson_progress = self.lesson_progress(learner).await?;
+        let control = Control::of(&self.0.lab).await?;
+        let mut here = BTreeSet::new();
+        let runs: BTreeSet<&String> =
+            lesson_progress.proofs.values().map(|proof| &proof.run).filter(|run| !run.is_empty()).collect();
+        for run in runs {
+            let is_live = self.0.sessions.get(run).is_some_and(|live| live.owner() == learner);
+            if is_live || control.load_run(run).await?.is_some() {
+                here.insert(run.clone());
+            }
+        }
+        Ok(CertificateData {
+            progress: lesson_progress,
+            here,
+            homework: HomeworkProgress::default(),
+            at_ms: Utc::now().timestamp_millis(),
+        })
+    }
+
+    /// Stores the learner's answer to a question.
+    pub async fn answer(&self, learner: &str, step: &Step, id: &str, values: &[&str]) -> Result<(), TutorError> {
+        let text = text(step)?;
+        let question = text.questions().find(|question| question.id == id);
+        let question = question
+            .ok_or_else(|| bad("The server does not know this question. The page may be outdated, so reload it."))?;
+        if !question.accepts(values) {
+            return Err(bad("Choose one of the answers first."));
+        }
+        let table = self.table(learner, step).await?;
+        let late =
+            text.page.scenes.iter().any(|scene| scene.prediction.as_ref() == Some(question) && table.has_result(scene));
+        if late && table.answers.contains_key(id) {
+            return Err(bad("The measured result is already shown, so the prediction cannot be changed any more."));
+        }
+        let question = format!("{}/{id}", step.number);
+        let row = AnswerRow { question, answer: values.join(","), late, said_at: Utc::now() };
+        Ok(Control::of(&self.0.lab).await?.save_answer(learner, &row).await?)
+    }
+
+    /// Runs a scenario that the learner wrote. Fails unless the lesson step has a scenario editor.
+    pub fn run_own(&self, learner: &str, step: &Step, script: &str, strategy: &str) -> Result<(), TutorError> {
+        match text(step)?.page.scenes.iter().any(|scene| matches!(scene.activity, Some(Activity::Editor { .. }))) {
+            true => self.start_own(learner, script, strategy),
+            false => Err(TutorError::Bad("This step has no editor for scenarios. Step 7 has one.".to_owned())),
+        }
+    }
+
+    pub async fn export(&self, learner: &str) -> Result<File, TutorError> {
+        Ok(File::of(&*Control::of(&self.0.lab).await?, learner).await?)
+    }
+
+    /// Imports a progress file completely, or not at all.
+    pub async fn import(&self, learner: &str, file: &[u8]) -> Result<(), TutorError> {
+        let file = File::read(file).map_err(|error| TutorError::Bad(error.to_string()))?;
+        file.add(&*Control::of(&self.0.lab).await?, learner).await?;
+        self.0.changed();
+        Ok(())
+    }
+
+    pub(super) async fn stored<T: DeserializeOwned + Default>(&self, learner: &str, key: &str) -> Result<T, LabError> {
+        Control::of(&self.0.lab).await?.lesson_value(learner, key).await
+    }
+
+    pub(super) async fn store(&self, learner: &str, key: &str, value: &impl Serialize) -> Result<(), LabError> {
+        Control::of(&self.0.lab).await?.set_progress(learner, key, &json!(value)).await
+    }
+}
+
+impl Shared {
+    pub(super) fn changed(&self) {
+        self.changed.send_modify(|n| *n += 1);
+    }
+
+    pub(super) fn note_own(&self, learner: &str, run: OwnRun) {
+        self.own().insert(learner.to_owned(), run);
+        self.changed();
+    }
+
+    /// Locks the map of submitted scenarios. A panic cannot leave the map half updated, so poisoning is ignored.
+    pub(super) fn own(&self) -> MutexGuard<'_, BTreeMap<String, OwnRun>> {
+        self.own.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Locks the map of cancellation tokens. A panic cannot leave the map half updated, so poisoning is ignored.
+    pub(super) fn stops(&self) -> MutexGuard<'_, BTreeMap<String, CancellationToken>> {
+        self.stops.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+pub(super) fn text(step: &Step) -> Result<&'static Text, TutorError> {
+    let invalid = |problems: &[String]| ActError::Lab(format!("the lesson's text is invalid: {}", problems.join("; ")));
+    Lesson::get().map_err(invalid)?.steps.get(&step.number).ok_or(TutorError::NoStep)
+}
+
+pub(super) fn bad(reason: &str) -> TutorError {
+    TutorError::Bad(reason.to_owned())
+}

@@ -1,0 +1,86 @@
+//! Checks the lesson tasks that the learner solves in the failure matrix, the scenario editor or a quiz. Also stores
+//! the proofs of all tasks. A proof points to the log event at which the learner reached a subgoal. Proofs are stored
+//! only when the learner saves a result, never in the background.
+
+use app::lesson::pages::Text;
+use app::lesson::scenes::data::{Activity, Hints, LearnerState};
+use chrono::Utc;
+use course::lesson::{Check, Evaluation, NOT_CLOSED, Step, TOO_LATE};
+use engine::error::LabError;
+
+use super::service::{Tutor, TutorError, bad, text};
+use crate::control::Control;
+use crate::control::lesson::ProofRow;
+use crate::matrix::outdated::is_current;
+
+impl Tutor {
+    /// Adds to `learned` what the page needs for `activity`: hints, and the strategy costs or the learner's scenario.
+    pub(super) async fn with_activity(
+        &self,
+        learner: &str,
+        step: &Step,
+        activity: &Activity,
+        mut learned: LearnerState,
+    ) -> Result<LearnerState, TutorError> {
+        match activity {
+            Activity::Matrix => learned.costs = self.costs(learner).await?,
+            Activity::Editor { .. } => learned.own = self.own(learner).await?,
+            Activity::Quiz(_) => {}
+        }
+        learned.hints = hints(text(step)?, &learned.scene, &self.evaluate(learner, step, &learned.scene).await?);
+        Ok(learned)
+    }
+
+    /// Marks a matrix, editor or quiz task as completed. Fails if the task's check does not pass yet.
+    pub async fn finish(&self, learner: &str, step: &Step, task: &str) -> Result<(), TutorError> {
+        let evaluation = self.evaluate(learner, step, task).await?;
+        if evaluation.hint.is_some() {
+            return Err(bad("This task is not done yet. Its hints say what is missing."));
+        }
+        self.store_proofs(learner, step, task, &evaluation, "").await?;
+        self.select(learner, step, task).await
+    }
+
+    async fn evaluate(&self, learner: &str, step: &Step, task: &str) -> Result<Evaluation, TutorError> {
+        Ok(match step.task(task).map(|task| task.check) {
+            Some(Check::Matrix(check)) => {
+                check(&Control::of(&self.0.lab).await?.lesson_cells(learner, is_current).await?)
+            }
+            Some(Check::OwnRuns(check)) => check(&self.finished_runs(learner).await?),
+            Some(Check::Quiz(check)) => {
+                let table = self.table(learner, step).await?;
+                check(text(step)?.quiz().filter(|question| table.is_right(question)).count())
+            }
+            Some(Check::Log(_)) | None => return Err(bad("This step has no such activity. Reload the page.")),
+        })
+    }
+
+    /// Stores a proof for each subgoal of `task` that the learner has reached. A proof that names no run is attributed
+    /// to `run`.
+    pub(super) async fn store_proofs(
+        &self,
+        learner: &str,
+        step: &Step,
+        task: &str,
+        evaluation: &Evaluation,
+        run: &str,
+    ) -> Result<(), LabError> {
+        for proof in &evaluation.proved {
+            let row = ProofRow {
+                mark: format!("{}/{task}/{}", step.number, proof.mark),
+                run: proof.run.as_deref().unwrap_or(run).to_owned(),
+                event: i64::try_from(proof.event).unwrap_or(i64::MAX),
+                proved_at: Utc::now(),
+            };
+            Control::of(&self.0.lab).await?.save_proof(learner, &row).await?;
+        }
+        Ok(())
+    }
+}
+
+/// Returns the hints for an incomplete task, or `None` if the learner has nothing left to do.
+pub(super) fn hints(text: &Text, task: &str, evaluation: &Evaluation) -> Option<Hints> {
+    let key = evaluation.hint.filter(|key| *key != NOT_CLOSED)?;
+    let texts = text.task(task).and_then(|task| task.hints(key)).cloned().unwrap_or_default();
+    Some(Hints { texts, is_too_late: key == TOO_LATE })
+}
