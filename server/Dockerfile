@@ -5,7 +5,7 @@
 FROM rust:1-bookworm AS build
 WORKDIR /src
 COPY . .
-RUN scripts/build
+RUN scripts/build --release
 
 FROM debian:bookworm-slim
 RUN apt-get update \

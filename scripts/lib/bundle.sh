@@ -1,23 +1,26 @@
 # shellcheck shell=bash
-# Builds the web page into target/site: wasm, JavaScript bindings and stylesheet, each with compressed copies. Skips the
-# whole build if no source has changed, because cargo takes seconds even when it has nothing to compile.
+# Builds the web page into target/site: wasm, JavaScript bindings and stylesheet. Skips the whole build if no source has
+# changed, because cargo takes seconds even when it has nothing to compile.
 # Needs say.sh, packages.sh, wasm.sh, CACHE and ROOT.
 
 SITE=$ROOT/target/site
 # Tells server/build.rs to embed this page instead of building its own.
 export AEGIS_PAGE=$SITE
-# The stamp file holds the value of AEGIS_WASM_TOOLCHAIN used for the last build. Its modification time is the start of
-# that build.
+# Cargo's profile: `quick`, or `release` for a page that is optimised as far as possible and has compressed copies.
+PROFILE=quick
+# The stamp file holds the settings of the last build. Its modification time is the start of that build.
 PAGE_STAMP=$ROOT/target/site.stamp
 BINARYEN_VERSION=132.0.0
 
+page_settings() { printf '%s %s' "$PROFILE" "${AEGIS_WASM_TOOLCHAIN:-any}"; }
+
 page_is_fresh() {
     local changed
-    [ -e "$SITE/pkg/aegis.wasm.br" ] && [ -e "$PAGE_STAMP" ] || return 1
-    [ "$(cat "$PAGE_STAMP")" = "${AEGIS_WASM_TOOLCHAIN:-any}" ] || return 1
+    [ -e "$SITE/pkg/aegis.wasm" ] && [ -e "$PAGE_STAMP" ] || return 1
+    [ "$(cat "$PAGE_STAMP")" = "$(page_settings)" ] || return 1
     # `find` also checks folders: deleting a file changes only the modification time of its folder.
-    changed=$(find Cargo.toml Cargo.lock .cargo app frontend locks style scripts/bundle scripts/lib/bundle.sh \
-        -newer "$PAGE_STAMP" | head -n 1)
+    changed=$(find Cargo.toml Cargo.lock .cargo app frontend crates/film crates/locks style scripts/bundle \
+        scripts/lib/bundle.sh -newer "$PAGE_STAMP" | head -n 1)
     [ -z "$changed" ]
 }
 
@@ -31,16 +34,39 @@ make_page() {
     step "The page" build_page
 }
 
+# Sets WASM to the compiled frontend.
+compile_frontend() {
+    if [ "$PROFILE" = release ]; then
+        wasm_build -p frontend --profile wasm-release --locked
+        WASM=$WASM_FOLDER/$WASM_TARGET/wasm-release/frontend.wasm
+    else
+        wasm_build -p frontend --profile quick --config "$ROOT/.cargo/quick-wasm.toml" --locked
+        WASM=$WASM_FOLDER/$WASM_TARGET/quick/frontend.wasm
+    fi
+}
+
+# quick_cargo SUBCOMMAND ...: runs cargo for this machine with the profile `quick`. With `--target`, cargo does not pass
+# the project's compiler flags to macro crates, and so reuses those that it compiled for the wasm.
+quick_cargo() {
+    local subcommand=$1
+    shift
+    cargo "$subcommand" --profile quick --locked --target "$(host_target)" --target-dir "$ROOT/target" "$@"
+}
+
+host_target() { rustc -vV | sed -n 's/^host: //p'; }
+
 build_page() {
-    local wasm_opt=()
+    local options=()
     rm -f "$PAGE_STAMP"
     mkdir -p "$ROOT/target"
-    printf '%s' "${AEGIS_WASM_TOOLCHAIN:-any}" >"$PAGE_STAMP.new"
-    wasm_cargo build -p frontend --profile wasm-release --locked
-    find_wasm_opt && wasm_opt=("$WASM_OPT")
+    page_settings >"$PAGE_STAMP.new"
+    compile_frontend
+    if [ "$PROFILE" = release ]; then
+        options=(--compress)
+        if find_wasm_opt; then options+=("$WASM_OPT"); fi
+    fi
     say "   packing the page (the first time this builds the packing tool)"
-    cargo run --profile pack --locked -q -p bundle --example pack --target-dir "$ROOT/target" -- \
-        "$ROOT/target/wasm/$WASM_TARGET/wasm-release/frontend.wasm" "$SITE" ${wasm_opt[@]+"${wasm_opt[@]}"}
+    quick_cargo run -p bundle --example pack -- "$WASM" "$SITE" ${options[@]+"${options[@]}"}
     mv "$PAGE_STAMP.new" "$PAGE_STAMP"
 }
 

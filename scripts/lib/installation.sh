@@ -22,7 +22,8 @@ snapshot_git() {
 invalidate_own_crates() {
     [ -d "$INSTALLATION/target" ] || return 0
     find "$INSTALLATION/target" -regextype posix-extended \
-        -regex '.*/\.fingerprint/(app|bundle|frontend|locks|server)-[0-9a-f]+' -prune -exec rm -rf {} +
+        -regex '.*/\.fingerprint/(app|bundle|course|engine|film|frontend|locks|scenario|server|strategies)-[0-9a-f]+' \
+        -prune -exec rm -rf {} +
 }
 
 # Commits the working tree, including uncommitted changes, to a separate snapshot repository. If nothing has changed, no
@@ -43,7 +44,7 @@ install_from_git() {
     [ ! -e "$config" ] || ln -sf "$config" "$cargo_home/config.toml"
     commit_snapshot
     env -u AEGIS_PAGE -u CARGO_BUILD_BUILD_DIR "CARGO_HOME=$cargo_home" ${WASM_ENV[@]+"${WASM_ENV[@]}"} \
-        cargo install --profile install-test --locked --git "file://$INSTALLATION/source.git" \
+        cargo install --profile quick --locked --git "file://$INSTALLATION/source.git" \
         --root "$INSTALLATION" --target-dir "$INSTALLATION/target"
     # Remove cargo's checkout, so that the tests fail if the program reads files from its sources.
     rm -rf "$cargo_home/git"

@@ -3,7 +3,7 @@
 # On other systems, without root, or if the system's packages are too old, it prints what to install. It never asks for
 # a password and never replaces an installed program.
 
-# Minimum versions. Keep them equal to those in server/src/stores/programs.rs.
+# Minimum versions. Keep them equal to those in crates/engine/src/stores/programs.rs.
 OLDEST_POSTGRES=14
 OLDEST_REDIS=6.2
 
@@ -92,7 +92,7 @@ postgres_programs() {
 }
 
 need_stores() {
-    local postgres install=$ROOT/server/src/stores/install
+    local postgres install=$ROOT/crates/engine/src/stores/install
     postgres=$(postgres_programs)
     # shellcheck disable=SC2086 # One program a line, in folders without spaces.
     need_store Postgres "$OLDEST_POSTGRES" "$(newest_of $postgres)" postgresql postgresql@17 "$install/newer-postgres.txt"
@@ -104,8 +104,8 @@ need_etcd() {
     have etcd || need etcd-server etcd
 }
 
-# Keep these paths in sync with server/src/stores/coordinators/programs.rs. Debian's package `zookeeper` installs Java
-# if it is missing, and starts no service.
+# Keep these paths in sync with crates/engine/src/stores/coordinators/programs.rs. Debian's package `zookeeper` installs
+# Java if it is missing, and starts no service.
 need_zookeeper() {
     local found
     for found in /usr/share/java/zookeeper.jar "${ZOOKEEPER_HOME:-/opt/zookeeper}/lib" \
@@ -113,15 +113,6 @@ need_zookeeper() {
         if [ -e "$found" ] && have java; then return; fi
     done
     need zookeeper zookeeper
-}
-
-# Installs etcd, and also ZooKeeper if Java is installed. Only three strategies need them, so the lab starts even if
-# this fails.
-install_optional_stores() {
-    need_etcd
-    if have java; then need_zookeeper; fi
-    (install_missing) >/dev/null 2>&1 || say "   not installed: ${MISSING[*]}. The strategies that need them say so"
-    MISSING=()
 }
 
 # Besides Rust, the crates need only a linker. They use no system library.

@@ -1,13 +1,15 @@
 # shellcheck shell=bash
 # Finds a compiler for wasm32-unknown-unknown. Tries the installed compiler, then adding the target with rustup, then
 # Debian's compiler (see wasm-debian.sh). Set `AEGIS_WASM_TOOLCHAIN` to `rustup` or `debian` to allow only that
-# toolchain. Needs say.sh, packages.sh, wasm-debian.sh and CACHE.
+# toolchain. Needs say.sh, packages.sh, wasm-debian.sh, CACHE and ROOT.
 
 WASM_TARGET=wasm32-unknown-unknown
 
-# Set by `get_wasm_toolchain`: `rustup` or `debian`, and the environment variables that make cargo use it.
-WASM_KIND=
+# Set by `get_wasm_toolchain`: the environment variables that make cargo use the compiler, cargo's target folder, and
+# the clippy of the same version.
 WASM_ENV=()
+WASM_FOLDER=$ROOT/target
+WASM_CLIPPY=clippy-driver
 
 # has_wasm_library RUSTC: does this compiler have the standard library for wasm?
 has_wasm_library() {
@@ -17,6 +19,19 @@ has_wasm_library() {
         [ -e "$found" ] && return
     done
     return 1
+}
+
+# Says what `get_wasm_toolchain` will install, if anything.
+announce_wasm_toolchain() {
+    local debian="Debian's rustc-web into $DEBIAN_RUST, and its LLVM with apt"
+    case ${AEGIS_WASM_TOOLCHAIN:-any} in
+    debian) [ -e "$DEBIAN_RUST/complete" ] || say "   to install: $debian" ;;
+    rustup) has_wasm_library rustc || say "   to install with rustup: the target $WASM_TARGET" ;;
+    *)
+        has_wasm_library rustc || [ -e "$DEBIAN_RUST/complete" ] ||
+            say "   to install with rustup: the target $WASM_TARGET. If that fails: $debian"
+        ;;
+    esac
 }
 
 get_wasm_toolchain() {
@@ -31,7 +46,9 @@ get_wasm_toolchain() {
     fi
     say "   using Debian's compiler for the page"
     get_debian_toolchain
-    WASM_KIND=debian
+    # In a common folder, the builds of two compilers would discard each other's results.
+    WASM_FOLDER=$ROOT/target/wasm
+    WASM_CLIPPY=$DEBIAN_RUST/usr/bin/clippy-driver
     WASM_ENV=("RUSTC=$DEBIAN_RUST/usr/bin/rustc" "LD_LIBRARY_PATH=$(debian_libraries)")
 }
 
@@ -43,21 +60,10 @@ use_own_rustc() {
             say "   rustup could not download the standard library for wasm"
             return 1
         fi
-        has_wasm_library rustc || return 1
+        has_wasm_library rustc
     fi
-    WASM_KIND=rustup
-    WASM_ENV=()
 }
 
-# wasm_cargo SUBCOMMAND ...: runs cargo with the wasm compiler and a separate target folder. Server and page may use
-# different compilers, and in a common folder each build would discard the results of the other.
-wasm_cargo() {
-    local subcommand=$1 cargo=(cargo)
-    shift
-    # With Debian's compiler, use Debian's clippy, because their versions must match.
-    if [ "$WASM_KIND" = debian ] && [ "$subcommand" = clippy ]; then
-        cargo=("$DEBIAN_RUST/usr/bin/cargo-clippy")
-    fi
-    env ${WASM_ENV[@]+"${WASM_ENV[@]}"} "${cargo[@]}" "$subcommand" \
-        --target "$WASM_TARGET" --target-dir "$ROOT/target/wasm" "$@"
+wasm_build() {
+    env ${WASM_ENV[@]+"${WASM_ENV[@]}"} cargo build --target "$WASM_TARGET" --target-dir "$WASM_FOLDER" "$@"
 }

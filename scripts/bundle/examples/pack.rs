@@ -9,13 +9,21 @@ use bundle::{Packed, Sources, pack};
 
 #[allow(clippy::print_stdout)] // Prints the sizes of the files.
 fn main() -> Result<()> {
-    let mut paths = std::env::args_os().skip(1).map(PathBuf::from);
-    let (Some(wasm), Some(out), wasm_opt, None) = (paths.next(), paths.next(), paths.next(), paths.next()) else {
-        bail!("usage: pack FRONTEND_WASM OUTPUT_FOLDER [WASM_OPT_PROGRAM]");
+    let args: Vec<PathBuf> = std::env::args_os().skip(1).map(PathBuf::from).collect();
+    let (wasm, out, wasm_opt) = match &args[..] {
+        [wasm, out] => (wasm, out, None),
+        [wasm, out, flag, wasm_opt @ ..] if flag.as_os_str() == "--compress" => (wasm, out, wasm_opt.first()),
+        _ => bail!("usage: pack FRONTEND_WASM OUTPUT_FOLDER [--compress [WASM_OPT_PROGRAM]]"),
     };
-    let sources =
-        Sources { wasm, name: "aegis".into(), style: "style/main.css".into(), assets: "style/static".into(), wasm_opt };
-    let Packed { files, wasm_opt_failed } = pack(&sources, &out)?;
+    let sources = Sources {
+        wasm: wasm.clone(),
+        name: "aegis".into(),
+        style: "style/main.css".into(),
+        assets: "style/static".into(),
+        compress: args.len() > 2,
+        wasm_opt: wasm_opt.cloned(),
+    };
+    let Packed { files, wasm_opt_failed } = pack(&sources, out)?;
     if let Some(error) = wasm_opt_failed {
         println!("   using the larger wasm, because wasm-opt failed: {error:#}");
     }

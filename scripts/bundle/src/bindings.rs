@@ -8,10 +8,7 @@ use std::{
 };
 
 use anyhow::{Context, Result, ensure};
-use walrus::Module;
 use wasm_bindgen_cli_support::Bindgen;
-
-use crate::lazy;
 
 /// The wasm features that the Rust compiler uses by default. wasm-opt rejects a module that uses a feature missing from
 /// this list. List only features that browsers support, because wasm-opt may use any of them in its output.
@@ -34,11 +31,9 @@ const WASM_OPT_OPTIONS: [&str; 3] = ["-Os", "--low-memory-unused", "--inline-max
 
 /// Writes `NAME.js` and `NAME.wasm`, and returns the path of the wasm file.
 pub fn write(wasm: &Path, name: &str, pkg: &Path) -> Result<PathBuf> {
-    let mut module = Module::from_file(wasm).with_context(|| format!("read {}", wasm.display()))?;
-    lazy::remove(&mut module);
     let mut bindgen = Bindgen::new();
     bindgen
-        .input_module(name, module)
+        .input_path(wasm)
         .out_name(name)
         .web(true)?
         .typescript(false)

@@ -1,13 +1,10 @@
 //! Packs the compiled frontend into the folder that the server serves: wasm, JavaScript bindings, one stylesheet and
-//! static files, each with compressed copies (`.br`, `.gz`). The example `pack` is the command that the scripts and the
-//! server's build script call.
+//! static files. The example `pack` is the command that the scripts and the server's build script call.
 //!
-//! `lazy` removes functions that are never called, `bindings` makes the wasm and its JavaScript, `stylesheet` joins the
-//! CSS, and `precompress` adds the compressed copies. The new folder replaces the old one as a whole, so that a running
-//! server never mixes files of two builds.
+//! `bindings` makes the wasm and its JavaScript, `stylesheet` joins the CSS, and `precompress` adds compressed copies.
+//! The new folder replaces the old one as a whole, so that a running server never mixes files of two builds.
 
 mod bindings;
-mod lazy;
 mod precompress;
 mod stylesheet;
 
@@ -31,11 +28,13 @@ pub struct Sources {
     pub style: PathBuf,
     /// A folder of static files that are served from `/`. The folder need not exist.
     pub assets: PathBuf,
+    /// Whether to add compressed copies (`.br`, `.gz`). They only help over a network.
+    pub compress: bool,
     /// Binaryen's wasm-opt, which makes the wasm smaller.
     pub wasm_opt: Option<PathBuf>,
 }
 
-/// The result of [`pack`]: the files written, and any error from wasm-opt.
+/// The result of [`pack`]: the compressed files, and any error from wasm-opt.
 #[derive(Debug)]
 pub struct Packed {
     pub files: Vec<Compressed>,
@@ -60,7 +59,7 @@ pub fn pack(sources: &Sources, out: &Path) -> Result<Packed> {
     if sources.assets.is_dir() {
         copy_files(&sources.assets, &fresh)?;
     }
-    let mut files = precompress::folder(&fresh)?;
+    let mut files = if sources.compress { precompress::folder(&fresh)? } else { Vec::new() };
     for file in &mut files {
         file.path = file.path.strip_prefix(&fresh).unwrap_or(&file.path).to_owned();
     }
