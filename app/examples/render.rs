@@ -11,10 +11,10 @@
 #[path = "../tests/sample/mod.rs"]
 mod sample;
 
-use app::ui::problem::PageProblem;
 use app::run::data::{RunLine, RunMetrics, RunPage};
 use app::run::stage::Stage;
 use app::run::stage::setup_period::listed;
+use app::ui::problem::PageProblem;
 use app::{Page, document};
 use axum::Router;
 use axum::extract::{Path, Query};

@@ -4,14 +4,14 @@
 
 use leptos::prelude::*;
 
-use crate::run::components::run_view;
-use crate::run::data::{ComparedRun, MovesPage, QueuePage, RunLine, RunPage};
-use crate::ui::problem::{self, PageProblem};
-use crate::ui::{frame, missing};
 use crate::homework::{self, HomeworkPage};
 use crate::lesson::pages::LessonPage;
 use crate::matrix::MatrixPage;
+use crate::run::components::run_view;
+use crate::run::data::{ComparedRun, MovesPage, QueuePage, RunLine, RunPage};
 use crate::run::page;
+use crate::ui::problem::{self, PageProblem};
+use crate::ui::{frame, missing};
 
 pub enum Page {
     /// `/`: the start page.

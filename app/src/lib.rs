@@ -25,13 +25,13 @@
 //! - Keep `view!` blocks small, and end each component with `.into_any()`. `cargo install` compiles without
 //!   `--cfg erase_components`, and nested view types then take much time and memory to compile.
 
-pub mod lesson;
-pub mod run;
-pub mod ui;
 #[cfg(feature = "ssr")]
 mod document;
 pub mod homework;
+pub mod lesson;
 pub mod matrix;
+pub mod run;
+pub mod ui;
 
 /// Hydrate the interactive parts of this page.
 #[cfg(feature = "hydrate")]

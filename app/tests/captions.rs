@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use locks::event::Kind;
-use locks::machine::{Outcome, TaskState};
-use locks::setup::{ReplicaSetup, Setup, SetupChange};
 use app::run::stage::Stage;
 use app::run::stage::view::caption::{Caption, caption};
 use app::run::stage::view::figures::{figures, pending};
 use app::run::stage::view::timeline::{ShownSchedules, overlap_periods};
+use locks::event::Kind;
+use locks::machine::{Outcome, TaskState};
+use locks::setup::{ReplicaSetup, Setup, SetupChange};
 use sample::{Log, SETTLE};
 
 use crate::sample;

@@ -5,7 +5,8 @@
 use std::sync::Arc;
 
 use app::matrix::{
-    Cell, CellName, Expected, MatrixPage, MatrixQuery, Measured, OpenedCell, PendingRun, Prediction, Race, Row, Score,
+    CellName, Expected, MatrixPage, MatrixQuery, Measured, OpenedCell, PendingRun, Prediction, Race, Row, Score,
+    ShownCell,
 };
 use app::run::picture::strip::{RaceScale, strip};
 use app::run::picture::timeline::{FinishedRun, active_period};
@@ -25,8 +26,8 @@ fn runs() -> Vec<Arc<FinishedRun>> {
         .collect()
 }
 
-fn cell(strategy: &str) -> Cell {
-    Cell { strategy: strategy.to_owned(), applies: true, prediction: None, measured: None, pending_run: None }
+fn cell(strategy: &str) -> ShownCell {
+    ShownCell { strategy: strategy.to_owned(), applies: true, prediction: None, measured: None, pending_run: None }
 }
 
 fn measured(coverage: Coverage) -> Option<Measured> {
@@ -40,19 +41,19 @@ fn prediction(covered: bool) -> Option<Prediction> {
 
 /// Builds a matrix row with one cell in each state: not applicable, awaiting a prediction, awaiting a run, predicted
 /// wrongly, predicted correctly, inconclusive, running.
-fn cells() -> Vec<Cell> {
+fn cells() -> Vec<ShownCell> {
     vec![
-        Cell { applies: false, ..cell("none") },
+        ShownCell { applies: false, ..cell("none") },
         cell("pg-lease"),
-        Cell { prediction: prediction(true), ..cell("pg-claim") },
-        Cell { prediction: prediction(true), measured: measured(Coverage::NotCovered), ..cell("pg-row-lock") },
-        Cell { prediction: prediction(false), measured: measured(Coverage::NotCovered), ..cell("redis-set-nx") },
-        Cell { prediction: prediction(false), measured: measured(Coverage::Inconclusive), ..cell("redlock") },
-        Cell { pending_run: Some(PendingRun::Runs), ..cell("k8s-lease") },
+        ShownCell { prediction: prediction(true), ..cell("pg-claim") },
+        ShownCell { prediction: prediction(true), measured: measured(Coverage::NotCovered), ..cell("pg-row-lock") },
+        ShownCell { prediction: prediction(false), measured: measured(Coverage::NotCovered), ..cell("redis-set-nx") },
+        ShownCell { prediction: prediction(false), measured: measured(Coverage::Inconclusive), ..cell("redlock") },
+        ShownCell { pending_run: Some(PendingRun::Runs), ..cell("k8s-lease") },
     ]
 }
 
-fn matrix(cells: Vec<Cell>) -> MatrixPage {
+fn matrix(cells: Vec<ShownCell>) -> MatrixPage {
     let run = runs().swap_remove(1);
     let lines: Vec<_> = cells.iter().map(|cell| (cell.clone(), cell.measured.as_ref().map(|_| run.clone()))).collect();
     let row = Row { fault: FAULT.to_owned(), title: "A long pause".to_owned(), group: "Processes".to_owned(), cells };
@@ -67,9 +68,9 @@ fn matrix(cells: Vec<Cell>) -> MatrixPage {
     }
 }
 
-fn with_opened(cell: Cell) -> MatrixPage {
+fn with_opened(cell: ShownCell) -> MatrixPage {
     let mut cells = cells();
-    cells[OPENED] = Cell { strategy: "pg-row-lock".to_owned(), ..cell };
+    cells[OPENED] = ShownCell { strategy: "pg-row-lock".to_owned(), ..cell };
     matrix(cells)
 }
 
@@ -121,7 +122,7 @@ fn limit_is_shown_wherever_the_cell_is_shown() {
     };
     let limited =
         Measured { coverage: Coverage::Covered, figures: Some(figures), ..measured(Coverage::Covered).unwrap() };
-    let html = render(with_opened(Cell { measured: Some(limited), ..cell("pg-row-lock") }));
+    let html = render(with_opened(ShownCell { measured: Some(limited), ..cell("pg-row-lock") }));
     assert!(html.contains("1 of 1 covered, 1 with a limit"));
     assert!(
         row(&html)[OPENED].contains("<span class=\"w\">covered</span><small> up to 3 leases</small>"),
@@ -138,7 +139,7 @@ fn limit_is_shown_wherever_the_cell_is_shown() {
 #[test]
 fn result_of_an_older_script_is_marked() {
     let old = Measured { outdated: true, ..measured(Coverage::NotCovered).unwrap() };
-    let html = render(with_opened(Cell { measured: Some(old), ..cell("pg-row-lock") }));
+    let html = render(with_opened(ShownCell { measured: Some(old), ..cell("pg-row-lock") }));
     assert!(row(&html)[OPENED].contains("older script") && row(&html)[OPENED].contains("class=\"mc inc"));
     let opened = html.split("id=\"cell\"").nth(1).unwrap();
     assert!(opened.contains("scenario or the lock has changed") && !opened.contains("tr2 cut harm"), "{opened}");
@@ -162,7 +163,7 @@ fn browser_can_read_the_data_of_the_page() {
 
 #[test]
 fn race_of_a_stored_run_counts_in_addition_to_the_table() {
-    let waiting = Cell { pending_run: Some(PendingRun::Waits), ..cell("none") };
+    let waiting = ShownCell { pending_run: Some(PendingRun::Waits), ..cell("none") };
     let race = Race::new("c51e".repeat(8), "run c51e".to_owned(), String::new(), &[(waiting, None)]);
     assert!(render(MatrixPage { race, ..matrix(cells()) }).contains("1 running, 1 waiting"));
 }
@@ -192,7 +193,7 @@ fn all_lines_of_a_race_share_one_scale() {
 
 /// Render the side-by-side strategy comparison with a single run. Returns the HTML for wide and for narrow screens.
 fn race_pictures(run: Arc<FinishedRun>) -> (String, String) {
-    let line = (Cell { measured: measured(Coverage::NotCovered), ..cell("none") }, Some(run));
+    let line = (ShownCell { measured: measured(Coverage::NotCovered), ..cell("none") }, Some(run));
     let race = Race::new(FAULT.to_owned(), String::new(), String::new(), &[line]);
     let html = render(MatrixPage { race, ..matrix(cells()) });
     let (wide, narrow) = html.split_once("none, scrolls sideways").unwrap().1.split_once("show-s").unwrap();

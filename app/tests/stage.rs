@@ -1,11 +1,5 @@
 //! Tests of the `Stage` state computed from sample logs, and of the views rendered from that state.
 
-use locks::event::{EffectAnswer, Kind, Param, Reply, Source};
-use locks::guard::Guard;
-use locks::ids::{Endpoint, Token};
-use locks::machine::{LockState, Outcome, TaskState};
-use locks::packed::{pack_text, unpack_text};
-use locks::setup::{Setup, SetupChange};
 use app::run::data::RunPage;
 use app::run::stage::Stage;
 use app::run::stage::history::History;
@@ -17,6 +11,12 @@ use app::run::stage::view::figures::{duplicates, figures};
 use app::run::stage::view::lock_card::{Transition, lock_card};
 use app::run::stage::view::rows;
 use app::{Page, document};
+use locks::event::{EffectAnswer, Kind, Param, Reply, Source};
+use locks::guard::Guard;
+use locks::ids::{Endpoint, Token};
+use locks::machine::{LockState, Outcome, TaskState};
+use locks::packed::{pack_text, unpack_text};
+use locks::setup::{Setup, SetupChange};
 use sample::{Log, SETTLE, collision, dead_holder, paused_holder, rejected_effect};
 
 use crate::sample;
@@ -453,8 +453,8 @@ fn strategy_text_marks_broken_variants() {
         strategy_note(&Stage::of(&Log::new(Setup { strategy: name.into(), ..Setup::live() }).events)).unwrap()
     };
     assert!(how("pg-lease").text.contains("One row per lock") && !how("pg-lease").is_broken);
-    let mutant = how("pg-lease/no-owner-check");
-    assert!(mutant.is_broken && mutant.text.contains("do not check the owner"), "{mutant:?}");
+    let variant = how("pg-lease/no-owner-check");
+    assert!(variant.is_broken && variant.text.contains("do not check the owner"), "{variant:?}");
 }
 
 #[test]

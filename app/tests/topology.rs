@@ -1,9 +1,5 @@
 //! Tests of the topology map: the state of links, stores and messages, the layout, and the menus.
 
-use locks::action::{Action, Direction, Links};
-use locks::event::{EffectAnswer, Fault, Kind, ProcessName, ProcessState, Reply, Source};
-use locks::ids::{CommandId, Endpoint};
-use locks::setup::Setup;
 use app::run::stage::Stage;
 use app::run::stage::history::History;
 use app::run::stage::menu::{Entry, EntryKind, Target, entries};
@@ -12,6 +8,10 @@ use app::run::stage::topology::{Packet, Recovery};
 use app::run::stage::view::topology::geometry::Geometry;
 use app::run::stage::view::topology::packets::{self, place};
 use app::run::stage::view::topology::{MapView, boxes, links, targets};
+use locks::action::{Action, Direction, Links};
+use locks::event::{EffectAnswer, Fault, Kind, ProcessName, ProcessState, Reply, Source};
+use locks::ids::{CommandId, Endpoint};
+use locks::setup::Setup;
 use sample::{Log, SETTLE, SampleAttempt, paused_holder, rejected_effect};
 
 use crate::sample;

@@ -99,7 +99,7 @@ fn lab_config(data: PathBuf) -> LabConfig {
     LabConfig { data_dir: Some(data), aegis: Some(aegis()), no_spare_arena: true, ..LabConfig::default() }
 }
 
-/// Opens an in-process lab, and measures store start-up, proxy overhead and the lock strategies.
+/// Opens an in-process lab, and measures store start-up, link overhead and the lock strategies.
 async fn on_stores(data: PathBuf, contentions: Rc<RefCell<Vec<Contention>>>) -> Result<Vec<Figure>, Failure> {
     let lab = Lab::open(lab_config(data)).await?;
     let measured = async {

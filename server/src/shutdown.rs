@@ -53,7 +53,7 @@ async fn hung_up(signal: &mut Option<Signal>) -> Option<()> {
 }
 
 /// Returns a token that is cancelled by the first shutdown signal. A second signal exits at once with the code
-/// `forced`, and leaves it to the process supervisor to kill the stores and replicas.
+/// `forced`, and leaves it to the warden to kill the stores and replicas.
 pub fn cancel_on_signal(forced: u8) -> io::Result<CancellationToken> {
     let mut signals = Shutdown::listen()?;
     let token = CancellationToken::new();

@@ -5,7 +5,7 @@ use engine::lab::{Lab, LabConfig};
 use locks::event::Kind;
 use locks::setup::Setup;
 use server::control::Control;
-use server::control::archive::RunStore;
+use server::control::archive::RunArchive;
 use server::live::{Limits, Sessions};
 
 use crate::common::{config, data_dir, processes_of, until};
@@ -26,7 +26,7 @@ async fn check_processes(setup: Setup, most: usize) {
     let data = data_dir();
     let lab = Lab::open(LabConfig { no_spare_arena: false, ..config(data.path()) }).await.unwrap();
     Control::of(&lab).await.unwrap();
-    let sessions = Sessions::new(lab.clone(), RunStore::new(lab.clone()), Limits::default());
+    let sessions = Sessions::new(lab.clone(), RunArchive::new(lab.clone()), Limits::default());
     let live = sessions.open_with("learner-1", setup).await.unwrap();
     let _watching = live.watch();
     // Wait for some payments before counting processes, because the bank connects to Postgres only on demand.

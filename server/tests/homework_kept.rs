@@ -4,7 +4,7 @@ use app::run::stage::Stage;
 use common::{data_dir, grade, lab};
 use course::homework::{Graded, exercise};
 use server::control::Control;
-use server::control::archive::RunStore;
+use server::control::archive::RunArchive;
 use server::grader::store_submission;
 
 use crate::common;
@@ -13,14 +13,14 @@ use crate::common;
 async fn a_failure_is_stored_as_a_run() {
     let folder = data_dir();
     let lab = lab(folder.path()).await;
-    let (run_store, exercise) = (RunStore::new(lab.clone()), exercise("release").unwrap());
+    let (archive, exercise) = (RunArchive::new(lab.clone()), exercise("release").unwrap());
     let graded = grade(&lab, exercise, exercise.starter.as_bytes()).await;
     let (id, stored_result) =
-        store_submission(&lab, &run_store, "ann", exercise, exercise.starter, graded).await.unwrap();
+        store_submission(&lab, &archive, "ann", exercise, exercise.starter, graded).await.unwrap();
     let Graded::Failed(failure) = &stored_result else { panic!("{stored_result:?}") };
     let run = failure.run.clone().unwrap();
     assert!(failure.evidence.is_empty());
-    let log = run_store.log(&run).await.unwrap();
+    let log = archive.log(&run).await.unwrap();
     assert!(log.is_ended() && failure.at < log.newest());
     // The run of a failed submission can be displayed like any other run.
     let stage = Stage::of(log.after(0).iter().map(|event| &**event));
@@ -30,7 +30,7 @@ async fn a_failure_is_stored_as_a_run() {
     let stored = Control::of(&lab).await.unwrap().load_run(&run).await.unwrap().unwrap();
     assert_eq!((stored.tag, stored.owner), (Some(tag), Some("ann".to_owned())));
     assert_eq!(
-        run_store.list("ann").await.unwrap()[0].counted,
+        archive.list("ann").await.unwrap()[0].counted,
         None,
         "no replica entered, so zero overlaps mean nothing"
     );
@@ -39,7 +39,7 @@ async fn a_failure_is_stored_as_a_run() {
     assert_eq!(control.submission("ann", id).await.unwrap().unwrap().graded, stored_result);
     assert!(control.submission("bob", id).await.unwrap().is_none(), "the submission belongs to another learner");
     // Deleting the run keeps the submission's grade.
-    run_store.delete("ann", &run).await.unwrap();
+    archive.delete("ann", &run).await.unwrap();
     let Graded::Failed(failure) = control.submission("ann", id).await.unwrap().unwrap().graded else { panic!() };
     assert_eq!((failure.run, failure.schedule.as_str()), (None, "3"));
     lab.close().await;

@@ -26,23 +26,23 @@ const HOUR_MS: u64 = 3_600_000;
 
 /// Generates a random SQL statement of the strategy `pg-lease` or of one of its variants.
 fn statements() -> impl Strategy<Value = LeaseStatement> {
-    let mutants = vec![None, Some("replica-clock"), Some("no-owner-check"), Some("host-token")];
+    let variants = vec![None, Some("replica-clock"), Some("no-owner-check"), Some("host-token")];
     let verbs = vec!["acquire", "acquire", "renew", "release"];
     let clocks = vec![-2_i64, 0, 2];
     let lease = select(vec![0, HOUR_MS]);
-    (select(mutants), select(verbs), select(vec!["one", "two"]), select(vec!["x", "y", "z"]), lease, select(clocks))
-        .prop_map(|(mutant, name, lock, token, lease_ms, hours)| {
+    (select(variants), select(verbs), select(vec!["one", "two"]), select(vec!["x", "y", "z"]), lease, select(clocks))
+        .prop_map(|(variant, name, lock, token, lease_ms, hours)| {
             let pg_lease = info("pg-lease").unwrap();
-            let text = pg_lease.command(mutant.and_then(|mutant| pg_lease.mutant(mutant)), name).unwrap();
+            let text = pg_lease.command(variant.and_then(|variant| pg_lease.variant(variant)), name).unwrap();
             let owner = AttemptId { replica: token.to_uppercase(), incarnation: 1, n: 1 };
             let action = match name {
-                "acquire" => LeaseAction::Acquire { owner, lease_ms, re_entrant: mutant == Some("host-token") },
+                "acquire" => LeaseAction::Acquire { owner, lease_ms, re_entrant: variant == Some("host-token") },
                 "renew" => LeaseAction::Renew { lease_ms },
                 _ => LeaseAction::Release,
             };
-            let checks_owner = name == "acquire" || mutant != Some("no-owner-check");
+            let checks_owner = name == "acquire" || variant != Some("no-owner-check");
             let token = checks_owner.then(|| Token(token.to_owned()));
-            let replica_clock = (mutant == Some("replica-clock")).then_some(hours * HOUR_MS as i64);
+            let replica_clock = (variant == Some("replica-clock")).then_some(hours * HOUR_MS as i64);
             LeaseStatement { action, text, lock: lock.to_owned(), token, replica_clock }
         })
 }
@@ -149,8 +149,8 @@ async fn lease_is_complete_after_a_wait_for_the_row() {
     let mut rival = arena.connect_postgres().await.unwrap();
     let mut observer = arena.connect_postgres().await.unwrap();
     let pg_lease = info("pg-lease").unwrap();
-    for mutant in [None, Some("host-token")] {
-        let acquire = pg_lease.command(mutant.and_then(|mutant| pg_lease.mutant(mutant)), "acquire").unwrap();
+    for variant in [None, Some("host-token")] {
+        let acquire = pg_lease.command(variant.and_then(|variant| pg_lease.variant(variant)), "acquire").unwrap();
         for (rival_statement, rival_end) in [
             ("select from locks for update", "commit"),
             ("update locks set owner = 'rival'", "commit"),
@@ -176,13 +176,13 @@ async fn lease_is_complete_after_a_wait_for_the_row() {
                 sqlx::query_scalar("select clock_timestamp()").fetch_one(&mut observer).await.unwrap();
             sqlx::raw_sql(rival_end).execute(&mut rival).await.unwrap();
 
-            assert_eq!(granted.await.unwrap(), 1, "{mutant:?}: not granted after {rival_statement}, {rival_end}");
+            assert_eq!(granted.await.unwrap(), 1, "{variant:?}: not granted after {rival_statement}, {rival_end}");
             let row = sqlx::query("select granted_at, expires_at from locks").fetch_one(&mut observer).await.unwrap();
             let (from, until): (DateTime<Utc>, DateTime<Utc>) = (row.get("granted_at"), row.get("expires_at"));
-            assert!(from > waiting, "{mutant:?}: granted before the row was free ({rival_statement}, {rival_end})");
+            assert!(from > waiting, "{variant:?}: granted before the row was free ({rival_statement}, {rival_end})");
             assert!(
                 until > waiting + TimeDelta::milliseconds(LEASE_MS),
-                "{mutant:?}: the wait shortened the lease ({rival_statement}, {rival_end})"
+                "{variant:?}: the wait shortened the lease ({rival_statement}, {rival_end})"
             );
         }
     }

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use locks::setup::StrategyName;
-use locks::strategy::{self, Mutant};
+use locks::strategy::{self, Variant};
 use scenario::{Problem, Scenario};
 use serde_json::Value;
 
@@ -82,14 +82,14 @@ fn every_file_holds() {
 /// variant. Another test checks that every broken variant has such a pair of files.
 #[test]
 #[ignore = "scripts/test --all"]
-fn every_broken_mutant_is_caught() {
+fn every_broken_variant_is_caught() {
     let files = files();
     let changed: Vec<_> = files
         .iter()
         .filter_map(|(name, path)| {
             let (right, wrong) = (files.get(name.strip_suffix("-wrong")?)?, read(path).setup);
-            let breaks = wrong.strategy.mutant.is_some() || !wrong.mutant.is_empty();
-            breaks.then_some(Changed { path: right, strategy: wrong.strategy, parts: wrong.mutant })
+            let breaks = wrong.strategy.variant.is_some() || !wrong.broken_parts.is_empty();
+            breaks.then_some(Changed { path: right, strategy: wrong.strategy, parts: wrong.broken_parts })
         })
         .collect();
     for (changed, outcome, report) in run_changed(&changed) {
@@ -102,16 +102,16 @@ fn every_broken_mutant_is_caught() {
 #[ignore = "scripts/test --all"]
 fn every_helpful_variant_is_needed_by_a_file() {
     let files = files();
-    let helps = |mutant: &Mutant| !mutant.broken;
+    let helps = |variant: &Variant| !variant.broken;
     let mut not_needed: Vec<String> = strategy::ALL
         .iter()
-        .flat_map(|info| info.mutants.iter().filter(|of| helps(of)).map(|of| format!("{}/{}", info.name, of.name)))
+        .flat_map(|info| info.variants.iter().filter(|of| helps(of)).map(|of| format!("{}/{}", info.name, of.name)))
         .collect();
     let without: Vec<_> = files
         .values()
         .map(|path| (path, read(path).setup.strategy))
         .filter(|(_, name)| strategy::find(name).unwrap().1.is_some_and(helps))
-        .map(|(path, name)| Changed { path, strategy: StrategyName { mutant: None, ..name }, parts: Vec::new() })
+        .map(|(path, name)| Changed { path, strategy: StrategyName { variant: None, ..name }, parts: Vec::new() })
         .collect();
     for (changed, outcome, report) in run_changed(&without) {
         // With its strategy variant removed, a scenario may wait for an event that never happens, so allow an
@@ -140,7 +140,7 @@ fn run_changed<'a>(all: &'a [Changed<'a>]) -> Vec<(&'a Changed<'a>, String, Valu
     let write = |(nth, changed): (usize, &Changed)| {
         let mut scenario = read(changed.path);
         scenario.setup.strategy = changed.strategy.clone();
-        scenario.setup.mutant.clone_from(&changed.parts);
+        scenario.setup.broken_parts.clone_from(&changed.parts);
         let file = folder.path().join(format!("{nth:03}.toml"));
         std::fs::write(&file, scenario.to_toml()).unwrap();
         file

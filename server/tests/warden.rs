@@ -1,5 +1,5 @@
-//! Tests of the process supervisor (warden). No store or replica may outlive the lab, even if paused, whether the
-//! server or the supervisor dies first.
+//! Tests of the warden. No store or replica may outlive the lab, even if paused, whether the
+//! server or the warden dies first.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -110,7 +110,7 @@ async fn a_process_is_killed_if_the_caller_gave_up() {
         let waker = std::task::Waker::noop();
         assert!(spawn.as_mut().poll(&mut std::task::Context::from_waker(waker)).is_pending());
     }
-    // The supervisor handles requests in order, so once this spawn returns, the cancelled one has been executed too.
+    // The warden handles requests in order, so once this spawn returns, the cancelled one has been executed too.
     let marker = warden.spawn(shell(folder.path(), "exit 0")).await.unwrap();
     marker.process.exited().await;
     until("the process is gone", || processes_of(folder.path()).is_empty()).await;
@@ -173,7 +173,7 @@ struct Server {
 }
 
 impl Server {
-    /// Starts [`server_to_kill`] and waits until it is ready. Also returns the pid of its process supervisor.
+    /// Starts [`server_to_kill`] and waits until it is ready. Also returns the pid of its warden.
     fn start(data: &Path) -> (Server, u32) {
         let mut child = Command::new(std::env::current_exe().unwrap())
             .args(["--exact", "warden::server_to_kill", "--ignored", "--nocapture"])
@@ -243,7 +243,7 @@ async fn a_killed_warden_leaves_no_processes_and_the_server_notices() {
 async fn the_next_lab_kills_what_the_warden_could_not() {
     let data = data_dir();
     let (mut server, warden) = Server::start(data.path());
-    // Prevent all clean-up: pause the process supervisor, kill the server, and then kill the supervisor.
+    // Prevent all clean-up: pause the warden, kill the server, and then kill the warden.
     kill(Pid::from_raw(warden as i32), Signal::SIGSTOP).unwrap();
     server.child.kill().unwrap();
     server.child.wait().unwrap();

@@ -6,10 +6,10 @@ use leptos::prelude::*;
 use super::content::Text;
 use super::data::{AttemptLine, ExerciseData, ExerciseLink, Grading, Results, Solution, Task};
 use super::list::written_in;
-use crate::run::test_case::StepLine;
 use super::result;
 use super::state::{HomeworkProgress, SubmissionView};
 use super::view::{ROOT, changed_parts};
+use crate::run::test_case::StepLine;
 use crate::ui::static_html;
 use crate::ui::words;
 

@@ -5,9 +5,9 @@ use leptos::task::{spawn_local, tick};
 use wasm_bindgen::{JsCast, JsValue};
 
 use super::data::{ExerciseData, Grading, Results, Task};
+use crate::run::components::view_state::Notice;
 use crate::ui::client::http::{self, Body};
 use crate::ui::client::{reveal, sleep};
-use crate::run::components::view_state::Notice;
 
 const SAVE_DELAY_MS: i32 = 500;
 const POLL_MS: i32 = 200;

@@ -11,8 +11,8 @@ use leptos::prelude::*;
 
 use super::view::with_code;
 use crate::ui::badge::Badge;
-use crate::ui::static_html;
 use crate::ui::html::escaped;
+use crate::ui::static_html;
 
 /// The width of one move's column, in pixels.
 const COLUMN_WIDTH: usize = 58;

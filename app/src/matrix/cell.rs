@@ -3,7 +3,7 @@
 use locks::matrix::{Coverage, Limit};
 use serde::{Deserialize, Serialize};
 
-use super::{Cell, Measured, PendingRun, Prediction, Row};
+use super::{Measured, PendingRun, Prediction, Row, ShownCell};
 use crate::ui::agreement::Agreement;
 
 pub(super) const NOT_APPLICABLE: &str = "this fault does not apply to this strategy";
@@ -35,7 +35,7 @@ pub(super) fn coverage_text(coverage: Coverage, limit: Option<Limit>) -> String 
     limit.map_or_else(|| coverage.name().to_owned(), |limit| format!("{coverage} {limit}"))
 }
 
-impl Cell {
+impl ShownCell {
     pub fn state(&self) -> CellState<'_> {
         match (self.applies, self.pending_run, &self.measured, self.prediction) {
             (false, ..) => CellState::NotApplicable,
@@ -139,8 +139,8 @@ mod tests {
 
     use super::*;
 
-    fn cell() -> Cell {
-        Cell { strategy: "redlock".to_owned(), applies: true, prediction: None, measured: None, pending_run: None }
+    fn cell() -> ShownCell {
+        ShownCell { strategy: "redlock".to_owned(), applies: true, prediction: None, measured: None, pending_run: None }
     }
 
     fn prediction(covered: bool) -> Option<Prediction> {
@@ -154,14 +154,17 @@ mod tests {
     #[test]
     fn a_cell_is_predicted_then_run_then_shown() {
         assert_eq!(cell().state(), CellState::Unpredicted);
-        let predicted = Cell { prediction: prediction(true), ..cell() };
+        let predicted = ShownCell { prediction: prediction(true), ..cell() };
         assert!(matches!(predicted.state(), CellState::Predicted(Prediction { covered: true, .. })));
-        let running =
-            Cell { pending_run: Some(PendingRun::Runs), measured: measured(Coverage::Covered), ..predicted.clone() };
+        let running = ShownCell {
+            pending_run: Some(PendingRun::Runs),
+            measured: measured(Coverage::Covered),
+            ..predicted.clone()
+        };
         assert_eq!(running.state(), CellState::Pending(PendingRun::Runs), "a new run hides the old result");
-        let shown = Cell { measured: measured(Coverage::Covered), ..predicted };
+        let shown = ShownCell { measured: measured(Coverage::Covered), ..predicted };
         assert!(matches!(shown.state(), CellState::Measured(_)));
-        let not_applicable = Cell { applies: false, ..shown };
+        let not_applicable = ShownCell { applies: false, ..shown };
         assert_eq!(not_applicable.state(), CellState::NotApplicable);
     }
 
@@ -176,9 +179,9 @@ mod tests {
         ] {
             assert_eq!(compare(covered, coverage), agreement, "{covered} {coverage}");
         }
-        assert_eq!(Cell { prediction: prediction(true), ..cell() }.agreement(), Some(Agreement::Open));
+        assert_eq!(ShownCell { prediction: prediction(true), ..cell() }.agreement(), Some(Agreement::Open));
         assert_eq!(
-            Cell { measured: measured(Coverage::Covered), ..cell() }.agreement(),
+            ShownCell { measured: measured(Coverage::Covered), ..cell() }.agreement(),
             None,
             "there is no prediction"
         );
@@ -186,16 +189,16 @@ mod tests {
 
     #[test]
     fn an_inconclusive_cell_needs_another_run() {
-        assert!(Cell { measured: measured(Coverage::Inconclusive), ..cell() }.needs_run());
-        assert!(!Cell { measured: measured(Coverage::NotCovered), ..cell() }.needs_run());
+        assert!(ShownCell { measured: measured(Coverage::Inconclusive), ..cell() }.needs_run());
+        assert!(!ShownCell { measured: measured(Coverage::NotCovered), ..cell() }.needs_run());
         assert!(cell().needs_run());
-        assert!(!Cell { applies: false, ..cell() }.needs_run());
+        assert!(!ShownCell { applies: false, ..cell() }.needs_run());
     }
 
     #[test]
     fn an_outdated_result_needs_another_run() {
         let old = measured(Coverage::Covered).map(|measured| Measured { outdated: true, ..measured });
-        let cell = Cell { prediction: prediction(false), measured: old, ..cell() };
+        let cell = ShownCell { prediction: prediction(false), measured: old, ..cell() };
         assert!(cell.needs_run());
         assert_eq!(cell.agreement(), Some(Agreement::Open), "an outdated result does not confirm a prediction");
         let row = Row { fault: String::new(), title: String::new(), group: String::new(), cells: vec![cell] };
@@ -226,7 +229,7 @@ mod tests {
             fault: String::new(),
             title: String::new(),
             group: String::new(),
-            cells: vec![Cell { measured, ..cell() }],
+            cells: vec![ShownCell { measured, ..cell() }],
         })
         .collect();
         let column = ColumnTotals::of(&rows, 0);

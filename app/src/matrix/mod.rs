@@ -48,7 +48,7 @@ pub struct MatrixPage {
 }
 
 impl MatrixPage {
-    fn cells(&self) -> impl Iterator<Item = &Cell> {
+    fn cells(&self) -> impl Iterator<Item = &ShownCell> {
         self.rows.iter().flat_map(|row| &row.cells)
     }
 
@@ -78,11 +78,11 @@ pub struct Row {
     /// The heading of the group of faults that this row belongs to.
     pub group: String,
     /// The row's cells, in the order of the columns.
-    pub cells: Vec<Cell>,
+    pub cells: Vec<ShownCell>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Cell {
+pub struct ShownCell {
     pub strategy: String,
     /// Whether the fault can happen to the strategy.
     pub applies: bool,
@@ -149,7 +149,7 @@ pub struct OpenedCell {
     /// The title of the cell's row.
     title: String,
     name: CellName,
-    cell: Cell,
+    cell: ShownCell,
     /// The result that the lab expects. Withheld until the measured result is conclusive.
     expected: Option<Expected>,
     /// The run's timeline. Like the next two fields, it is `None` if no run is stored.
@@ -174,7 +174,7 @@ pub struct Race {
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 struct RaceLine {
-    cell: Cell,
+    cell: ShownCell,
     /// Short texts below the strategy's name.
     notes: Vec<String>,
     /// The run's timelines, or a message that explains why they are missing.

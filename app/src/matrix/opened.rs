@@ -4,7 +4,7 @@ use locks::event::EffectAnswer;
 use locks::judge::Finding;
 
 use super::cell::coverage_text;
-use super::{Cell, CellName, Expected, Measured, OpenedCell, Row};
+use super::{CellName, Expected, Measured, OpenedCell, Row, ShownCell};
 use crate::run::picture::timeline::FinishedRun;
 use crate::run::stage::Stage;
 
@@ -14,7 +14,7 @@ const TIMELINE_WIDTH: f64 = 306.0;
 impl OpenedCell {
     /// Builds the details panel of a matrix cell from the run that produced its result. `expected` is hidden until the
     /// result is conclusive, so that it does not spoil the learner's prediction.
-    pub fn new(row: &Row, cell: &Cell, expected: Option<Expected>, run: Option<&FinishedRun>) -> OpenedCell {
+    pub fn new(row: &Row, cell: &ShownCell, expected: Option<Expected>, run: Option<&FinishedRun>) -> OpenedCell {
         let result = cell.shown_result();
         let expected = expected.filter(|_| result.is_some_and(Measured::is_conclusive));
         let run = result.and(run);

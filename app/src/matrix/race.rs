@@ -7,7 +7,7 @@ use locks::matrix::{Coverage, Figures};
 use locks::strategy::{self, LockAt};
 
 use super::cell::NOT_APPLICABLE;
-use super::{Cell, CellState, Measured, PendingRun, Race, RaceLine, RacePictures, RaceVerdict};
+use super::{CellState, Measured, PendingRun, Race, RaceLine, RacePictures, RaceVerdict, ShownCell};
 use crate::run::picture::strip::{RaceScale, lane_names, strip};
 use crate::run::picture::timeline::FinishedRun;
 use crate::run::stage::Stage;
@@ -19,7 +19,7 @@ const WIDTHS: [f64; 2] = [1032.0, 326.0];
 impl Race {
     /// Builds the strategy comparison. `cells` has one entry per strategy: the strategy's matrix cell, and the run that
     /// produced the cell's result. The run is `None` if it is not stored.
-    pub fn new(script: String, title: String, setup: String, cells: &[(Cell, Option<Arc<FinishedRun>>)]) -> Race {
+    pub fn new(script: String, title: String, setup: String, cells: &[(ShownCell, Option<Arc<FinishedRun>>)]) -> Race {
         let runs = || cells.iter().filter_map(|(_, run)| run.as_deref());
         let scales = WIDTHS.map(|width| RaceScale::new(runs(), width));
         let lines = cells.iter().map(|(cell, run)| line(cell, run.as_deref(), scales)).collect();
@@ -27,7 +27,7 @@ impl Race {
     }
 }
 
-fn line(cell: &Cell, run: Option<&FinishedRun>, scales: [RaceScale; 2]) -> RaceLine {
+fn line(cell: &ShownCell, run: Option<&FinishedRun>, scales: [RaceScale; 2]) -> RaceLine {
     let reason = match cell.state() {
         CellState::Measured(result) => return measured_line(cell, result, run, scales),
         CellState::NotApplicable => NOT_APPLICABLE,
@@ -40,7 +40,7 @@ fn line(cell: &Cell, run: Option<&FinishedRun>, scales: [RaceScale; 2]) -> RaceL
 }
 
 fn measured_line(
-    cell: &Cell,
+    cell: &ShownCell,
     result: &Measured,
     run: Option<&FinishedRun>,
     [wide, narrow]: [RaceScale; 2],

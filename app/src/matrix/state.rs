@@ -6,8 +6,8 @@ use wasm_bindgen::JsValue;
 
 use super::focus::SavedFocus;
 use super::{MatrixPage, MatrixQuery};
-use crate::ui::client::http::{self, Body, Fields};
 use crate::run::components::view_state::Notice;
+use crate::ui::client::http::{self, Body, Fields};
 
 /// The JSON counterpart of `/matrix`. It accepts the same query string and form fields.
 const API: &str = "/api/matrix/page";

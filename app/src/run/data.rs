@@ -5,8 +5,8 @@ use borsh::{BorshDeserialize, BorshSerialize};
 use locks::event::{EndReason, Event};
 use serde::{Deserialize, Serialize};
 
-use super::test_case::{self, StepLine};
 use super::stage::Stage;
+use super::test_case::{self, StepLine};
 
 /// The data of a run's page: the run's state and the user's permissions.
 #[derive(Clone, Debug, PartialEq, BorshSerialize, BorshDeserialize)]

@@ -13,9 +13,9 @@
 
 pub(crate) mod components;
 pub mod data;
-pub mod test_case;
 pub mod machine;
 pub(crate) mod page;
 pub mod picture;
 pub mod stage;
 pub mod steps;
+pub mod test_case;

@@ -29,21 +29,22 @@ pub struct StepLine {
 pub fn steps<'a>(events: impl Iterator<Item = &'a Event> + Clone) -> Option<Vec<StepLine>> {
     let steps = sessions::steps(events.clone())?;
     let mut events = events.filter(|event| !matches!(event.kind, Kind::Ended { .. })).peekable();
-    let lines = steps.into_iter().map(|sessions::Step { mut seq, session, action, changes, violation, .. }| {
-        let (began, mut command, mut replies) = (seq, "", Vec::new());
-        while let Some(event) =
-            events.next_if(|event| event.seq <= began || !matches!(event.kind, Kind::StepBegan { .. }))
-        {
-            seq = event.seq;
-            match &event.kind {
-                Kind::Sent { command: sent, .. } => command = &sent.text,
-                Kind::Answered { reply, .. } => replies.push(reply_text(command, reply)),
-                Kind::Outsider { answer, .. } => replies.push(answer.clone()),
-                _ => {}
+    let lines =
+        steps.into_iter().map(|sessions::SessionStep { mut seq, session, action, changes, violation, .. }| {
+            let (began, mut command, mut replies) = (seq, "", Vec::new());
+            while let Some(event) =
+                events.next_if(|event| event.seq <= began || !matches!(event.kind, Kind::StepBegan { .. }))
+            {
+                seq = event.seq;
+                match &event.kind {
+                    Kind::Sent { command: sent, .. } => command = &sent.text,
+                    Kind::Answered { reply, .. } => replies.push(reply_text(command, reply)),
+                    Kind::Outsider { answer, .. } => replies.push(answer.clone()),
+                    _ => {}
+                }
             }
-        }
-        StepLine { seq, replica: session, action, replies, changes, violation }
-    });
+            StepLine { seq, replica: session, action, replies, changes, violation }
+        });
     Some(lines.collect())
 }
 

@@ -10,22 +10,22 @@
 //! | `markup`, `highlight` | Markdown and source code as HTML |
 //! | [`words`] | times, names and changes as text |
 
-pub(crate) mod client;
-pub(crate) mod badge;
-pub(crate) mod icons;
-pub(crate) mod highlight;
-pub mod html;
-#[cfg(feature = "ssr")]
-pub mod markup;
 pub(crate) mod agreement;
+pub(crate) mod badge;
+pub(crate) mod client;
 #[cfg(feature = "ssr")]
 pub(crate) mod frame;
+pub(crate) mod highlight;
+pub mod html;
+pub(crate) mod icons;
+pub(crate) mod import;
+#[cfg(feature = "ssr")]
+pub mod markup;
 #[cfg(feature = "ssr")]
 pub(crate) mod missing;
 #[cfg(feature = "ssr")]
 pub mod problem;
 pub(crate) mod root;
-pub(crate) mod import;
 pub mod words;
 
 /// Returns the letter (`a` to `i`) that selects a replica's colour and hatch pattern in CSS classes and SVG ids.

@@ -1,5 +1,5 @@
 //! The machine's monotonic clock in microseconds. All processes of the lab use it, so timestamps from replicas,
-//! proxies, stores and the bank service can be compared.
+//! links, stores and the bank service can be compared.
 
 use nix::time::{ClockId, clock_gettime};
 

@@ -1,4 +1,4 @@
-//! Errors of the lab's infrastructure: configuration, stores, the process supervisor and the control plane. Nothing
+//! Errors of the lab's infrastructure: configuration, stores, the warden and the control plane. Nothing
 //! here is caused by a learner's input.
 
 use std::io;

@@ -1,4 +1,4 @@
-//! [`Lab`] owns the shared resources of an `aegis` process: the process supervisor (warden), the data folder, the store
+//! [`Lab`] owns the shared resources of an `aegis` process: the warden, the data folder, the store
 //! configuration, and one prepared run environment (arena). A command opens one `Lab` when it starts, and closes it
 //! when it ends.
 
@@ -50,7 +50,7 @@ pub struct LabConfig {
     /// URLs of five Redis nodes that all runs share, separated by commas. Requires --postgres-url.
     #[arg(long, value_name = "URLS", env = "AEGIS_REDIS_URLS", value_delimiter = ',', hide_env_values = true)]
     pub redis_urls: Vec<String>,
-    /// The `aegis` executable that the process supervisor and the replicas run. Defaults to the current executable.
+    /// The `aegis` executable that the warden and the replicas run. Defaults to the current executable.
     /// Tests override it.
     #[arg(skip)]
     pub aegis: Option<PathBuf>,
@@ -88,7 +88,7 @@ pub fn check_environment() -> Result<(), LabError> {
 }
 
 impl Lab {
-    /// Finds the store programs, cleans up after crashed labs, and starts the process supervisor. The first call also
+    /// Finds the store programs, cleans up after crashed labs, and starts the warden. The first call also
     /// creates the Postgres template cluster, which takes a few seconds.
     pub async fn open(config: LabConfig) -> Result<Arc<Lab>, LabError> {
         let user = store_user()?;
@@ -268,7 +268,7 @@ impl Lab {
         self.arena_config.warden.pid()
     }
 
-    /// Resolves when the process supervisor has died. All stores and replicas die with it, so the lab is then unusable.
+    /// Resolves when the warden has died. All stores and replicas die with it, so the lab is then unusable.
     pub async fn warden_died(&self) {
         self.arena_config.warden.gone().await;
     }
@@ -297,7 +297,7 @@ impl Lab {
         self.folder.remove();
     }
 
-    /// Waits for an orderly shutdown. If it takes too long, for example because the process supervisor hangs, kills
+    /// Waits for an orderly shutdown. If it takes too long, for example because the warden hangs, kills
     /// every process of the lab and gives the shutdown a moment to finish.
     pub async fn finish_or_kill(&self, shutdown: impl Future<Output = ()>) {
         let mut shutdown = std::pin::pin!(shutdown);

@@ -21,12 +21,12 @@ pub struct Turn {
     pub next: String,
     /// The command of the next step. Empty if it is too long to show.
     pub command: String,
-    /// The breakpoint at which the replica will stop next. `None` if its attempt has finished.
+    /// The gate at which the replica will stop next. `None` if its attempt has finished.
     pub until: Option<Gate>,
 }
 
 impl Turn {
-    /// Returns the action that advances the replica to its next breakpoint, or `None` if its attempt has finished.
+    /// Returns the action that advances the replica to its next gate, or `None` if its attempt has finished.
     pub fn action(&self) -> Option<Action> {
         let until = Some(self.until.clone()?);
         Some(Action::Advance(Advance { replica: vec![self.replica.clone()], until, limit_ms: STEP_LIMIT_MS }))

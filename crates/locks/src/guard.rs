@@ -1,5 +1,5 @@
-//! Guards are checks, such as fencing, that the receiver of a job's side effect runs before it accepts the effect. They
-//! are pure functions: the receiver passes in its state, and stores accepted effects itself.
+//! Guards are checks, such as fencing, that the sink of a job's side effect runs before it accepts the effect. They
+//! are pure functions: the sink passes in its state, and stores accepted effects itself.
 
 use borsh::{BorshDeserialize, BorshSerialize};
 use std::fmt;
@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::ids::{InvalidName, as_text};
 
-/// A check that decides whether a receiver accepts a job's side effect. Guards can be combined, because each catches
+/// A check that decides whether a sink accepts a job's side effect. Guards can be combined, because each catches
 /// different mistakes.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize, BorshSerialize, BorshDeserialize,
@@ -55,7 +55,7 @@ impl FromStr for Guard {
 }
 as_text!(Guard);
 
-/// The receiver's state that the guards check an incoming write against.
+/// The sink's state that the guards check an incoming write against.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct SinkState {
     /// The highest epoch among the writes accepted so far for this lock.

@@ -297,17 +297,17 @@ pub enum Gate {
 }
 
 impl Gate {
-    /// The store commands that can have a breakpoint before they are sent.
+    /// The store commands that can have a gate before they are sent.
     pub const COMMANDS: [&'static str; 16] = [
         "acquire", "renew", "release", "mint", "publish", "complete", "rescue", "look", "key", "ensure", "begin",
         "rollback", "expire", "confirm", "reap", "wait",
     ];
-    /// Auxiliary commands that have no breakpoint by default. This way, the first breakpoint of every strategy is right
+    /// Auxiliary commands that have no gate by default. This way, the first gate of every strategy is right
     /// before its lock request.
     pub const OPEN_BY_DEFAULT: [&'static str; 8] =
         ["renew", "mint", "look", "ensure", "begin", "rollback", "reap", "wait"];
 
-    /// Whether this breakpoint from a scenario matches the one that a replica reached. A plain `send` matches any
+    /// Whether this gate from a scenario matches the one that a replica reached. A plain `send` matches any
     /// command.
     pub fn covers(&self, reached: &Gate) -> bool {
         self == reached || matches!((self, reached), (Gate::Send(None), Gate::Send(_)))

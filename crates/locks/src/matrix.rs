@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::judge::{Finding, Verdict};
 
-/// Whether a lock, together with the receiver's check on writes (the guard), withstands a failure.
+/// Whether a lock, together with the sink's check on writes (the guard), withstands a failure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Coverage {

@@ -21,21 +21,21 @@ use crate::strategy::{self, Info};
 pub struct StrategyName {
     pub strategy: String,
     /// The name of the strategy's variant. Most variants are deliberately broken.
-    pub mutant: Option<String>,
+    pub variant: Option<String>,
 }
 
 impl StrategyName {
     /// For a user-supplied lock `own/NAME`, returns `NAME`.
     pub fn own(&self) -> Option<&str> {
-        self.mutant.as_deref().filter(|_| self.strategy == own::INFO.name)
+        self.variant.as_deref().filter(|_| self.strategy == own::INFO.name)
     }
 }
 
 impl fmt::Display for StrategyName {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match &self.mutant {
+        match &self.variant {
             None => f.write_str(&self.strategy),
-            Some(mutant) => write!(f, "{}/{mutant}", self.strategy),
+            Some(variant) => write!(f, "{}/{variant}", self.strategy),
         }
     }
 }
@@ -43,8 +43,10 @@ impl fmt::Display for StrategyName {
 impl From<String> for StrategyName {
     fn from(text: String) -> Self {
         match text.split_once('/') {
-            None => StrategyName { strategy: text, mutant: None },
-            Some((strategy, mutant)) => StrategyName { strategy: strategy.to_owned(), mutant: Some(mutant.to_owned()) },
+            None => StrategyName { strategy: text, variant: None },
+            Some((strategy, variant)) => {
+                StrategyName { strategy: strategy.to_owned(), variant: Some(variant.to_owned()) }
+            }
         }
     }
 }
@@ -118,19 +120,19 @@ pub const BROKEN_PARTS: &[BrokenPart] = &[
     },
 ];
 
-/// Selects the gates (breakpoints) at which attempts stop until a scenario step resumes them.
+/// Selects the gates at which attempts stop until a scenario step resumes them.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Gated {
-    /// Attempts never stop at a breakpoint.
+    /// Attempts never stop at a gate.
     No,
-    /// Attempts stop at the default breakpoints, and also before the listed commands. If a listed command is not in
-    /// [`Gate::OPEN_BY_DEFAULT`], it has a breakpoint already, and listing it adds one before each retry.
+    /// Attempts stop at the default gates, and also before the listed commands. If a listed command is not in
+    /// [`Gate::OPEN_BY_DEFAULT`], it has a gate already, and listing it adds one before each retry.
     Yes(Vec<String>),
 }
 
 impl Gated {
-    /// Whether attempts stop at the breakpoint `gate`. `retry` is true if the command is being retried.
+    /// Whether attempts stop at the gate `gate`. `retry` is true if the command is being retried.
     pub fn closed_at(&self, gate: &Gate, retry: bool) -> bool {
         let Gated::Yes(further) = self else { return false };
         match gate {
@@ -192,7 +194,7 @@ pub struct Setup {
     pub renew: bool,
     /// How long to wait for a busy lock. With 0, the replica skips the slot immediately.
     pub acquire_timeout_ms: u64,
-    /// The checks that the receiver runs before it accepts a side effect, such as a fencing token check.
+    /// The checks that the sink runs before it accepts a side effect, such as a fencing token check.
     pub guard: Vec<Guard>,
     pub sink: SinkName,
     pub clock: Clock,
@@ -212,7 +214,8 @@ pub struct Setup {
     /// How long attempts may take to finish after the scenario's last step.
     pub end_limit_ms: u64,
     /// Defects from [`BROKEN_PARTS`] that are switched on.
-    pub mutant: Vec<String>,
+    #[serde(rename = "mutant")]
+    pub broken_parts: Vec<String>,
     /// Overrides for individual replicas, keyed by replica name.
     pub replica: BTreeMap<String, ReplicaSetup>,
     /// Settings for individual Redis nodes, keyed by node name (`redis-1` to `redis-5`).
@@ -251,7 +254,7 @@ impl Default for Setup {
             node_timeout_ms: 100,
             margin_ms: 50,
             end_limit_ms: 20_000,
-            mutant: Vec::new(),
+            broken_parts: Vec::new(),
             replica: BTreeMap::new(),
             node: BTreeMap::new(),
             schedules: Vec::new(),
@@ -267,7 +270,7 @@ impl Setup {
     /// The maximum number of replicas in an interactive run.
     pub const MAX_LIVE_REPLICAS: usize = 9;
 
-    /// The defaults of interactive runs: three replicas with cron timers, and no breakpoints.
+    /// The defaults of interactive runs: three replicas with cron timers, and no gates.
     pub fn live() -> Self {
         Setup {
             replicas: ["A", "B", "C"].map(str::to_owned).to_vec(),
@@ -327,7 +330,7 @@ impl Setup {
 
     /// Whether a defect from [`BROKEN_PARTS`] is switched on.
     pub fn has_broken(&self, part: &str) -> bool {
-        self.mutant.iter().any(|name| name == part)
+        self.broken_parts.iter().any(|name| name == part)
     }
 
     /// Whether any guard checks epochs.

@@ -44,8 +44,8 @@ fn strategy_name() -> impl Strategy<Value = StrategyName> {
     let all: Vec<StrategyName> = strategy::ALL
         .iter()
         .flat_map(|info| {
-            let mutants = info.mutants.iter().map(|mutant| format!("{}/{}", info.name, mutant.name));
-            [info.name.to_owned()].into_iter().chain(mutants).map(StrategyName::from)
+            let variants = info.variants.iter().map(|variant| format!("{}/{}", info.name, variant.name));
+            [info.name.to_owned()].into_iter().chain(variants).map(StrategyName::from)
         })
         .collect();
     select(all)
@@ -109,7 +109,7 @@ prop_compose! {
         replica in btree_map(select(NAMES.to_vec()), of_replica(), 0..3),
         maxmemory in of(select(vec!["4mb", "512KB", "1048576"])),
         maxmemory_policy in of(select(vec!["noeviction", "allkeys-lru"])), cluster in any::<bool>(),
-        mutant in subsequence(BROKEN_PARTS.iter().map(|part| part.name).collect::<Vec<_>>(), 0..=1),
+        variant in subsequence(BROKEN_PARTS.iter().map(|part| part.name).collect::<Vec<_>>(), 0..=1),
     ) -> Setup {
         let mut setup = Setup { seed, end_limit_ms, ..Setup::default() };
         setup.apply(&change);
@@ -122,7 +122,7 @@ prop_compose! {
             let [maxmemory, maxmemory_policy] = own;
             setup.node.insert("redis-2".to_owned(), NodeSetup { maxmemory, maxmemory_policy, cluster });
         }
-        setup.mutant = mutant.into_iter().map(str::to_owned).collect();
+        setup.broken_parts = variant.into_iter().map(str::to_owned).collect();
         setup
     }
 }

@@ -1,6 +1,6 @@
 //! Simulates a scenario's steps to find impossible actions, such as resuming a replica that is not paused. It tracks
 //! process states, network faults and fired schedules. Only a real run can tell whether a replica is stopped at a
-//! breakpoint.
+//! gate.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -261,7 +261,7 @@ impl ScriptState {
                 allowed: "set `gated = true` in `[setup]`, or use `wait` instead of `advance`".to_owned(),
                 is_always: true,
             });
-            // Pretend that breakpoints are enabled, so that later steps do not repeat this error.
+            // Pretend that gates are enabled, so that later steps do not repeat this error.
             self.setup.gated = Setup::default().gated;
             return;
         }

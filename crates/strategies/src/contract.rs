@@ -35,7 +35,7 @@ pub trait Strategy: Clone + Eq + Hash + Debug + Send + 'static {
     type Op: Op;
     fn info() -> &'static Info;
     /// Creates the state machine. `setup` already includes the replica's overrides, and `host` is its host name.
-    fn new(setup: &Setup, mutant: Option<&'static str>, host: &str) -> Self;
+    fn new(setup: &Setup, variant: Option<&'static str>, host: &str) -> Self;
     fn sessions(&self) -> Vec<SessionSpec>;
     /// Handle an input. This never panics and ignores inputs of unknown attempts or commands.
     fn on(&mut self, now: At, input: Input) -> Vec<Output<Self::Op>>;
@@ -95,7 +95,7 @@ pub enum Language {
 /// A command in the form in which it is sent to a store: its text and parameters.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Wire {
-    /// The command's name, such as `acquire` or `release`. The breakpoint before it is called `send:<name>`.
+    /// The command's name, such as `acquire` or `release`. The gate before it is called `send:<name>`.
     pub name: &'static str,
     pub language: Language,
     pub text: &'static str,
@@ -119,7 +119,7 @@ pub enum Input {
     /// The result of a command. Late replies are reported too, and the strategy decides whether to use them.
     Reply {
         command: CommandId,
-        /// When the command was sent: after any wait at its breakpoint, and before its first byte is written.
+        /// When the command was sent: after any wait at its gate, and before its first byte is written.
         sent: At,
         reply: Reply,
     },
@@ -131,17 +131,17 @@ pub enum Input {
     EnterRefused { attempt: AttemptId },
     /// The handler ended.
     WorkEnded { attempt: AttemptId, how: WorkEnd },
-    /// The job's side effect has passed the breakpoint `effect` and is being sent.
+    /// The job's side effect has passed the gate `effect` and is being sent.
     EffectSent { attempt: AttemptId },
     /// The side effect was not sent, because the grant had already expired (`not_after`).
     EffectRefused { attempt: AttemptId },
-    /// The receiver of the side effect answered, or the request timed out.
+    /// The sink of the side effect answered, or the request timed out.
     EffectAnswered { attempt: AttemptId, answer: EffectAnswer },
     /// The attempt has left its critical section.
     Left { attempt: AttemptId },
     /// The attempt is cancelled and must release any lock it holds.
     ///
-    /// The driver drops outputs that wait at a breakpoint, except `Leave`. It answers a dropped `Send` with
+    /// The driver drops outputs that wait at a gate, except `Leave`. It answers a dropped `Send` with
     /// `Reply::NotSent`, `Enter` with `EnterRefused`, and `Effect` with `EffectRefused`.
     Cancel { attempt: AttemptId },
     /// A session lost its connection. The driver reconnects, and answers the command in flight with `Reply::Unknown`.
@@ -171,16 +171,16 @@ impl Input {
 /// An instruction for the driver. The driver performs a strategy's outputs in their order.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Output<O> {
-    /// Send a command to a store, possibly after stopping at the breakpoint `send:<name>`. Answered by `Reply`.
+    /// Send a command to a store, possibly after stopping at the gate `send:<name>`. Answered by `Reply`.
     Send {
         command: CommandId,
         attempt: Option<AttemptId>,
         to: Endpoint,
         session: Session,
         op: O,
-        /// The reply timeout. Time spent at a breakpoint does not count.
+        /// The reply timeout. Time spent at a gate does not count.
         timeout_ms: u64,
-        /// Whether the command is a retry. Retries skip the command's breakpoint, unless the `gated` setting lists the
+        /// Whether the command is a retry. Retries skip the command's gate, unless the `gated` setting lists the
         /// command.
         retry: bool,
     },
@@ -215,12 +215,12 @@ pub enum Output<O> {
         within: Option<Session>,
     },
     /// Leave the critical section. Answered by `Left`. The driver drops the attempt's commands that are still held at a
-    /// breakpoint, and answers them with `Reply::NotSent`.
+    /// gate, and answers them with `Reply::NotSent`.
     Leave {
         attempt: AttemptId,
-        /// The latest time until which the attempt may wait at the breakpoint `leave`. `None` means no limit.
+        /// The latest time until which the attempt may wait at the gate `leave`. `None` means no limit.
         not_after: Option<At>,
-        /// Whether to skip the breakpoint `leave`, because the deadline passed, the attempt was cancelled or the
+        /// Whether to skip the gate `leave`, because the deadline passed, the attempt was cancelled or the
         /// connection was lost.
         forced: bool,
         /// A short reason for leaving the critical section.
@@ -239,5 +239,5 @@ pub enum Output<O> {
 /// time.
 pub trait Visitor {
     type Out;
-    fn visit<S: Strategy>(self, mutant: Option<&'static str>) -> Self::Out;
+    fn visit<S: Strategy>(self, variant: Option<&'static str>) -> Self::Out;
 }

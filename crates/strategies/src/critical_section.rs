@@ -2,7 +2,7 @@
 //! knows nothing about locks or stores: each strategy sends its own commands.
 //!
 //! The handler is stopped when the grant's deadline passes, unless the handler is `stubborn`. The deadline is not
-//! checked while the attempt waits at the breakpoint `effect`. That breakpoint simulates a process pause after the last
+//! checked while the attempt waits at the gate `effect`. That gate simulates a process pause after the last
 //! check, which no code can prevent.
 
 use locks::ids::{At, AttemptId, Endpoint, Token};
@@ -21,7 +21,7 @@ pub(super) const GRANT_LOST: AttemptEnd = (Outcome::Lost, Why::LockLost);
 /// The lock was bound to a connection that was lost.
 pub(super) const SESSION_LOST: AttemptEnd = (Outcome::Lost, Why::SessionLost);
 
-/// Derives the attempt's outcome from the receiver's answer to the side effect.
+/// Derives the attempt's outcome from the sink's answer to the side effect.
 pub(super) fn end_after_answer(answer: &EffectAnswer) -> AttemptEnd {
     match answer {
         EffectAnswer::Accepted => (Outcome::Executed, Why::EffectAccepted),
@@ -50,7 +50,7 @@ enum SectionState {
     Stopping,
     /// The work is done. The strategy must write the slot's idempotency key before the effect is sent.
     WritingKey,
-    /// The side effect is about to be sent: the driver is checking the grant, or is stopped at the breakpoint `effect`.
+    /// The side effect is about to be sent: the driver is checking the grant, or is stopped at the gate `effect`.
     SendingEffect,
     /// The side effect was sent and has no answer yet.
     Sent,
@@ -251,7 +251,7 @@ impl CriticalSection {
     }
 
     /// Ends the critical section early. A running handler is asked to stop. If the side effect was already sent, the
-    /// attempt leaves immediately. An attempt that is stopped at a breakpoint ends once it resumes.
+    /// attempt leaves immediately. An attempt that is stopped at a gate ends once it resumes.
     fn stop_for<O>(&mut self, end: AttemptEnd, out: &mut Vec<Output<O>>) {
         self.stop_reason.get_or_insert(end);
         match self.state {

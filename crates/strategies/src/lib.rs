@@ -19,7 +19,7 @@
 //!
 //! A strategy is a state machine without I/O, clock or randomness. It receives an [`Input`] together with the replica's
 //! monotonic time and returns [`Output`]s, which the driver in the replica performs. The driver answers every output
-//! that can stop at a gate (a breakpoint) with an input. A normal attempt looks like this (`→` input, `←` output):
+//! that can stop at a gate with an input. A normal attempt looks like this (`→` input, `←` output):
 //!
 //! ```text
 //! → Due                ← Send acquire
@@ -90,10 +90,10 @@ macro_rules! registry {
 
         /// Call the visitor with the state machine of the named strategy.
         pub fn dispatch<V: Visitor>(name: &StrategyName, visitor: V) -> Result<V::Out, Unknown> {
-            let (info, mutant) = strategy::find(name)?;
-            let mutant = mutant.map(|mutant| mutant.name);
+            let (info, variant) = strategy::find(name)?;
+            let variant = variant.map(|variant| variant.name);
             $(if info.name == strategy::$module::INFO.name {
-                return Ok(visitor.visit::<$module::$machine>(mutant));
+                return Ok(visitor.visit::<$module::$machine>(variant));
             })*
             Ok(visitor.visit::<own::OwnLock>(None))
         }

@@ -1,4 +1,4 @@
-//! A fake driver for unit tests of strategies. It has no gates (breakpoints): a test supplies the inputs, and checks
+//! A fake driver for unit tests of strategies. It has no gates: a test supplies the inputs, and checks
 //! the strategy's outputs.
 
 use std::collections::BTreeSet;
@@ -55,12 +55,12 @@ pub(super) fn rows(affected: u64) -> Reply {
 }
 
 impl<S: Strategy> FakeDriver<S> {
-    pub fn new(setup: &Setup, mutant: Option<&'static str>) -> Self {
-        Self::on_host("host-a", setup, mutant)
+    pub fn new(setup: &Setup, variant: Option<&'static str>) -> Self {
+        Self::on_host("host-a", setup, variant)
     }
 
-    pub fn on_host(host: &str, setup: &Setup, mutant: Option<&'static str>) -> Self {
-        let strategy = S::new(setup, mutant, host);
+    pub fn on_host(host: &str, setup: &Setup, variant: Option<&'static str>) -> Self {
+        let strategy = S::new(setup, variant, host);
         FakeDriver { strategy, now: At(1000), transitions: Transitions::new(), sent: Vec::new(), attempts: 0 }
     }
 

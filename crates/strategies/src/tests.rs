@@ -208,15 +208,15 @@ impl Visitor for ExploreTransitions {
         let info = S::info();
         let mut seen = Transitions::new();
         let mut rng = Rng(1);
-        let mutants: Vec<_> = info.mutants.iter().map(|mutant| Some(mutant.name)).chain([None]).collect();
+        let variants: Vec<_> = info.variants.iter().map(|variant| Some(variant.name)).chain([None]).collect();
         for round in 0..240 {
-            for mutant in &mutants {
+            for variant in &variants {
                 let handler = if round % 3 == 0 { Handler::Stubborn } else { Handler::Cooperative };
                 let acquire_timeout_ms = if round % 4 < 2 { 500 } else { 0 };
                 let guard = if round % 5 < 3 { vec![Guard::CurrentEpoch] } else { Vec::new() };
                 let sink = if round % 7 < 4 { SinkName::Bank } else { SinkName::Ledger };
                 let setup = Setup { handler, renew: round % 2 == 0, acquire_timeout_ms, guard, sink, ..setup() };
-                let mut driver = FakeDriver::<S>::new(&setup, *mutant);
+                let mut driver = FakeDriver::<S>::new(&setup, *variant);
                 for _ in 0..10 {
                     run_attempt(&mut driver, &mut rng);
                 }

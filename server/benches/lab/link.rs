@@ -1,4 +1,4 @@
-//! Measures the latency that the lab's TCP proxy adds to a SQL statement.
+//! Measures the latency that the lab's link adds to a SQL statement.
 
 use engine::arena::Arena;
 use engine::link::cost;

@@ -1,4 +1,4 @@
-//! Starts `aegis serve` on a free port. Dropping [`Serve`] kills the server, and its process supervisor then ends all
+//! Starts `aegis serve` on a free port. Dropping [`Serve`] kills the server, and its warden then ends all
 //! stores and replicas.
 
 use std::os::unix::fs::PermissionsExt;

@@ -58,7 +58,7 @@ pub fn scenarios() -> Result<Vec<Scenario>, String> {
 
 /// A deliberately broken variant of a strategy, and the test scenarios that detect it.
 pub struct DetectedVariant<'a> {
-    /// The variant's name, in the form `<strategy>/<mutant>`. For a defect outside the lock strategies, a name from
+    /// The variant's name, in the form `<strategy>/<variant>`. For a defect outside the lock strategies, a name from
     /// `BROKEN_PARTS`.
     pub variant: String,
     /// How the variant differs from the correct strategy.
@@ -70,8 +70,8 @@ pub struct DetectedVariant<'a> {
 
 pub fn caught(scenarios: &[Scenario]) -> Vec<DetectedVariant<'_>> {
     let variants = |info: &'static Info| {
-        let broken = info.mutants.iter().filter(|mutant| mutant.broken);
-        broken.map(move |mutant| (format!("{}/{}", info.name, mutant.name), mutant.text))
+        let broken = info.variants.iter().filter(|variant| variant.broken);
+        broken.map(move |variant| (format!("{}/{}", info.name, variant.name), variant.text))
     };
     let parts = BROKEN_PARTS.iter().map(|part| (part.name.to_owned(), part.text));
     let all = strategy::ALL.iter().copied().flat_map(variants).chain(parts);
@@ -88,7 +88,7 @@ pub fn caught(scenarios: &[Scenario]) -> Vec<DetectedVariant<'_>> {
 /// Returns the scenario's `mutant` and `strategy` settings, since either can select a broken variant.
 fn broken(scenario: &Scenario) -> Vec<String> {
     let strategy = scenario.setup.strategy.to_string();
-    scenario.setup.mutant.iter().cloned().chain([strategy]).collect()
+    scenario.setup.broken_parts.iter().cloned().chain([strategy]).collect()
 }
 
 fn markdown(caught: &[DetectedVariant]) -> String {

@@ -11,7 +11,7 @@ use course::homework::{EXERCISES, Exercise, Failure, Graded, Language, exercise}
 use engine::lab::{Lab, LabConfig};
 use engine::protocol::adapter::Program;
 use engine::run::export::Export;
-use engine::{output, own, text};
+use engine::{output, text};
 use scenario::Scenario;
 use tokio_util::sync::CancellationToken;
 

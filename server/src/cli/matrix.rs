@@ -39,7 +39,7 @@ pub struct Args {
     /// Faults, separated by commas (default: all).
     #[arg(long, value_name = "NAMES", value_delimiter = ',')]
     faults: Vec<String>,
-    /// How the receiver checks the job's writes, separated by commas: none, max-seen, current-epoch, unique-slot, or
+    /// How the sink checks the job's writes, separated by commas: none, max-seen, current-epoch, unique-slot, or
     /// all.
     #[arg(long, value_name = "NAMES", value_delimiter = ',', default_value = "none")]
     guards: Vec<String>,

@@ -14,7 +14,7 @@ use clap::Args as ClapArgs;
 use engine::lab::{Lab, LabConfig};
 use engine::run::export::Export;
 use engine::run::runner::{Finished, Outcome, RunScenario};
-use engine::{output, own, text};
+use engine::{output, text};
 use locks::guard::Guard;
 use locks::setup::StrategyName;
 use locks::strategy;

@@ -81,7 +81,7 @@ pub fn json(file: &str, run: &Finished) -> Value {
 const NO_EXPECTATIONS: &str =
     "the scenario has no expectations, so this run proves nothing; add them under [expect] (see `aegis format`)";
 
-/// The note printed for a run whose scenario has neither expectations nor breakpoints that force the order of events.
+/// The note printed for a run whose scenario has neither expectations nor gates that force the order of events.
 const NO_GATES: &str =
     "the scenario has no expectations and does not force an order of events, so this run proves nothing";
 

@@ -1,5 +1,5 @@
 //! `aegis serve`: opens the lab and serves its pages until a signal arrives. Then it closes event streams, live
-//! sessions and stores in this order. The shutdown takes at most 30 seconds, even if the process supervisor hangs, and
+//! sessions and stores in this order. The shutdown takes at most 30 seconds, even if the warden hangs, and
 //! leaves no process behind.
 
 use std::io;
@@ -19,7 +19,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::cli::schedule::file::CatalogFile;
 use crate::control::Control;
-use crate::control::archive::RunStore;
+use crate::control::archive::RunArchive;
 use crate::http::listen;
 use crate::http::problem::Causes;
 use crate::http::{App, homework, metrics, origin, router, sse};
@@ -126,7 +126,7 @@ async fn serve(args: Args, shutdown: CancellationToken) -> Result<(), ServeError
         lab.close().await;
         return Err(error.into());
     }
-    let sessions = |run_store| Sessions::starting_with(lab.clone(), run_store, limits, setup);
+    let sessions = |archive| Sessions::starting_with(lab.clone(), archive, limits, setup);
     let served =
         serve_lab(&lab, listener, address, &shutdown, Site::find(args.site_root.as_deref()), names, sessions).await;
     lab.close().await;
@@ -141,17 +141,17 @@ async fn serve_lab(
     shutdown: &CancellationToken,
     site: Site,
     names: origin::AllowedHosts,
-    sessions: impl FnOnce(RunStore) -> Sessions,
+    sessions: impl FnOnce(RunArchive) -> Sessions,
 ) -> Result<(), ServeError> {
     // Start the control plane's database now, so that the first request does not wait for it. This also makes a second
     // `aegis serve` on the same data folder fail immediately.
     Control::of(&lab).await?;
-    let run_store = RunStore::new(lab.clone());
-    let sessions = Arc::new(sessions(run_store.clone()));
+    let archive = RunArchive::new(lab.clone());
+    let sessions = Arc::new(sessions(archive.clone()));
     sessions.recover().await;
-    let matrix_queue = Arc::new(MatrixQueue::new(lab.clone(), run_store.clone()));
-    let board = Arc::new(Board::new(lab.clone(), run_store.clone(), sessions.clone(), matrix_queue.clone()));
-    let tutor = Tutor::new(lab.clone(), run_store.clone(), sessions.clone());
+    let matrix_queue = Arc::new(MatrixQueue::new(lab.clone(), archive.clone()));
+    let board = Arc::new(Board::new(lab.clone(), archive.clone(), sessions.clone(), matrix_queue.clone()));
+    let tutor = Tutor::new(lab.clone(), archive.clone(), sessions.clone());
     if let Some(problem) = site.problem() {
         output::error(problem);
     }
@@ -159,7 +159,7 @@ async fn serve_lab(
         names: Arc::new(names),
         lab: lab.clone(),
         sessions: sessions.clone(),
-        run_store,
+        archive,
         matrix_queue: matrix_queue.clone(),
         board,
         tutor: tutor.clone(),
@@ -211,7 +211,7 @@ fn url(address: SocketAddr) -> String {
 }
 
 /// Cancels `shutdown` on the first signal. Exits on a second signal or after `SHUTDOWN_LIMIT`, leaving the clean-up to
-/// the process supervisor. Signals are handled on a dedicated thread, so they work even if all other threads are busy.
+/// the warden. Signals are handled on a dedicated thread, so they work even if all other threads are busy.
 fn shut_down_on_signal(shutdown: CancellationToken) -> io::Result<()> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let mut signals = runtime.block_on(async { Shutdown::listen() })?;

@@ -30,11 +30,11 @@ const MAX_LISTED: u32 = 200;
 /// The capacity of the log cache, in events. The most recently read log is never evicted.
 const MAX_CACHED_EVENTS: u64 = 100_000;
 
-/// How long [`RunStore::list`] waits for outdated verdicts to be recomputed. The rest finish in the background.
+/// How long [`RunArchive::list`] waits for outdated verdicts to be recomputed. The rest finish in the background.
 const JUDGING_LIMIT: Time = Time::from_secs(2);
 
 #[derive(Clone)]
-pub struct RunStore {
+pub struct RunArchive {
     lab: Arc<Lab>,
     cache: Arc<Mutex<LogCache>>,
     /// Held while outdated verdicts are recomputed, so that concurrent requests do not check the same log twice.
@@ -68,7 +68,7 @@ impl LogCache {
 
 /// Why a stored run cannot be read or written.
 #[derive(Debug, thiserror::Error)]
-pub enum RunStoreError {
+pub enum RunArchiveError {
     #[error("there is no such run")]
     NotFound,
     #[error("the stored run cannot be read: {0}")]
@@ -80,9 +80,9 @@ pub enum RunStoreError {
     Lab(#[from] LabError),
 }
 
-impl RunStore {
-    pub fn new(lab: Arc<Lab>) -> RunStore {
-        RunStore { lab, cache: Arc::default(), judging: Arc::default() }
+impl RunArchive {
+    pub fn new(lab: Arc<Lab>) -> RunArchive {
+        RunArchive { lab, cache: Arc::default(), judging: Arc::default() }
     }
 
     /// A poisoned mutex is safe to use here, because a panic cannot leave an entry half written.
@@ -91,13 +91,13 @@ impl RunStore {
     }
 
     /// Checks that the control plane's database replies within a timeout.
-    pub async fn ping(&self) -> Result<(), RunStoreError> {
+    pub async fn ping(&self) -> Result<(), RunArchiveError> {
         Ok(Control::of(&self.lab).await?.ping().await?)
     }
 
     /// Stores a run that has ended and returns its id. Storing it again changes nothing.
-    pub async fn save(&self, owner: Option<&str>, events: &[Arc<Event>]) -> Result<RunId, RunStoreError> {
-        let unstorable = |what: &str| RunStoreError::Unstorable(what.to_owned());
+    pub async fn save(&self, owner: Option<&str>, events: &[Arc<Event>]) -> Result<RunId, RunArchiveError> {
+        let unstorable = |what: &str| RunArchiveError::Unstorable(what.to_owned());
         let run = to_row(owner, events).ok_or_else(|| {
             unstorable("a run's log must start with the event `began` and finish with the event `ended`")
         })?;
@@ -112,7 +112,7 @@ impl RunStore {
     }
 
     /// Loads the event log of a stored run, from the cache if possible.
-    pub async fn log(&self, id: &str) -> Result<Arc<Log>, RunStoreError> {
+    pub async fn log(&self, id: &str) -> Result<Arc<Log>, RunArchiveError> {
         check_id(id)?;
         let deleted = {
             let cache = self.cache();
@@ -121,9 +121,9 @@ impl RunStore {
             }
             cache.deleted
         };
-        let text = Control::of(&self.lab).await?.load_log(id).await?.ok_or(RunStoreError::NotFound)?;
+        let text = Control::of(&self.lab).await?.load_log(id).await?.ok_or(RunArchiveError::NotFound)?;
         let events: Result<Vec<Event>, _> = text.lines().map(serde_json::from_str).collect();
-        let log = Arc::new(Log::from_events(events.map_err(|error| RunStoreError::Broken(error.to_string()))?));
+        let log = Arc::new(Log::from_events(events.map_err(|error| RunArchiveError::Broken(error.to_string()))?));
         let mut cache = self.cache();
         if cache.deleted == deleted {
             cache.insert(id, &log);
@@ -132,25 +132,25 @@ impl RunStore {
     }
 
     /// Deletes a run of this learner.
-    pub async fn delete(&self, owner: &str, id: &str) -> Result<(), RunStoreError> {
+    pub async fn delete(&self, owner: &str, id: &str) -> Result<(), RunArchiveError> {
         match Control::of(&self.lab).await?.delete_run(owner, id).await? {
             true => {
                 self.cache().remove(id);
                 Ok(())
             }
-            false => Err(RunStoreError::NotFound),
+            false => Err(RunArchiveError::NotFound),
         }
     }
 
     /// Lists the learner's runs, newest first. Outdated verdicts are recomputed beforehand. If that takes too long, the
     /// remaining outdated runs are listed without their violation counts.
-    pub async fn list(&self, owner: &str) -> Result<Vec<RunLine>, RunStoreError> {
+    pub async fn list(&self, owner: &str) -> Result<Vec<RunLine>, RunArchiveError> {
         let control = Control::of(&self.lab).await?;
         let mut runs = control.list_runs(owner, MAX_LISTED).await?;
         if runs.iter().any(is_outdated) {
-            let (run_store, whose) = (self.clone(), owner.to_owned());
+            let (archive, whose) = (self.clone(), owner.to_owned());
             let judging = tokio::spawn(async move {
-                if let Err(error) = run_store.judge_again(&whose).await {
+                if let Err(error) = archive.judge_again(&whose).await {
                     tracing::warn!(%error, "could not recompute the verdicts of stored runs");
                 }
             });
@@ -166,7 +166,7 @@ impl RunStore {
 
     /// Returns all events of a live or stored log. If the run was renamed, the `began` event gets the new name as
     /// title.
-    pub async fn named_events(&self, id: &str, log: &Log) -> Result<Vec<Arc<Event>>, RunStoreError> {
+    pub async fn named_events(&self, id: &str, log: &Log) -> Result<Vec<Arc<Event>>, RunArchiveError> {
         let name = Control::of(&self.lab).await?.run_names(&[id]).await?.remove(id);
         let mut events = log.after(0);
         if let Some((name, first)) = name.zip(events.first_mut())
@@ -178,24 +178,24 @@ impl RunStore {
     }
 
     /// Names a live or stored run. The caller must check who owns the run.
-    pub async fn rename(&self, id: &str, name: &str) -> Result<(), RunStoreError> {
+    pub async fn rename(&self, id: &str, name: &str) -> Result<(), RunArchiveError> {
         Ok(Control::of(&self.lab).await?.name_run(id, name).await?)
     }
 
-    pub async fn owner(&self, id: &str) -> Result<Option<String>, RunStoreError> {
+    pub async fn owner(&self, id: &str) -> Result<Option<String>, RunArchiveError> {
         check_id(id)?;
         Ok(Control::of(&self.lab).await?.load_run(id).await?.and_then(|run| run.owner))
     }
 
     /// Recomputes the verdict of each of the learner's runs if an older version of the log checker computed it.
-    async fn judge_again(&self, owner: &str) -> Result<(), RunStoreError> {
+    async fn judge_again(&self, owner: &str) -> Result<(), RunArchiveError> {
         let _alone = self.judging.lock().await;
         let control = Control::of(&self.lab).await?;
         for id in control.outdated_runs(owner, judge::VERSION).await? {
             // The run may have been deleted in the meantime.
             let Some(log) = control.load_log(&id).await? else { continue };
             let judged = tokio::task::spawn_blocking(move || verdict_of(&log)).await;
-            let verdict = judged.map_err(|error| RunStoreError::Broken(error.to_string()))?;
+            let verdict = judged.map_err(|error| RunArchiveError::Broken(error.to_string()))?;
             if let Err(error) = &verdict {
                 tracing::warn!(%id, %error, "a stored run keeps its old verdict, because its log cannot be read");
             }
@@ -205,9 +205,9 @@ impl RunStore {
     }
 }
 
-fn check_id(id: &str) -> Result<(), RunStoreError> {
+fn check_id(id: &str) -> Result<(), RunArchiveError> {
     let is_valid = id.len() == 32 && id.bytes().all(|byte| byte.is_ascii_hexdigit());
-    if is_valid { Ok(()) } else { Err(RunStoreError::NotFound) }
+    if is_valid { Ok(()) } else { Err(RunArchiveError::NotFound) }
 }
 
 /// Was the verdict computed by an earlier version of the log checker?
@@ -252,9 +252,9 @@ fn to_row(owner: Option<&str>, events: &[Arc<Event>]) -> Option<StoredRun> {
 }
 
 /// Converts a database row into an entry of the run list.
-fn to_run_line(run: StoredRun) -> Result<RunLine, RunStoreError> {
+fn to_run_line(run: StoredRun) -> Result<RunLine, RunArchiveError> {
     let judged = !is_outdated(&run);
-    let broken = |error: serde_json::Error| RunStoreError::Broken(error.to_string());
+    let broken = |error: serde_json::Error| RunArchiveError::Broken(error.to_string());
     let verdict: Verdict = serde_json::from_value(run.verdict).map_err(broken)?;
     let of_homework = run.tag.as_ref().is_some_and(|tag| tag.starts_with("homework/"));
     // Omit the counts for a homework run in which no lock attempt finished. It has no critical sections to count.

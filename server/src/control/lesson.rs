@@ -1,7 +1,7 @@
 //! Stores learners' answers to lesson questions, and the evidence that they completed lesson tasks.
 
 use chrono::{DateTime, Utc};
-use course::lesson::Cell;
+use course::lesson::MatrixAnswer;
 use engine::error::LabError;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -147,7 +147,7 @@ impl Control {
         &self,
         learner: &str,
         is_current: fn(&str, &str, &str, Option<&str>) -> bool,
-    ) -> Result<Vec<Cell>, LabError> {
+    ) -> Result<Vec<MatrixAnswer>, LabError> {
         type Row = (String, String, String, Option<String>, Option<String>, bool, bool);
         let rows: Vec<Row> = sqlx::query_as(
             "select coalesce(m.script, p.fault), coalesce(m.strategy, p.strategy), coalesce(m.guard, p.guard), \
@@ -166,7 +166,7 @@ impl Control {
                 Some("not-covered") => Some(false),
                 _ => None,
             };
-            Cell { script, strategy, guard, covered, predicted_first }
+            MatrixAnswer { script, strategy, guard, covered, predicted_first }
         };
         Ok(rows.into_iter().map(cell).collect())
     }

@@ -11,7 +11,7 @@ use super::Control;
 pub struct Prediction {
     pub fault: String,
     pub strategy: String,
-    /// The name of the guard (the receiver's check against duplicate or stale writes), or `none`.
+    /// The name of the guard (the sink's check against duplicate or stale writes), or `none`.
     pub guard: String,
     /// The prediction: does the strategy survive the fault?
     pub covered: bool,

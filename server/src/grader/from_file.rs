@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::mem::discriminant;
 
 use course::homework::schedule::{
-    Arg, ExerciseSettings, Replica, Schedule, Session, Step, command_line, grader, learner, unescape,
+    Arg, CaseStep, ExerciseSettings, Replica, Schedule, Session, command_line, grader, learner, unescape,
 };
 use locks::action::{Action, Wait};
 use scenario::Scenario;
@@ -21,7 +21,7 @@ pub struct ExerciseSteps<'a> {
 }
 
 /// Converts a scenario's steps to the steps of a test schedule. The error describes the first invalid step.
-pub fn steps(scenario: &Scenario, known: &ExerciseSteps) -> Result<Vec<Step>, String> {
+pub fn steps(scenario: &Scenario, known: &ExerciseSteps) -> Result<Vec<CaseStep>, String> {
     let mut waiting = BTreeSet::new();
     let mut steps = Vec::new();
     for (number, step) in (1..).zip(&scenario.steps) {
@@ -36,16 +36,20 @@ pub fn steps(scenario: &Scenario, known: &ExerciseSteps) -> Result<Vec<Step>, St
 
 /// Checks that a session reads each reply before it sends its next statement. `waiting` tracks the sessions with an
 /// unread reply.
-pub(super) fn check_order(step: &Step, waiting: &mut BTreeSet<Session>) -> Result<(), String> {
+pub(super) fn check_order(step: &CaseStep, waiting: &mut BTreeSet<Session>) -> Result<(), String> {
     let (by, sends, reads) = match step {
-        Step::Send(by, ..) => (learner(by), true, false),
-        Step::SendOwn(by, _) => (grader(by), true, false),
-        Step::Answer(by) => (*by, false, true),
-        Step::Settle(by) if waiting.contains(by) => return Ok(()),
-        Step::Settle(by) => return Err(format!("{} has no unanswered statement", by.replica)),
-        Step::Submit(by, _) => (learner(by), false, false),
-        Step::Begin(by) | Step::Commit(by) | Step::Rollback(by) | Step::Set(by, ..) => (*by, false, false),
-        Step::Pass(_) | Step::Wait(_) | Step::Elapse(_) | Step::Sql(_) | Step::Redis(_) => return Ok(()),
+        CaseStep::Send(by, ..) => (learner(by), true, false),
+        CaseStep::SendOwn(by, _) => (grader(by), true, false),
+        CaseStep::Answer(by) => (*by, false, true),
+        CaseStep::Settle(by) if waiting.contains(by) => return Ok(()),
+        CaseStep::Settle(by) => return Err(format!("{} has no unanswered statement", by.replica)),
+        CaseStep::Submit(by, _) => (learner(by), false, false),
+        CaseStep::Begin(by) | CaseStep::Commit(by) | CaseStep::Rollback(by) | CaseStep::Set(by, ..) => {
+            (*by, false, false)
+        }
+        CaseStep::Pass(_) | CaseStep::Wait(_) | CaseStep::Elapse(_) | CaseStep::Sql(_) | CaseStep::Redis(_) => {
+            return Ok(());
+        }
     };
     match (reads, waiting.contains(&by)) {
         (true, false) => Err(format!("{} has no unanswered statement", by.replica)),
@@ -64,26 +68,28 @@ pub(super) fn check_order(step: &Step, waiting: &mut BTreeSet<Session>) -> Resul
 }
 
 impl ExerciseSteps<'_> {
-    fn all(&self) -> impl Iterator<Item = &Step> {
+    fn all(&self) -> impl Iterator<Item = &CaseStep> {
         self.schedules.iter().flat_map(|schedule| &schedule.steps)
     }
 
-    fn step(&self, action: &Action, waiting: &BTreeSet<Session>) -> Result<Step, String> {
+    fn step(&self, action: &Action, waiting: &BTreeSet<Session>) -> Result<CaseStep, String> {
         let not_known = "the statement must be copied from one of the exercise's built-in schedules";
         let step = match action {
             Action::Session(fields) => self.session(fields.iter().map(|(k, v)| (k.clone(), v.clone())).collect())?,
-            Action::Wait(Wait::Ms(ms)) => Step::Wait(*ms),
+            Action::Wait(Wait::Ms(ms)) => CaseStep::Wait(*ms),
             Action::Wait(Wait::Blocked { replica, .. }) => {
                 let replica = self.replica(replica)?;
                 let grader = grader(replica);
-                Step::Settle(if waiting.contains(&grader) { grader } else { learner(replica) })
+                CaseStep::Settle(if waiting.contains(&grader) { grader } else { learner(replica) })
             }
-            Action::Elapse { ms } => Step::Elapse(i64::try_from(*ms).map_err(|_| "`ms` is too large")?),
-            Action::Sql(sql) => {
-                self.all().find(|step| matches!(step, Step::Sql(known) if known == sql)).cloned().ok_or(not_known)?
-            }
+            Action::Elapse { ms } => CaseStep::Elapse(i64::try_from(*ms).map_err(|_| "`ms` is too large")?),
+            Action::Sql(sql) => self
+                .all()
+                .find(|step| matches!(step, CaseStep::Sql(known) if known == sql))
+                .cloned()
+                .ok_or(not_known)?,
             Action::Redis { command: text, .. } => {
-                let is = |step: &&Step| matches!(step, Step::Redis(parts) if command_line(parts) == *text);
+                let is = |step: &&CaseStep| matches!(step, CaseStep::Redis(parts) if command_line(parts) == *text);
                 self.all().find(is).cloned().ok_or(not_known)?
             }
             _ => return Err("this action is not allowed in a homework scenario".to_owned()),
@@ -103,7 +109,7 @@ impl ExerciseSteps<'_> {
         found.ok_or_else(|| format!("the exercise has no replica {name}; its replicas are {}", names.join(", ")))
     }
 
-    fn session(&self, fields: Map<String, Value>) -> Result<Step, String> {
+    fn session(&self, fields: Map<String, Value>) -> Result<CaseStep, String> {
         let text = |name: &str| fields.get(name).and_then(Value::as_str);
         let replica = self.replica(text("replica").unwrap_or_default())?;
         let is_own = fields.get("own").and_then(Value::as_bool).unwrap_or(false);
@@ -111,7 +117,7 @@ impl ExerciseSteps<'_> {
         if let Some(set) = fields.get("set").and_then(Value::as_object) {
             return self.setting(by, set);
         }
-        let learner_only = |step: Step| {
+        let learner_only = |step: CaseStep| {
             if is_own {
                 Err("remove `own = true`: only the learner's session can run this step".to_owned())
             } else {
@@ -119,41 +125,42 @@ impl ExerciseSteps<'_> {
             }
         };
         match text("do").unwrap_or_default() {
-            "begin" => Ok(Step::Begin(by)),
-            "commit" => Ok(Step::Commit(by)),
-            "rollback" => Ok(Step::Rollback(by)),
-            "answer" => Ok(Step::Answer(by)),
-            "pass" => learner_only(Step::Pass(replica)),
-            "submit" => learner_only(Step::Submit(replica, self.args(fields.get("with"))?)),
+            "begin" => Ok(CaseStep::Begin(by)),
+            "commit" => Ok(CaseStep::Commit(by)),
+            "rollback" => Ok(CaseStep::Rollback(by)),
+            "answer" => Ok(CaseStep::Answer(by)),
+            "pass" => learner_only(CaseStep::Pass(replica)),
+            "submit" => learner_only(CaseStep::Submit(replica, self.args(fields.get("with"))?)),
             _ if is_own => {
                 let sql = text("sql").unwrap_or_default();
-                let is = |step: &&Step| matches!(step, Step::SendOwn(by, known) if *by == replica && known == sql);
+                let is =
+                    |step: &&CaseStep| matches!(step, CaseStep::SendOwn(by, known) if *by == replica && known == sql);
                 self.all().find(is).cloned().ok_or_else(|| {
                     "with `own = true`, only statements of the exercise's schedules may be used".to_owned()
                 })
             }
-            _ => Ok(Step::Send(replica, self.args(fields.get("with"))?, self.gate(text("until"))?)),
+            _ => Ok(CaseStep::Send(replica, self.args(fields.get("with"))?, self.gate(text("until"))?)),
         }
     }
 
-    fn setting(&self, by: Session, set: &Map<String, Value>) -> Result<Step, String> {
+    fn setting(&self, by: Session, set: &Map<String, Value>) -> Result<CaseStep, String> {
         let [(name, value)] = &set.iter().collect::<Vec<_>>()[..] else {
             return Err("`set` must contain exactly one Postgres setting".to_owned());
         };
         let known = self.all().find_map(|step| match step {
-            Step::Set(_, known, _) if known == name => Some(*known),
+            CaseStep::Set(_, known, _) if known == name => Some(*known),
             _ => None,
         });
         let known = known.ok_or_else(|| {
             format!("the setting {name} is not allowed, because the exercise's built-in schedules do not change it")
         })?;
-        Ok(Step::Set(by, known, value.as_str().unwrap_or_default().to_owned()))
+        Ok(CaseStep::Set(by, known, value.as_str().unwrap_or_default().to_owned()))
     }
 
     fn gate(&self, name: Option<&str>) -> Result<Option<&'static str>, String> {
         let Some(name) = name else { return Ok(None) };
         let known = self.all().find_map(|step| match step {
-            Step::Send(_, _, Some(known)) if *known == name => Some(*known),
+            CaseStep::Send(_, _, Some(known)) if *known == name => Some(*known),
             _ => None,
         });
         known.map(Some).ok_or_else(|| format!("the exercise has no gate {name}"))
@@ -163,7 +170,7 @@ impl ExerciseSteps<'_> {
     /// test cases.
     fn args(&self, with: Option<&Value>) -> Result<Vec<Arg>, String> {
         let like = self.all().find_map(|step| match step {
-            Step::Submit(_, args) | Step::Send(_, args, _) => Some(args.as_slice()),
+            CaseStep::Submit(_, args) | CaseStep::Send(_, args, _) => Some(args.as_slice()),
             _ => None,
         });
         let (like, with) = (like.unwrap_or_default(), with.and_then(Value::as_array).map_or(&[][..], Vec::as_slice));

@@ -11,7 +11,7 @@ use course::homework::lua::LuaExercise;
 use course::homework::lua::Response;
 use course::homework::lua::{Keys, LuaJudge, Observation};
 use course::homework::reason::truncated;
-use course::homework::schedule::{Arg, Replica, Step, command_line, escape};
+use course::homework::schedule::{Arg, CaseStep, Replica, command_line, escape};
 use locks::event::{Param, Reply};
 use tokio::time::timeout;
 
@@ -89,7 +89,7 @@ pub async fn play(
     sandbox: &mut Sandbox,
     lua: &LuaExercise,
     scripts: &Scripts,
-    steps: &[Step],
+    steps: &[CaseStep],
     judge: &mut dyn LuaJudge,
     evidence: &mut Evidence,
 ) -> Result<(), Stop> {
@@ -110,26 +110,26 @@ pub async fn play(
 }
 
 impl Play<'_> {
-    async fn step(&mut self, step: &Step) -> Result<Observation, Stop> {
+    async fn step(&mut self, step: &CaseStep) -> Result<Observation, Stop> {
         let began_ms = chrono::Utc::now().timestamp_millis();
         let mut answer = None;
         match step {
-            Step::Submit(by, args) => {
+            CaseStep::Submit(by, args) => {
                 self.begin(by, args);
                 answer = Some(self.run(by, usize::MAX).await?);
             }
-            Step::Send(by, args, gate) => {
+            CaseStep::Send(by, args, gate) => {
                 self.begin(by, args);
                 let before = gate.and_then(|gate| gate.rsplit('-').next()?.parse::<usize>().ok());
                 answer = Some(self.run(by, before.map_or(usize::MAX, |number| number - 1)).await?);
             }
-            Step::Answer(by) => answer = Some(self.run(by.replica, usize::MAX).await?),
-            Step::Elapse(ms) => self.elapse(*ms).await?,
-            Step::Redis(parts) => {
+            CaseStep::Answer(by) => answer = Some(self.run(by.replica, usize::MAX).await?),
+            CaseStep::Elapse(ms) => self.elapse(*ms).await?,
+            CaseStep::Redis(parts) => {
                 let answer = self.admin(parts).await?;
                 self.evidence.outsider(&command_line(parts), &answer);
             }
-            Step::Wait(ms) => tokio::time::sleep(Duration::from_millis(*ms)).await,
+            CaseStep::Wait(ms) => tokio::time::sleep(Duration::from_millis(*ms)).await,
             _ => return Err(Stop::Lab("this exercise uses Redis, so it has no Postgres sessions".to_owned())),
         }
         let ended_ms = self.read_keys().await?;

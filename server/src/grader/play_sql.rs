@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use course::homework::Mistake;
 use course::homework::reason::truncated;
-use course::homework::schedule::{Arg, Session, Step, grader, learner};
+use course::homework::schedule::{Arg, CaseStep, Session, grader, learner};
 use course::homework::sql::Tables;
 use course::homework::sql::{Change, Observation, QueryResult, RowMap, SqlJudge, plain_text};
 use engine::wire::postgres::ServerError;
@@ -73,7 +73,7 @@ pub async fn play(
     sandbox: &mut Sandbox,
     tables: &Tables,
     submission: &str,
-    steps: &[Step],
+    steps: &[CaseStep],
     judge: &mut dyn SqlJudge,
     evidence: &mut Evidence,
 ) -> Result<(), Stop> {
@@ -81,12 +81,12 @@ pub async fn play(
     let mut play = Play { sandbox, tables, submission, evidence, sessions, logged, waited: Duration::ZERO };
     play.admin(tables.clear).await?;
     let state = play.state().await?;
-    judge.check(&Step::Wait(0), &Observation { state: Some(state), ..Observation::default() })?;
+    judge.check(&CaseStep::Wait(0), &Observation { state: Some(state), ..Observation::default() })?;
     for step in steps {
         play.evidence.step_began(step.action());
         let began = Instant::now();
         let seen = play.step(step).await;
-        if matches!(step, Step::Submit(..)) {
+        if matches!(step, CaseStep::Submit(..)) {
             play.evidence.slowest = play.evidence.slowest.max(began.elapsed());
         }
         play.evidence.step_ended();
@@ -97,57 +97,60 @@ pub async fn play(
 }
 
 impl Play<'_> {
-    async fn step(&mut self, step: &Step) -> Result<Observation, Stop> {
+    async fn step(&mut self, step: &CaseStep) -> Result<Observation, Stop> {
         let mut seen = Observation::default();
-        let mut is_changed_by_grader = matches!(step, Step::Elapse(_) | Step::Sql(_));
+        let mut is_changed_by_grader = matches!(step, CaseStep::Elapse(_) | CaseStep::Sql(_));
         match step {
-            Step::Begin(by) => {
+            CaseStep::Begin(by) => {
                 self.run_plain(*by, "begin").await?;
                 self.open(*by).await?.in_transaction = true;
             }
-            Step::Commit(by) | Step::Rollback(by) => {
-                let word = if matches!(step, Step::Commit(_)) { "commit" } else { "rollback" };
+            CaseStep::Commit(by) | CaseStep::Rollback(by) => {
+                let word = if matches!(step, CaseStep::Commit(_)) { "commit" } else { "rollback" };
                 self.open(*by).await?.in_transaction = false;
                 self.run_plain(*by, word).await?;
                 is_changed_by_grader = by.is_grader;
             }
-            Step::Set(by, name, value) => {
+            CaseStep::Set(by, name, value) => {
                 let value = time_zone(value).replace('\'', "''");
                 self.run_plain(*by, &format!("set {name} = '{value}'")).await?;
             }
-            Step::Submit(by, args) => {
+            CaseStep::Submit(by, args) => {
                 self.send(learner(by), args, None).await?;
                 seen.answer = Some(self.answer(learner(by)).await?);
             }
-            Step::Send(by, args, gate) => self.send(learner(by), args, *gate).await?,
-            Step::SendOwn(by, sql) => {
+            CaseStep::Send(by, args, gate) => self.send(learner(by), args, *gate).await?,
+            CaseStep::SendOwn(by, sql) => {
                 self.note_sent(grader(by), sql, &[]).await?;
                 let open = self.open(grader(by)).await?;
                 open.wire.send_plain(sql).await;
                 open.sent_us = Some(now_us());
             }
-            Step::Settle(by) => seen.is_blocked = self.settle(*by).await?,
-            Step::Answer(by) => {
+            CaseStep::Settle(by) => seen.is_blocked = self.settle(*by).await?,
+            CaseStep::Answer(by) => {
                 seen.answer = Some(self.answer(*by).await?);
                 is_changed_by_grader = by.is_grader;
             }
-            Step::Pass(by) => self.pass(learner(by)).await?,
-            Step::Wait(ms) => {
+            CaseStep::Pass(by) => self.pass(learner(by)).await?,
+            CaseStep::Wait(ms) => {
                 tokio::time::sleep(Duration::from_millis(*ms)).await;
                 self.waited += Duration::from_millis(*ms);
             }
-            Step::Elapse(ms) => {
+            CaseStep::Elapse(ms) => {
                 self.admin(&self.tables.elapse.replace("$1", &ms.to_string())).await?;
             }
-            Step::Sql(sql) => {
+            CaseStep::Sql(sql) => {
                 self.admin(sql).await?;
                 self.evidence.outsider(sql, "done");
             }
-            Step::Redis(_) => {
+            CaseStep::Redis(_) => {
                 return Err(Stop::Lab("this exercise uses Postgres, so it cannot run Redis commands".to_owned()));
             }
         }
-        if !matches!(step, Step::Begin(_) | Step::Set(..) | Step::Wait(_) | Step::Elapse(_) | Step::Sql(_)) {
+        if !matches!(
+            step,
+            CaseStep::Begin(_) | CaseStep::Set(..) | CaseStep::Wait(_) | CaseStep::Elapse(_) | CaseStep::Sql(_)
+        ) {
             seen.changes = self.changes().await?;
         }
         if is_changed_by_grader {
@@ -227,7 +230,7 @@ impl Play<'_> {
         (open.cpu_time, open.waited) = (CpuTime::of(open.wire.pid()), waited);
         open.wire.send(submission, &bound).await;
         if gate.is_some() {
-            // Wait until the statement either blocks at its breakpoint or completes without reaching it.
+            // Wait until the statement either blocks at its gate or completes without reaching it.
             self.settle(session).await?;
         }
         Ok(())

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use course::homework::Graded;
 use course::homework::reason::{BrokenRule, Reason};
-use course::homework::schedule::{Schedule, Step};
+use course::homework::schedule::{CaseStep, Schedule};
 use tokio::time::Instant;
 
 use super::Progress;
@@ -84,16 +84,19 @@ async fn reduce(player: &mut impl Player, original: &Schedule, rule: &str) -> Op
 
 /// Removes the step at `index`, and the later steps that depend on it, such as the commit of a removed `begin`. Returns
 /// `None` if the step can only be removed together with an earlier one.
-fn without(steps: &[Step], index: usize) -> Option<Vec<Step>> {
-    if matches!(steps[index], Step::Commit(_) | Step::Rollback(_) | Step::Answer(_) | Step::Settle(_) | Step::Pass(_)) {
+fn without(steps: &[CaseStep], index: usize) -> Option<Vec<CaseStep>> {
+    if matches!(
+        steps[index],
+        CaseStep::Commit(_) | CaseStep::Rollback(_) | CaseStep::Answer(_) | CaseStep::Settle(_) | CaseStep::Pass(_)
+    ) {
         return None;
     }
     let (mut waiting, mut transactions) = (BTreeSet::new(), BTreeSet::new());
     let mut rest = steps.to_vec();
     rest.remove(index);
     rest.retain(|step| match step {
-        Step::Begin(by) => transactions.insert(*by),
-        Step::Commit(by) | Step::Rollback(by) => transactions.remove(by),
+        CaseStep::Begin(by) => transactions.insert(*by),
+        CaseStep::Commit(by) | CaseStep::Rollback(by) => transactions.remove(by),
         _ => check_order(step, &mut waiting).is_ok(),
     });
     Some(rest)

@@ -6,7 +6,7 @@ use course::homework::{Exercise, Graded};
 use engine::lab::Lab;
 
 use crate::control::Control;
-use crate::control::archive::{RunStore, RunStoreError};
+use crate::control::archive::{RunArchive, RunArchiveError};
 
 /// Stores a submission, and returns its id and the stored grading result.
 ///
@@ -14,16 +14,16 @@ use crate::control::archive::{RunStore, RunStoreError};
 /// any other. The stored result contains the run's id instead of the log.
 pub async fn store_submission(
     lab: &Lab,
-    run_store: &RunStore,
+    archive: &RunArchive,
     learner: &str,
     exercise: &Exercise,
     text: &str,
     graded: Graded,
-) -> Result<(i64, Graded), RunStoreError> {
+) -> Result<(i64, Graded), RunArchiveError> {
     let run = match &graded {
         Graded::Failed(failure) if !failure.evidence.is_empty() => {
             let events: Vec<_> = failure.evidence.iter().cloned().map(Arc::new).collect();
-            Some(run_store.save(Some(learner), &events).await?)
+            Some(archive.save(Some(learner), &events).await?)
         }
         // There are no events to save. If the failure already refers to a stored run, keep that run's id.
         Graded::Failed(failure) => failure.run.clone(),

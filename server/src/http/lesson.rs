@@ -25,7 +25,7 @@ use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{Html, IntoResponse, Redirect, Response};
 use axum::routing::{get, post};
 use axum::{Form, Json, Router};
-use course::lesson::Step;
+use course::lesson::LessonStep;
 use engine::text;
 
 use super::App;
@@ -76,7 +76,7 @@ impl From<TutorError> for ApiError {
             TutorError::Act(error) => error.into(),
             TutorError::Open(error) => error.into(),
             TutorError::Lab(error) => ApiError::lab(error),
-            TutorError::RunStore(error) => error.into(),
+            TutorError::RunArchive(error) => error.into(),
         }
     }
 }
@@ -152,7 +152,7 @@ async fn parts(State(app): State<App>, Path(step): Path<String>, learner: Learne
     Ok(Html(fragment(app.tutor.page(&learner.0, find_step(&step)?).await?)))
 }
 
-fn find_step(number: &str) -> Result<&'static Step, TutorError> {
+fn find_step(number: &str) -> Result<&'static LessonStep, TutorError> {
     progress::number(number).and_then(course::lesson::step).ok_or(TutorError::NoStep)
 }
 

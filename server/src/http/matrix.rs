@@ -109,7 +109,7 @@ impl From<BoardError> for ApiError {
                 ApiError::Bad(error.to_string())
             }
             BoardError::AlreadyShown => ApiError::Conflict(error.to_string()),
-            BoardError::RunStore(error) => error.into(),
+            BoardError::RunArchive(error) => error.into(),
             BoardError::Lab(error) => ApiError::lab(error),
         }
     }

@@ -69,7 +69,7 @@ use tower_http::services::ServeDir;
 use tower_http::timeout::{TimeoutBody, TimeoutLayer};
 use tower_http::trace::TraceLayer;
 
-use crate::control::archive::RunStore;
+use crate::control::archive::RunArchive;
 use crate::live::Sessions;
 use crate::matrix::board::Board;
 use crate::matrix::queue::MatrixQueue;
@@ -90,20 +90,20 @@ const GRADING_LIMIT: Duration = Duration::from_secs(150);
 #[derive(Clone)]
 pub struct App {
     /// The accepted host names.
-    names: Arc<origin::AllowedHosts>,
-    lab: Arc<Lab>,
-    sessions: Arc<Sessions>,
-    run_store: RunStore,
-    matrix_queue: Arc<MatrixQueue>,
-    board: Arc<Board>,
-    tutor: Tutor,
-    homework: Arc<homework::Submissions>,
+    pub(crate) names: Arc<origin::AllowedHosts>,
+    pub(crate) lab: Arc<Lab>,
+    pub(crate) sessions: Arc<Sessions>,
+    pub(crate) archive: RunArchive,
+    pub(crate) matrix_queue: Arc<MatrixQueue>,
+    pub(crate) board: Arc<Board>,
+    pub(crate) tutor: Tutor,
+    pub(crate) homework: Arc<homework::Submissions>,
     /// The folder with the files that the browser loads.
-    site: PathBuf,
+    pub(crate) site: PathBuf,
     /// Cancelled when the server shuts down. Ends all open streams.
-    shutdown: CancellationToken,
-    metrics: Arc<metrics::Metrics>,
-    streams: sse::Streams,
+    pub(crate) shutdown: CancellationToken,
+    pub(crate) metrics: Arc<metrics::Metrics>,
+    pub(crate) streams: sse::Streams,
 }
 
 pub fn router(app: App) -> Router {
@@ -161,7 +161,7 @@ async fn limit_idle_body(request: Request) -> Request {
 /// The health check: pings the lab's own database, and reports the number of live sessions.
 async fn health(State(app): State<App>) -> (StatusCode, String) {
     let sessions = app.sessions.count();
-    match app.run_store.ping().await {
+    match app.archive.ping().await {
         Ok(()) => (StatusCode::OK, format!("ok\nlive sessions: {sessions}\n")),
         Err(error) => {
             let text = format!("the lab's database does not respond: {error}\nlive sessions: {sessions}\n");

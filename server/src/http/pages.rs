@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use app::run::data::{ComparedRun, Heading, MovesPage, QueuePage, RunPage};
-use app::ui::problem::PageProblem;
 use app::run::stage::Stage;
+use app::ui::problem::PageProblem;
 use app::{Page, document};
 use axum::extract::{Path, Query, State};
 use axum::http::{StatusCode, header};
@@ -82,7 +82,7 @@ async fn wait_in_queue(State(app): State<App>, learner: Learner) -> Json<usize> 
 
 #[derive(Deserialize)]
 struct SessionForm {
-    /// Whether the session runs step by step: every replica stops at each breakpoint until the learner lets it
+    /// Whether the session runs step by step: every replica stops at each gate until the learner lets it
     /// continue.
     gated: bool,
 }
@@ -199,7 +199,7 @@ async fn compare(State(app): State<App>, Query(query): Query<Vec<(String, String
     let shown = async {
         match ids.as_slice() {
             [one] => {
-                let others = app.run_store.list(&learner.0).await?;
+                let others = app.archive.list(&learner.0).await?;
                 Ok(Page::CompareWith(Box::new(compared(&app, one).await?), others))
             }
             [a, b] => {
@@ -218,7 +218,7 @@ async fn compared(app: &App, id: &str) -> Result<ComparedRun, ApiError> {
 }
 
 async fn runs(State(app): State<App>, learner: Learner) -> Response {
-    match app.run_store.list(&learner.0).await {
+    match app.archive.list(&learner.0).await {
         Ok(runs) => show(Page::Runs(runs)),
         Err(error) => problem(error.into()),
     }

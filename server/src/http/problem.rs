@@ -9,7 +9,7 @@ use axum::response::{IntoResponse, Response};
 use locks::event::Blame;
 use serde::Serialize;
 
-use crate::control::archive::RunStoreError;
+use crate::control::archive::RunArchiveError;
 
 #[derive(Debug, thiserror::Error)]
 pub enum ApiError {
@@ -64,10 +64,10 @@ impl ApiError {
     }
 }
 
-impl From<RunStoreError> for ApiError {
-    fn from(error: RunStoreError) -> Self {
+impl From<RunArchiveError> for ApiError {
+    fn from(error: RunArchiveError) -> Self {
         match error {
-            RunStoreError::NotFound => ApiError::NotFound("run"),
+            RunArchiveError::NotFound => ApiError::NotFound("run"),
             other => ApiError::lab(other),
         }
     }

@@ -55,19 +55,19 @@ pub fn router() -> Router<App> {
 async fn find_log(app: &App, id: &str) -> Result<Arc<Log>, ApiError> {
     match app.sessions.get(id) {
         Some(live) => Ok(live.log()),
-        None => Ok(app.run_store.log(id).await?),
+        None => Ok(app.archive.log(id).await?),
     }
 }
 
 /// The events of a live or stored run. If the user has named the run, that name replaces the title in the events.
 pub(super) async fn named_events(app: &App, id: &str) -> Result<Vec<Arc<Event>>, ApiError> {
-    Ok(app.run_store.named_events(id, &*find_log(app, id).await?).await?)
+    Ok(app.archive.named_events(id, &*find_log(app, id).await?).await?)
 }
 
 pub(super) async fn is_owner(app: &App, id: &str, learner: &Learner) -> Result<bool, ApiError> {
     Ok(match app.sessions.get(id) {
         Some(live) => live.owner() == learner.0,
-        None => app.run_store.owner(id).await?.as_ref() == Some(&learner.0),
+        None => app.archive.owner(id).await?.as_ref() == Some(&learner.0),
     })
 }
 
@@ -84,12 +84,12 @@ async fn rename(
     if !(1..=MAX_NAME_CHARS).contains(&name.chars().count()) || name.contains(char::is_control) {
         return Err(ApiError::Bad(format!("A name must be one line of 1 to {MAX_NAME_CHARS} characters.")));
     }
-    app.run_store.rename(&id, name).await?;
+    app.archive.rename(&id, name).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
 async fn list(State(app): State<App>, learner: Learner) -> Result<Response, ApiError> {
-    Ok(Json(app.run_store.list(&learner.0).await?).into_response())
+    Ok(Json(app.archive.list(&learner.0).await?).into_response())
 }
 
 #[derive(Deserialize)]
@@ -174,7 +174,7 @@ async fn delete_run(State(app): State<App>, Path(id): Path<String>, learner: Lea
         let why = "This run is still live. Press “End run” in the lab, and then delete it.";
         return Err(ApiError::Conflict(why.to_owned()));
     }
-    app.run_store.delete(&learner.0, &id).await?;
+    app.archive.delete(&learner.0, &id).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -202,7 +202,7 @@ async fn import_file(app: &App, learner: &Learner, body: Bytes) -> Result<(Statu
         Ok::<_, ApiError>((scenario, export.with_run_id(new_run_id()).map_err(invalid)?))
     });
     let (scenario, events) = parsed.await.map_err(ApiError::lab)??;
-    let id = app.run_store.save(Some(&learner.0), &events).await?;
+    let id = app.archive.save(Some(&learner.0), &events).await?;
     app.tutor.imported(&learner.0, &scenario, &id, &events).await?;
     Ok((StatusCode::CREATED, Json(json!({ "run": id }))))
 }

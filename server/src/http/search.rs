@@ -80,6 +80,6 @@ async fn search_and_play(
     let Some(way) = searched.counterexample else { return Ok(report) };
     let run = counterexample::play(&app.lab, &way.scenario, harm, cancel).await;
     let (confirms, verdict) = counterexample::verdict(&run, harm);
-    let id = if run.events.is_empty() { None } else { Some(app.run_store.save(Some(&learner.0), &run.events).await?) };
+    let id = if run.events.is_empty() { None } else { Some(app.archive.save(Some(&learner.0), &run.events).await?) };
     Ok(SearchReport { moves: way.moves, real_run: Some(RealRun { id, confirms, verdict }), ..report })
 }

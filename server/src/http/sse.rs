@@ -68,7 +68,7 @@ async fn events(
     let (log, watching) = match app.sessions.get(&id) {
         Some(live) => (live.log(), Some(live.watch())),
 
-        None => (app.run_store.log(&id).await?, None),
+        None => (app.archive.log(&id).await?, None),
     };
     if log.is_ended() && after >= log.newest() {
         // This status tells an `EventSource` not to reconnect.

@@ -19,7 +19,7 @@ use locks::setup::Setup;
 pub use self::limits::Limits;
 use self::queue::WaitingQueue;
 pub use self::session::{DecisionSummary, LiveSession, WatchGuard};
-use crate::control::archive::RunStore;
+use crate::control::archive::RunArchive;
 use engine::lab::Lab;
 use engine::run::error::ActError;
 use engine::run::journal::{self, Journal};
@@ -43,7 +43,7 @@ pub struct Sessions(Arc<Shared>);
 
 struct Shared {
     lab: Arc<Lab>,
-    run_store: RunStore,
+    archive: RunArchive,
     limits: Limits,
     initial_setup: Setup,
     /// The folder with the journal files of open sessions, used for crash recovery.
@@ -58,16 +58,16 @@ struct Shared {
 }
 
 impl Sessions {
-    pub fn new(lab: Arc<Lab>, run_store: RunStore, limits: Limits) -> Sessions {
-        Sessions::starting_with(lab, run_store, limits, Setup::live())
+    pub fn new(lab: Arc<Lab>, archive: RunArchive, limits: Limits) -> Sessions {
+        Sessions::starting_with(lab, archive, limits, Setup::live())
     }
 
-    pub fn starting_with(lab: Arc<Lab>, run_store: RunStore, limits: Limits, initial_setup: Setup) -> Sessions {
+    pub fn starting_with(lab: Arc<Lab>, archive: RunArchive, limits: Limits, initial_setup: Setup) -> Sessions {
         let folder = lab.data_dir().root().join("live");
         let (open, opening, suspended) = (Mutex::default(), tokio::sync::Mutex::default(), Mutex::default());
         Sessions(Arc::new(Shared {
             lab,
-            run_store,
+            archive,
             limits,
             initial_setup,
             folder,
@@ -90,7 +90,7 @@ impl Sessions {
             Err(error) => return tracing::error!(%error, "interrupted runs cannot be read"),
         };
         for run in interrupted {
-            match self.0.run_store.save(Some(&run.owner), &run.events).await {
+            match self.0.archive.save(Some(&run.owner), &run.events).await {
                 Ok(_) => run.discard(),
                 Err(error) => {
                     tracing::error!(%error, "an interrupted run could not be stored; its journal is kept on disk")
@@ -279,7 +279,7 @@ impl Shared {
 
     /// Saves a finished log segment to the database, then deletes its journal file.
     async fn store(&self, owner: &str, log: &Log, journal: Option<Journal>) {
-        match self.run_store.save(Some(owner), &log.after(0)).await {
+        match self.archive.save(Some(owner), &log.after(0)).await {
             Ok(_) => drop(journal.map(Journal::discard)),
             Err(error) => tracing::error!(%error, "a run could not be saved to the database; its journal file is kept"),
         }

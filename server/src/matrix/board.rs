@@ -5,7 +5,8 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use app::matrix::{
-    Cell, CellName, Expected, MatrixPage, MatrixQuery, Measured, OpenedCell, PendingRun, Prediction, Race, Row, Score,
+    CellName, Expected, MatrixPage, MatrixQuery, Measured, OpenedCell, PendingRun, Prediction, Race, Row, Score,
+    ShownCell,
 };
 use app::run::picture::timeline::FinishedRun;
 use app::ui::words;
@@ -28,7 +29,7 @@ use super::outdated;
 use super::queue::{Key, MatrixQueue, coverage};
 use super::report::Matrix;
 use crate::control::Control;
-use crate::control::archive::{RunStore, RunStoreError};
+use crate::control::archive::{RunArchive, RunArchiveError};
 use crate::control::matrix::MeasuredRow;
 use crate::live::Sessions;
 
@@ -49,7 +50,7 @@ pub enum BoardError {
     #[error("{0}")]
     NoRace(String),
     #[error(transparent)]
-    RunStore(#[from] RunStoreError),
+    RunArchive(#[from] RunArchiveError),
     #[error(transparent)]
     Lab(#[from] LabError),
 }
@@ -60,7 +61,7 @@ fn fault_names() -> String {
 
 pub struct Board {
     lab: Arc<Lab>,
-    run_store: RunStore,
+    archive: RunArchive,
     sessions: Arc<Sessions>,
     queue: Arc<MatrixQueue>,
     /// Recently shown runs by id.
@@ -79,11 +80,11 @@ struct LearnerData {
 }
 
 impl LearnerData {
-    fn cell(&self, script: &str, strategy: &str, guard: Option<Guard>, applies: bool) -> Cell {
+    fn cell(&self, script: &str, strategy: &str, guard: Option<Guard>, applies: bool) -> ShownCell {
         let key = (script.to_owned(), strategy.to_owned(), guard_name(guard));
         let job =
             Key { learner: self.learner.clone(), script: script.to_owned(), strategy: strategy.to_owned(), guard };
-        Cell {
+        ShownCell {
             strategy: strategy.to_owned(),
             applies,
             prediction: self.predictions.get(&key).copied(),
@@ -119,8 +120,8 @@ impl LearnerData {
 }
 
 impl Board {
-    pub fn new(lab: Arc<Lab>, run_store: RunStore, sessions: Arc<Sessions>, queue: Arc<MatrixQueue>) -> Board {
-        Board { lab, run_store, sessions, queue, cache: Mutex::default(), race_scenarios: Mutex::default() }
+    pub fn new(lab: Arc<Lab>, archive: RunArchive, sessions: Arc<Sessions>, queue: Arc<MatrixQueue>) -> Board {
+        Board { lab, archive, sessions, queue, cache: Mutex::default(), race_scenarios: Mutex::default() }
     }
 
     pub fn fault(name: &str) -> Result<&'static Fault, BoardError> {
@@ -178,15 +179,15 @@ impl Board {
         let mut script = self.script(learner, name).await?;
         let data = self.learner_data(learner).await?;
         let all = self.race_lines(&data, &script, guard);
-        let applicable: Vec<&Cell> = all.iter().filter(|cell| cell.applies).collect();
-        let mut jobs: Vec<&Cell> = applicable.iter().copied().filter(|cell| cell.needs_run()).collect();
+        let applicable: Vec<&ShownCell> = all.iter().filter(|cell| cell.applies).collect();
+        let mut jobs: Vec<&ShownCell> = applicable.iter().copied().filter(|cell| cell.needs_run()).collect();
         if jobs.is_empty() {
             jobs.clone_from(&applicable);
         }
         if let Script::Run { id, scenario } = &mut script {
             self.pin_race_scenario(id, scenario, jobs.len() == applicable.len());
         }
-        let job = |cell: &Cell| Job { script: script.clone(), strategy: cell.strategy.as_str().into(), guard };
+        let job = |cell: &ShownCell| Job { script: script.clone(), strategy: cell.strategy.as_str().into(), guard };
         Ok(jobs.into_iter().map(job).collect())
     }
 
@@ -214,8 +215,8 @@ impl Board {
         }
         let scenario = match self.sessions.get(name) {
             Some(live) if live.owner() == learner => live.scenario(),
-            Some(_) => return Err(RunStoreError::NotFound.into()),
-            None => script::of_log(&self.run_store.log(name).await?.after(0)),
+            Some(_) => return Err(RunArchiveError::NotFound.into()),
+            None => script::of_log(&self.archive.log(name).await?.after(0)),
         };
         match refusal(&scenario) {
             Some(why) => Err(BoardError::NoRace(why)),
@@ -224,7 +225,7 @@ impl Board {
     }
 
     /// Returns the rows of a strategy comparison: each strategy's result for `script`.
-    fn race_lines(&self, data: &LearnerData, script: &Script, guard: Option<Guard>) -> Vec<Cell> {
+    fn race_lines(&self, data: &LearnerData, script: &Script, guard: Option<Guard>) -> Vec<ShownCell> {
         let applies = |info| match script {
             Script::Fault(fault) => fault.script(info).is_some(),
             Script::Run { .. } => true,
@@ -310,12 +311,12 @@ impl Board {
 
     /// Loads the run that produced the cell's result, ready for display. Returns `None` if the run is missing or
     /// unreadable.
-    async fn stored_run(&self, cell: &Cell) -> Option<Arc<FinishedRun>> {
+    async fn stored_run(&self, cell: &ShownCell) -> Option<Arc<FinishedRun>> {
         let run = cell.measured.as_ref()?.run.as_ref()?;
         if let Some((_, finished)) = self.cache().iter().find(|(id, _)| id == run) {
             return Some(finished.clone());
         }
-        match self.run_store.log(run).await {
+        match self.archive.log(run).await {
             Ok(log) => {
                 let events = log.after(0);
                 let finished = Arc::new(FinishedRun::of(events.iter().map(Arc::as_ref)));
@@ -341,13 +342,13 @@ impl Board {
     /// Stores a run that `aegis matrix` has recorded in the data folder, and returns its id.
     pub async fn store_recorded(&self, learner: &str, stem: &str) -> Result<String, BoardError> {
         if !stem.chars().all(|c| c.is_ascii_alphanumeric() || "-_.".contains(c)) {
-            return Err(RunStoreError::NotFound.into());
+            return Err(RunArchiveError::NotFound.into());
         }
         let file = super::report::default_folder(&self.lab).join(format!("{stem}.json"));
-        let json = tokio::fs::read(file).await.map_err(|_| RunStoreError::NotFound)?;
+        let json = tokio::fs::read(file).await.map_err(|_| RunArchiveError::NotFound)?;
         let export =
-            engine::run::export::Export::read(&json).map_err(|error| RunStoreError::Broken(error.to_string()))?;
-        Ok(self.run_store.save(Some(learner), &export.events).await?)
+            engine::run::export::Export::read(&json).map_err(|error| RunArchiveError::Broken(error.to_string()))?;
+        Ok(self.archive.save(Some(learner), &export.events).await?)
     }
 
     /// Returns the learner's matrix for `guard` as JSON, for `/api/matrix`.

@@ -20,7 +20,7 @@ use tokio_util::task::TaskTracker;
 
 use super::job::{Job, Script};
 use crate::control::Control;
-use crate::control::archive::{RunStore, RunStoreError};
+use crate::control::archive::{RunArchive, RunArchiveError};
 use crate::control::matrix::MeasuredRow;
 
 /// Concurrent matrix jobs per CPU core. A job mostly sleeps, so one core can handle several. The number is lower than
@@ -67,7 +67,7 @@ pub struct MatrixQueue(Arc<Shared>);
 
 struct Shared {
     lab: Arc<Lab>,
-    run_store: RunStore,
+    archive: RunArchive,
     jobs: u32,
     permits: Arc<Semaphore>,
     pending: Mutex<BTreeMap<Key, Pending>>,
@@ -78,15 +78,15 @@ struct Shared {
 }
 
 impl MatrixQueue {
-    pub fn new(lab: Arc<Lab>, run_store: RunStore) -> MatrixQueue {
+    pub fn new(lab: Arc<Lab>, archive: RunArchive) -> MatrixQueue {
         let cores = std::thread::available_parallelism().map_or(1, NonZeroUsize::get);
-        MatrixQueue::with_jobs(lab, run_store, cores * JOBS_PER_CORE)
+        MatrixQueue::with_jobs(lab, archive, cores * JOBS_PER_CORE)
     }
 
-    pub fn with_jobs(lab: Arc<Lab>, run_store: RunStore, jobs: usize) -> MatrixQueue {
+    pub fn with_jobs(lab: Arc<Lab>, archive: RunArchive, jobs: usize) -> MatrixQueue {
         MatrixQueue(Arc::new(Shared {
             lab,
-            run_store,
+            archive,
             jobs: u32::try_from(jobs).unwrap_or(u32::MAX),
             permits: Arc::new(Semaphore::new(jobs)),
             pending: Mutex::default(),
@@ -175,7 +175,7 @@ impl Shared {
         self.changed();
     }
 
-    async fn measure(&self, key: &Key, job: &Job, cancel: &CancellationToken) -> Result<(), RunStoreError> {
+    async fn measure(&self, key: &Key, job: &Job, cancel: &CancellationToken) -> Result<(), RunArchiveError> {
         let trial = match own::find(&self.lab, &job.strategy) {
             None => job.trial(None),
             Some(lock) => match own::refreshed(&self.lab, &lock).await {
@@ -220,13 +220,13 @@ impl Shared {
         learner: &str,
         row: MeasuredRow,
         result: TrialResult,
-    ) -> Result<MeasuredRow, RunStoreError> {
+    ) -> Result<MeasuredRow, RunArchiveError> {
         let TrialResult { coverage, why, mut figures, events, longer_run, .. } = result;
         if let Some((_, events)) = longer_run {
-            figures.limit_run = Some(self.run_store.save(Some(learner), &events).await?);
+            figures.limit_run = Some(self.archive.save(Some(learner), &events).await?);
         }
-        let run = if events.is_empty() { None } else { Some(self.run_store.save(Some(learner), &events).await?) };
-        let figures = serde_json::to_value(figures).map_err(|error| RunStoreError::Unstorable(error.to_string()))?;
+        let run = if events.is_empty() { None } else { Some(self.archive.save(Some(learner), &events).await?) };
+        let figures = serde_json::to_value(figures).map_err(|error| RunArchiveError::Unstorable(error.to_string()))?;
         Ok(MeasuredRow { coverage: stored_name(coverage), why, figures: Some(figures), run, ..row })
     }
 }

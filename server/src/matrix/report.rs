@@ -1,8 +1,8 @@
 //! Formats the output of `aegis matrix` as one JSON object or as Markdown: one table per guard, followed by the details
 //! of all unexpected, outdated and inconclusive cells.
 
-use std::path::PathBuf;
 use std::fmt::{self, Write};
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use engine::lab::Lab;

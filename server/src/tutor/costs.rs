@@ -3,15 +3,15 @@
 
 use std::sync::PoisonError;
 
-use course::lesson::cost_of;
 use course::lesson::Record;
+use course::lesson::cost_of;
 use engine::error::LabError;
 use film::Cost;
 use locks::strategy;
 
 use super::service::Tutor;
 use crate::control::Control;
-use crate::control::archive::RunStoreError;
+use crate::control::archive::RunArchiveError;
 
 /// The failure matrix scenarios in which latency and command counts are measured: two replicas competing without a
 /// fault, and a lock holder crashing.
@@ -44,10 +44,10 @@ impl Tutor {
         if let Some(cost) = self.0.costs.lock().unwrap_or_else(PoisonError::into_inner).get(run) {
             return *cost;
         }
-        let cost = match self.0.run_store.log(run).await {
+        let cost = match self.0.archive.log(run).await {
             Ok(log) => cost_of(&Record::of(log.after(0).iter().map(|event| &**event))),
             // The run was deleted, so its costs are unknown.
-            Err(RunStoreError::NotFound) => Cost::default(),
+            Err(RunArchiveError::NotFound) => Cost::default(),
             Err(error) => {
                 tracing::warn!(%error, run, "cannot read a run's event log to compute its strategy's costs");
                 return Cost::default();

@@ -124,7 +124,7 @@ impl Tutor {
         }
         let mut stored = None;
         if !finished.events.is_empty() {
-            match self.0.run_store.save(Some(learner), &finished.events).await {
+            match self.0.archive.save(Some(learner), &finished.events).await {
                 Ok(id) => stored = Some(id),
                 Err(error) => outcome = format!("{outcome}; the run could not be stored: {error}"),
             }

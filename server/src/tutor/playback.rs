@@ -2,7 +2,7 @@
 //! scene.
 
 use app::lesson::scenes::data::RunStatus;
-use course::lesson::{Check, Evaluation, Record, Scene, Step};
+use course::lesson::{Check, Evaluation, LessonStep, Record, Scene};
 use film::RunResult;
 use film::turns::{self, Turn};
 use film::{Film, Frame};
@@ -21,7 +21,7 @@ pub(super) struct Playback {
 
 impl Playback {
     pub(super) fn new<'a>(
-        step: &'static Step,
+        step: &'static LessonStep,
         scene: &'static Scene,
         script_steps: u32,
         events: impl Iterator<Item = &'a Event>,

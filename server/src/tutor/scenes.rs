@@ -2,7 +2,7 @@
 //! log shows that its goal was reached, the learner has answered the scene's main question, and playback has ended.
 
 use app::lesson::scenes::data::{LearnerState, OpenRun, RunStatus, StoredResult};
-use course::lesson::Step;
+use course::lesson::LessonStep;
 use engine::clock;
 use engine::error::LabError;
 use locks::ids::Gate;
@@ -13,7 +13,7 @@ use super::progress::{self, Results};
 use super::service::{LESSON, Tutor, TutorError, bad, text};
 use super::sessions::REPORT_DELAY;
 use super::{stages, tasks};
-use crate::control::archive::RunStoreError;
+use crate::control::archive::RunArchiveError;
 
 /// The scene and run that the learner has selected in a lesson step. Persisted, so that it survives a page reload.
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -33,7 +33,7 @@ pub(super) struct SelectedRun {
 
 impl Tutor {
     /// Loads the learner's state in a lesson step: the results, the selected scene, and that scene's run or activity.
-    pub async fn learned(&self, learner: &str, step: &'static Step) -> Result<LearnerState, TutorError> {
+    pub async fn learned(&self, learner: &str, step: &'static LessonStep) -> Result<LearnerState, TutorError> {
         let (text, mut learned) = (text(step)?, self.table(learner, step).await?);
         let selection = self.selection(learner, step).await?;
         let scenes = &text.page.scenes;
@@ -60,7 +60,7 @@ impl Tutor {
 
     /// Selects the scene that the lesson page shows. The last opened run is remembered, and reappears if the learner
     /// returns to its scene.
-    pub async fn select(&self, learner: &str, step: &Step, scene: &str) -> Result<(), TutorError> {
+    pub async fn select(&self, learner: &str, step: &LessonStep, scene: &str) -> Result<(), TutorError> {
         text(step)?
             .scene(scene)
             .ok_or_else(|| bad("This lesson step has no such scene. Choose one from the table."))?;
@@ -68,13 +68,18 @@ impl Tutor {
         Ok(self.store(learner, &selection_key(step), &selection).await?)
     }
 
-    pub(super) async fn select_run(&self, learner: &str, step: &Step, run: SelectedRun) -> Result<(), TutorError> {
+    pub(super) async fn select_run(
+        &self,
+        learner: &str,
+        step: &LessonStep,
+        run: SelectedRun,
+    ) -> Result<(), TutorError> {
         let scene = text(step)?.scene_of(&run.stage).ok_or(TutorError::NoRun)?.id.clone();
         Ok(self.store(learner, &selection_key(step), &Selection { scene, run: Some(run) }).await?)
     }
 
     /// Replays the run that produced one of the learner's saved results.
-    pub async fn watch_again(&self, learner: &str, step: &Step, stage: &str) -> Result<(), TutorError> {
+    pub async fn watch_again(&self, learner: &str, step: &LessonStep, stage: &str) -> Result<(), TutorError> {
         let kept = self.table(learner, step).await?.results.remove(stage);
         let id = kept.ok_or_else(|| bad("This scenario has no result to replay yet. Run it first."))?.run;
         self.select_run(learner, step, SelectedRun { id, stage: stage.to_owned(), must_stop: false }).await
@@ -82,7 +87,7 @@ impl Tutor {
 
     /// Resumes a playback that paused to ask a question. Fails unless the learner has answered correctly. In a manually
     /// stepped run, also lets the next replica take the lock, because the question is about that move.
-    pub async fn resume(&self, learner: &str, step: &'static Step, run: &str) -> Result<(), TutorError> {
+    pub async fn resume(&self, learner: &str, step: &'static LessonStep, run: &str) -> Result<(), TutorError> {
         let run = self.selected_run(learner, step, run).await?;
         if self.has_open_question(learner, step, &run.stage).await? {
             return Err(TutorError::OpenQuestion);
@@ -98,7 +103,12 @@ impl Tutor {
 
     /// Whether playback of the lesson scenario `stage` must pause to ask the learner a question. Only the first
     /// scenario of a scene pauses, and only until the learner has answered correctly.
-    pub(super) async fn has_open_question(&self, learner: &str, step: &Step, stage: &str) -> Result<bool, TutorError> {
+    pub(super) async fn has_open_question(
+        &self,
+        learner: &str,
+        step: &LessonStep,
+        stage: &str,
+    ) -> Result<bool, TutorError> {
         let scene =
             text(step)?.scene_of(stage).filter(|scene| scene.runs.first().is_some_and(|run| run.stage == stage));
         let table = self.table(learner, step).await?;
@@ -107,7 +117,7 @@ impl Tutor {
 
     /// Called when the learner has watched a run to its end. Saves the result and completes the tasks that the run
     /// proves.
-    pub async fn finish_watching(&self, learner: &str, step: &'static Step, run: &str) -> Result<(), TutorError> {
+    pub async fn finish_watching(&self, learner: &str, step: &'static LessonStep, run: &str) -> Result<(), TutorError> {
         let run = self.selected_run(learner, step, run).await?;
         if run.must_stop {
             return Err(TutorError::OpenQuestion);
@@ -128,12 +138,12 @@ impl Tutor {
         Ok(self.store(learner, &key, &results).await?)
     }
 
-    async fn selection(&self, learner: &str, step: &Step) -> Result<Selection, LabError> {
+    async fn selection(&self, learner: &str, step: &LessonStep) -> Result<Selection, LabError> {
         self.stored(learner, &selection_key(step)).await
     }
 
     /// Returns the selected run. Fails if its id is not `id`, for example because another tab has started a new run.
-    async fn selected_run(&self, learner: &str, step: &Step, id: &str) -> Result<SelectedRun, TutorError> {
+    async fn selected_run(&self, learner: &str, step: &LessonStep, id: &str) -> Result<SelectedRun, TutorError> {
         let run = self.selection(learner, step).await?.run.filter(|run| run.id == id);
         run.ok_or_else(|| bad("You have opened a newer run, perhaps in another tab. Continue with that run."))
     }
@@ -142,7 +152,7 @@ impl Tutor {
     async fn playback(
         &self,
         learner: &str,
-        step: &'static Step,
+        step: &'static LessonStep,
         run: &SelectedRun,
     ) -> Result<Option<Playback>, TutorError> {
         let log = match self.0.sessions.get(&run.id).filter(|live| live.owner() == learner) {
@@ -151,9 +161,9 @@ impl Tutor {
                 drop(live.watch());
                 live.log()
             }
-            None => match self.0.run_store.log(&run.id).await {
+            None => match self.0.archive.log(&run.id).await {
                 Ok(log) => log,
-                Err(RunStoreError::NotFound) => return Ok(None),
+                Err(RunArchiveError::NotFound) => return Ok(None),
                 Err(error) => return Err(error.into()),
             },
         };
@@ -167,6 +177,6 @@ impl Tutor {
     }
 }
 
-fn selection_key(step: &Step) -> String {
+fn selection_key(step: &LessonStep) -> String {
     format!("{LESSON}/{}/selection", step.number)
 }

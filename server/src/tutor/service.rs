@@ -10,7 +10,7 @@ use app::lesson::pages::{Lesson, LessonProgress, Text};
 use app::lesson::scenes::data::{Activity, LearnerState, OwnRun, ScenePage};
 use app::lesson::scenes::decision::Decision;
 use chrono::Utc;
-use course::lesson::{STEPS, Step};
+use course::lesson::{LessonStep, STEPS};
 use engine::error::LabError;
 use engine::lab::Lab;
 use engine::run::ActError;
@@ -24,7 +24,7 @@ use tokio_util::task::TaskTracker;
 
 use super::progress::{self, File};
 use crate::control::Control;
-use crate::control::archive::{RunStore, RunStoreError};
+use crate::control::archive::{RunArchive, RunArchiveError};
 use crate::control::lesson::AnswerRow;
 use crate::live::{OpenError, Sessions};
 
@@ -49,7 +49,7 @@ pub enum TutorError {
     #[error(transparent)]
     Lab(#[from] LabError),
     #[error(transparent)]
-    RunStore(#[from] RunStoreError),
+    RunArchive(#[from] RunArchiveError),
 }
 
 #[derive(Clone)]
@@ -57,7 +57,7 @@ pub struct Tutor(pub(super) Arc<Shared>);
 
 pub(super) struct Shared {
     pub(super) lab: Arc<Lab>,
-    pub(super) run_store: RunStore,
+    pub(super) archive: RunArchive,
     pub(super) sessions: Arc<Sessions>,
     /// Incremented whenever any learner's lesson page needs a refresh.
     changed: signal::Sender<u64>,
@@ -77,10 +77,10 @@ pub(super) struct Shared {
 }
 
 impl Tutor {
-    pub fn new(lab: Arc<Lab>, run_store: RunStore, sessions: Arc<Sessions>) -> Tutor {
+    pub fn new(lab: Arc<Lab>, archive: RunArchive, sessions: Arc<Sessions>) -> Tutor {
         Tutor(Arc::new(Shared {
             lab,
-            run_store,
+            archive,
             sessions,
             changed: signal::Sender::new(0),
             own: Mutex::default(),
@@ -110,13 +110,13 @@ impl Tutor {
         progress::lesson_progress(&*Control::of(&self.0.lab).await?, learner).await
     }
 
-    pub async fn page(&self, learner: &str, step: &'static Step) -> Result<ScenePage, TutorError> {
+    pub async fn page(&self, learner: &str, step: &'static LessonStep) -> Result<ScenePage, TutorError> {
         let learned = self.learned(learner, step).await?;
         Ok(ScenePage { learned, ..text(step)?.page.clone() })
     }
 
     /// Loads the learner's answers, results and completed tasks for one lesson step.
-    pub(super) async fn table(&self, learner: &str, step: &Step) -> Result<LearnerState, LabError> {
+    pub(super) async fn table(&self, learner: &str, step: &LessonStep) -> Result<LearnerState, LabError> {
         let lesson_progress = self.lesson_progress(learner).await?;
         let results = self.stored(learner, &progress::results_key(step.number)).await?;
         let prefix = format!("{}/", step.number);
@@ -170,7 +170,7 @@ impl Tutor {
     }
 
     /// Stores the learner's answer to a question.
-    pub async fn answer(&self, learner: &str, step: &Step, id: &str, values: &[&str]) -> Result<(), TutorError> {
+    pub async fn answer(&self, learner: &str, step: &LessonStep, id: &str, values: &[&str]) -> Result<(), TutorError> {
         let text = text(step)?;
         let question = text.questions().find(|question| question.id == id);
         let question = question
@@ -190,7 +190,7 @@ impl Tutor {
     }
 
     /// Runs a scenario that the learner wrote. Fails unless the lesson step has a scenario editor.
-    pub fn run_own(&self, learner: &str, step: &Step, script: &str, strategy: &str) -> Result<(), TutorError> {
+    pub fn run_own(&self, learner: &str, step: &LessonStep, script: &str, strategy: &str) -> Result<(), TutorError> {
         match text(step)?.page.scenes.iter().any(|scene| matches!(scene.activity, Some(Activity::Editor { .. }))) {
             true => self.start_own(learner, script, strategy),
             false => Err(TutorError::Bad("This step has no editor for scenarios. Step 7 has one.".to_owned())),
@@ -239,7 +239,7 @@ impl Shared {
     }
 }
 
-pub(super) fn text(step: &Step) -> Result<&'static Text, TutorError> {
+pub(super) fn text(step: &LessonStep) -> Result<&'static Text, TutorError> {
     let invalid = |problems: &[String]| ActError::Lab(format!("the lesson's text is invalid: {}", problems.join("; ")));
     Lesson::get().map_err(invalid)?.steps.get(&step.number).ok_or(TutorError::NoStep)
 }

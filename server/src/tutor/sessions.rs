@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use app::lesson::scenes::data::RunStatus;
-use course::lesson::Step;
+use course::lesson::LessonStep;
 use engine::run::ActError;
 use film::turns::{self, Turn};
 use tokio::time::sleep;
@@ -20,7 +20,7 @@ pub(super) const REPORT_DELAY: Duration = Duration::from_millis(150);
 
 impl Tutor {
     /// Starts a new run of the lesson scenario named `stage`, and selects that run for display.
-    pub async fn open(&self, learner: &str, step: &'static Step, stage: &str) -> Result<(), TutorError> {
+    pub async fn open(&self, learner: &str, step: &'static LessonStep, stage: &str) -> Result<(), TutorError> {
         let found = text(step)?.scene_of(stage).zip(stages::find(stage));
         let (scene, scenario) = found.ok_or_else(|| bad("This lesson step has no such scenario. Reload the page."))?;
         let must_stop = self.has_open_question(learner, step, stage).await?;
@@ -44,7 +44,12 @@ impl Tutor {
     }
 
     /// Lets a replica send its next command in a manually stepped run.
-    pub async fn step_replica(&self, learner: &str, step: &'static Step, replica: &str) -> Result<(), TutorError> {
+    pub async fn step_replica(
+        &self,
+        learner: &str,
+        step: &'static LessonStep,
+        replica: &str,
+    ) -> Result<(), TutorError> {
         let (live, turns, _) = self.waiting_run(learner, step).await?;
         let action = turns.iter().find(|turn| turn.replica == replica).and_then(Turn::action);
         let action = action.ok_or_else(|| bad("This replica has no steps left. Choose another replica."))?;
@@ -57,7 +62,7 @@ impl Tutor {
     }
 
     /// Undoes the learner's last move in a manually stepped run.
-    pub async fn step_back(&self, learner: &str, step: &'static Step) -> Result<(), TutorError> {
+    pub async fn step_back(&self, learner: &str, step: &'static LessonStep) -> Result<(), TutorError> {
         let (live, _, true) = self.waiting_run(learner, step).await? else {
             return Err(ActError::NothingToTakeBack.into());
         };
@@ -74,7 +79,7 @@ impl Tutor {
     async fn waiting_run(
         &self,
         learner: &str,
-        step: &'static Step,
+        step: &'static LessonStep,
     ) -> Result<(Arc<LiveSession>, Vec<Turn>, bool), TutorError> {
         let run = self.learned(learner, step).await?.run.ok_or(TutorError::NoRun)?;
         match (run.status, self.0.sessions.get(&run.id)) {

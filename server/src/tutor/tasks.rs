@@ -5,7 +5,7 @@
 use app::lesson::pages::Text;
 use app::lesson::scenes::data::{Activity, Hints, LearnerState};
 use chrono::Utc;
-use course::lesson::{Check, Evaluation, NOT_CLOSED, Step, TOO_LATE};
+use course::lesson::{Check, Evaluation, LessonStep, NOT_CLOSED, TOO_LATE};
 use engine::error::LabError;
 
 use super::service::{Tutor, TutorError, bad, text};
@@ -18,7 +18,7 @@ impl Tutor {
     pub(super) async fn with_activity(
         &self,
         learner: &str,
-        step: &Step,
+        step: &LessonStep,
         activity: &Activity,
         mut learned: LearnerState,
     ) -> Result<LearnerState, TutorError> {
@@ -32,7 +32,7 @@ impl Tutor {
     }
 
     /// Marks a matrix, editor or quiz task as completed. Fails if the task's check does not pass yet.
-    pub async fn finish(&self, learner: &str, step: &Step, task: &str) -> Result<(), TutorError> {
+    pub async fn finish(&self, learner: &str, step: &LessonStep, task: &str) -> Result<(), TutorError> {
         let evaluation = self.evaluate(learner, step, task).await?;
         if evaluation.hint.is_some() {
             return Err(bad("This task is not done yet. Its hints say what is missing."));
@@ -41,7 +41,7 @@ impl Tutor {
         self.select(learner, step, task).await
     }
 
-    async fn evaluate(&self, learner: &str, step: &Step, task: &str) -> Result<Evaluation, TutorError> {
+    async fn evaluate(&self, learner: &str, step: &LessonStep, task: &str) -> Result<Evaluation, TutorError> {
         Ok(match step.task(task).map(|task| task.check) {
             Some(Check::Matrix(check)) => {
                 check(&Control::of(&self.0.lab).await?.lesson_cells(learner, is_current).await?)
@@ -60,7 +60,7 @@ impl Tutor {
     pub(super) async fn store_proofs(
         &self,
         learner: &str,
-        step: &Step,
+        step: &LessonStep,
         task: &str,
         evaluation: &Evaluation,
         run: &str,

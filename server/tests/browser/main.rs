@@ -129,7 +129,7 @@ fn first_holder_since(log: &[Value], seq: u64) -> Option<String> {
     entered["attempt"].as_str()?.split('.').next().map(str::to_owned)
 }
 
-/// Counts, for each slot, the job's writes that the receiver accepted. Includes only attempts that began after event
+/// Counts, for each slot, the job's writes that the sink accepted. Includes only attempts that began after event
 /// `seq`.
 fn accepted_since(log: &[Value], seq: u64) -> BTreeMap<String, u32> {
     let begun: Vec<&Value> = log

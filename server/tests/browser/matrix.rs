@@ -58,7 +58,7 @@ async fn predict_reveal_and_race() {
     chrome.client.back().await.unwrap();
     chrome.until("the cell is closed", "return document.getElementById('cell') === null").await;
 
-    // The matrix keeps separate results for each guard (a receiver's check against bad writes), and exports them.
+    // The matrix keeps separate results for each guard (a sink's check against bad writes), and exports them.
     chrome.press("max-seen").await;
     chrome.until("no result for this guard", &shows("none", "two-at-once", "predict first")).await;
     chrome.press("none").await;

@@ -104,7 +104,7 @@ async fn undoing_replays_thirty_steps_without_waiting_for_the_work() {
         run.step("A");
         run.is_at("A", "enter").await;
         run.step("A");
-        // A reaches the breakpoint `effect` only after its job has run for 1.2 s.
+        // A reaches the gate `effect` only after its job has run for 1.2 s.
         run.is_at("A", "effect").await;
         for gate in ["leave", "send:release", "done"] {
             run.step("A");

@@ -48,7 +48,7 @@ async fn sigkill_leaves_no_processes() {
     until("no process is left", || processes_of(lab.data.path()).is_empty()).await;
 }
 
-/// If the process supervisor hangs, the server kills the processes itself.
+/// If the warden hangs, the server kills the processes itself.
 #[tokio::test]
 #[ignore = "scripts/test --all"]
 async fn sigterm_ends_the_lab_in_time_although_the_warden_hangs() {

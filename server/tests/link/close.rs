@@ -1,4 +1,4 @@
-//! Tests of how a proxy closes connections: on half-close, on reset, without an upstream server, and when it is
+//! Tests of how a link closes connections: on half-close, on reset, without an upstream server, and when it is
 //! removed.
 
 use std::io::ErrorKind;
@@ -45,7 +45,7 @@ async fn held_replies_for_a_dead_replica_are_kept_until_the_hold_ends() {
     drop(other);
     peer.expect_end().await;
     other_peer.expect_end().await;
-    // Wait until the fault-free proxy has dropped its half-closed connection. At that point, the proxy that holds back
+    // Wait until the fault-free link has dropped its half-closed connection. At that point, the link that holds back
     // replies must still keep its own connection open.
     other_peer.wait_until_abandoned().await;
     peer.send(b"held").await;
@@ -93,7 +93,7 @@ async fn removing_links_resets_their_connections() {
     assert_eq!(wait_for_end(&mut client).await, Some(ErrorKind::ConnectionReset));
     peer.expect_end().await;
     assert!(matches!(harness.links.cut(A, STORE), Err(LinkError::Unknown { .. })));
-    // The proxy's thread closes the port asynchronously, so poll.
+    // The link's thread closes the port asynchronously, so poll.
     let is_closed = async || TcpStream::connect(("127.0.0.1", harness.ports[&STORE])).await.is_err();
     until_async("the port is closed", is_closed).await;
 }

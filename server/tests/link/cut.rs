@@ -1,4 +1,4 @@
-//! Tests of network partitions: a proxy blocks all traffic until it is healed.
+//! Tests of network partitions: a link blocks all traffic until it is healed.
 
 use std::io::ErrorKind;
 

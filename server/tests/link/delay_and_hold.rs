@@ -1,4 +1,4 @@
-//! Tests of proxies that delay traffic, hold it back, or do both.
+//! Tests of links that delay traffic, hold it back, or do both.
 
 use std::time::{Duration, Instant};
 
@@ -117,7 +117,7 @@ async fn a_hold_buffers_a_limited_amount_and_blocks_the_sender() {
     harness.links.hold(A, STORE, Request).unwrap();
     let bytes: Vec<u8> = (0..WHOLE).map(|n| (n / 7) as u8).collect();
     let mut sent = 0;
-    // Write until the socket stays unwritable, which means that the proxy's and the kernel's buffers are full.
+    // Write until the socket stays unwritable, which means that the link's and the kernel's buffers are full.
     while tokio::time::timeout(Duration::from_millis(300), client.writable()).await.is_ok() && sent < WHOLE {
         sent += client.try_write(&bytes[sent..]).unwrap_or(0);
     }

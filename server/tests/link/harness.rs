@@ -1,4 +1,4 @@
-//! The test harness for the fault-injecting proxies. They forward to a mock server on a Unix socket, which records what
+//! The test harness for the fault-injecting links. They forward to a mock server on a Unix socket, which records what
 //! it receives.
 
 use std::io;
@@ -62,7 +62,7 @@ impl ServerConnection {
         }
     }
 
-    /// Waits until the proxy has stopped reading from this connection.
+    /// Waits until the link has stopped reading from this connection.
     pub async fn wait_until_abandoned(&mut self) {
         let stream: &UnixStream = self.writer.as_ref().expect("the connection should be open").as_ref();
         loop {
@@ -88,7 +88,7 @@ impl ServerConnection {
     }
 }
 
-/// The proxies of replica A, which all forward to one mock server.
+/// The links of replica A, which all forward to one mock server.
 pub struct Harness {
     pub links: Links,
     pub passed: mpsc::UnboundedReceiver<Passed>,
@@ -98,12 +98,12 @@ pub struct Harness {
 }
 
 impl Harness {
-    /// Starts proxies to a mock server that sends only what the test tells it to.
+    /// Starts links to a mock server that sends only what the test tells it to.
     pub async fn open() -> Harness {
         Harness::start(false).await
     }
 
-    /// Starts proxies to a server that echoes all bytes and then closes its side.
+    /// Starts links to a server that echoes all bytes and then closes its side.
     pub async fn with_echo() -> Harness {
         Harness::start(true).await
     }
@@ -149,9 +149,9 @@ impl Harness {
         (client, connection)
     }
 
-    /// Waits until the proxies have noticed all bytes sent so far, and so have started to measure their delay.
+    /// Waits until the links have noticed all bytes sent so far, and so have started to measure their delay.
     ///
-    /// Opens two empty connections, one after the other. All proxies share one thread, which notices the bytes no later
+    /// Opens two empty connections, one after the other. All links share one thread, which notices the bytes no later
     /// than it notices the first connection. So it has handled them before it forwards the second connection.
     pub async fn wait_until_noticed(&mut self) {
         for _ in 0..2 {
@@ -159,7 +159,7 @@ impl Harness {
         }
     }
 
-    /// Waits until a proxy reports the next forwarded message.
+    /// Waits until a link reports the next forwarded message.
     pub async fn next_passed(&mut self) -> Passed {
         timeout(LIMIT, self.passed.recv()).await.expect("a message should pass in time").expect("the links should run")
     }

@@ -1,4 +1,4 @@
-//! Prints the latency that the proxy adds to an SQL statement. The test fails only if the latency is extreme, because
+//! Prints the latency that the link adds to an SQL statement. The test fails only if the latency is extreme, because
 //! the machine may be busy.
 
 use engine::link::cost;

@@ -1,4 +1,4 @@
-//! Tests of the fault-injecting TCP proxies (links), with real sockets, a mock server and a real Redis.
+//! Tests of the fault-injecting TCP links, with real sockets, a mock server and a real Redis.
 
 mod close;
 mod cut;

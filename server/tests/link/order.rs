@@ -1,4 +1,4 @@
-//! Tests that a proxy delivers every byte in order after any sequence of faults, once all faults are healed.
+//! Tests that a link delivers every byte in order after any sequence of faults, once all faults are healed.
 
 use std::time::Duration;
 

@@ -1,5 +1,5 @@
-//! Tests of a proxy in front of a real Redis. The proxy must learn the connection's name from `CLIENT SETNAME`, and
-//! Redis must execute a command even while the proxy holds back the reply.
+//! Tests of a link in front of a real Redis. The link must learn the connection's name from `CLIENT SETNAME`, and
+//! Redis must execute a command even while the link holds back the reply.
 
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
@@ -57,7 +57,7 @@ async fn a_held_reply_belongs_to_the_next_command_of_the_session() {
         redis::AsyncConnectionConfig::new().set_response_timeout(Some(LIMIT)).set_connection_timeout(Some(LIMIT));
     let mut connection = client.get_multiplexed_async_connection_with_config(&config).await.unwrap();
     redis::cmd("CLIENT").arg("SETNAME").arg("A.1/x/lock").exec_async(&mut connection).await.unwrap();
-    // Wait for the proxy's report of the reply, which may arrive after the client has read the reply.
+    // Wait for the link's report of the reply, which may arrive after the client has read the reply.
     loop {
         let seen = timeout(LIMIT, passed.recv()).await.unwrap().unwrap();
         if (seen.direction, seen.session.as_deref()) == (Direction::Reply, Some("A.1/x/lock")) {
@@ -77,8 +77,8 @@ async fn a_held_reply_belongs_to_the_next_command_of_the_session() {
     let mut direct = direct.get_multiplexed_async_connection_with_config(&config).await.unwrap();
     let value: String = redis::cmd("GET").arg("lock").query_async(&mut direct).await.unwrap();
     assert_eq!(value, "token", "the command was executed, only its reply waits");
-    // Make sure that the first proxy has received the held reply. All proxies share one thread, so a round trip through
-    // another proxy guarantees this.
+    // Make sure that the first link has received the held reply. All links share one thread, so a round trip through
+    // another link guarantees this.
     let other = redis::Client::open(("127.0.0.1", ports[&Endpoint::Redis(1)])).unwrap();
     let mut other = other.get_multiplexed_async_connection_with_config(&config).await.unwrap();
     redis::cmd("PING").exec_async(&mut other).await.unwrap();

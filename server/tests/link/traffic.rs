@@ -1,4 +1,4 @@
-//! Injects network faults into a proxy under heavy traffic. No call that injects a fault may hang, or return before the
+//! Injects network faults into a link under heavy traffic. No call that injects a fault may hang, or return before the
 //! fault has taken effect.
 
 use std::sync::Arc;
@@ -14,7 +14,7 @@ use tokio::time::timeout;
 
 use crate::link::harness::{A, Harness, LIMIT, STORE};
 
-/// The endpoint whose proxy never gets a fault in this test.
+/// The endpoint whose link never gets a fault in this test.
 const UNDISTURBED: Endpoint = Endpoint::Redis(1);
 /// The number of round trips that a test waits for to confirm that traffic is flowing.
 const ROUNDS: u64 = 20;
@@ -32,8 +32,8 @@ async fn control_calls_during_traffic_take_effect_before_they_return() {
         (rounds, running)
     };
     let (rounds, mut clients) = traffic(STORE, 4);
-    // Also send traffic through a fault-free proxy. The test waits for its round trips, so that any bytes that leak
-    // through the faulty proxy have time to arrive.
+    // Also send traffic through a fault-free link. The test waits for its round trips, so that any bytes that leak
+    // through the faulty link have time to arrive.
     let (undisturbed, its_clients) = traffic(UNDISTURBED, 1);
     clients.extend(its_clients);
 

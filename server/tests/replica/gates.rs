@@ -1,4 +1,4 @@
-//! Tests of breakpoints (gates): where an attempt stops, how it resumes, and what the replica checks there.
+//! Tests of gates: where an attempt stops, how it resumes, and what the replica checks there.
 
 use engine::protocol::control::Control;
 use locks::event::{Kind, Reply};
@@ -34,7 +34,7 @@ async fn an_attempt_waits_at_each_gate_and_is_finished_at_the_last() {
     assert!(!a.kinds().contains(&"finished".to_owned()));
     a.advance_to(1, Gate::Done).await;
     assert_eq!(a.outcome(1).await.0, Outcome::Executed);
-    // The next slot may start although the previous attempt is still stopped at its last breakpoint, `done`.
+    // The next slot may start although the previous attempt is still stopped at its last gate, `done`.
     a.fire(2_000).await;
     a.advance_to(2, Gate::Done).await;
     assert_eq!(a.outcome(2).await.0, Outcome::Executed);
@@ -77,7 +77,7 @@ async fn the_deadline_ends_the_wait_at_gate_leave_but_not_at_gate_effect() {
     a.wait_until_grant_expires().await;
     a.pass(1).await;
     a.wait_for(|kind| matches!(kind, Kind::EffectAnswered { .. })).await;
-    // A's lease has already expired, so A leaves the critical section without stopping at the breakpoint `leave`.
+    // A's lease has already expired, so A leaves the critical section without stopping at the gate `leave`.
     a.wait_for(|kind| matches!(kind, Kind::Left { .. })).await;
     a.advance_to(1, Gate::Done).await;
     assert_eq!(a.outcome(1).await.0, Outcome::Executed);

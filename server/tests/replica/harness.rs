@@ -1,4 +1,4 @@
-//! The test harness for replicas: real stores, a mock bank and fault-injecting proxies. Tests control each replica
+//! The test harness for replicas: real stores, a mock bank and fault-injecting links. Tests control each replica
 //! through its standard input, and read events from its standard output.
 
 use std::time::Duration;
@@ -29,13 +29,13 @@ pub const SCHEDULE: &str = "settle-invoices";
 pub struct Harness {
     pub arena: common::OwnArena,
     pub links: Links,
-    /// Receives a report for each message that a proxy forwards.
+    /// Receives a report for each message that a link forwards.
     pub passed: mpsc::UnboundedReceiver<Passed>,
     bank: Bank,
 }
 
 impl Harness {
-    /// Starts the stores, a mock bank that enforces `guards`, and the proxies through which replicas reach them.
+    /// Starts the stores, a mock bank that enforces `guards`, and the links through which replicas reach them.
     pub async fn open(guards: &[Guard]) -> Harness {
         let arena = common::OwnArena::open().await;
         let (settled, _) = mpsc::unbounded_channel();
@@ -72,7 +72,7 @@ impl Harness {
         replica
     }
 
-    /// Queries the test's database directly, bypassing the fault-injecting proxies.
+    /// Queries the test's database directly, bypassing the fault-injecting links.
     pub async fn query<T>(&self, sql: &'static str) -> T
     where
         T: for<'r> sqlx::Decode<'r, sqlx::Postgres> + sqlx::Type<sqlx::Postgres> + Send + Unpin,
@@ -145,13 +145,13 @@ impl Replica {
         self.send(&Control::Fire { slot, lock: SCHEDULE.to_owned() }).await;
     }
 
-    /// Resumes attempt `n` from its current breakpoint.
+    /// Resumes attempt `n` from its current gate.
     pub async fn pass(&mut self, n: u32) {
         let attempt = self.attempt(n);
         self.send(&Control::Pass { attempt, gate: None }).await;
     }
 
-    /// Resumes attempt `n` repeatedly until it stops at the breakpoint `wanted`.
+    /// Resumes attempt `n` repeatedly until it stops at the gate `wanted`.
     pub async fn advance_to(&mut self, n: u32, wanted: Gate) {
         let attempt = self.attempt(n);
         let mut from = 0;

@@ -1,4 +1,4 @@
-//! Tests that run replicas as real processes, connected to real stores through fault-injecting proxies.
+//! Tests that run replicas as real processes, connected to real stores through fault-injecting links.
 
 mod attempt;
 mod gates;

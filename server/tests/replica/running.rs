@@ -1,4 +1,4 @@
-//! Tests of replicas that run without breakpoints: timers, configuration changes and shutdown.
+//! Tests of replicas that run without gates: timers, configuration changes and shutdown.
 
 use std::io::Write;
 use std::process::{Command, Stdio};

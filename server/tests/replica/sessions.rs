@@ -161,7 +161,7 @@ async fn a_command_on_a_closed_session_is_not_sent() {
     let mut a = harness.replica("A", &gated()).await;
     a.fire(1_000).await;
     a.advance_to(1, acquire()).await;
-    // Reset the current connection, and make the proxy block all traffic so that reconnecting hangs.
+    // Reset the current connection, and make the link block all traffic so that reconnecting hangs.
     harness.links.cut("A", POSTGRES).unwrap();
     harness.links.reset(POSTGRES);
     a.wait_for(|kind| matches!(kind, Kind::SessionClosed { session, .. } if session == LOCK)).await;

@@ -43,7 +43,7 @@ outcomes = {{ A = ["open"] }}
 const HOLD: &str = r#"hold = { replica = "A", endpoint = "bank", what = "request" }"#;
 const SETTLED: &str = "effects_per_slot = 1\nmissed_slots = 0";
 
-/// The scenario's last step releases a payment that the proxy held back. The bank must accept the payment, although the
+/// The scenario's last step releases a payment that the link held back. The bank must accept the payment, although the
 /// run ends immediately afterwards.
 #[tokio::test]
 #[ignore = "scripts/test --all"]

@@ -1,4 +1,4 @@
-//! Tests that use breakpoints to force an order of events: replicas collide without a lock, a lease keeps a second
+//! Tests that use gates to force an order of events: replicas collide without a lock, a lease keeps a second
 //! replica out, and a lock holder is paused until its lease expires.
 
 use engine::run::runner::Outcome;

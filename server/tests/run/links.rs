@@ -1,4 +1,4 @@
-//! Tests of network faults. Breakpoints in the replicas make sure that each fault hits the intended message.
+//! Tests of network faults. Gates in the replicas make sure that each fault hits the intended message.
 
 use engine::run::actions::step as execute;
 use engine::run::environment::{Environment, Plan};

@@ -11,7 +11,7 @@ use locks::event::{EndReason, Kind, ProcessName, ProcessState};
 use locks::ids::Gate;
 use locks::setup::{Gated, Setup, SetupChange};
 use scenario::Scenario;
-use server::control::archive::RunStore;
+use server::control::archive::RunArchive;
 use server::live::{Limits, LiveSession, OpenError, Sessions};
 use tokio::time::timeout;
 
@@ -20,9 +20,9 @@ use super::{LIMIT, count};
 
 const OWNER: &str = "learner-1";
 
-fn sessions(lab: &Arc<Lab>, limits: Limits) -> (Sessions, RunStore) {
-    let run_store = RunStore::new(lab.clone());
-    (Sessions::new(lab.clone(), run_store.clone(), limits), run_store)
+fn sessions(lab: &Arc<Lab>, limits: Limits) -> (Sessions, RunArchive) {
+    let archive = RunArchive::new(lab.clone());
+    (Sessions::new(lab.clone(), archive.clone(), limits), archive)
 }
 
 /// A set-up without cron timers and with a short job. The lease and the store timeout are long enough for a busy
@@ -49,7 +49,7 @@ async fn fire(live: &LiveSession) {
     live.act(Action::Fire(fire)).await.unwrap();
 }
 
-/// Matches the event in which the receiver accepts a slot's `nth` payment.
+/// Matches the event in which the sink accepts a slot's `nth` payment.
 fn settled(nth: u32) -> impl Fn(&Kind) -> bool {
     move |kind| matches!(kind, Kind::EffectSettled { nth: n, .. } if *n == nth)
 }
@@ -58,7 +58,7 @@ fn settled(nth: u32) -> impl Fn(&Kind) -> bool {
 async fn a_session_can_be_saved_as_a_scenario_and_its_run_is_stored() {
     let data = data_dir();
     let lab = lab(data.path()).await;
-    let (sessions, run_store) = sessions(&lab, Limits::default());
+    let (sessions, archive) = sessions(&lab, Limits::default());
     let live = sessions.open_with(OWNER, quiet()).await.unwrap();
     let _watching = live.watch();
     let log = live.log();
@@ -90,8 +90,8 @@ async fn a_session_can_be_saved_as_a_scenario_and_its_run_is_stored() {
     let id = live.id();
     live.close().await;
     assert_eq!(sessions.count(), 0);
-    assert_eq!(run_store.log(&id).await.unwrap().newest(), log.newest(), "the whole log is stored");
-    let listed = run_store.list(OWNER).await.unwrap();
+    assert_eq!(archive.log(&id).await.unwrap().newest(), log.newest(), "the whole log is stored");
+    let listed = archive.list(OWNER).await.unwrap();
     assert_eq!((listed.len(), listed[0].counted.unwrap().effects_per_slot), (1, 3));
     assert!(matches!(live.act(Action::Resume(vec!["A".to_owned()])).await, Err(ActError::Ended)));
     lab.close().await;
@@ -128,7 +128,7 @@ async fn a_session_without_an_open_page_is_closed_and_another_can_be_opened() {
     let data = data_dir();
     let lab = lab(data.path()).await;
     let limits = Limits { sessions: 1, unwatched: Duration::from_secs(2), ..Limits::default() };
-    let (sessions, run_store) = sessions(&lab, limits);
+    let (sessions, archive) = sessions(&lab, limits);
     let live = sessions.open_with(OWNER, quiet()).await.unwrap();
     let watching = live.watch();
     let same = sessions.open_with(OWNER, quiet()).await.unwrap();
@@ -143,7 +143,7 @@ async fn a_session_without_an_open_page_is_closed_and_another_can_be_opened() {
     let log = live.log();
     wait_for_event(&log, "end", |kind| matches!(kind, Kind::Ended { why: EndReason::Closed })).await;
     until("the session is stored and removed", || sessions.count() == 0).await;
-    assert_eq!(run_store.log(&live.id()).await.unwrap().newest(), log.newest());
+    assert_eq!(archive.log(&live.id()).await.unwrap().newest(), log.newest());
     let mut suspended = None;
     let is_reported = || {
         suspended = suspended.take().or_else(|| sessions.take_suspended(OWNER));
@@ -160,7 +160,7 @@ async fn a_session_without_an_open_page_is_closed_and_another_can_be_opened() {
 async fn a_long_session_continues_in_a_new_log_segment() {
     let data = data_dir();
     let lab = lab(data.path()).await;
-    let (sessions, run_store) = sessions(&lab, Limits { segment: 400, ..Limits::default() });
+    let (sessions, archive) = sessions(&lab, Limits { segment: 400, ..Limits::default() });
     let live = sessions.open_with(OWNER, quiet()).await.unwrap();
     let _watching = live.watch();
     let (first, first_id) = (live.log(), live.id());
@@ -185,7 +185,7 @@ async fn a_long_session_continues_in_a_new_log_segment() {
     let bound = second.iter().filter(|event| matches!(event.kind, Kind::CatalogBound { .. }));
     assert_eq!(bound.count(), 3, "the new segment should name each replica's catalog");
     sessions.close_all().await;
-    assert_eq!(run_store.list(OWNER).await.unwrap().len(), 2);
+    assert_eq!(archive.list(OWNER).await.unwrap().len(), 2);
     lab.close().await;
 }
 

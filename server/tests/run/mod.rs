@@ -1,5 +1,5 @@
 //! Tests of runs on real stores: scenarios, the command `aegis run`, and live sessions. The tests force race conditions
-//! by stopping replicas at breakpoints and holding back network traffic.
+//! by stopping replicas at gates and holding back network traffic.
 
 use crate::common;
 

@@ -64,7 +64,7 @@ async fn an_attempt_can_be_stepped_to_its_end_after_a_change() {
         assert_held(&finished);
         let at_done = |kind: &Kind| matches!(kind, Kind::GateReached { gate: Gate::Done, .. });
         assert_eq!(count(&finished.events, at_done), 2, "{change}");
-        // The first attempt waits at the breakpoint `done`. When the next slot fires, that attempt must resume before
+        // The first attempt waits at the gate `done`. When the next slot fires, that attempt must resume before
         // the second one finishes.
         let passed = times(&finished, |kind| matches!(kind, Kind::GatePassed { gate: Gate::Done, .. }));
         let ended = times(&finished, |kind| matches!(kind, Kind::Finished { .. }));

@@ -13,7 +13,7 @@ use locks::setup::Setup;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use scenario::Scenario;
-use server::control::archive::RunStore;
+use server::control::archive::RunArchive;
 use server::live::{Limits, Sessions};
 
 use super::common::{data_dir, lab, processes_of, until};
@@ -31,7 +31,7 @@ fn pid_of(log: &Log, store: Endpoint) -> Pid {
 async fn a_live_session_reports_the_crash_and_works_again_after_a_restart_of_the_store() {
     let data = data_dir();
     let lab = lab(data.path()).await;
-    let sessions = Sessions::new(lab.clone(), RunStore::new(lab.clone()), Limits::default());
+    let sessions = Sessions::new(lab.clone(), RunArchive::new(lab.clone()), Limits::default());
     // The store timeout also limits each round trip of a reconnect, so it must be long enough for a busy machine.
     let setup = Setup { cron: false, store_timeout_ms: 5_000, ..Setup::live() };
     let live = sessions.open_with("learner-1", setup).await.unwrap();

@@ -3,9 +3,9 @@
 use leptos::prelude::*;
 
 use super::with_code;
-use crate::ui::icons::Icon;
 use crate::homework::data::{ResultKind, belongs_to};
 use crate::homework::session::Session;
+use crate::ui::icons::Icon;
 
 #[derive(Clone, Copy, PartialEq)]
 enum Status {

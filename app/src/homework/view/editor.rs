@@ -7,9 +7,9 @@ use leptos::prelude::*;
 use wasm_bindgen::prelude::wasm_bindgen;
 use web_sys::HtmlTextAreaElement;
 
-use crate::ui::highlight;
 use crate::homework::indent::{self, Key};
 use crate::homework::session::Session;
+use crate::ui::highlight;
 use crate::ui::html::escaped;
 use crate::ui::words;
 

@@ -4,8 +4,8 @@ use leptos::prelude::*;
 
 use super::data::{AttemptLine, ExerciseData, ExerciseLink, Solution};
 use super::session::Session;
-use crate::ui::icons::Icon;
 use crate::ui::highlight;
+use crate::ui::icons::Icon;
 use crate::ui::root::Root;
 
 mod checks;

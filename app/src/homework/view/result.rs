@@ -3,10 +3,10 @@
 use leptos::prelude::*;
 
 use super::{StepTable, code_block, with_code};
-use crate::ui::icons::Icon;
 use crate::homework::data::{Counterexample, Evidence, Grading, Report, ResultKind};
 use crate::homework::session::Session;
 use crate::ui::agreement::{Agreement, AgreementSign};
+use crate::ui::icons::Icon;
 
 /// The CSS class, icon and name of a result's label.
 fn label(kind: ResultKind) -> (&'static str, &'static str, &'static str) {

@@ -3,8 +3,8 @@
 use leptos::prelude::*;
 
 use crate::lesson::scenes::data::StepProgress;
-use crate::ui::import;
 use crate::lesson::scenes::view::step_bar::badge;
+use crate::ui::import;
 
 const INTRO: &str = "A job called settle-invoices paid suppliers twice, and you are on call. Step by step you reproduce \
     the problem, add a lock, break it, repair it, and decide what you would run in production. In each step you predict \

@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 
 use course::homework::EXERCISES;
-use course::lesson::{Check, STEPS, Step};
+use course::lesson::{Check, LessonStep, STEPS};
 use leptos::prelude::*;
 
 use super::content::Lesson;
 use super::state::{LessonProgress, ProofAt};
-use crate::ui::icons::Icon;
 use crate::homework::{HomeworkProgress, Passed, passed_summary_line};
+use crate::ui::icons::Icon;
 use crate::ui::words;
 
 #[derive(Clone, Debug, Default)]
@@ -54,7 +54,7 @@ fn section(title: String, items: impl Iterator<Item = AnyView>) -> Option<AnyVie
     (!items.is_empty()).then(|| view! { <section><h2>{title}</h2> <ul>{items}</ul></section> }.into_any())
 }
 
-fn tasks_of(step: &Step, data: &CertificateData) -> Option<AnyView> {
+fn tasks_of(step: &LessonStep, data: &CertificateData) -> Option<AnyView> {
     let done = step.tasks.iter().filter(|task| data.progress.is_done(step.number, task));
     let items = done.filter_map(|task| {
         let text = Lesson::step(step.number)?.task(task.id)?;

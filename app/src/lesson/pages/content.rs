@@ -7,9 +7,9 @@ use std::sync::LazyLock;
 
 use course::lesson::{GLOSSARY, STEPS};
 
-use crate::ui::markup::Claim;
 use super::read;
 use crate::lesson::scenes::data::{Activity, Question, SceneData, ScenePage};
+use crate::ui::markup::Claim;
 
 /// The texts of all steps, and the glossary.
 #[derive(Debug)]

@@ -2,11 +2,11 @@
 //! (`>`). An embed begins with `:::kind words` and ends with `:::`. Each parser below documents the syntax of its
 //! embed. Unknown embeds, terms and lines are errors.
 
-use course::lesson::{Check, Step};
+use course::lesson::{Check, LessonStep};
 
 use super::content::{TaskText, Term, Text};
-use crate::ui::markup::{Markup, inline};
 use crate::lesson::scenes::data::{Activity, Choice, Question, RunData, SceneData};
+use crate::ui::markup::{Markup, inline};
 
 struct Reader<'a> {
     markup: Markup<'a>,
@@ -31,7 +31,7 @@ pub(super) fn glossary(text: &str) -> (Vec<Term>, Vec<String>) {
 }
 
 /// Parses a step's Markdown. Returns the parsed text and any errors.
-pub(super) fn step(step: &Step, text: &str, terms: &[String]) -> (Text, Vec<String>) {
+pub(super) fn step(step: &LessonStep, text: &str, terms: &[String]) -> (Text, Vec<String>) {
     let mut reader = Reader::new(terms);
     let (title, rest) = text.split_once('\n').unwrap_or((text, ""));
     let title = title.strip_prefix("# ").unwrap_or_else(|| {
@@ -59,7 +59,7 @@ pub(super) fn step(step: &Step, text: &str, terms: &[String]) -> (Text, Vec<Stri
 /// Returns the names of all strategies and of their deliberately broken variants.
 fn strategy_names() -> Vec<String> {
     let names = locks::strategy::ALL.iter().flat_map(|info| {
-        let variants = info.mutants.iter().map(|mutant| format!("{}/{}", info.name, mutant.name));
+        let variants = info.variants.iter().map(|variant| format!("{}/{}", info.name, variant.name));
         std::iter::once(info.name.to_owned()).chain(variants)
     });
     names.collect()
@@ -86,7 +86,7 @@ impl<'a> Reader<'a> {
         inline(&self.html(text))
     }
 
-    fn parts(&mut self, step: &Step, lines: &[&str]) {
+    fn parts(&mut self, step: &LessonStep, lines: &[&str]) {
         let mut prose: Vec<&str> = Vec::new();
         let mut lines = lines.iter();
         while let Some(line) = lines.next() {
@@ -102,7 +102,7 @@ impl<'a> Reader<'a> {
         self.prose(&prose.join("\n"));
     }
 
-    fn embed(&mut self, step: &Step, kind: &str, words: &str, body: &[&str]) {
+    fn embed(&mut self, step: &LessonStep, kind: &str, words: &str, body: &[&str]) {
         match kind {
             "scene" => self.scene(step, words, body),
             "activity" => self.activity(step, words, body),
@@ -129,7 +129,7 @@ impl<'a> Reader<'a> {
         if page.scenes.is_empty() { page.intro += &html } else { page.explanation += &html }
     }
 
-    fn scene(&mut self, step: &Step, words: &str, body: &[&str]) {
+    fn scene(&mut self, step: &LessonStep, words: &str, body: &[&str]) {
         let row = self.row(words, body);
         let Some(rules) = step.scene(&row.id).filter(|_| !row.runs.is_empty()) else {
             let id = row.id;
@@ -142,7 +142,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Parses an `:::activity` embed: a matrix, editor or quiz task. The embed's id is the task's letter.
-    fn activity(&mut self, step: &Step, words: &str, body: &[&str]) {
+    fn activity(&mut self, step: &LessonStep, words: &str, body: &[&str]) {
         let row = self.row(words, body);
         let activity = match step.task(&row.id).map(|task| task.check) {
             Some(Check::Matrix(_)) => Activity::Matrix,

@@ -154,7 +154,7 @@ pub struct OpenRun {
 pub enum RunStatus {
     /// The scenario is still running, so more frames will follow.
     Playing,
-    /// The replicas are at breakpoints, and wait for the learner to resume one of them.
+    /// The replicas are at gates, and wait for the learner to resume one of them.
     Waiting { turns: Vec<Turn>, can_undo: bool },
     /// Playback stops for a question. The server withholds the remaining frames until the learner answers correctly.
     Stopped,

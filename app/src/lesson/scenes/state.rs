@@ -5,8 +5,8 @@ use film::Frame;
 use leptos::prelude::*;
 
 use super::data::{LearnerState, RunData, RunStatus, SceneData, ScenePage};
-use crate::ui::client::http::{self, Body, Fields};
 use crate::run::components::view_state::Notice;
+use crate::ui::client::http::{self, Body, Fields};
 
 /// The current phase of a scene, which determines what the learner does next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -15,7 +15,7 @@ pub(crate) enum Phase {
     Predict,
     /// The run is playing back frame by frame.
     Watch,
-    /// The learner advances the replicas by hand, one breakpoint at a time.
+    /// The learner advances the replicas by hand, one gate at a time.
     Step,
     /// Playback is paused just before the outcome, until the learner answers a question about the run.
     Stop,

@@ -5,11 +5,11 @@ use leptos::ev::KeyboardEvent;
 use leptos::prelude::*;
 use locks::matrix::Coverage;
 
-use crate::ui::icons::Icon;
 use crate::matrix::cell::{NOT_APPLICABLE, coverage_text};
 use crate::matrix::state::MatrixState;
-use crate::matrix::{Cell, CellName, CellState, Measured, PendingRun, focus};
+use crate::matrix::{CellName, CellState, Measured, PendingRun, ShownCell, focus};
 use crate::ui::agreement::{Agreement, AgreementSign};
+use crate::ui::icons::Icon;
 
 #[component]
 pub(super) fn TableCell(state: MatrixState, row: usize, column: usize) -> impl IntoView {
@@ -62,7 +62,7 @@ fn handle_key(state: MatrixState, position: (usize, usize), event: &KeyboardEven
     }
 }
 
-fn css_class(cell: &Cell) -> &'static str {
+fn css_class(cell: &ShownCell) -> &'static str {
     match cell.state() {
         CellState::NotApplicable => "na",
         CellState::Unpredicted | CellState::Predicted(_) | CellState::Pending(_) => "un",
@@ -78,7 +78,7 @@ fn css_class(cell: &Cell) -> &'static str {
 
 /// Renders the content of a matrix cell. `label` names the cell for screen readers. The main button or link always gets
 /// the HTML id `name.id()`, so that keyboard navigation can find it.
-fn content(state: MatrixState, cell: &Cell, name: &CellName, label: &str) -> AnyView {
+fn content(state: MatrixState, cell: &ShownCell, name: &CellName, label: &str) -> AnyView {
     match cell.state() {
         CellState::NotApplicable => view! { <span title=NOT_APPLICABLE>"n/a"</span> }.into_any(),
         CellState::Unpredicted => view! {
@@ -132,7 +132,7 @@ fn change_or_run(name: &CellName, label: &str, covered: bool) -> AnyView {
 }
 
 /// Renders the cell's result as a link that opens the details panel.
-fn result_link(state: MatrixState, cell: &Cell, result: &Measured, name: &CellName, label: &str) -> AnyView {
+fn result_link(state: MatrixState, cell: &ShownCell, result: &Measured, name: &CellName, label: &str) -> AnyView {
     let coverage = result.coverage;
     let (label, icon, note) = if result.outdated {
         (format!("{label}: {coverage}, older script"), "help", Some("older script".to_owned()))
@@ -161,7 +161,7 @@ fn result_link(state: MatrixState, cell: &Cell, result: &Measured, name: &CellNa
     .into_any()
 }
 
-fn prediction_sign(cell: &Cell) -> AnyView {
+fn prediction_sign(cell: &ShownCell) -> AnyView {
     let Some(prediction) = cell.prediction else {
         return view! { <span class="pg" aria-hidden="true">"·"</span> }.into_any();
     };

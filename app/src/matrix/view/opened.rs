@@ -5,14 +5,14 @@ use leptos::prelude::*;
 use locks::matrix::{Coverage, Figures, Limit};
 
 use super::cell::{PredictButtons, coverage_icon, prediction_icon, prediction_text};
-use crate::ui::icons::Icon;
 use crate::matrix::cell::coverage_text;
 use crate::matrix::state::MatrixState;
-use crate::matrix::{Cell, CellState, Expected, Measured, OpenedCell, PendingRun};
-use crate::ui::agreement::{Agreement, AgreementSign};
+use crate::matrix::{CellState, Expected, Measured, OpenedCell, PendingRun, ShownCell};
 use crate::run::page::short_id;
 use crate::run::picture::Timeline;
 use crate::run::picture::view::{LaneNames, SvgPicture};
+use crate::ui::agreement::{Agreement, AgreementSign};
+use crate::ui::icons::Icon;
 use crate::ui::words;
 
 #[component]
@@ -44,7 +44,7 @@ fn heading(state: MatrixState, opened: &OpenedCell) -> AnyView {
     .into_any()
 }
 
-fn predicted_fact(cell: &Cell) -> AnyView {
+fn predicted_fact(cell: &ShownCell) -> AnyView {
     let value = cell.prediction.map(|prediction| {
         fact_value(prediction_icon(prediction.covered), prediction_text(prediction.covered).to_owned(), "")
     });
@@ -55,7 +55,7 @@ fn predicted_fact(cell: &Cell) -> AnyView {
     view! { <Fact source="you said" agreement=None value note /> }.into_any()
 }
 
-fn measured_fact(cell: &Cell) -> AnyView {
+fn measured_fact(cell: &ShownCell) -> AnyView {
     let note = match cell.state() {
         CellState::Measured(result) => {
             result.run.as_ref().map_or_else(String::new, |id| format!("run {}", short_id(id)))

@@ -6,11 +6,11 @@ use leptos::prelude::*;
 use super::cell::coverage_icon;
 use super::choice_link;
 use super::menu::LinkMenu;
-use crate::ui::icons::Icon;
 use crate::matrix::state::MatrixState;
-use crate::matrix::{Cell, Measured, RaceLine, RacePictures, RaceVerdict};
+use crate::matrix::{Measured, RaceLine, RacePictures, RaceVerdict, ShownCell};
 use crate::run::picture::Picture;
 use crate::run::picture::view::SvgPicture;
+use crate::ui::icons::Icon;
 
 const RACE_BUTTON_ID: &str = "race-button";
 
@@ -70,10 +70,10 @@ fn ScriptMenu(state: MatrixState, script: Memo<String>) -> impl IntoView {
 
 #[component]
 fn RaceButton(state: MatrixState, script: Memo<String>) -> impl IntoView {
-    let count = |matches: fn(&Cell) -> bool| {
+    let count = |matches: fn(&ShownCell) -> bool| {
         state.select(move |page| page.race.lines.iter().filter(|line| matches(&line.cell)).count())
     };
-    let (all, remaining) = (count(|cell| cell.applies), count(Cell::needs_run));
+    let (all, remaining) = (count(|cell| cell.applies), count(ShownCell::needs_run));
     let unfinished = count(|cell| cell.pending_run.is_some());
     let content = move || {
         let (all, unfinished) = (all.get(), unfinished.get());

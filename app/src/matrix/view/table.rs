@@ -4,11 +4,11 @@ use leptos::prelude::*;
 use locks::guard::guard_name;
 
 use super::cell::TableCell;
-use crate::ui::icons::Icon;
 use crate::matrix::Row;
 use crate::matrix::cell::ColumnTotals;
 use crate::matrix::state::MatrixState;
 use crate::ui::agreement::{Agreement, AgreementSign};
+use crate::ui::icons::Icon;
 
 #[component]
 pub(super) fn MatrixTable(state: MatrixState) -> impl IntoView {

@@ -3,9 +3,9 @@
 use leptos::prelude::*;
 
 use super::figures::Figures;
-use crate::ui::icons::Icon;
 use super::view_state::view_state;
 use crate::run::stage::view::caption::{self, StrategyNote};
+use crate::ui::icons::Icon;
 
 #[component]
 pub(crate) fn CaptionBar() -> impl IntoView {

@@ -1,9 +1,8 @@
 //! The replica cards, and the network map below them. Each card has a header, the task's state machine, and three rows:
-//! what the replica believes, what the lock store says, and which of the replica's writes the receiver accepted.
+//! what the replica believes, what the lock store says, and which of the replica's writes the sink accepted.
 
 use leptos::prelude::*;
 
-use crate::ui::icons::Icon;
 use super::map::{self, Map};
 use super::task_machine::TaskMachine;
 use super::view_state::view_state;
@@ -12,6 +11,7 @@ use crate::run::stage::menu::Target;
 use crate::run::stage::replica::Process;
 use crate::run::stage::view::card;
 use crate::ui::hue;
+use crate::ui::icons::Icon;
 
 #[component]
 pub(crate) fn Cards() -> impl IntoView {

@@ -8,8 +8,8 @@ use std::rc::Rc;
 use leptos::prelude::*;
 use wasm_bindgen::prelude::*;
 
-use super::view_state::{Playhead, Stream, ViewState};
 use super::stream::Listener;
+use super::view_state::{Playhead, Stream, ViewState};
 use crate::ui::client::{performance_ms, prefers_reduced_motion};
 
 /// Minimum time between two updates of the displayed texts and numbers.

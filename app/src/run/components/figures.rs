@@ -3,9 +3,9 @@
 
 use leptos::prelude::*;
 
-use crate::ui::icons::Icon;
 use super::view_state::view_state;
 use crate::run::stage::view::figures::{self, Figure};
+use crate::ui::icons::Icon;
 
 /// Renders the run's metrics as of the playhead. A line of text above them names the period that they cover.
 #[component]

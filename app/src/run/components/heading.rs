@@ -5,11 +5,11 @@ use leptos::prelude::*;
 
 use super::figures::Tally;
 use super::view_state::view_state;
-use crate::run::data::Heading;
-use crate::run::test_case::StepLine;
 use crate::homework::view::StepTable;
+use crate::run::data::Heading;
 use crate::run::stage::setup_period;
 use crate::run::stage::view::figures::whole_figures;
+use crate::run::test_case::StepLine;
 
 #[component]
 pub(super) fn RunHeading(heading: Heading) -> impl IntoView {

@@ -3,11 +3,11 @@
 use leptos::prelude::*;
 use locks::machine::LockState;
 
-use crate::ui::badge::Badge;
 use super::guards::Guards;
 use super::view_state::view_state;
-use crate::ui::hue;
 use crate::run::stage::view::lock_card::{LockCard, Transition, lock_card};
+use crate::ui::badge::Badge;
+use crate::ui::hue;
 
 /// Circumference of the ring that shows the time to live.
 const CIRCUMFERENCE: f64 = 226.2;

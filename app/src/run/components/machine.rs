@@ -4,9 +4,9 @@
 use leptos::prelude::*;
 use locks::strategy::{self, Info};
 
-use crate::ui::badge::Badge;
 use super::event_link::EventLink;
 use crate::run::machine::{Arrow, Drawing, Orientation, Positions, Row, StateBox};
+use crate::ui::badge::Badge;
 use crate::ui::hue;
 
 /// The width available for replica badges inside a state's box, in pixels. Badges overlap if they do not fit.

@@ -8,11 +8,11 @@ use leptos::prelude::*;
 use wasm_bindgen::JsCast;
 use web_sys::HtmlElement;
 
-use crate::ui::badge::Badge;
-use crate::ui::icons::Icon;
 use super::map::focus;
 use super::view_state::{ViewState, view_state};
 use crate::run::stage::menu::{Entry, EntryKind, Target, entries};
+use crate::ui::badge::Badge;
+use crate::ui::icons::Icon;
 use crate::ui::words;
 
 /// Width of the popover, including its distance from the window's edge.

@@ -21,11 +21,10 @@ pub(crate) mod notice;
 pub(crate) mod run_bar;
 pub(crate) mod run_view;
 pub(crate) mod steps;
+pub mod stream;
 mod task_machine;
 pub(crate) mod timeline;
 mod tools;
 pub(crate) mod transport;
 pub(crate) mod view_state;
 mod witnesses;
-pub mod stream;
-

@@ -5,8 +5,8 @@ use leptos::prelude::*;
 use leptos::task::spawn_local;
 
 use super::view_state::ViewState;
-use crate::ui::client::http::{self, Body};
 use crate::run::steps::MoveHistory;
+use crate::ui::client::http::{self, Body};
 
 #[derive(Clone, Copy)]
 pub(crate) struct Moves {

@@ -5,8 +5,8 @@ use leptos::prelude::*;
 use locks::event::EndReason;
 use serde_json::json;
 
-use crate::ui::icons::Icon;
 use super::view_state::{Notice, Stream, ViewState, view_state};
+use crate::ui::icons::Icon;
 use crate::ui::words;
 
 #[component]

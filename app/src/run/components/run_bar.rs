@@ -6,10 +6,10 @@ use locks::setup::{Handler, Setup};
 use locks::strategy;
 use serde_json::{Value, json};
 
-use crate::ui::icons::Icon;
 use super::keys::fire;
 use super::view_state::{Notice, ViewState, view_state};
 use crate::run::stage::Stage;
+use crate::ui::icons::Icon;
 use crate::ui::words;
 
 #[component]
@@ -211,9 +211,9 @@ fn strategies(setup: &Setup) -> Vec<Group> {
         .iter()
         .map(|info| {
             let mut values = vec![choice(info.name, info.text)];
-            values.extend(info.mutants.iter().map(|mutant| Choice {
-                broken: mutant.broken,
-                ..choice(format!("{}/{}", info.name, mutant.name), mutant.text)
+            values.extend(info.variants.iter().map(|variant| Choice {
+                broken: variant.broken,
+                ..choice(format!("{}/{}", info.name, variant.name), variant.text)
             }));
             (info.name, values)
         })

@@ -17,8 +17,8 @@ use super::steps::Steps;
 use super::timeline::TimelinePanel;
 use super::tools::ToolBar;
 use super::view_state::ViewState;
-use crate::ui::client;
 use crate::run::data::RunPage;
+use crate::ui::client;
 
 /// The id of the element that the browser hydrates.
 const ROOT: &str = "stage";

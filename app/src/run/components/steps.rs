@@ -4,11 +4,11 @@
 use leptos::prelude::*;
 use serde_json::json;
 
-use crate::ui::badge::Badge;
 use super::keys::is_shortcut;
 use super::moves::Moves;
 use super::view_state::{ViewState, view_state};
 use crate::run::steps::{MoveHistory, NextStep, next_steps};
+use crate::ui::badge::Badge;
 
 /// What a button of the panel does.
 enum Command {
@@ -17,7 +17,7 @@ enum Command {
     ElapseLease,
 }
 
-/// The step-by-step panel. It is shown only in runs whose replicas stop at breakpoints.
+/// The step-by-step panel. It is shown only in runs whose replicas stop at gates.
 #[component]
 pub(crate) fn Steps() -> impl IntoView {
     let state = view_state();
@@ -158,7 +158,7 @@ fn ElapseLine(#[prop(into)] lease_ms: Signal<u64>, run: Callback<Command>) -> im
     .into_any()
 }
 
-/// Let a replica take one step, if it is stopped at a breakpoint.
+/// Let a replica take one step, if it is stopped at a gate.
 pub(crate) fn step(state: ViewState, name: &str) {
     let is_waiting = untrack(|| {
         state.with_live(|stage| {

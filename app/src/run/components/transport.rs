@@ -2,8 +2,8 @@
 
 use leptos::prelude::*;
 
-use crate::ui::icons::Icon;
 use super::view_state::{Part, Playhead, Stream, ViewState, view_state_of};
+use crate::ui::icons::Icon;
 use crate::ui::words;
 
 #[component]

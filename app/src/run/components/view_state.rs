@@ -9,14 +9,14 @@ use serde_json::Value;
 pub(crate) use super::draw_schedule::Part;
 use super::draw_schedule::{DrawSchedule, PartClock};
 use super::menu::OpenMenu;
-pub(crate) use crate::ui::client::http::Notice;
-use crate::ui::client::http::{Body, send};
 pub(crate) use super::stream::Stream;
 use crate::run::data::RunPage;
 use crate::run::stage::Stage;
 use crate::run::stage::history::History;
 use crate::run::stage::view::confirmation;
 use crate::run::stage::view::timeline::ShownSchedules;
+pub(crate) use crate::ui::client::http::Notice;
+use crate::ui::client::http::{Body, send};
 
 mod playhead;
 #[cfg(test)]

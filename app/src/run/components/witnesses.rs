@@ -1,5 +1,5 @@
 //! The three rows of a replica's card: what the replica believes, what the lock store says, and which of the replica's
-//! writes the receiver accepted. An `=` or `≠` sign (`RowAgreement`) between two rows shows whether they agree.
+//! writes the sink accepted. An `=` or `≠` sign (`RowAgreement`) between two rows shows whether they agree.
 
 use leptos::prelude::*;
 

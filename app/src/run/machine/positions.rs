@@ -1,7 +1,7 @@
 //! Decides what the state machine diagram highlights: each replica's current state, and the selected replica's path.
 
 use locks::event::ProcessState;
-use locks::strategy::{self, Info, Mutant};
+use locks::strategy::{self, Info, Variant};
 
 use super::graph::END;
 use super::trace::{AttemptPath, TakenTransition, Trace};
@@ -110,7 +110,7 @@ impl Positions {
     }
 
     /// The variant of the strategy that the selected replica uses, if any.
-    pub fn variant(&self) -> Option<&'static Mutant> {
-        self.info()?.mutant(&self.trace.strategy(&self.selected).mutant?)
+    pub fn variant(&self) -> Option<&'static Variant> {
+        self.info()?.variant(&self.trace.strategy(&self.selected).variant?)
     }
 }

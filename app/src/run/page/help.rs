@@ -4,8 +4,8 @@ use leptos::prelude::*;
 use locks::guard::Guard;
 use locks::setup::Handler;
 
-use crate::ui::icons::Icon;
 use crate::run::stage::view::figures;
+use crate::ui::icons::Icon;
 use crate::ui::words;
 
 const KEYS: [(&str, &str); 20] = [

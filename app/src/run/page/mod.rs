@@ -6,9 +6,9 @@ pub mod compare;
 pub mod help;
 #[cfg(feature = "ssr")]
 pub mod moves;
+pub mod queue;
 pub mod runs;
 pub mod start;
-pub mod queue;
 
 /// The first characters of a run's id, which are enough for a reader to tell runs apart.
 pub(crate) fn short_id(id: &str) -> String {

@@ -3,9 +3,9 @@
 use leptos::html::Form;
 use leptos::prelude::*;
 
+use crate::run::data::QueuePage;
 use crate::ui::client::http::{self, Body};
 use crate::ui::client::sleep;
-use crate::run::data::QueuePage;
 use crate::ui::root::Root;
 
 const POLL_MS: i32 = 1500;

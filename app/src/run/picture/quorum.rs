@@ -10,8 +10,8 @@ use locks::strategy::LockAt;
 use super::Shape;
 use crate::run::stage::Stage;
 use crate::run::stage::track::Span;
-use crate::ui::hue;
 use crate::run::stage::view::timeline::Scale;
+use crate::ui::hue;
 
 /// An interval during which a Redis node held one lock token.
 #[derive(Clone, Debug, PartialEq, Eq)]

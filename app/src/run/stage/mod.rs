@@ -200,7 +200,7 @@ impl Stage {
         self.strategy().is_none_or(|info| !info.uses.is_empty())
     }
 
-    /// Whether this is a step-by-step run, in which attempts stop at breakpoints.
+    /// Whether this is a step-by-step run, in which attempts stop at gates.
     pub fn is_gated(&self) -> bool {
         self.setup.gated != Gated::No
     }

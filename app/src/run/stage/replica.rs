@@ -95,7 +95,7 @@ pub struct AttemptView {
     /// The attempt's place in a waiting queue: the revision of its etcd key, or the name of its ZooKeeper node.
     place: Option<Param>,
     pub gate: Option<Gate>,
-    /// The command or effect that the attempt will send when it continues from its breakpoint.
+    /// The command or effect that the attempt will send when it continues from its gate.
     pub next_command: String,
     pub token: Option<Token>,
     /// The reason for the outcome, or before that for leaving the critical section, in a few words.

@@ -1,6 +1,6 @@
 //! The state behind the network map: network faults, store processes and in-flight messages.
 //!
-//! All of it comes from logged events, so a reply appears only once the proxy has forwarded it.
+//! All of it comes from logged events, so a reply appears only once the link has forwarded it.
 //! [`super::view::topology`] computes each message's position on the map from its timestamps.
 
 use borsh::{BorshDeserialize, BorshSerialize};
@@ -26,11 +26,11 @@ pub struct Link {
     pub cut_us: Option<u64>,
     /// The injected network delay: the fixed part and the maximum jitter, in milliseconds.
     pub delay_ms: Option<(u64, u64)>,
-    /// When the proxy started holding back requests.
+    /// When the link started holding back requests.
     pub requests_us: Option<u64>,
-    /// When the proxy started holding back replies.
+    /// When the link started holding back replies.
     pub replies_us: Option<u64>,
-    /// When the connections through the proxy were reset. Cleared once the proxy forwards another message.
+    /// When the connections through the link were reset. Cleared once the link forwards another message.
     pub reset_us: Option<u64>,
 }
 
@@ -40,7 +40,7 @@ impl Link {
         Link { replica, endpoint, cut_us: None, delay_ms: None, requests_us: None, replies_us: None, reset_us: None }
     }
 
-    /// Whether the proxy currently holds back messages that travel in `direction`.
+    /// Whether the link currently holds back messages that travel in `direction`.
     pub fn holds_back(&self, direction: Direction) -> bool {
         let held = match direction {
             Direction::Request => self.requests_us,
@@ -102,9 +102,9 @@ pub struct Packet {
     pub sent_us: u64,
     /// The injected network delay at the time the message was sent, in milliseconds.
     pub delay_ms: u64,
-    /// When the proxy forwarded the request.
+    /// When the link forwarded the request.
     pub passed_us: Option<u64>,
-    /// When the proxy forwarded the reply.
+    /// When the link forwarded the reply.
     pub replied_us: Option<u64>,
     /// When the sender got the answer or timed out.
     pub answered_us: Option<u64>,
@@ -376,7 +376,7 @@ impl Topology {
                 Direction::Request => &mut packet.passed_us,
                 Direction::Reply => &mut packet.replied_us,
             };
-            // The proxy may forward a message in several chunks. Keep the time of the first one.
+            // The link may forward a message in several chunks. Keep the time of the first one.
             stamp.get_or_insert(event.at_us);
         }
     }

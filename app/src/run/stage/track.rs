@@ -64,7 +64,7 @@ pub struct Wait {
     pub busy: Vec<u64>,
 }
 
-/// A job's side effect that has reached its receiver, which accepted or rejected it.
+/// A job's side effect that has reached its sink, which accepted or rejected it.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Effect {
     pub seq: u64,
@@ -77,7 +77,7 @@ pub struct Effect {
     pub nth: u32,
     /// When the effect was sent, in microseconds, if known.
     pub sent_us: Option<u64>,
-    /// When the receiver accepted or rejected the effect, in microseconds.
+    /// When the sink accepted or rejected the effect, in microseconds.
     pub at_us: u64,
 }
 
@@ -89,7 +89,7 @@ pub struct InFlightEffect {
     pub epoch: Option<u64>,
     /// When the effect was sent, in microseconds.
     pub sent_us: u64,
-    /// Whether the receiver has already accepted or rejected the effect, although the sender has no reply yet.
+    /// Whether the sink has already accepted or rejected the effect, although the sender has no reply yet.
     pub settled: bool,
 }
 

@@ -51,9 +51,9 @@ pub struct WireRow {
     pub params: Vec<Param>,
     /// The reply and its latency in microseconds. `None` while the reply is pending.
     pub answer: Option<(WireReply, u64)>,
-    /// The total delay that the proxy added to the request and its reply, in microseconds.
+    /// The total delay that the link added to the request and its reply, in microseconds.
     pub kept_us: u64,
-    /// When the proxy forwarded the request, in microseconds.
+    /// When the link forwarded the request, in microseconds.
     pub passed_us: Option<u64>,
     /// The state of the strategy's state machine when the message was sent.
     pub machine: String,
@@ -179,7 +179,7 @@ impl Wire {
         self.answer(|row| row.route == route, WireReply::Store(reply), event.at_us.saturating_sub(sent_us));
     }
 
-    /// Record a proxy's delay and forwarding time in the row of the matching request.
+    /// Record a link's delay and forwarding time in the row of the matching request.
     pub(super) fn push_link_event(&mut self, event: &Event) {
         let Kind::LinkPassed { command, attempt: Some(attempt), name: Some(_), direction, kept_us, .. } = &event.kind
         else {

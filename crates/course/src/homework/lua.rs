@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::Exercise;
 use super::reason::{BrokenRule, Reason, Violation};
-use super::schedule::{ExerciseSettings, Schedule, Step, escape};
+use super::schedule::{CaseStep, ExerciseSettings, Schedule, escape};
 
 /// An exercise in which the learner submits Redis scripts. When a test calls a script, its first parameter becomes
 /// `KEYS[1]`, and the others become `ARGV`.
@@ -23,12 +23,12 @@ pub struct LuaExercise {
 
 /// Builds a test step in which the grader itself takes a lock with `SET NX`. Without `lease_ms`, the lock never
 /// expires.
-pub(super) fn acquire(key: &str, token: &[u8], lease_ms: Option<u64>) -> Step {
+pub(super) fn acquire(key: &str, token: &[u8], lease_ms: Option<u64>) -> CaseStep {
     let mut parts = vec![b"SET".to_vec(), key.as_bytes().to_vec(), token.to_vec(), b"NX".to_vec()];
     if let Some(ms) = lease_ms {
         parts.extend([b"PX".to_vec(), ms.to_string().into_bytes()]);
     }
-    Step::Redis(parts)
+    CaseStep::Redis(parts)
 }
 
 /// Maps each Redis key to its value and expiry. The expiry is in Unix milliseconds, or `None` if the key never expires.
@@ -52,7 +52,7 @@ pub struct Observation {
 /// Decides whether each step of a test schedule followed the exercise's rules.
 pub trait LuaJudge: Send {
     /// Checks one step against the exercise's rules. Called after each step, in order.
-    fn check(&mut self, step: &Step, seen: &Observation) -> Result<(), Violation>;
+    fn check(&mut self, step: &CaseStep, seen: &Observation) -> Result<(), Violation>;
 }
 
 /// Formats a script's reply for a message to the learner.

@@ -10,7 +10,7 @@ use locks::action::{Action, Wait};
 use locks::ids::Endpoint;
 use serde_json::{Value, json};
 
-/// How long [`Step::Settle`] waits for a statement to complete or block, in milliseconds.
+/// How long [`CaseStep::Settle`] waits for a statement to complete or block, in milliseconds.
 const LIMIT_MS: u64 = 5000;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -19,11 +19,11 @@ pub struct Schedule {
     pub name: String,
     /// One line that tells the learner what happens in this test case.
     pub title: String,
-    pub steps: Vec<Step>,
+    pub steps: Vec<CaseStep>,
 }
 
 impl Schedule {
-    pub fn new(name: impl Into<String>, title: impl Into<String>, steps: Vec<Step>) -> Schedule {
+    pub fn new(name: impl Into<String>, title: impl Into<String>, steps: Vec<CaseStep>) -> Schedule {
         Schedule { name: name.into(), title: title.into(), steps }
     }
 
@@ -75,7 +75,7 @@ pub enum Arg {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Step {
+pub enum CaseStep {
     /// Begins a transaction.
     Begin(Session),
     Commit(Session),
@@ -84,8 +84,8 @@ pub enum Step {
     Set(Session, &'static str, String),
     /// Runs the learner's statement or script, and waits for the reply.
     Submit(Replica, Vec<Arg>),
-    /// Sends the learner's statement or script without waiting for the reply. If a breakpoint is named, the statement
-    /// blocks there until [`Step::Pass`].
+    /// Sends the learner's statement or script without waiting for the reply. If a gate is named, the statement
+    /// blocks there until [`CaseStep::Pass`].
     Send(Replica, Vec<Arg>, Option<&'static str>),
     /// Sends the grader's own SQL in the replica's [`grader`] session, without waiting for the reply.
     SendOwn(Replica, String),
@@ -93,7 +93,7 @@ pub enum Step {
     Settle(Session),
     /// Waits for the reply to the session's pending statement.
     Answer(Session),
-    /// Resumes a replica's statement that is waiting at a breakpoint.
+    /// Resumes a replica's statement that is waiting at a gate.
     Pass(Replica),
     /// Waits this many milliseconds.
     Wait(u64),
@@ -129,7 +129,7 @@ impl Arg {
     }
 }
 
-impl Step {
+impl CaseStep {
     /// Converts the step into an action, for the event log and for scenario files.
     pub fn action(&self) -> Action {
         let session = |session: &Session, what: &[(&str, Value)]| {
@@ -142,23 +142,23 @@ impl Step {
         };
         let with = |args: &[Arg]| json!(args.iter().map(Arg::json).collect::<Vec<_>>());
         match self {
-            Step::Begin(by) => session(by, &[("do", json!("begin"))]),
-            Step::Commit(by) => session(by, &[("do", json!("commit"))]),
-            Step::Rollback(by) => session(by, &[("do", json!("rollback"))]),
-            Step::Set(by, name, value) => session(by, &[("set", json!({ *name: value }))]),
-            Step::Submit(by, args) => session(&learner(by), &[("do", json!("submit")), ("with", with(args))]),
-            Step::Send(by, args, None) => session(&learner(by), &[("do", json!("send")), ("with", with(args))]),
-            Step::Send(by, args, Some(gate)) => {
+            CaseStep::Begin(by) => session(by, &[("do", json!("begin"))]),
+            CaseStep::Commit(by) => session(by, &[("do", json!("commit"))]),
+            CaseStep::Rollback(by) => session(by, &[("do", json!("rollback"))]),
+            CaseStep::Set(by, name, value) => session(by, &[("set", json!({ *name: value }))]),
+            CaseStep::Submit(by, args) => session(&learner(by), &[("do", json!("submit")), ("with", with(args))]),
+            CaseStep::Send(by, args, None) => session(&learner(by), &[("do", json!("send")), ("with", with(args))]),
+            CaseStep::Send(by, args, Some(gate)) => {
                 session(&learner(by), &[("do", json!("send")), ("with", with(args)), ("until", json!(gate))])
             }
-            Step::SendOwn(by, sql) => session(&grader(by), &[("do", json!("send")), ("sql", json!(sql))]),
-            Step::Settle(by) => Action::Wait(Wait::Blocked { replica: by.replica.to_owned(), limit_ms: LIMIT_MS }),
-            Step::Answer(by) => session(by, &[("do", json!("answer"))]),
-            Step::Pass(by) => session(&learner(by), &[("do", json!("pass"))]),
-            Step::Wait(ms) => Action::Wait(Wait::Ms(*ms)),
-            Step::Elapse(ms) => Action::Elapse { ms: ms.unsigned_abs() },
-            Step::Sql(sql) => Action::Sql(sql.clone()),
-            Step::Redis(parts) => Action::Redis { command: command_line(parts), node: Endpoint::Redis(1) },
+            CaseStep::SendOwn(by, sql) => session(&grader(by), &[("do", json!("send")), ("sql", json!(sql))]),
+            CaseStep::Settle(by) => Action::Wait(Wait::Blocked { replica: by.replica.to_owned(), limit_ms: LIMIT_MS }),
+            CaseStep::Answer(by) => session(by, &[("do", json!("answer"))]),
+            CaseStep::Pass(by) => session(&learner(by), &[("do", json!("pass"))]),
+            CaseStep::Wait(ms) => Action::Wait(Wait::Ms(*ms)),
+            CaseStep::Elapse(ms) => Action::Elapse { ms: ms.unsigned_abs() },
+            CaseStep::Sql(sql) => Action::Sql(sql.clone()),
+            CaseStep::Redis(parts) => Action::Redis { command: command_line(parts), node: Endpoint::Redis(1) },
         }
     }
 }

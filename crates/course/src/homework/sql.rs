@@ -4,7 +4,7 @@ use serde_json::{Map, Value};
 
 use super::Exercise;
 use super::reason::{BrokenRule, Reason, Violation, truncated};
-use super::schedule::{ExerciseSettings, Schedule, Step};
+use super::schedule::{CaseStep, ExerciseSettings, Schedule};
 
 /// An exercise in which the learner submits one SQL statement. The server checks the statement's results and row
 /// changes against a model of the tables.
@@ -35,23 +35,23 @@ pub struct Tables {
     pub keys: &'static [(&'static str, &'static str)],
 }
 
-/// The name of the breakpoint that pauses the learner's statement after it reads a row, and before it locks or writes
+/// The name of the gate that pauses the learner's statement after it reads a row, and before it locks or writes
 /// one.
 pub const LOOK: &str = "look";
 
-/// Enables the breakpoint [`LOOK`] on a table. The breakpoint is a row-level security policy. It can pause a statement
+/// Enables the gate [`LOOK`] on a table. The gate is a row-level security policy. It can pause a statement
 /// at each row that the statement reads.
-pub fn install_look_gate(table: &str) -> Step {
-    Step::Sql(format!("alter table {table} enable row level security"))
+pub fn install_look_gate(table: &str) -> CaseStep {
+    CaseStep::Sql(format!("alter table {table} enable row level security"))
 }
 
 /// Waits until the clock is just past a multiple of 100 ms, in the first half of a second. Statements that round
 /// timestamps to seconds or tenths of a second then behave the same in every run.
-pub fn align_to_tenth() -> Step {
+pub fn align_to_tenth() -> CaseStep {
     const SQL: &str = "select pg_sleep((case when at < 0.1 then 0.102 when at < 0.2 then 0.202 when at < 0.3 then \
                        0.302 else 1.102 end - at)::float8) from (select mod(extract(second from \
                        clock_timestamp())::numeric, 1) as at) as clock";
-    Step::Sql(SQL.to_owned())
+    CaseStep::Sql(SQL.to_owned())
 }
 
 /// A row as JSON.
@@ -87,7 +87,7 @@ pub struct Observation {
     pub answer: Option<QueryResult>,
     /// Changes that were committed during the step.
     pub changes: Vec<Change>,
-    /// Whether the pending statement is blocked on a Postgres lock. Only set by [`Step::Settle`].
+    /// Whether the pending statement is blocked on a Postgres lock. Only set by [`CaseStep::Settle`].
     pub is_blocked: bool,
     /// A snapshot of the exercise's main table. Only taken at the start, and after steps in which the grader itself may
     /// have changed the table.
@@ -97,7 +97,7 @@ pub struct Observation {
 /// Decides whether each step of a test schedule followed the exercise's rules.
 pub trait SqlJudge: Send {
     /// Checks one step against the exercise's rules. Called after each step, in order.
-    fn check(&mut self, step: &Step, seen: &Observation) -> Result<(), Violation>;
+    fn check(&mut self, step: &CaseStep, seen: &Observation) -> Result<(), Violation>;
 }
 
 /// The value of a column as text. Empty if the row has no such column.

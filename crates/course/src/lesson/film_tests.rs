@@ -2,10 +2,10 @@
 
 use film::RunResult;
 use film::turns::{since_reset, turns};
+use film::*;
 use locks::action::Action;
 use locks::event::Source;
 use locks::ids::Gate;
-use film::*;
 
 use crate::lesson::scene;
 use crate::lesson::test_log::*;

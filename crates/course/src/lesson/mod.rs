@@ -40,14 +40,14 @@ pub use scene::Scene;
 use serde::{Deserialize, Serialize};
 
 /// All lesson steps, in order.
-pub const STEPS: &[Step] =
+pub const STEPS: &[LessonStep] =
     &[step1::STEP, step2::STEP, step3::STEP, step4::STEP, step5::STEP, step6::STEP, step7::STEP, step8::STEP];
 
 /// The lesson's glossary, as Markdown.
 pub const GLOSSARY: &str = include_str!("glossary.md");
 
 #[derive(Debug)]
-pub struct Step {
+pub struct LessonStep {
     /// Steps are numbered from 1, without gaps. The page's address (`/lesson/{number}`) and stored progress contain the
     /// number.
     pub number: u8,
@@ -82,7 +82,7 @@ pub enum Check {
     /// Checks the event log of a run that the learner started from this lesson step.
     Log(fn(&Record) -> Evaluation),
     /// Checks the cells of the failure matrix that the learner predicted or measured.
-    Matrix(fn(&[Cell]) -> Evaluation),
+    Matrix(fn(&[MatrixAnswer]) -> Evaluation),
     /// Checks the runs of scenarios that the learner wrote.
     OwnRuns(fn(&[ScenarioRun]) -> Evaluation),
     /// Checks the number of correct answers in the step's quiz.
@@ -119,7 +119,7 @@ pub struct ScenarioRun {
 /// The learner's prediction and the measured result for one fault under one strategy. It comes from the failure matrix,
 /// or from replaying a recorded run under several strategies.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Cell {
+pub struct MatrixAnswer {
     /// Identifies what was run: the name of a fault in the failure matrix, or the recorded run that was replayed.
     pub script: String,
     pub strategy: String,
@@ -178,7 +178,7 @@ pub const NOT_CLOSED: &str = "not-closed";
 const DONE: &str = "done";
 const DONE_ONLY: &[&str] = &[DONE];
 
-pub fn step(number: u8) -> Option<&'static Step> {
+pub fn step(number: u8) -> Option<&'static LessonStep> {
     STEPS.iter().find(|step| step.number == number)
 }
 
@@ -187,7 +187,7 @@ pub fn stage(name: &str) -> Option<&'static str> {
     STEPS.iter().flat_map(|step| step.stages).find(|(stage, _)| *stage == name).map(|(_, file)| *file)
 }
 
-impl Step {
+impl LessonStep {
     /// Returns the first heading of the lesson step's Markdown.
     pub fn title(&self) -> &'static str {
         self.text.lines().next().and_then(|line| line.strip_prefix("# ")).unwrap_or_default()

@@ -131,7 +131,7 @@ impl Log {
         self.add(ms, Source::Sink(SinkName::Bank), kind)
     }
 
-    /// Logs a command's full round trip: the replica sends it, the proxy forwards request and reply, and the reply
+    /// Logs a command's full round trip: the replica sends it, the link forwards request and reply, and the reply
     /// arrives.
     pub(super) fn command(&mut self, ms: u64, attempt: &str, name: &str, reply: Reply) -> &mut Self {
         let (lock, command) = (SCHEDULE.to_owned(), CommandId(self.events.len() as u32));

@@ -1,6 +1,6 @@
 //! An arena is the isolated environment of one run: a Postgres, five Redis nodes and replica processes. If the lab uses
 //! shared stores, an arena has a database and a key prefix there instead. Closing or dropping an arena ends its
-//! processes and removes its folder. Proxies, fault scripts and event logs belong to the run, not to the arena.
+//! processes and removes its folder. Links, fault scripts and event logs belong to the run, not to the arena.
 //!
 //! | module | responsibility |
 //! |---|---|
@@ -109,7 +109,7 @@ impl Arena {
         &self.folder
     }
 
-    /// Returns the store's real address, to which its TCP proxy forwards. `None` for the bank, which is not a store.
+    /// Returns the store's real address, to which its link forwards. `None` for the bank, which is not a store.
     pub fn upstream(&self, endpoint: Endpoint) -> Option<Upstream> {
         match &*self.stores {
             Stores::Embedded(own) => own.upstream(endpoint),
@@ -151,7 +151,7 @@ impl Arena {
         }
     }
 
-    /// Connects directly to the arena's database, bypassing the fault-injecting proxies.
+    /// Connects directly to the arena's database, bypassing the fault-injecting links.
     pub async fn connect_postgres(&self) -> Result<PgConnection, LabError> {
         let options = self.postgres_options();
         match timeout(CONNECT_LIMIT, options.connect()).await {
@@ -160,7 +160,7 @@ impl Arena {
         }
     }
 
-    /// Returns a client that connects directly to a Redis node (1 to 5), bypassing the fault-injecting proxies.
+    /// Returns a client that connects directly to a Redis node (1 to 5), bypassing the fault-injecting links.
     pub fn redis_client(&self, node: u8) -> Result<redis::Client, LabError> {
         let unknown = || LabError::NotApplicable("there is no such Redis node");
         match &*self.stores {
@@ -181,7 +181,7 @@ impl Arena {
         let to = self.redis_client(node)?.get_connection_info().clone();
         let (user, password) = match &*self.stores {
             // The password equals the user name. It need not be secret: only the lab can reach these sockets, and its
-            // proxies already allow a login as Redis's default user.
+            // links already allow a login as Redis's default user.
             Stores::Embedded(_) => (reader::READER_ROLE, reader::READER_ROLE),
             Stores::Shared(shared) => shared.reader(),
         };
@@ -329,7 +329,7 @@ impl Drop for Arena {
         if *self.closed.get_mut() {
             return;
         }
-        // If there is no tokio runtime, the server is exiting. The process supervisor then kills the remaining
+        // If there is no tokio runtime, the server is exiting. The warden then kills the remaining
         // processes.
         if let Ok(runtime) = tokio::runtime::Handle::try_current() {
             runtime.spawn(end(self.replicas.clone(), self.stores.clone(), self.folder.clone()));

@@ -46,7 +46,7 @@ const PREFIX: &str = "aegis_arena_";
 pub struct SharedConfig {
     postgres: PgConnectOptions,
     redis: Vec<redis::ConnectionInfo>,
-    /// The stores' real addresses, to which the lab's TCP proxies forward.
+    /// The stores' real addresses, to which the lab's links forward.
     upstreams: BTreeMap<Endpoint, Upstream>,
     advice: Vec<String>,
     /// Why the lab cannot observe locks in Redis. `None` if it can.

@@ -56,7 +56,7 @@ impl Standby {
         self.standby.get().into_iter().chain(self.bank.get()).map(|running| &running.store)
     }
 
-    /// Copies the primary and starts the copy as a standby. It replicates through the TCP proxy at `port`.
+    /// Copies the primary and starts the copy as a standby. It replicates through the link at `port`.
     pub async fn start(&self, port: u16) -> Result<(), LabError> {
         if let Some(Running { store, cluster, .. }) = self.standby.get() {
             self.copy_primary(cluster, port).await?;

@@ -1,5 +1,5 @@
-//! Measures the latency that the lab's TCP proxy adds, for `scripts/bench`. The same statement is sent alternately over
-//! a direct connection and through the proxy, so that other load on the machine affects both.
+//! Measures the latency that the lab's link adds, for `scripts/bench`. The same statement is sent alternately over
+//! a direct connection and through the link, so that other load on the machine affects both.
 
 use std::io;
 use std::time::{Duration, Instant};
@@ -34,10 +34,10 @@ pub enum CostError {
     Store(#[from] sqlx::Error),
 }
 
-/// Times the prepared statement `select 1` over a direct connection and through a proxy, `rounds` times each.
+/// Times the prepared statement `select 1` over a direct connection and through a link, `rounds` times each.
 pub async fn measure(postgres: Upstream, login: &PostgresLogin, rounds: usize) -> Result<Cost, CostError> {
     let (sender, passed) = mpsc::unbounded_channel();
-    // Every endpoint needs an address, but only the Postgres proxy is used. So point them all at Postgres.
+    // Every endpoint needs an address, but only the Postgres link is used. So point them all at Postgres.
     let links = Links::start(|_| postgres.clone(), sender)?;
     let port = links.add("bench")?[&Endpoint::Postgres];
     let options = PgConnectOptions::new_without_pgpass()
@@ -56,7 +56,7 @@ pub async fn measure(postgres: Upstream, login: &PostgresLogin, rounds: usize) -
     Ok(Cost { bare: median(of_bare), linked: median(of_linked) })
 }
 
-/// Points `options` directly at Postgres, bypassing the proxy.
+/// Points `options` directly at Postgres, bypassing the link.
 fn reach(options: PgConnectOptions, postgres: &Upstream) -> sqlx::Result<PgConnectOptions> {
     match postgres {
         Upstream::Tcp { host, port } => Ok(options.host(host).port(*port)),

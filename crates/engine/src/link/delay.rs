@@ -6,7 +6,7 @@ use std::time::Duration;
 use locks::action::Direction;
 use serde::{Deserialize, Serialize};
 
-/// How long a proxy delays bytes before forwarding them. The default is no delay.
+/// How long a link delays bytes before forwarding them. The default is no delay.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Delay {
     /// The fixed part of the delay, in milliseconds.

@@ -9,7 +9,7 @@ use locks::action::Direction;
 use super::delay::Jitter;
 use super::rules::Rules;
 
-/// Maximum number of queued bytes per direction. At this limit the proxy stops reading, and TCP slows the sender down.
+/// Maximum number of queued bytes per direction. At this limit the link stops reading, and TCP slows the sender down.
 pub(super) const MAX_QUEUED: usize = 1 << 20;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -20,7 +20,7 @@ pub(super) enum End {
     Reset,
 }
 
-/// What the proxy should do next with the queue.
+/// What the link should do next with the queue.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Next<'a> {
     /// Wait until something arrives or the rules change.
@@ -77,7 +77,7 @@ impl Flow {
         rules.may_read() && !self.has_ended && self.bytes_queued < MAX_QUEUED
     }
 
-    /// Whether to watch the socket for incoming bytes without reading them. During a partition, this tells the proxy
+    /// Whether to watch the socket for incoming bytes without reading them. During a partition, this tells the link
     /// when the blocked bytes arrived.
     pub(super) fn should_watch(&self, rules: &Rules) -> bool {
         !rules.may_read() && !self.has_ended && self.waiting_since_us.is_none()
@@ -121,7 +121,7 @@ impl Flow {
         }
     }
 
-    /// Dequeues `count` forwarded bytes. Returns how long the proxy delayed them, in microseconds.
+    /// Dequeues `count` forwarded bytes. Returns how long the link delayed them, in microseconds.
     pub(super) fn consume(&mut self, count: usize, now_us: u64) -> u64 {
         let Some(QueuedChunk { arrived_us, item: Item::Bytes { bytes, passed }, .. }) = self.queue.front_mut() else {
             return 0;

@@ -11,7 +11,7 @@
 //! | `thread` | the thread that all links run on |
 //! | [`cost`] | measures the latency that a link adds |
 //!
-//! Control calls such as [`Links::cut`] do not wait for the proxy thread. They update the fault rules under the same
+//! Control calls such as [`Links::cut`] do not wait for the link thread. They update the fault rules under the same
 //! lock that the forwarding loop takes. So a fault is active when the call returns, even if the thread is busy.
 
 pub mod cost;
@@ -39,24 +39,24 @@ pub use rules::{Hold, Rules};
 pub use socket::Upstream;
 use thread::{NewLink, Upstreams};
 
-/// Reports that a proxy has begun to forward a request or reply. A new message begins with the first byte of a
+/// Reports that a link has begun to forward a request or reply. A new message begins with the first byte of a
 /// connection, and whenever the traffic changes direction.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Passed {
-    /// The replica whose traffic the proxy forwards.
+    /// The replica whose traffic the link forwards.
     pub replica: String,
     pub endpoint: Endpoint,
-    /// The name that the replica gave this connection, as in Postgres' `application_name`. `None` until the proxy has
+    /// The name that the replica gave this connection, as in Postgres' `application_name`. `None` until the link has
     /// seen the name in the traffic.
     pub session: Option<String>,
-    /// The connection's number, counted from 1 across all proxies of a run.
+    /// The connection's number, counted from 1 across all links of a run.
     pub connection: u64,
     pub direction: Direction,
     /// The time just before the message's first byte was forwarded, in microseconds of the machine's monotonic clock.
     pub at_us: u64,
-    /// How long the proxy delayed the message, in microseconds.
+    /// How long the link delayed the message, in microseconds.
     pub kept_us: u64,
-    /// The message as text. Set only for connections of a user-supplied lock's adapter, on which the proxy decodes
+    /// The message as text. Set only for connections of a user-supplied lock's adapter, on which the link decodes
     /// every command and reply.
     pub decoded: Option<Decoded>,
 }
@@ -79,7 +79,7 @@ struct LinkId {
     endpoint: Endpoint,
 }
 
-/// Reports each message that a proxy has forwarded.
+/// Reports each message that a link has forwarded.
 #[derive(Clone)]
 struct Reporter {
     sender: mpsc::UnboundedSender<Passed>,
@@ -91,11 +91,11 @@ struct Link {
     adapter_port: Option<u16>,
     port: u16,
     rules: watch::Sender<Rules>,
-    /// The number of connections on which the proxy may still have requests to forward.
+    /// The number of connections on which the link may still have requests to forward.
     requesting: watch::Receiver<usize>,
 }
 
-/// The TCP proxies of one run. Cheap to clone. When the last clone is dropped, all ports and connections are closed.
+/// The links of one run. Cheap to clone. When the last clone is dropped, all ports and connections are closed.
 #[derive(Clone)]
 pub struct Links {
     links: Arc<Mutex<BTreeMap<LinkId, Link>>>,
@@ -104,7 +104,7 @@ pub struct Links {
 }
 
 impl Links {
-    /// Starts the thread that runs all proxies. `upstream` maps each endpoint to the address that its proxies forward
+    /// Starts the thread that runs all links. `upstream` maps each endpoint to the address that its links forward
     /// to.
     pub fn start(
         upstream: impl Fn(Endpoint) -> Upstream,
@@ -117,7 +117,7 @@ impl Links {
         Ok(Links { links: Arc::default(), upstreams, new_links })
     }
 
-    /// Opens a replica's proxies, one per endpoint, and returns their ports on 127.0.0.1. Existing proxies are reused,
+    /// Opens a replica's links, one per endpoint, and returns their ports on 127.0.0.1. Existing links are reused,
     /// so their faults stay in force when a replica restarts.
     pub fn add(&self, replica: &str) -> Result<BTreeMap<Endpoint, u16>, LinkError> {
         let mut links = self.lock();
@@ -138,7 +138,7 @@ impl Links {
         Ok(ports)
     }
 
-    /// Opens a second port on each of a replica's proxies to a store, for the adapters of user-supplied locks. Traffic
+    /// Opens a second port on each of a replica's links to a store, for the adapters of user-supplied locks. Traffic
     /// on these ports is decoded.
     pub fn add_adapter_ports(&self, replica: &str) -> Result<BTreeMap<Endpoint, u16>, LinkError> {
         let mut ports = BTreeMap::new();
@@ -180,7 +180,7 @@ impl Links {
         Ok(port)
     }
 
-    /// Waits until the proxies have forwarded everything that a replica sent before it exited. Skips proxies on which a
+    /// Waits until the links have forwarded everything that a replica sent before it exited. Skips links on which a
     /// fault blocks requests. A `delay` fault prolongs the wait, so the caller should apply a timeout.
     pub async fn wait_until_delivered(&self, replica: &str) {
         let links: Vec<_> = {
@@ -189,7 +189,7 @@ impl Links {
             of_replica.map(|(_, link)| (link.rules.subscribe(), link.requesting.clone())).collect()
         };
         for (mut rules, mut requesting) in links {
-            // Ignore errors from `wait_for`. They mean that the proxy was closed, so there is nothing left to wait for.
+            // Ignore errors from `wait_for`. They mean that the link was closed, so there is nothing left to wait for.
             tokio::select! {
                 _ = requesting.wait_for(|count| *count == 0) => {}
                 _ = rules.wait_for(|rules| !rules.may_pass(Direction::Request)) => {}
@@ -197,7 +197,7 @@ impl Links {
         }
     }
 
-    /// Closes the proxies of a replica and resets its connections.
+    /// Closes the links of a replica and resets its connections.
     pub fn remove(&self, replica: &str) {
         self.lock().retain(|id, link| {
             let stays = id.replica != replica;
@@ -208,7 +208,7 @@ impl Links {
         });
     }
 
-    /// Simulates a network partition: the proxy stops reading both sockets, so bytes and FIN wait in the kernel. New
+    /// Simulates a network partition: the link stops reading both sockets, so bytes and FIN wait in the kernel. New
     /// connections are accepted but get no answer.
     pub fn cut(&self, replica: &str, endpoint: Endpoint) -> Result<(), LinkError> {
         self.change(replica, endpoint, |rules| rules.cut = true)
@@ -247,7 +247,7 @@ impl Links {
         }
     }
 
-    /// Removes all faults from a proxy and resets its connections. Does nothing if there is no such proxy.
+    /// Removes all faults from a link and resets its connections. Does nothing if there is no such link.
     pub fn clear_faults(&self, replica: &str, endpoint: Endpoint) {
         let id = LinkId { replica: replica.to_owned(), endpoint };
         if let Some(link) = self.lock().get(&id) {
@@ -260,7 +260,7 @@ impl Links {
         self.upstreams.lock().unwrap_or_else(PoisonError::into_inner).insert(endpoint, upstream);
     }
 
-    /// The faults in force between `replica` and `endpoint`. `None` if there is no proxy between them.
+    /// The faults in force between `replica` and `endpoint`. `None` if there is no link between them.
     pub fn rules(&self, replica: &str, endpoint: Endpoint) -> Option<Rules> {
         let id = LinkId { replica: replica.to_owned(), endpoint };
         self.lock().get(&id).map(|link| link.rules.borrow().clone())
@@ -272,8 +272,8 @@ impl Links {
         self.rules(replica, endpoint).is_some_and(passes)
     }
 
-    /// Opens or reuses the proxy through which a standby replicates from its primary, and returns the proxy's port. The
-    /// proxy is registered under the primary's name, such as `redis-1`.
+    /// Opens or reuses the link through which a standby replicates from its primary, and returns the link's port. The
+    /// link is registered under the primary's name, such as `redis-1`.
     pub fn add_replication(&self, endpoint: Endpoint, primary: Upstream) -> Result<u16, LinkError> {
         let id = LinkId { replica: endpoint.primary().unwrap_or(endpoint).to_string(), endpoint };
         self.set_upstream(endpoint, primary);

@@ -23,7 +23,7 @@ use crate::clock::now_us;
 /// The timeout for connecting to a store or the bank. Both are expected on this machine or the local network.
 const CONNECT_LIMIT: Duration = Duration::from_secs(5);
 
-/// How long the proxy waits for a last reply after the replica has sent FIN. Giving up is safe: replicas never
+/// How long the link waits for a last reply after the replica has sent FIN. Giving up is safe: replicas never
 /// half-close, so nobody would read that reply. Without this limit, every retry against a paused store would leave a
 /// connection open.
 const LAST_REPLY_LIMIT: Duration = Duration::from_secs(2);
@@ -31,10 +31,10 @@ const LAST_REPLY_LIMIT: Duration = Duration::from_secs(2);
 /// Identifies a connection by two numbers, each counted from 1.
 #[derive(Clone, Copy)]
 pub(super) struct ConnectionNumber {
-    /// The connection's number within its proxy. It seeds the jitter, so delays do not depend on the order in which
+    /// The connection's number within its link. It seeds the jitter, so delays do not depend on the order in which
     /// different replicas connect.
     pub(super) on_link: u64,
-    /// The connection's number across all proxies, as reported in `Passed`.
+    /// The connection's number across all links, as reported in `Passed`.
     pub(super) overall: u64,
 }
 
@@ -58,7 +58,7 @@ impl Drop for RequestingConnection {
 struct Broken;
 
 /// What the forwarding loop does after one round of reading and writing.
-enum Step {
+enum AfterRound {
     /// This direction has ended. The other direction may still be open.
     Done,
     Wait(Wait),
@@ -155,8 +155,8 @@ impl Connection {
                 (step, flow.should_watch(&rules))
             };
             let wait = match step {
-                Step::Done => return Ok(()),
-                Step::Wait(wait) => wait,
+                AfterRound::Done => return Ok(()),
+                AfterRound::Wait(wait) => wait,
             };
             tokio::select! {
                 changed = rules.changed() => changed.map_err(|_| Broken)?,
@@ -177,7 +177,7 @@ impl Connection {
         flow: &mut Flow,
         buffer: &mut [u8],
         rules: &Rules,
-    ) -> Result<Step, Broken> {
+    ) -> Result<AfterRound, Broken> {
         if !rules.is_alive(self.accepted_at) {
             return Err(Broken);
         }
@@ -220,7 +220,7 @@ impl Connection {
                     }
                     // The target no longer accepts writes. Keep the other direction open, to deliver what the target
                     // has already sent.
-                    Err(_) => return Ok(Step::Done),
+                    Err(_) => return Ok(AfterRound::Done),
                 },
                 Next::End(End::Fin) => {
                     // Ignore the error: shutting down the write side fails only if the peer is already gone.
@@ -228,16 +228,16 @@ impl Connection {
                     if direction == Direction::Request {
                         self.replica_closed.notify_one();
                     }
-                    return Ok(Step::Done);
+                    return Ok(AfterRound::Done);
                 }
                 Next::End(End::Reset) => return Err(Broken),
             }
         }
         wait.readable = flow.may_read(rules);
-        Ok(Step::Wait(wait))
+        Ok(AfterRound::Wait(wait))
     }
 
-    /// Completes when the proxy should give up the connection. After the replica closes its side, waits for
+    /// Completes when the link should give up the connection. After the replica closes its side, waits for
     /// `LAST_REPLY_LIMIT` plus any injected delay. If a fault is then blocking replies, the wait restarts when the
     /// fault ends.
     async fn abandoned(&self, mut rules: watch::Receiver<Rules>) {

@@ -1,4 +1,4 @@
-//! The faults in force on a proxy, as plain values that can be combined. This module does no I/O and reads no clock.
+//! The faults in force on a link, as plain values that can be combined. This module does no I/O and reads no clock.
 
 use locks::action::Direction;
 use serde::{Deserialize, Serialize};
@@ -7,17 +7,17 @@ use super::delay::Delay;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Rules {
-    /// Whether the network is partitioned: the proxy reads neither socket, so bytes and FIN wait in the kernel.
+    /// Whether the network is partitioned: the link reads neither socket, so bytes and FIN wait in the kernel.
     pub cut: bool,
-    /// The directions in which the proxy buffers bytes instead of forwarding them.
+    /// The directions in which the link buffers bytes instead of forwarding them.
     pub hold: Hold,
     /// The delay for bytes that are read from now on.
     pub delay: Delay,
-    /// Incremented to reset all of the proxy's connections. A connection closes when this counter differs from its
+    /// Incremented to reset all of the link's connections. A connection closes when this counter differs from its
     /// value at accept time.
     #[serde(skip)]
     pub(super) resets: u64,
-    /// Whether the proxy has been removed, which ends all its connections.
+    /// Whether the link has been removed, which ends all its connections.
     #[serde(skip)]
     pub(super) closed: bool,
 }
@@ -45,12 +45,12 @@ impl Hold {
 }
 
 impl Rules {
-    /// Whether the proxy may read its sockets.
+    /// Whether the link may read its sockets.
     pub fn may_read(&self) -> bool {
         !self.cut
     }
 
-    /// Whether the proxy may forward bytes in this direction.
+    /// Whether the link may forward bytes in this direction.
     pub fn may_pass(&self, direction: Direction) -> bool {
         !self.cut && !self.hold.holds(direction)
     }

@@ -8,7 +8,7 @@ use std::path::PathBuf;
 use nix::sys::socket::{Shutdown, shutdown};
 use tokio::net::{TcpStream, UnixStream};
 
-/// The address that a proxy forwards to.
+/// The address that a link forwards to.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Upstream {
     Unix(PathBuf),

@@ -1,4 +1,4 @@
-//! The thread that runs all proxies. It has its own runtime, so that load from pages and grading does not add to the
+//! The thread that runs all links. It has its own runtime, so that load from pages and grading does not add to the
 //! latencies that replicas measure. Injecting a fault never waits for this thread.
 
 use std::cell::Cell;
@@ -21,17 +21,17 @@ use super::{LinkError, LinkId, Passed, Reporter};
 /// The address of each endpoint, for new connections.
 pub(super) type Upstreams = Arc<Mutex<BTreeMap<Endpoint, Upstream>>>;
 
-/// A proxy whose port is bound, ready to accept connections.
+/// A link whose port is bound, ready to accept connections.
 pub(super) struct NewLink {
     pub(super) id: LinkId,
     pub(super) listener: TcpListener,
     pub(super) is_for_adapters: bool,
     pub(super) rules: watch::Receiver<Rules>,
-    /// The number of connections on which the proxy may still have requests to forward.
+    /// The number of connections on which the link may still have requests to forward.
     pub(super) requesting: watch::Sender<usize>,
 }
 
-/// Starts the proxy thread. The thread ends and closes all sockets when the sender of `new_links` is dropped.
+/// Starts the link thread. The thread ends and closes all sockets when the sender of `new_links` is dropped.
 pub(super) fn start(
     mut new_links: mpsc::UnboundedReceiver<NewLink>,
     upstreams: Upstreams,
@@ -53,7 +53,7 @@ pub(super) fn start(
     Ok(())
 }
 
-/// Accepts connections until the proxy is closed.
+/// Accepts connections until the link is closed.
 async fn accept(link: NewLink, upstreams: Upstreams, reporter: Reporter, accepted: Rc<Cell<u64>>) {
     let NewLink { id, listener, mut rules, requesting, .. } = link;
     let requesting = Rc::new(requesting);

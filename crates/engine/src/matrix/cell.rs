@@ -24,7 +24,7 @@ use crate::run::runner::{Outcome, run_cancellable, script_hash};
 #[derive(Clone, Debug)]
 pub struct Cell {
     pub fault: &'static Fault,
-    /// The strategy to measure. It may be a mutant (a deliberately broken variant), which has no expected results.
+    /// The strategy to measure. It may be a deliberately broken variant, which has no expected results.
     pub strategy: StrategyName,
     pub guard: Option<Guard>,
     /// The user-supplied lock to measure. `None` for a built-in strategy.
@@ -229,7 +229,7 @@ impl Cell {
     /// The expected result. `None` for deliberately broken variants, user-supplied locks, non-default timings, and
     /// faults that do not apply to the strategy.
     pub fn expected(&self) -> Option<&'static Expected> {
-        if self.strategy.mutant.is_some() || !self.timing.is_default() {
+        if self.strategy.variant.is_some() || !self.timing.is_default() {
             None
         } else {
             expected::of(self.fault.name, &self.strategy.strategy)

@@ -30,7 +30,7 @@ pub struct Expected {
 }
 
 impl Expected {
-    /// The expected result if the receiver checks writes with `guard`. `None` gives the result of the lock alone.
+    /// The expected result if the sink checks writes with `guard`. `None` gives the result of the lock alone.
     pub fn with_guard(&self, guard: Option<Guard>) -> Coverage {
         let own = match guard {
             None => None,

@@ -9,7 +9,7 @@ use locks::event::{EffectAnswer, Event, Kind, Reply};
 use locks::matrix::Figures;
 
 /// Returns an explanation if machine load made the run inconclusive. `disconnected` names a replica that the scenario
-/// deliberately cuts off from the receiver. Timeouts of that replica's writes are ignored.
+/// deliberately cuts off from the sink. Timeouts of that replica's writes are ignored.
 pub fn too_busy(events: &[Arc<Event>], figures: &Figures, disconnected: Option<&str>) -> Option<String> {
     unanswered_effect(events, disconnected).or_else(|| {
         // A timed-out store command matters only if a slot was missed. If every slot ran, the timeout did no harm.
@@ -17,8 +17,8 @@ pub fn too_busy(events: &[Arc<Event>], figures: &Figures, disconnected: Option<&
     })
 }
 
-/// Describes the job's first failed write. A write counts as failed if the receiver did not answer, or if the
-/// receiver's fencing check could not reach the store.
+/// Describes the job's first failed write. A write counts as failed if the sink did not answer, or if the
+/// sink's fencing check could not reach the store.
 fn unanswered_effect(events: &[Arc<Event>], disconnected: Option<&str>) -> Option<String> {
     events.iter().find_map(|event| match &event.kind {
         Kind::EffectAnswered { attempt, answer: EffectAnswer::Unknown | EffectAnswer::GuardUnreachable(_), .. }

@@ -1,4 +1,4 @@
-//! Checks that a lock adapter follows the protocol. Starts stores and proxies, and runs the check in a separate
+//! Checks that a lock adapter follows the protocol. Starts stores and links, and runs the check in a separate
 //! process.
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -27,7 +27,7 @@ pub struct Adapters {
 /// The addresses that an adapter uses to connect to the stores.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Addresses {
-    /// For each store, the port of its proxy on 127.0.0.1.
+    /// For each store, the port of its link on 127.0.0.1.
     pub ports: BTreeMap<Endpoint, u16>,
     pub database: String,
 }

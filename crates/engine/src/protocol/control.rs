@@ -17,7 +17,7 @@ pub enum Control {
         incarnation: u32,
         /// The set-up of the run. The replica applies its own overrides.
         setup: Box<Setup>,
-        /// For each endpoint, the port of the replica's proxy on 127.0.0.1.
+        /// For each endpoint, the port of the replica's link on 127.0.0.1.
         ports: BTreeMap<Endpoint, u16>,
         postgres: PostgresLogin,
         redis: RedisLogin,
@@ -30,11 +30,11 @@ pub enum Control {
         /// The lock that the attempt competes for.
         lock: LockName,
     },
-    /// Resumes an attempt that waits at a gate (breakpoint). Ignored if the attempt is not waiting.
+    /// Resumes an attempt that waits at a gate. Ignored if the attempt is not waiting.
     Pass {
         attempt: AttemptId,
-        /// The breakpoint to pass, or `None` for the one at which the attempt has waited longest. The message is
-        /// ignored if the attempt is no longer at that breakpoint.
+        /// The gate to pass, or `None` for the one at which the attempt has waited longest. The message is
+        /// ignored if the attempt is no longer at that gate.
         gate: Option<Gate>,
     },
     /// Replaces the set-up. Attempts in progress keep the old set-up.
@@ -70,7 +70,7 @@ pub enum Control {
 /// The exit status of a replica that cannot work safely. The replica logs the reason as an event before it exits.
 pub const EXIT_REFUSED: u8 = 3;
 
-/// How a replica logs in to Postgres through its proxy.
+/// How a replica logs in to Postgres through its link.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PostgresLogin {
     pub user: String,

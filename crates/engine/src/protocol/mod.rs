@@ -5,7 +5,7 @@
 //! |---|---|
 //! | [`control`] | server to replica: JSON lines on the replica's standard input |
 //! | [`bank`] | replica to bank: HTTP |
-//! | [`session`] | replica to proxy: the name of the session that a connection belongs to |
+//! | [`session`] | replica to link: the name of the session that a connection belongs to |
 //!
 //! The replica answers the server with [`locks::event::Line`], one JSON object per line on standard output.
 

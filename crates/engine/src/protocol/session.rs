@@ -1,4 +1,4 @@
-//! Names the sessions (dedicated connections) that a replica keeps open. The proxy reads the name from the first bytes
+//! Names the sessions (dedicated connections) that a replica keeps open. The link reads the name from the first bytes
 //! of a connection and reports it with every message.
 
 use std::fmt;

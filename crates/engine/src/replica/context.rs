@@ -1,4 +1,4 @@
-//! What all parts of a replica share: its name, event writer, clocks, random numbers and the ports of its proxies. All
+//! What all parts of a replica share: its name, event writer, clocks, random numbers and the ports of its links. All
 //! random numbers of a replica come from here, from one seeded source.
 
 use std::cell::{Cell, RefCell};
@@ -93,7 +93,7 @@ impl Context {
         std::process::exit(i32::from(EXIT_REFUSED))
     }
 
-    /// The local port of the proxy for `endpoint`.
+    /// The local port of the link for `endpoint`.
     pub(super) fn port(&self, endpoint: Endpoint) -> Option<u16> {
         self.ports.get(&endpoint).copied()
     }
@@ -113,7 +113,7 @@ impl Context {
         self.redis.nodes.get(&node).cloned().unwrap_or_default()
     }
 
-    /// Prefixes a session's name with the replica's name and incarnation. Proxies report this full name.
+    /// Prefixes a session's name with the replica's name and incarnation. Links report this full name.
     pub(super) fn session_name(&self, session: &str) -> String {
         let name =
             SessionName { replica: self.name.clone(), incarnation: self.incarnation, session: session.to_owned() };

@@ -1,4 +1,4 @@
-//! Tracks attempts that wait at gates (breakpoints). A strategy returns its outputs in batches. A gate holds back one
+//! Tracks attempts that wait at gates. A strategy returns its outputs in batches. A gate holds back one
 //! output and, to keep them in order, the rest of its batch. Later batches are not affected.
 
 use std::collections::VecDeque;
@@ -12,12 +12,12 @@ pub(super) struct Waiting<O> {
     pub(super) gate: Gate,
     /// The deadline at which the attempt resumes automatically.
     pub(super) until: Option<At>,
-    /// The strategy output that the breakpoint blocked, and the later outputs of the same batch. Empty at the final
-    /// breakpoint, `done`.
+    /// The strategy output that the gate blocked, and the later outputs of the same batch. Empty at the final
+    /// gate, `done`.
     pub(super) outputs: VecDeque<Output<O>>,
 }
 
-/// The breakpoints of one schedule, and the attempts that wait at them.
+/// The gates of one schedule, and the attempts that wait at them.
 pub(super) struct Gates<O> {
     closed: Gated,
     waiting: Vec<Waiting<O>>,
@@ -28,12 +28,12 @@ impl<O> Gates<O> {
         Gates { closed, waiting: Vec::new() }
     }
 
-    /// Whether the breakpoint `gate` is enabled, so that an attempt must wait there.
+    /// Whether the gate `gate` is enabled, so that an attempt must wait there.
     pub(super) fn closed_at(&self, gate: &Gate, retry: bool) -> bool {
         self.closed.closed_at(gate, retry)
     }
 
-    /// Disables all breakpoints permanently, and returns the entries that were waiting at them.
+    /// Disables all gates permanently, and returns the entries that were waiting at them.
     pub(super) fn open_all(&mut self) -> Vec<Waiting<O>> {
         self.closed = Gated::No;
         std::mem::take(&mut self.waiting)
@@ -48,7 +48,7 @@ impl<O> Gates<O> {
     }
 
     /// Removes and returns the attempt's longest-waiting entry. If `gate` is given, considers only entries at that
-    /// breakpoint.
+    /// gate.
     pub(super) fn pass(&mut self, attempt: &AttemptId, gate: Option<&Gate>) -> Option<Waiting<O>> {
         self.take_first(|waiting| waiting.attempt == *attempt && gate.is_none_or(|gate| *gate == waiting.gate))
     }

@@ -9,10 +9,10 @@
 //! | `process` | handles control lines and keeps one driver per schedule |
 //! | `timers` | finds the slots that are due on the replica's wall clock |
 //! | `driver` | runs a strategy and performs its outputs |
-//! | `gates` | tracks attempts that wait at breakpoints |
+//! | `gates` | tracks attempts that wait at gates |
 //! | `handler` | simulates the job's work |
 //! | `session` | dedicated connections to the stores and the bank |
-//! | `effect` | sends the job's side effects to their receiver |
+//! | `effect` | sends the job's side effects to their sink |
 //! | `audit` | records outcomes in the audit table and reads the catalog |
 //! | `event_writer` | writes events to standard output |
 //! | `context` | name, clocks and random numbers |

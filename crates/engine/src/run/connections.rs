@@ -87,8 +87,8 @@ struct CountSessions<'a>(&'a Setup);
 impl Visitor for CountSessions<'_> {
     type Out = usize;
 
-    fn visit<S: Strategy>(self, mutant: Option<&'static str>) -> usize {
-        S::new(self.0, mutant, "").sessions().iter().filter(|session| session.to == Endpoint::Postgres).count()
+    fn visit<S: Strategy>(self, variant: Option<&'static str>) -> usize {
+        S::new(self.0, variant, "").sessions().iter().filter(|session| session.to == Endpoint::Postgres).count()
     }
 }
 

@@ -1,6 +1,6 @@
-//! Matches the network messages that the proxies forward with the commands that the replicas report.
+//! Matches the network messages that the links forward with the commands that the replicas report.
 //!
-//! A proxy only knows which connection a message belongs to. A replica reports each command and its connection before
+//! A link only knows which connection a message belongs to. A replica reports each command and its connection before
 //! sending it, but that report can arrive after the message. Unmatched messages are therefore buffered for a limited
 //! time.
 //!
@@ -26,23 +26,23 @@ pub struct SessionKey {
     pub session: String,
 }
 
-/// A request or reply that a proxy has started to forward.
+/// A request or reply that a link has started to forward.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LinkMessage {
     pub at_us: u64,
-    /// How long the proxy delayed the message, in microseconds.
+    /// How long the link delayed the message, in microseconds.
     pub kept_us: u64,
     pub replica: String,
     pub endpoint: Endpoint,
     /// The number that identifies the TCP connection.
     pub connection: u64,
-    /// The replica's named connection that carried the message. `None` if the proxy does not know the name yet.
+    /// The replica's named connection that carried the message. `None` if the link does not know the name yet.
     pub session: Option<SessionKey>,
     pub direction: Direction,
 }
 
 impl LinkMessage {
-    /// When the proxy received the message, before any injected delay.
+    /// When the link received the message, before any injected delay.
     fn read_us(&self) -> u64 {
         self.at_us.saturating_sub(self.kept_us)
     }
@@ -72,11 +72,11 @@ type ConnectionKey = (String, Endpoint, u64);
 struct Connection {
     /// The command in the latest request on this connection, if known.
     latest: Option<Label>,
-    /// Whether the proxy has forwarded any part of the reply to the latest request.
+    /// Whether the link has forwarded any part of the reply to the latest request.
     answered: bool,
 }
 
-/// Matches the network messages that the proxies forward with the commands that the replicas report.
+/// Matches the network messages that the links forward with the commands that the replicas report.
 #[derive(Default)]
 pub struct Correlator {
     /// Commands that replicas have reported, but that are not yet matched to a network message.
@@ -127,7 +127,7 @@ impl Correlator {
         }
     }
 
-    /// Buffers a message that a proxy has forwarded. Call [`Correlator::take_ready`] afterwards.
+    /// Buffers a message that a link has forwarded. Call [`Correlator::take_ready`] afterwards.
     pub fn add_message(&mut self, now_us: u64, message: LinkMessage) {
         let connection = (message.replica.clone(), message.endpoint, message.connection);
         self.waiting.entry(connection).or_default().push_back((now_us, message));
@@ -196,8 +196,8 @@ fn is_announced(session: &str) -> bool {
     session.contains('/')
 }
 
-/// Removes and returns the last command that the replica reported before the proxy received `message`. Also drops all
-/// older reported commands: a connection carries one command at a time, so they never reached the proxy.
+/// Removes and returns the last command that the replica reported before the link received `message`. Also drops all
+/// older reported commands: a connection carries one command at a time, so they never reached the link.
 fn take_announced(announced: &mut HashMap<SessionKey, Vec<ReportedCommand>>, message: &LinkMessage) -> Option<Label> {
     let read_us = message.read_us();
     let of_session = announced.get_mut(message.session.as_ref()?)?;

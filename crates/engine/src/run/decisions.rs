@@ -35,7 +35,7 @@ pub struct Decision {
     pub took: Duration,
 }
 
-/// The state that a replay waits for before it repeats an action. It records the breakpoint of each waiting replica,
+/// The state that a replay waits for before it repeats an action. It records the gate of each waiting replica,
 /// and whether the lock of the latest slot has expired.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Position {
@@ -43,7 +43,7 @@ pub struct Position {
     expired: bool,
 }
 
-/// The breakpoints at which a lock attempt is stopped, and the attempt's outcome if it has finished.
+/// The gates at which a lock attempt is stopped, and the attempt's outcome if it has finished.
 type AttemptPosition = (Vec<Gate>, Option<Outcome>);
 
 impl Position {
@@ -65,7 +65,7 @@ impl Position {
         self.lagging(now).next().is_none() && (now.expired || !self.expired)
     }
 
-    /// The replicas that, in state `now`, are not yet stopped at their recorded breakpoints.
+    /// The replicas that, in state `now`, are not yet stopped at their recorded gates.
     pub fn lagging<'a>(&'a self, now: &'a Position) -> impl Iterator<Item = &'a str> {
         let lagging = self.replicas.iter().filter(|(name, waits)| now.replicas.get(*name) != Some(waits));
         lagging.map(|(name, _)| name.as_str())
@@ -113,13 +113,15 @@ pub fn parse_address(setup: &str, moves: &str) -> Result<(Setup, Vec<Action>), S
     Ok((scenario.setup, scenario.steps.into_iter().map(|step| step.action).collect()))
 }
 
-/// Formats an action for a URL. An action that steps one replica to its next breakpoint is written as just the
+/// Formats an action for a URL. An action that steps one replica to its next gate is written as just the
 /// replica's name.
 pub fn short_form(action: &Action) -> String {
     match action {
         Action::Advance(Advance { replica, until: None, .. }) if replica.len() == 1 => replica[0].clone(),
         // Reset `limit_ms` to its default, so that the text does not depend on the action's timeout.
-        Action::Advance(advance) => scenario::action::to_toml_inline(&Action::Advance(Advance { limit_ms: LIMIT_MS, ..advance.clone() })),
+        Action::Advance(advance) => {
+            scenario::action::to_toml_inline(&Action::Advance(Advance { limit_ms: LIMIT_MS, ..advance.clone() }))
+        }
         action => scenario::action::to_toml_inline(action),
     }
 }

@@ -1,4 +1,4 @@
-//! The environment of one run: its stores, the bank service, the replica processes, the proxies between them, the
+//! The environment of one run: its stores, the bank service, the replica processes, the links between them, the
 //! observer that reads the stores, and the event log. [`Environment::open`] starts them, and [`Environment::end`] stops
 //! them.
 //!
@@ -61,7 +61,7 @@ pub struct Plan {
     pub live: bool,
 }
 
-/// A handle to a run's stores, replicas, proxies and event log. Cheap to clone.
+/// A handle to a run's stores, replicas, links and event log. Cheap to clone.
 #[derive(Clone)]
 pub struct Environment(Arc<EnvironmentParts>);
 
@@ -73,7 +73,7 @@ pub struct EnvironmentParts {
     pub state_watch: Arc<StateWatch>,
     /// The Postgres and the Redis nodes of this run.
     pub arena: Arc<Arena>,
-    /// The proxies between replicas and stores, where connections can be cut and delayed.
+    /// The links between replicas and stores, where connections can be cut and delayed.
     pub links: Links,
     /// The HTTP service to which jobs send their payments.
     pub bank: Bank,
@@ -104,7 +104,7 @@ pub struct MutableState {
     pub fired: BTreeMap<String, Slot>,
     /// The fire time of the newest slot, in Unix milliseconds. Keeps the fire times of new slots unique.
     pub newest_fire_ms: i64,
-    /// For each attempt, the number of the latest breakpoint hit from which it was told to resume.
+    /// For each attempt, the number of the latest gate hit from which it was told to resume.
     pub passed: BTreeMap<AttemptId, u64>,
     /// Offsets of the replicas' wall clocks in milliseconds. Replicas without an entry use the machine's time.
     pub clocks: BTreeMap<String, i64>,
@@ -354,7 +354,7 @@ impl EnvironmentParts {
         self.state_watch.look(|run| run.replicas.get(name)?.process)
     }
 
-    /// Calls `act` with the replica name and the endpoint of each proxy that `links` selects.
+    /// Calls `act` with the replica name and the endpoint of each link that `links` selects.
     pub fn each_link(
         &self,
         links: &action::Links,
@@ -443,7 +443,7 @@ fn began(id: &str, plan: &Plan, setup: &Setup, catalog: &[Schedule]) -> Kind {
 /// Returns the Redis node that needs a standby, or `None` if no strategy in `setup` waits for replication.
 pub fn replicated_node(setup: &Setup) -> Option<u8> {
     let own = setup.replica.values().filter_map(|own| own.strategy.as_ref());
-    let wants = |name: &StrategyName| name.mutant.as_deref() == Some(WAITS_FOR_REPLICA);
+    let wants = |name: &StrategyName| name.variant.as_deref() == Some(WAITS_FOR_REPLICA);
     own.chain([&setup.strategy]).any(wants).then_some(1)
 }
 

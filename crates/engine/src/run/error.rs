@@ -80,7 +80,7 @@ pub enum ActError {
     /// A time limit ran out or a precondition was not met, so the run proves nothing.
     #[error("{0}")]
     Inconclusive(String),
-    /// The replica cannot reach the requested breakpoint, because it did not get the lock or its attempt has ended.
+    /// The replica cannot reach the requested gate, because it did not get the lock or its attempt has ended.
     /// This makes a run inconclusive, unless the run is a replay of a live session.
     #[error("{0}")]
     GateUnreachable(String),

@@ -1,4 +1,4 @@
-//! The background tasks that write the proxies' messages and the bank's payments to a run's event log.
+//! The background tasks that write the links' messages and the bank's payments to a run's event log.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -70,7 +70,7 @@ async fn forward<T>(mut items: mpsc::UnboundedReceiver<T>, ending: CancellationT
     }
 }
 
-/// Logs a message that a proxy has forwarded, unless it is replication traffic. After a store's reply, asks the
+/// Logs a message that a link has forwarded, unless it is replication traffic. After a store's reply, asks the
 /// observer to read the locks again, because the command may have changed them.
 fn record_message(traffic: &Traffic, observer: &Observer, passed: Passed) {
     if passed.endpoint.primary().is_some() {

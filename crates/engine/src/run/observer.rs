@@ -1,5 +1,5 @@
 //! The observer reads the true lock state directly from the stores and writes it to the event log. Its connections
-//! bypass the fault-injecting proxies, so network faults do not affect it. It does not rely on what replicas report.
+//! bypass the fault-injecting links, so network faults do not affect it. It does not rely on what replicas report.
 //!
 //! All known locks are read again whenever one may have changed or expired. Expiry is judged by the store's clock. The
 //! stores report changed rows and keys through Postgres `NOTIFY` and Redis keyspace notifications. The observer writes

@@ -21,7 +21,7 @@ pub fn note(env: &Environment, to: Endpoint, text: impl Into<String>, answer: im
     env.recorder.note(Kind::Outsider { to, text: text.into(), answer: answer.into() });
 }
 
-/// Connects to a Redis primary or replica without a proxy, so injected network faults do not affect the connection.
+/// Connects to a Redis primary or replica without a link, so injected network faults do not affect the connection.
 pub async fn connect(env: &Environment, to: Endpoint) -> Result<MultiplexedConnection, ActError> {
     env.stores.check_runs(to)?;
     match to {

@@ -1,4 +1,4 @@
-//! Postgres with a standby, for failovers. The standby replicates through the proxy `postgres/replica`. The standby is
+//! Postgres with a standby, for failovers. The standby replicates through the link `postgres/replica`. The standby is
 //! created when a run first needs it, as a copy of all data committed so far.
 
 use std::time::Duration;
@@ -27,7 +27,7 @@ const PROMOTE: &str = "select pg_promote()";
 
 /// Starts the standby if a strategy in the set-up uses synchronous replication.
 pub async fn ready_for(env: &Environment, setup: &Setup) -> Result<(), ActError> {
-    let waits = setup.strategy_names().any(|name| name.mutant.as_deref() == Some(SYNC_STANDBY.name));
+    let waits = setup.strategy_names().any(|name| name.variant.as_deref() == Some(SYNC_STANDBY.name));
     if waits { ready(env).await } else { Ok(()) }
 }
 
@@ -66,7 +66,7 @@ pub async fn fail_over(env: &Environment) -> Result<(), ActError> {
     if env.stores.state(PRIMARY) != Some(ProcessState::Gone) {
         env.stores.kill(PRIMARY).await?;
     }
-    // Clearing the faults resets the replication connection, which discards any data buffered in its proxy.
+    // Clearing the faults resets the replication connection, which discards any data buffered in its link.
     env.links.clear_faults(&name, STANDBY);
     execute(env, STANDBY, PROMOTE).await?;
     outsider::note(env, STANDBY, PROMOTE, "true");

@@ -1,5 +1,5 @@
 //! A Redis primary with a replica, for experiments with replication and failover. Replication goes through its own
-//! proxy, such as `redis-1/replica`, which can cut or delay it. A failover does what Redis Sentinel does: it promotes
+//! link, such as `redis-1/replica`, which can cut or delay it. A failover does what Redis Sentinel does: it promotes
 //! the replica, moves the clients to it, and turns the old primary into a replica.
 
 use std::time::Duration;
@@ -43,7 +43,7 @@ pub async fn ready(env: &Environment, node: u8) -> Result<(), ActError> {
     Ok(())
 }
 
-/// Sends `REPLICAOF` to the node's Redis replica, so that it follows the current primary through a proxy.
+/// Sends `REPLICAOF` to the node's Redis replica, so that it follows the current primary through a link.
 async fn follow(env: &Environment, node: u8) -> Result<(), ActError> {
     let primary =
         env.arena.upstream(Endpoint::Redis(node)).ok_or(ActError::NotApplicable("replicas of shared Redis nodes"))?;
@@ -103,7 +103,7 @@ pub async fn fail_over(env: &Environment, node: u8) -> Result<(), ActError> {
     Ok(())
 }
 
-/// Disconnects the clients that are connected without a proxy, so that they reconnect to the new primary.
+/// Disconnects the clients that are connected without a link, so that they reconnect to the new primary.
 async fn disconnect(env: &Environment, endpoint: Endpoint) -> Result<(), ActError> {
     let mut connection = outsider::connect(env, endpoint).await?;
     for kind in ["pubsub", "normal"] {

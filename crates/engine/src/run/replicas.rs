@@ -220,7 +220,7 @@ impl Replicas {
         Ok(asked_us)
     }
 
-    /// Shuts a replica down gracefully, so that it can release its locks. Then removes the replica and its proxies.
+    /// Shuts a replica down gracefully, so that it can release its locks. Then removes the replica and its links.
     pub async fn remove(&self, name: &str) -> Result<(), ActError> {
         let handle = self.handle(name)?;
         handle.ending.store(true, Ordering::Release);
@@ -246,7 +246,7 @@ impl Replicas {
         }
     }
 
-    /// Kills a replica, if it still runs, and removes the replica and its proxies.
+    /// Kills a replica, if it still runs, and removes the replica and its links.
     pub async fn discard(&self, name: &str) -> Result<(), ActError> {
         if self.handle(name)?.process.exit().is_none() {
             self.kill(name).await?;

@@ -2,7 +2,7 @@
 //! the verdict from the event log.
 //!
 //! After the last step, the run waits up to `end_limit_ms` until each lock attempt of a running replica has finished or
-//! stopped at a breakpoint. Attempts that are stopped at a breakpoint stay there.
+//! stopped at a gate. Attempts that are stopped at a gate stay there.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -3,7 +3,7 @@
 //! their own.
 //!
 //! [`RunState`] applies events in arrival order, and keeps only processes and active attempts. It also numbers each
-//! stop at a breakpoint, and remembers the work duration that was configured when each slot fired.
+//! stop at a gate, and remembers the work duration that was configured when each slot fired.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 
@@ -34,8 +34,8 @@ pub struct RunState {
     pub latest_lock: Option<LockName>,
     pub adapters: super::adapters::AdapterState,
     setup: Setup,
-    /// The number of breakpoint stops so far. Gives each stop a unique id, because an attempt may stop at the same
-    /// breakpoint twice.
+    /// The number of gate stops so far. Gives each stop a unique id, because an attempt may stop at the same
+    /// gate twice.
     gates: u64,
 }
 
@@ -57,7 +57,7 @@ pub struct ReplicaState {
     pub time_ms: Option<i64>,
     /// The slots that a `fire` action sent to the replica, and for which it has not started an attempt yet.
     pub fired: Vec<Fired>,
-    /// The replica's lock attempts that are unfinished, or are stopped at the final breakpoint `done`.
+    /// The replica's lock attempts that are unfinished, or are stopped at the final gate `done`.
     pub attempts: BTreeMap<AttemptId, AttemptState>,
     /// The latest attempt that finished.
     pub ended: Option<(AttemptId, Outcome)>,
@@ -82,8 +82,8 @@ pub struct SessionState {
 #[derive(Clone, Debug, Default)]
 pub struct AttemptState {
     pub progress: Attempt,
-    /// The breakpoints at which the attempt is stopped, oldest first, each with the stop's id. There can be two,
-    /// because lease renewal runs concurrently and has its own breakpoint.
+    /// The gates at which the attempt is stopped, oldest first, each with the stop's id. There can be two,
+    /// because lease renewal runs concurrently and has its own gate.
     pub at: VecDeque<(Gate, u64)>,
     /// How long the attempt's work takes, in microseconds.
     work_us: u64,
@@ -121,7 +121,7 @@ impl ReplicaState {
         at_store.all(|(_, session)| session.open > 0 && session.opened_us >= since_us)
     }
 
-    /// Whether the replica has nothing to do: each of its attempts has finished or is stopped at a breakpoint.
+    /// Whether the replica has nothing to do: each of its attempts has finished or is stopped at a gate.
     pub fn is_idle(&self) -> bool {
         self.fired.is_empty()
             && self.attempts.values().all(|attempt| attempt.progress.finished.is_some() || !attempt.at.is_empty())
@@ -232,7 +232,7 @@ impl RunState {
                     None => work_us(&self.setup, name, &replica.catalog, slot),
                 };
                 // Forget this schedule's finished attempts. Once a new slot is due, they no longer wait at the
-                // breakpoint `done`.
+                // gate `done`.
                 replica.attempts.retain(|_, old| {
                     old.progress.finished.is_none() || old.progress.schedule() != Some(&slot.schedule)
                 });
@@ -274,7 +274,7 @@ impl RunState {
     }
 
     /// Whether all running replicas have received the replies that they were waiting for. This is the case if each of
-    /// their attempts has finished, is stopped at a breakpoint, or is running its job.
+    /// their attempts has finished, is stopped at a gate, or is running its job.
     pub fn has_all_replies(&self) -> bool {
         let has_reply = |attempt: &AttemptState| {
             attempt.progress.finished.is_some() || !attempt.at.is_empty() || attempt.works_until_us.is_some()
@@ -288,7 +288,7 @@ impl RunState {
         self.replicas.values().any(|replica| replica.runs() && replica.has_next())
     }
 
-    /// Whether every running replica has finished its attempts, is stopped at a breakpoint, or is stuck in a
+    /// Whether every running replica has finished its attempts, is stopped at a gate, or is stuck in a
     /// user-supplied lock.
     pub fn is_idle(&self) -> bool {
         self.replicas.iter().all(|(name, replica)| !replica.runs() || replica.is_idle() || self.adapters.hangs(name))

@@ -36,7 +36,7 @@ impl Traffic {
         self.record(correlator.take_ready(clock::now_us()));
     }
 
-    /// Logs a network message that a proxy has forwarded. The message is buffered until it can be matched to the
+    /// Logs a network message that a link has forwarded. The message is buffered until it can be matched to the
     /// replica's command that it belongs to.
     pub fn record_passed(&self, mut passed: Passed) {
         if let Some(decoded) = passed.decoded.take() {

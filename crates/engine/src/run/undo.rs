@@ -139,7 +139,7 @@ impl StepRunner<'_> {
                 *self.step += 1;
                 let doing = actions::step(&env, *self.step, &decision.action);
                 tokio::pin!(doing);
-                // If the target breakpoint comes after the job handler, end the handler early instead of waiting for
+                // If the target gate comes after the job handler, end the handler early instead of waiting for
                 // it.
                 let is_after_work =
                     advance.until.as_ref().is_some_and(|gate| !matches!(gate, Gate::Send(_) | Gate::Enter));

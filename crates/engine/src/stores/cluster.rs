@@ -1,5 +1,5 @@
-//! A Postgres cluster on this machine: created by `initdb`, started by the process supervisor, reached through a Unix
-//! socket. The superuser has a password, so a client that can reach a proxy's TCP port cannot log in as superuser.
+//! A Postgres cluster on this machine: created by `initdb`, started by the warden, reached through a Unix
+//! socket. The superuser has a password, so a client that can reach a link's TCP port cannot log in as superuser.
 //! Replicas and readers log in without a password, as roles with few rights.
 
 use std::fs;

@@ -1,6 +1,6 @@
 //! Runs the locally installed Postgres and Redis. Stores listen only on Unix sockets in private folders. There are two
 //! exceptions: ZooKeeper cannot use Unix sockets, and a Redis Cluster node needs a TCP port for its cluster bus. Apart
-//! from these, only the link proxies and the web server open TCP ports.
+//! from these, only the links and the web server open TCP ports.
 //!
 //! | module | responsibility |
 //! |---|---|

@@ -1,4 +1,4 @@
-//! A Redis node on this machine: started by the process supervisor without a configuration file, reached through a Unix
+//! A Redis node on this machine: started by the warden without a configuration file, reached through a Unix
 //! socket. It keeps nothing on disk, so a node that was killed comes back empty.
 
 use std::path::PathBuf;

@@ -1,6 +1,6 @@
-//! The main loop of the process supervisor (`aegis warden`). It only starts, signals and reaps processes. It runs on
+//! The main loop of the warden (`aegis warden`). It only starts, signals and reaps processes. It runs on
 //! one thread, so a pid cannot be reaped and reused just before it is signalled. When the server is gone, the
-//! supervisor kills all its children and exits.
+//! warden kills all its children and exits.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -24,7 +24,7 @@ use super::protocol::{self, Exit, Id, Operation, Request, User, WardenMessage};
 const CHECK_INTERVAL: Duration = Duration::from_millis(1);
 const STOP_LIMIT: Duration = Duration::from_secs(5);
 
-/// Runs the process supervisor, `aegis warden`. Handles the server's requests from the socket on standard input until
+/// Runs the warden, `aegis warden`. Handles the server's requests from the socket on standard input until
 /// the server disconnects.
 pub fn main() -> ExitCode {
     match run() {
@@ -75,7 +75,7 @@ async fn serve(line: UnixStream) -> io::Result<()> {
     }
 }
 
-/// Kills children until none are left. Orphans of killed children become the supervisor's children in turn, so no
+/// Kills children until none are left. Orphans of killed children become the warden's children in turn, so no
 /// process can escape.
 fn kill_everything() {
     loop {
@@ -88,10 +88,10 @@ fn kill_everything() {
     }
 }
 
-/// A process that the supervisor started at the server's request.
+/// A process that the warden started at the server's request.
 struct ManagedProcess {
     pid: Pid,
-    /// Set once the process has exited. The supervisor keeps tracking the process until its orphans are gone too.
+    /// Set once the process has exited. The warden keeps tracking the process until its orphans are gone too.
     exit: Option<Exit>,
 }
 
@@ -224,7 +224,7 @@ impl Processes {
         }
     }
 
-    /// Kills the orphans that the supervisor has adopted. Call this after reaping. No orphan is missed, because the
+    /// Kills the orphans that the warden has adopted. Call this after reaping. No orphan is missed, because the
     /// kernel reparents them before their parent can be reaped.
     fn kill_orphans(&mut self) {
         for pid in processes::children_of(std::process::id()).into_iter().map(|pid| Pid::from_raw(pid as i32)) {

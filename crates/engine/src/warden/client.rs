@@ -1,5 +1,5 @@
-//! The server's client for the process supervisor. [`Warden`] starts processes, and [`Process`] is a handle to one of
-//! them. Signals always go through the supervisor, because only it knows which pids have been reaped. If the supervisor
+//! The server's client for the warden. [`Warden`] starts processes, and [`Process`] is a handle to one of
+//! them. Signals always go through the warden, because only it knows which pids have been reaped. If the warden
 //! dies, the client kills the orphaned processes and reports them as exited.
 
 use std::collections::HashMap;
@@ -21,11 +21,11 @@ use super::limits::ResourceLimits;
 use super::processes;
 use super::protocol::{self, Exit, Id, Operation, Receiver, Request, Sender, User, WardenMessage};
 
-/// How long to wait for the supervisor's reply. Must exceed the five seconds that pausing a process may take.
+/// How long to wait for the warden's reply. Must exceed the five seconds that pausing a process may take.
 const ANSWER_LIMIT: Duration = Duration::from_secs(10);
-/// How long a new supervisor may take to report that it is ready.
+/// How long a new warden may take to report that it is ready.
 const START_LIMIT: Duration = Duration::from_secs(10);
-/// The timeout for the supervisor's shutdown. A supervisor that takes longer is killed.
+/// The timeout for the warden's shutdown. A warden that takes longer is killed.
 const END_LIMIT: Duration = Duration::from_secs(5);
 
 #[derive(Debug, thiserror::Error)]
@@ -36,7 +36,7 @@ pub enum WardenError {
     Gone,
     #[error("the warden (the lab's process supervisor) did not answer within {0:?}")]
     Silent(Duration),
-    /// The supervisor could not execute the request.
+    /// The warden could not execute the request.
     #[error("{0}")]
     Refused(String),
     #[error(transparent)]
@@ -79,7 +79,7 @@ pub struct Spawned {
     pub pipes: Option<(pipe::Sender, pipe::Receiver)>,
 }
 
-/// Connection to the process supervisor. Dropping the last clone ends the supervisor and everything that it has
+/// Connection to the warden. Dropping the last clone ends the warden and everything that it has
 /// started.
 #[derive(Clone, Debug)]
 pub struct Warden {
@@ -91,7 +91,7 @@ struct Inner {
     channel: Sender,
     last_id: AtomicU64,
     pending: Mutex<Pending>,
-    /// Cancelled when the supervisor process must be killed.
+    /// Cancelled when the warden process must be killed.
     killed: CancellationToken,
     gone: CancellationToken,
     record: Mutex<File>,
@@ -109,7 +109,7 @@ impl Drop for Inner {
     }
 }
 
-/// The channels of callers that await a reply from the supervisor or the exit of a process.
+/// The channels of callers that await a reply from the warden or the exit of a process.
 #[derive(Default)]
 struct Pending {
     answers: HashMap<Id, oneshot::Sender<Result<u32, String>>>,
@@ -131,8 +131,8 @@ impl Inner {
 }
 
 impl Warden {
-    /// Starts the process supervisor. `program` is the `aegis` binary. The file `record` gets one line for each process
-    /// that the supervisor starts: its pid, start time and program. After a crash, the next lab uses this file to clean
+    /// Starts the warden. `program` is the `aegis` binary. The file `record` gets one line for each process
+    /// that the warden starts: its pid, start time and program. After a crash, the next lab uses this file to clean
     /// up.
     pub async fn start(program: &Path, record: &Path) -> Result<Warden, WardenError> {
         let failed = |why: String| WardenError::Start { program: program.to_owned(), why };
@@ -173,7 +173,7 @@ impl Warden {
         self.inner.pid
     }
 
-    /// Completes when the supervisor is gone and its orphans have been killed.
+    /// Completes when the warden is gone and its orphans have been killed.
     pub async fn gone(&self) {
         self.inner.gone.cancelled().await;
     }
@@ -182,7 +182,7 @@ impl Warden {
         self.inner.gone.is_cancelled()
     }
 
-    /// Shuts down the supervisor and all its processes, and waits until they are gone. Kills a supervisor that hangs.
+    /// Shuts down the warden and all its processes, and waits until they are gone. Kills a warden that hangs.
     pub async fn close(&self) -> Result<(), WardenError> {
         self.inner.channel.shut();
         match timeout(END_LIMIT, self.gone()).await {
@@ -191,7 +191,7 @@ impl Warden {
         }
     }
 
-    /// Kills the supervisor, even if it hangs, and then all processes that it started. Waits until they are gone.
+    /// Kills the warden, even if it hangs, and then all processes that it started. Waits until they are gone.
     pub async fn kill(&self) -> Result<(), WardenError> {
         self.inner.killed.cancel();
         timeout(END_LIMIT, self.gone()).await.map_err(|_| WardenError::Silent(END_LIMIT))
@@ -264,7 +264,7 @@ impl Warden {
     }
 }
 
-/// Dispatches the supervisor's messages until the connection closes. Then reaps the supervisor and kills its orphans.
+/// Dispatches the warden's messages until the connection closes. Then reaps the warden and kills its orphans.
 async fn handle_messages(
     mut receiver: Receiver,
     mut child: tokio::process::Child,
@@ -302,7 +302,7 @@ async fn handle_messages(
         inner.channel.shut();
     }
     drop(receiver);
-    // Wait for the supervisor to exit first. Only then are its orphans reparented to the server.
+    // Wait for the warden to exit first. Only then are its orphans reparented to the server.
     let ended = killed.run_until_cancelled(timeout(END_LIMIT, child.wait())).await;
     if !matches!(ended, Some(Ok(_))) {
         tracing::error!(pid, "the warden (process supervisor) did not exit; killing it");
@@ -359,7 +359,7 @@ impl Process {
     /// Kills the process and its descendants. Returns when all are gone.
     pub async fn kill(&self) -> Result<(), WardenError> {
         match self.warden.request(Operation::Kill { process: self.id }).await {
-            // The supervisor is gone, and the process was killed with it, so this counts as success.
+            // The warden is gone, and the process was killed with it, so this counts as success.
             Err(WardenError::Gone) if self.exit.borrow().is_some() => Ok(()),
             other => other.map(|_| ()),
         }

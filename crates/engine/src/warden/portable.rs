@@ -1,7 +1,7 @@
 //! Reads information about processes from `ps`, `sysctl` and `lsof`, for systems without `/proc` such as macOS. The lab
 //! is untested on those systems. Tests compare this module with `linux`.
 //!
-//! Only Linux has subreapers. Elsewhere, the children of a killed process supervisor keep running. The next start of
+//! Only Linux has subreapers. Elsewhere, the children of a killed warden keep running. The next start of
 //! the lab finds them by their working directory and kills them.
 
 // The tests on Linux use only a part of this module.

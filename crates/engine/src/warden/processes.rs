@@ -10,15 +10,11 @@ use nix::sys::wait::{WaitPidFlag, waitpid};
 use nix::unistd::Pid;
 
 #[cfg(target_os = "linux")]
-pub use super::linux::{
-    all_processes, all_threads_stopped, become_subreaper, boot_time, ignores, stat, working_in,
-};
+pub use super::linux::{all_processes, all_threads_stopped, become_subreaper, boot_time, ignores, stat, working_in};
 #[cfg(not(target_os = "linux"))]
-pub use super::portable::{
-    all_processes, all_threads_stopped, become_subreaper, boot_time, ignores, stat, working_in,
-};
+pub use super::portable::{all_processes, all_threads_stopped, become_subreaper, boot_time, ignores, stat, working_in};
 
-/// The pids of the running supervisors that the server has started. They must not be mistaken for orphans and killed.
+/// The pids of the running wardens that the server has started. They must not be mistaken for orphans and killed.
 static WARDENS: Mutex<BTreeSet<u32>> = Mutex::new(BTreeSet::new());
 
 /// What the operating system reports about a process.
@@ -33,7 +29,7 @@ pub struct Stat {
     pub(crate) started: u64,
 }
 
-/// Adds a supervisor's pid to [`WARDENS`] if `lives` is true, and removes it otherwise.
+/// Adds a warden's pid to [`WARDENS`] if `lives` is true, and removes it otherwise.
 pub(crate) fn note_warden(pid: u32, lives: bool) {
     let mut wardens = WARDENS.lock().unwrap_or_else(|poisoned| poisoned.into_inner());
     if lives {
@@ -60,7 +56,7 @@ pub(crate) fn descendants_of(root: u32) -> Vec<u32> {
     found
 }
 
-/// Kills the orphans that the server adopted from a dead supervisor, and returns their number. Gives up after `limit`.
+/// Kills the orphans that the server adopted from a dead warden, and returns their number. Gives up after `limit`.
 /// An orphan is recognized by its Unix session id, which differs from the server's.
 pub(crate) fn kill_adopted(limit: Duration) -> usize {
     let me = std::process::id();

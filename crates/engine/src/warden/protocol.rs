@@ -1,4 +1,4 @@
-//! The protocol between the server and the process supervisor: one JSON object per line over a Unix socket pair. Each
+//! The protocol between the server and the warden: one JSON object per line over a Unix socket pair. Each
 //! side detects the other's exit when the socket closes. A spawn request carries the new process's standard file
 //! descriptors, so the server can talk to that process directly.
 
@@ -60,7 +60,7 @@ pub struct User {
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum WardenMessage {
-    /// The supervisor is ready. Always the first message.
+    /// The warden is ready. Always the first message.
     Ready,
     /// Reply to `Spawn`.
     Spawned {
@@ -89,7 +89,7 @@ pub enum Exit {
     Status(i32),
     /// The process was ended by this signal.
     Signal(i32),
-    /// The process ended together with the supervisor, so its status is unknown.
+    /// The process ended together with the warden, so its status is unknown.
     Unknown,
 }
 

@@ -1,4 +1,4 @@
-//! The outcomes of a job's work and of the side effect that the job sends to its receiver (the sink).
+//! The outcomes of a job's work and of the side effect that the job sends to its sink.
 
 use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};

@@ -32,7 +32,7 @@ pub enum Fault {
         /// Upper limit of the random delay that is added to `ms`.
         jitter_ms: u64,
     },
-    /// The proxy between `replica` and `endpoint` holds back messages in one direction.
+    /// The link between `replica` and `endpoint` holds back messages in one direction.
     Hold {
         replica: String,
         endpoint: Endpoint,

@@ -164,7 +164,7 @@ pub enum Kind {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         timer_ms: Option<u64>,
     },
-    /// An attempt is paused at a gate (a breakpoint).
+    /// An attempt is paused at a gate.
     GateReached {
         attempt: AttemptId,
         gate: Gate,
@@ -175,7 +175,7 @@ pub enum Kind {
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         params: Vec<Param>,
     },
-    /// The attempt continued from a breakpoint (gate), because a scenario step advanced it or the gate was disabled.
+    /// The attempt continued from a gate, because a scenario step advanced it or the gate was disabled.
     GatePassed {
         attempt: AttemptId,
         gate: Gate,
@@ -236,7 +236,7 @@ pub enum Kind {
         attempt: AttemptId,
         how: WorkEnd,
     },
-    /// The replica sends the job's side effect to its receiver (the sink). Logged before the first byte leaves.
+    /// The replica sends the job's side effect to its sink. Logged before the first byte leaves.
     EffectSent {
         attempt: AttemptId,
         slot: Slot,
@@ -273,7 +273,7 @@ pub enum Kind {
     },
 
     // Events reported by links, the proxies between replicas and stores.
-    /// A proxy started to forward a message.
+    /// A link started to forward a message.
     LinkPassed {
         /// The connection's name. `None` until the replica has sent that name on the connection.
         #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -287,20 +287,20 @@ pub enum Kind {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         attempt: Option<AttemptId>,
         direction: Direction,
-        /// How long the proxy delayed the message.
+        /// How long the link delayed the message.
         kept_us: u64,
     },
 
     // Events about the adapter programs of user-supplied locks. Requests to an adapter and its replies are logged as
     // `sent` and `answered`.
-    /// A proxy saw a message between an adapter and a store.
+    /// A link saw a message between an adapter and a store.
     AdapterTraffic {
         connection: u64,
         /// The number of the request within its connection. A reply has the same number as its request.
         nth: u64,
         direction: Direction,
         text: String,
-        /// Whether the proxy holds back this request or its reply, because of a `hold` fault.
+        /// Whether the link holds back this request or its reply, because of a `hold` fault.
         is_held: bool,
     },
     /// A user's lock adapter printed a line outside the protocol, for example to standard error.

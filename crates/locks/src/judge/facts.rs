@@ -57,7 +57,7 @@ pub(super) struct Command {
     /// The store to which the command was sent.
     pub to: Option<Endpoint>,
     pub sent: Option<Moment>,
-    /// When the network proxy forwarded the command to the store.
+    /// When the link forwarded the command to the store.
     pub passed: Option<Moment>,
     pub answered: Option<Moment>,
     /// Whether the store reported that the command took effect.
@@ -85,7 +85,7 @@ impl Command {
         self.verb.takes_lock() && self.lease.is_none()
     }
 
-    /// Estimates when the store executed the command. Uses the time at which the proxy forwarded it, or else the
+    /// Estimates when the store executed the command. Uses the time at which the link forwarded it, or else the
     /// interval between request and reply.
     pub fn executed(&self) -> Option<Moment> {
         self.passed.or_else(|| {

@@ -1,5 +1,5 @@
 //! Finds foreign releases: commands that released, renewed or set the expiry of a lock while another attempt held it. A
-//! command's time is when the proxy forwarded it, not when the replica sent it.
+//! command's time is when the link forwarded it, not when the replica sent it.
 //!
 //! Each store is judged separately, because a command affects only one store. A command from that store's latest holder
 //! is never foreign. Neither is a command with a token, because the store rejects a token that does not match, nor

@@ -93,7 +93,7 @@ impl Judge {
         self.facts.attempts.len()
     }
 
-    /// The job's writes (effects) that the receiver accepted during the whole run, in order of arrival.
+    /// The job's writes (effects) that the sink accepted during the whole run, in order of arrival.
     pub fn accepted_effects(&self) -> &[SettledEffect] {
         &self.facts.accepted
     }
@@ -192,7 +192,7 @@ pub struct Verdict {
     pub overlaps: Vec<Finding>,
     /// The number of accepted effects of each slot. Slots without any have no entry.
     pub effects_per_slot: BTreeMap<Slot, u32>,
-    /// Writes that the receiver accepted although the store had already confirmed a newer grant.
+    /// Writes that the sink accepted although the store had already confirmed a newer grant.
     pub stale_effects: Vec<Finding>,
     /// Cases in which an attempt released, renewed or expired a lock that another attempt held.
     pub foreign_releases: Vec<Finding>,

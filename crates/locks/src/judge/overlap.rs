@@ -27,7 +27,7 @@ struct Section<'a> {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum OpenSections {
     /// The critical section lasts until the replica's latest event, or until the end of the log if the replica is
-    /// paused or waiting at a breakpoint.
+    /// paused or waiting at a gate.
     UntilLastReport,
     /// The section lasts up to and including the latest time in the log.
     UntilNow,
@@ -85,7 +85,7 @@ fn end(view: &View, id: &AttemptId, attempt: &AttemptFacts, start: Moment, open:
         let end_us = facts.now_us.saturating_add(1);
         return (end_us, end_us);
     }
-    // A replica that is paused or waits at a breakpoint cannot have left its critical section. Any other replica may
+    // A replica that is paused or waits at a gate cannot have left its critical section. Any other replica may
     // have left since its latest event, because its `left` event may still be in flight.
     let is_held_up = attempt.gates > 0 || process.is_some_and(|process| process.is_stopped);
     let last_event_us = process.map_or(start.at_us, |process| process.last_event_us);

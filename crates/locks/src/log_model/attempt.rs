@@ -27,10 +27,10 @@ pub struct Attempt {
     /// The lock for which the attempt competes.
     pub lock: Option<LockName>,
     pub granted: Option<Grant>,
-    /// The number of breakpoints at which the attempt waits. There can be two, because the lease renewal and the job's
-    /// work can each wait at a breakpoint.
+    /// The number of gates at which the attempt waits. There can be two, because the lease renewal and the job's
+    /// work can each wait at a gate.
     pub gates: u32,
-    /// When the attempt reached the breakpoint `enter`, in microseconds.
+    /// When the attempt reached the gate `enter`, in microseconds.
     pub at_enter_us: Option<u64>,
     /// When the attempt entered its critical section.
     pub entered: Option<Moment>,

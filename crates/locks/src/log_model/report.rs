@@ -1,4 +1,4 @@
-//! What the log says about the state of a lock, and about the writes that a receiver accepted or rejected.
+//! What the log says about the state of a lock, and about the writes that a sink accepted or rejected.
 
 use borsh::{BorshDeserialize, BorshSerialize};
 
@@ -43,7 +43,7 @@ impl LockReading {
     }
 }
 
-/// A job's write (effect) that its receiver accepted or rejected.
+/// A job's write (effect) that its sink accepted or rejected.
 #[derive(Clone, Debug, PartialEq, BorshSerialize, BorshDeserialize)]
 pub struct SettledEffect {
     pub sink: SinkName,

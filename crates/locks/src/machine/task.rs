@@ -31,14 +31,14 @@ pub enum TaskState {
     Running,
     /// The replica has left the critical section and is releasing the lock.
     Releasing,
-    /// Final: the receiver accepted the job's write. A failed release of the lock does not change this state.
+    /// Final: the sink accepted the job's write. A failed release of the lock does not change this state.
     Executed,
     /// Final: the replica never entered the critical section, for example because the lock was busy, no quorum was
     /// reached, or the store did not answer in time.
     Skipped,
     /// Final: the replica entered the critical section, and stopped without an effect because the grant had expired.
     Lost,
-    /// Final: the job's handler failed, or the receiver rejected the job's write or did not answer.
+    /// Final: the job's handler failed, or the sink rejected the job's write or did not answer.
     Failed,
 }
 
@@ -48,13 +48,13 @@ pub enum TaskState {
 )]
 #[serde(rename_all = "snake_case")]
 pub enum Outcome {
-    /// The receiver accepted the job's write.
+    /// The sink accepted the job's write.
     Executed,
     /// The critical section was never entered.
     Skipped,
     /// The replica entered the critical section, and stopped without an effect because the grant had expired.
     Lost,
-    /// The job's handler failed, or the receiver rejected the job's write or did not answer.
+    /// The job's handler failed, or the sink rejected the job's write or did not answer.
     Failed,
     /// The run ended before the attempt did.
     Open,

@@ -2,7 +2,7 @@
 //! the lock's prefix. The key with the lowest revision holds the lock, and that revision is the epoch.
 
 use super::recipe::transitions;
-use super::{Epochs, Info, LockAt, LockScope, Mutant, epochs};
+use super::{Epochs, Info, LockAt, LockScope, Variant, epochs};
 use crate::ids::Endpoint;
 
 pub const OWN_KEY_UNCHECKED: &str = "own-key-unchecked";
@@ -34,22 +34,22 @@ pub const INFO: Info = Info {
     name: "etcd-lease",
     text: "Each replica creates a key in etcd, bound to a lease. The key with the lowest revision holds the lock, and \
            disappears when its lease is revoked or expires.",
-    mutants: &[
-        Mutant {
+    variants: &[
+        Variant {
             name: OWN_KEY_UNCHECKED,
             text: "A waiter assumes that it holds the lock once all older keys are gone, even if its own lease has \
                    expired.",
             broken: true,
             commands: &[("look", LOOK_UNCHECKED)],
         },
-        Mutant {
+        Variant {
             name: HOST_LEASE,
             text: "The lease and the key are named after the host: two processes on one host share the key, and both \
                    hold the lock.",
             broken: true,
             commands: &[],
         },
-        Mutant {
+        Variant {
             name: UNLOCK_BY_NAME,
             text: "A replica releases the lock by deleting all of the lock's keys instead of revoking its lease, so a \
                    late release deletes the next holder's key.",

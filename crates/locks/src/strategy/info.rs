@@ -11,7 +11,7 @@ pub struct Info {
     /// How the strategy works, in one or two sentences for learners.
     pub text: &'static str,
     /// Variants of the same state machine, most of them broken on purpose.
-    pub mutants: &'static [Mutant],
+    pub variants: &'static [Variant],
     pub scope: LockScope,
     /// Whether a grant expires.
     pub has_lease: bool,
@@ -30,7 +30,7 @@ pub type Commands = &'static [(&'static str, &'static str)];
 
 /// A variant of a strategy: the same state machine with one small difference.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Mutant {
+pub struct Variant {
     /// The variant's name, such as `no-owner-check` in `pg-lease/no-owner-check`.
     pub name: &'static str,
     /// Explains to learners how the variant differs from its strategy, in one sentence.
@@ -43,7 +43,7 @@ pub struct Mutant {
 
 /// The variant `sync-standby`, for strategies whose lock is a committed row. The lab starts a Postgres standby, and
 /// each commit waits for that standby.
-pub const SYNC_STANDBY: Mutant = Mutant {
+pub const SYNC_STANDBY: Variant = Variant {
     name: "sync-standby",
     text: "Postgres confirms a commit only after its standby has received it. A failover then loses no grant, but no \
            replica gets the lock while the standby is down.",
@@ -130,8 +130,8 @@ pub enum Epochs {
 }
 
 impl Info {
-    pub fn mutant(&self, name: &str) -> Option<&'static Mutant> {
-        self.mutants.iter().find(|mutant| mutant.name == name)
+    pub fn variant(&self, name: &str) -> Option<&'static Variant> {
+        self.variants.iter().find(|variant| variant.name == name)
     }
 
     /// Whether grants carry an epoch under this set-up.
@@ -150,18 +150,18 @@ impl Info {
     }
 
     /// Like [`Info::command`], but takes the variant by name. Returns an empty text if there is no such command.
-    pub fn text_of(&self, mutant: Option<&str>, name: &str) -> &'static str {
-        self.command(mutant.and_then(|mutant| self.mutant(mutant)), name).unwrap_or_default()
+    pub fn text_of(&self, variant: Option<&str>, name: &str) -> &'static str {
+        self.command(variant.and_then(|variant| self.variant(variant)), name).unwrap_or_default()
     }
 
     /// The texts of the commands in `names`. Commands that the strategy or variant does not have are left out.
-    pub fn texts(&self, mutant: Option<&str>, names: &[&str]) -> Vec<&'static str> {
-        names.iter().map(|name| self.text_of(mutant, name)).filter(|text| !text.is_empty()).collect()
+    pub fn texts(&self, variant: Option<&str>, names: &[&str]) -> Vec<&'static str> {
+        names.iter().map(|name| self.text_of(variant, name)).filter(|text| !text.is_empty()).collect()
     }
 
     /// The text of a command, as the strategy or its variant sends it.
-    pub fn command(&self, mutant: Option<&Mutant>, name: &str) -> Option<&'static str> {
-        let own = mutant.map_or(&[][..], |mutant| mutant.commands);
+    pub fn command(&self, variant: Option<&Variant>, name: &str) -> Option<&'static str> {
+        let own = variant.map_or(&[][..], |variant| variant.commands);
         own.iter().chain(self.commands).find(|command| command.0 == name).map(|command| command.1)
     }
 }

@@ -5,7 +5,7 @@
 //! leader keeps the Lease between slots, and stops working if its last write is older than two thirds of that duration.
 
 use super::recipe::transitions;
-use super::{Epochs, Info, LockAt, LockScope, Mutant, epochs};
+use super::{Epochs, Info, LockAt, LockScope, Variant, epochs};
 use crate::ids::Endpoint;
 
 pub const TRUSTS_TIMES: &str = "trusts-times";
@@ -28,28 +28,28 @@ pub const INFO: Info = Info {
     name: "k8s-lease",
     text: "Leader election as in Kubernetes: the leader renews a Lease object in etcd and runs every slot. Another \
            replica takes over when the Lease has not changed for a full lease duration.",
-    mutants: &[
-        Mutant {
+    variants: &[
+        Variant {
             name: TRUSTS_TIMES,
             text: "A candidate compares the Lease's renewTime with its own clock: if that clock is ahead, it takes \
                    over from a leader that is still running.",
             broken: true,
             commands: &[],
         },
-        Mutant {
+        Variant {
             name: HOST_IDENTITY,
             text: "Candidates identify themselves by host name, so two processes on one host both act as the leader.",
             broken: true,
             commands: &[],
         },
-        Mutant {
+        Variant {
             name: WHOLE_SECONDS,
             text: "The lease duration is rounded down to whole seconds: 0.9 s becomes 0, and every candidate takes \
                    over at once.",
             broken: true,
             commands: &[],
         },
-        Mutant {
+        Variant {
             name: RELEASES_FIRST,
             text: "A cancelled leader gives up the Lease before its work has stopped.",
             broken: true,

@@ -10,7 +10,7 @@ mod lease;
 mod recipe;
 pub mod redis_keys;
 
-pub use info::{Commands, Epochs, Info, LockAt, LockScope, Mutant, SYNC_STANDBY};
+pub use info::{Commands, Epochs, Info, LockAt, LockScope, SYNC_STANDBY, Variant};
 pub use redlock::restart_delay_ms;
 
 pub mod etcd_lease;
@@ -59,7 +59,7 @@ pub enum Unknown {
     #[error("your lock must be named own/NAME, where NAME has 1 to 30 lower-case letters, digits, `-` and `_`")]
     OwnName,
     #[error("{strategy} has no mutant {name:?}; {}", variants(allowed))]
-    Mutant { strategy: &'static str, name: String, allowed: Vec<&'static str> },
+    Variant { strategy: &'static str, name: String, allowed: Vec<&'static str> },
 }
 
 fn variants(allowed: &[&str]) -> String {
@@ -70,19 +70,19 @@ fn variants(allowed: &[&str]) -> String {
 }
 
 /// Looks up the strategy and the optional variant that `name` refers to.
-pub fn find(name: &StrategyName) -> Result<(&'static Info, Option<&'static Mutant>), Unknown> {
+pub fn find(name: &StrategyName) -> Result<(&'static Info, Option<&'static Variant>), Unknown> {
     let info = info(&name.strategy).ok_or_else(|| Unknown::Strategy { name: name.strategy.clone() })?;
     if info.name == own::INFO.name {
         return name.own().filter(|name| own::is_valid_name(name)).map(|_| (info, None)).ok_or(Unknown::OwnName);
     }
-    match &name.mutant {
+    match &name.variant {
         None => Ok((info, None)),
-        Some(mutant) => match info.mutant(mutant) {
-            Some(mutant) => Ok((info, Some(mutant))),
-            None => Err(Unknown::Mutant {
+        Some(variant) => match info.variant(variant) {
+            Some(variant) => Ok((info, Some(variant))),
+            None => Err(Unknown::Variant {
                 strategy: info.name,
-                name: mutant.clone(),
-                allowed: info.mutants.iter().map(|mutant| mutant.name).collect(),
+                name: variant.clone(),
+                allowed: info.variants.iter().map(|variant| variant.name).collect(),
             }),
         },
     }

@@ -6,7 +6,7 @@ use super::{Epochs, Info, LockAt, LockScope};
 pub const INFO: Info = Info {
     name: "none",
     text: "No coordination: every replica whose timer fires runs the job.",
-    mutants: &[],
+    variants: &[],
     scope: LockScope::Schedule,
     has_lease: false,
     epochs: Epochs::None,

@@ -2,7 +2,7 @@
 //! closes. Postgres closes the holder's connection if it is idle for three times `lease_ms`.
 
 use super::recipe::transitions;
-use super::{Epochs, Info, LockAt, LockScope, Mutant, epochs};
+use super::{Epochs, Info, LockAt, LockScope, Variant, epochs};
 use crate::ids::Endpoint;
 
 pub const POOLED: &str = "pooled";
@@ -39,29 +39,29 @@ pub const INFO: Info = Info {
     name: "pg-advisory",
     text: "An advisory lock: Postgres locks a number in its memory, not a table row. The lock ends on an unlock, a \
            closed connection or a restart of Postgres, or when the session is idle for three times the lease.",
-    mutants: &[
-        Mutant {
+    variants: &[
+        Variant {
             name: POOLED,
             text: "The unlock is sent on a different pooled connection: Postgres returns false, and the lock stays \
                    held.",
             broken: true,
             commands: &[],
         },
-        Mutant {
+        Variant {
             name: KEEPS_CONNECTION,
             text: "The connection is reused after a lock request timed out: the connection may hold the lock without \
                    the replica knowing.",
             broken: true,
             commands: &[],
         },
-        Mutant {
+        Variant {
             name: LOCK_IN_WHERE,
             text: "The lock function is called in the WHERE clause of a query with LIMIT 1: it takes a lock for every \
                    row that Postgres scans, not only for the row returned.",
             broken: true,
             commands: &[("acquire", ACQUIRE_IN_WHERE)],
         },
-        Mutant {
+        Variant {
             name: SHORT_KEY,
             text: "The key is a short hash of the name, so unrelated jobs block each other. This variant uses a 1-bit \
                    hash to force a collision. A 32-bit hash collides at tens of thousands of names.",

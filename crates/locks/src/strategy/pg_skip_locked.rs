@@ -3,7 +3,7 @@
 //! during the work. The commit marks the row as `done`. The transaction has the same idle limit as under `pg-row-lock`.
 
 use super::recipe::transitions;
-use super::{Epochs, Info, LockAt, LockScope, Mutant, epochs};
+use super::{Epochs, Info, LockAt, LockScope, Variant, epochs};
 use crate::ids::Endpoint;
 
 pub const LIMIT_IN_SUBQUERY: &str = "limit-in-subquery";
@@ -45,8 +45,8 @@ pub const INFO: Info = Info {
     name: "pg-skip-locked",
     text: "A table as a queue: each replica takes the oldest due row with FOR UPDATE SKIP LOCKED, and commits it as \
            done after the work. If the transaction is not committed, the slot is due again.",
-    mutants: &[
-        Mutant {
+    variants: &[
+        Variant {
             name: LIMIT_IN_SUBQUERY,
             text: "The update selects its row with IN (subquery) instead of = (subquery). This variant forces a query \
                 plan that repeats the LIMIT 1 subquery for each row: all due slots are marked as done, but the job \
@@ -54,7 +54,7 @@ pub const INFO: Info = Info {
             broken: true,
             commands: &[("acquire", ACQUIRE_IN)],
         },
-        Mutant {
+        Variant {
             name: READS_BEFORE_LOCK,
             text: "The slot is chosen first and locked afterwards, without checking its state again: a slot that \
                    was finished in between runs again.",

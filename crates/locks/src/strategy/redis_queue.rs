@@ -3,7 +3,7 @@
 //! another worker moves the slot back to the queue.
 
 use super::recipe::transitions;
-use super::{Epochs, Info, LockAt, LockScope, Mutant, epochs};
+use super::{Epochs, Info, LockAt, LockScope, Variant, epochs};
 use crate::ids::Endpoint;
 
 pub const LATEST_ONLY: &str = "latest-only";
@@ -88,35 +88,35 @@ pub const INFO: Info = Info {
     name: "redis-queue",
     text: "A queue in Redis: each slot is queued once, and one worker moves it to a list of its own. If the worker's \
            heartbeat expires, the slot goes back to the queue.",
-    mutants: &[
-        Mutant {
+    variants: &[
+        Variant {
             name: LATEST_ONLY,
             text: "A new slot replaces all slots still waiting in the queue, like a concurrency group in GitHub \
                    Actions.",
             broken: false,
             commands: &[("ensure", ENSURE_LATEST)],
         },
-        Mutant {
+        Variant {
             name: BRPOP,
             text: "The worker pops the slot instead of moving it to the worker's own list. If the worker dies, the \
                 slot is lost, and the remaining deduplication key prevents the slot from being queued again.",
             broken: true,
             commands: &[("acquire", POP)],
         },
-        Mutant {
+        Variant {
             name: REAPS_LIVE,
             text: "A worker counts as dead after two seconds, even if it still sends heartbeats: long jobs run twice.",
             broken: true,
             commands: &[("reap", REAP_BY_AGE)],
         },
-        Mutant {
+        Variant {
             name: UNLOCKS_AT_END,
             text: "The deduplication key is deleted when the slot is done: a replica whose timer fires late queues the \
                    slot again.",
             broken: true,
             commands: &[("complete", COMPLETE_AND_UNLOCK)],
         },
-        Mutant {
+        Variant {
             name: KEEPS_CONNECTION,
             text: "A worker times out, but leaves its blocking BLMOVE running in Redis: the next slot goes to that \
                    worker, which no longer reads the reply.",

@@ -3,7 +3,7 @@
 //!
 //! A failover, a restart or a clock jump of the node can lose the key, and the lock with it.
 
-use super::{Commands, Epochs, Info, LockAt, LockScope, Mutant, epochs, redis_keys};
+use super::{Commands, Epochs, Info, LockAt, LockScope, Variant, epochs, redis_keys};
 use crate::ids::Endpoint;
 
 pub const WAIT_1: &str = "wait-1";
@@ -29,16 +29,16 @@ pub const COMMANDS: Commands = &[
     ("publish", epochs::PUBLISH_IF_UNCHANGED),
 ];
 
-const fn broken(name: &'static str, text: &'static str, commands: Commands) -> Mutant {
-    Mutant { name, text, broken: true, commands }
+const fn broken(name: &'static str, text: &'static str, commands: Commands) -> Variant {
+    Variant { name, text, broken: true, commands }
 }
 
 pub const INFO: Info = Info {
     name: "redis-set-nx",
     text: "The lock is one key on one Redis node, set by SET NX PX with a random token. A replica deletes or extends \
            the key only if the token still matches.",
-    mutants: &[
-        Mutant {
+    variants: &[
+        Variant {
             name: WAIT_1,
             text: "A grant counts only after Redis has replicated the key (WAIT 1). Otherwise the lock is released.",
             broken: false,

@@ -2,7 +2,7 @@
 //! timeout. It holds the lock if three nodes granted it and the lease has time left, after subtracting the duration of
 //! the requests and the possible drift of the nodes' clocks. Otherwise it releases the key on every node.
 
-use super::{Commands, Epochs, Info, LockAt, LockScope, Mutant, epochs, redis_keys};
+use super::{Commands, Epochs, Info, LockAt, LockScope, Variant, epochs, redis_keys};
 use crate::ids::Endpoint;
 use crate::setup::{Setup, StrategyName};
 
@@ -28,35 +28,35 @@ pub const INFO: Info = Info {
     name: "redlock",
     text: "The lock is the same key on five Redis nodes. A replica holds the lock if three nodes granted it and enough \
            of the lease is left.",
-    mutants: &[
-        Mutant {
+    variants: &[
+        Variant {
             name: DELAYED_RESTART,
             text: "After a restart, a Redis node stays offline for longer than the lease. Any lock that the node has \
                    forgotten expires before the node can grant it again.",
             broken: false,
             commands: &[],
         },
-        Mutant {
+        Variant {
             name: ELAPSED_UNCHECKED,
             text: "The time spent acquiring the lock is not subtracted from the lease: a replica starts its work \
                    after the lock has expired.",
             broken: true,
             commands: &[],
         },
-        Mutant {
+        Variant {
             name: LEAKS_ON_FAILURE,
             text: "A replica that misses the quorum does not release the keys that it got: they block every replica \
                    until they expire.",
             broken: true,
             commands: &[],
         },
-        Mutant {
+        Variant {
             name: ALL_NODES_NEEDED,
             text: "All five nodes must grant the lock: one dead node stops every replica.",
             broken: true,
             commands: &[],
         },
-        Mutant {
+        Variant {
             name: PLAIN_DEL,
             text: "The release is a plain DEL: a replica whose lease has expired releases another replica's lock.",
             broken: true,
@@ -76,7 +76,7 @@ pub const INFO: Info = Info {
 /// long enough for all leases from before the restart to expire.
 pub fn restart_delay_ms(setup: &Setup) -> u64 {
     let is_delayed =
-        |name: &StrategyName| name.strategy == INFO.name && name.mutant.as_deref() == Some(DELAYED_RESTART);
+        |name: &StrategyName| name.strategy == INFO.name && name.variant.as_deref() == Some(DELAYED_RESTART);
     let delay_for = |replica: &String| {
         let own = setup.of_replica(replica);
         is_delayed(&own.strategy).then(|| own.lease_ms.saturating_add(own.margin_ms))

@@ -6,7 +6,7 @@
 //! lock.
 
 use super::recipe::transitions;
-use super::{Epochs, Info, LockAt, LockScope, Mutant, epochs};
+use super::{Epochs, Info, LockAt, LockScope, Variant, epochs};
 use crate::ids::Endpoint;
 
 pub const CREATES_AGAIN: &str = "creates-again";
@@ -33,22 +33,22 @@ pub const INFO: Info = Info {
     name: "zookeeper",
     text: "Each replica creates a numbered node in ZooKeeper, which is deleted when the replica's session ends. The \
            lowest number holds the lock, and each waiter watches the node before its own.",
-    mutants: &[
-        Mutant {
+    variants: &[
+        Variant {
             name: CREATES_AGAIN,
             text: "If the reply to creating its ZooKeeper node is lost, the replica creates a second node, and then \
                    waits behind its own first node.",
             broken: true,
             commands: &[],
         },
-        Mutant {
+        Variant {
             name: OLD_NODE,
             text: "After its ZooKeeper session has expired, a waiting replica keeps the queue position of its deleted \
                    node, and starts work while another replica holds the lock.",
             broken: true,
             commands: &[],
         },
-        Mutant {
+        Variant {
             name: WATCHES_ALL,
             text: "All waiting replicas watch the lock's parent node: every release wakes all of them, a thundering \
                    herd.",

@@ -1,4 +1,4 @@
-//! `advance = { replica, until, limit_ms }`: resume replicas that are paused at a gate (a breakpoint). They run to the
+//! `advance = { replica, until, limit_ms }`: resume replicas that are paused at a gate. They run to the
 //! next gate, or to the gate `until`.
 
 use super::prelude::*;

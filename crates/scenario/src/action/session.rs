@@ -1,9 +1,9 @@
 //! `session`: one step of a homework test case, performed on a database connection.
 //!
 //! `do` selects the operation. `begin`, `commit` and `rollback` control transactions. `submit` runs the learner's code,
-//! and `send` does so without waiting. `pass` resumes the code from a breakpoint, and `answer` waits for its reply.
+//! and `send` does so without waiting. `pass` resumes the code from a gate, and `answer` waits for its reply.
 //!
-//! `with` lists the code's parameters, and `until` names the breakpoint. A step with `set = { TimeZone = "..." }`
+//! `with` lists the code's parameters, and `until` names the gate. A step with `set = { TimeZone = "..." }`
 //! instead of `do` changes a connection setting.
 
 use std::collections::BTreeMap;

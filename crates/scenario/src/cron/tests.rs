@@ -2,11 +2,11 @@ use locks::catalog::*;
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 
+use super::timetable::{Timetable, parse_time};
+use crate::Scenario;
 use crate::cron::crontab;
 use crate::cron::to_toml;
 use crate::read::schedule::parse;
-use super::timetable::{Timetable, parse_time};
-use crate::Scenario;
 
 fn in_berlin(cron: &str, from: &str, count: usize) -> Vec<String> {
     Timetable::new(cron, "europe/berlin").unwrap().preview(parse_time(from).unwrap(), count)

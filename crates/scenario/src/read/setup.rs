@@ -15,11 +15,11 @@ const SINKS: &[(&str, SinkName)] = &[("bank", SinkName::Bank), ("ledger", SinkNa
 const CLOCKS: &[(&str, Clock)] = &[("store", Clock::Store), ("replica", Clock::Replica)];
 const ISOLATIONS: &[(&str, &str)] =
     &[("read committed", "read committed"), ("repeatable read", "repeatable read"), ("serializable", "serializable")];
-/// The store commands that the `gated` setting may list. Listing a command enables its breakpoint. `release` has a
-/// breakpoint by default, and listing it makes its retries stop there too.
+/// The store commands that the `gated` setting may list. Listing a command enables its gate. `release` has a
+/// gate by default, and listing it makes its retries stop there too.
 const OPTIONAL_GATES: [&str; 9] = ["renew", "release", "mint", "look", "ensure", "begin", "rollback", "reap", "wait"];
 /// Values of the `mutant` setting (deliberate defects) that are reserved but not implemented yet.
-const RESERVED_MUTANTS: [&str; 1] = ["session/pooled"];
+const RESERVED_PARTS: [&str; 1] = ["session/pooled"];
 /// The values of Redis' `maxmemory-policy`.
 const POLICIES: [&str; 8] = [
     "noeviction",
@@ -51,7 +51,7 @@ pub(super) fn setup(node: &Node, problems: &mut Problems) -> Setup {
     }
     setup.end_limit_ms = table.ms("end_limit_ms", 1, problems).unwrap_or(setup.end_limit_ms);
     if let Some(parts) = table.get("mutant").and_then(|node| broken_parts(node, problems)) {
-        setup.mutant = parts;
+        setup.broken_parts = parts;
     }
     setup.start_time = table.get("start_time").and_then(|node| schedule::time(node, "start_time", problems));
     if let Some(Node { value: Value::Table(entries), .. }) = table.get("replica") {
@@ -158,7 +158,7 @@ fn interval_s(expression: &str) -> Option<u64> {
     (1..=MAX_EVERY_S).contains(&seconds).then_some(seconds)
 }
 
-/// Parses `gated`, which turns breakpoints on or off, or lists extra commands to stop at.
+/// Parses `gated`, which turns gates on or off, or lists extra commands to stop at.
 fn gated(node: &Node, problems: &mut Problems) -> Option<Gated> {
     match &node.value {
         Value::Bool(true) => Some(Gated::Yes(Vec::new())),
@@ -185,9 +185,9 @@ fn broken_parts(node: &Node, problems: &mut Problems) -> Option<Vec<String>> {
         if known().any(|part| part == name) {
             return Some(vec![name]);
         }
-        let what = match RESERVED_MUTANTS.contains(&name.as_str()) {
+        let what = match RESERVED_PARTS.contains(&name.as_str()) {
             true => format!("`{name}` is not supported yet"),
-            false => format!("no mutant is called {name:?}{}", hint(&name, known().chain(RESERVED_MUTANTS))),
+            false => format!("no mutant is called {name:?}{}", hint(&name, known().chain(RESERVED_PARTS))),
         };
         let of_strategy = "for a broken lock variant, write `strategy = \"NAME/VARIANT\"`";
         problems.add(&node.span, what, format!("{}; {of_strategy}", list(known())));

@@ -238,7 +238,7 @@ pub(crate) fn guards(node: &Node, problems: &mut Problems) -> Option<Vec<Guard>>
     one_or_list(node, "guard", problems, |node, problems| Some(vec![parsed(node, "guard", &NAMES, problems)?]))
 }
 
-/// Parses `strategy` or `strategy/mutant`, and checks that the name exists.
+/// Parses `strategy` or `strategy/variant`, and checks that the name exists.
 pub(crate) fn strategy_name(node: &Node, problems: &mut Problems) -> Option<StrategyName> {
     let text = text(node, "strategy", problems)?;
     let name = StrategyName::from(text.to_ascii_lowercase().as_str());
@@ -250,11 +250,11 @@ pub(crate) fn strategy_name(node: &Node, problems: &mut Problems) -> Option<Stra
                 strategy::Unknown::Strategy { name } => {
                     (format!("no strategy is called {name:?}"), strategy::ALL.iter().map(|info| info.name).collect())
                 }
-                strategy::Unknown::Mutant { strategy, name, allowed } => {
+                strategy::Unknown::Variant { strategy, name, allowed } => {
                     (format!("`{strategy}` has no mutant {name:?}"), allowed.clone())
                 }
             };
-            let written = name.mutant.as_deref().filter(|_| strategy::info(&name.strategy).is_some());
+            let written = name.variant.as_deref().filter(|_| strategy::info(&name.strategy).is_some());
             let near = hint(written.unwrap_or(&name.strategy), names.iter().copied());
             let allowed = if names.is_empty() { "the strategy without a mutant".to_owned() } else { list(names) };
             problems.add(&node.span, format!("{what}{near}"), allowed);

@@ -1,11 +1,11 @@
 //! `etcd-lease` as a [`Recipe`]. A waiter polls until its key is the oldest, and renews its lease meanwhile.
 
+use locks::event::Why;
 use locks::ids::Endpoint;
-use locks::strategy::Info;
 use locks::ids::{At, Token};
 use locks::setup::Setup;
+use locks::strategy::Info;
 use locks::strategy::etcd_lease::*;
-use locks::event::Why;
 
 use crate::etcd_lease::EtcdAction;
 use crate::recipe::{AcquireResult, Ending, Next, Recipe, RecipeMachine, lock_session, took_effect, values};
@@ -15,7 +15,7 @@ pub type EtcdLease = RecipeMachine<EtcdRecipe>;
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct EtcdRecipe {
-    mutant: Option<&'static str>,
+    variant: Option<&'static str>,
     host: String,
     lease_ms: u64,
     /// When the lease was requested, or when it was last renewed while the replica waited for the lock.
@@ -27,7 +27,7 @@ pub struct EtcdRecipe {
 
 impl EtcdRecipe {
     fn look(&self) -> EtcdAction {
-        if self.mutant == Some(OWN_KEY_UNCHECKED) { EtcdAction::LookUnchecked } else { EtcdAction::Look }
+        if self.variant == Some(OWN_KEY_UNCHECKED) { EtcdAction::LookUnchecked } else { EtcdAction::Look }
     }
 
     fn granted(&self, since: At) -> Next<EtcdAction> {
@@ -39,9 +39,9 @@ impl Recipe for EtcdRecipe {
     type Action = EtcdAction;
     const INFO: &'static Info = &INFO;
 
-    fn new(setup: &Setup, mutant: Option<&'static str>, host: &str) -> Self {
+    fn new(setup: &Setup, variant: Option<&'static str>, host: &str) -> Self {
         let (host, lease_ms) = (host.to_owned(), setup.lease_ms);
-        EtcdRecipe { mutant, host, lease_ms, renewed: At(0), revision: 0, is_first: false }
+        EtcdRecipe { variant, host, lease_ms, renewed: At(0), revision: 0, is_first: false }
     }
 
     fn sessions(&self) -> Vec<SessionSpec> {
@@ -49,7 +49,7 @@ impl Recipe for EtcdRecipe {
     }
 
     fn token(&mut self, fresh: Token) -> Token {
-        if self.mutant == Some(HOST_LEASE) { Token(self.host.clone()) } else { fresh }
+        if self.variant == Some(HOST_LEASE) { Token(self.host.clone()) } else { fresh }
     }
 
     fn start(&mut self) -> EtcdAction {
@@ -64,11 +64,11 @@ impl Recipe for EtcdRecipe {
     fn next(&mut self, action: &EtcdAction, answer: &AcquireResult) -> Next<EtcdAction> {
         let Some(has_worked) = took_effect(answer.reply) else { return Next::after_error(answer.reply) };
         match (action, values(answer.reply)) {
-            (EtcdAction::Grant { .. }, _) if has_worked || self.mutant == Some(HOST_LEASE) => {
+            (EtcdAction::Grant { .. }, _) if has_worked || self.variant == Some(HOST_LEASE) => {
                 self.renewed = answer.sent;
                 Next::Send(EtcdAction::Acquire)
             }
-            (EtcdAction::Renew, _) if has_worked || self.mutant == Some(OWN_KEY_UNCHECKED) => {
+            (EtcdAction::Renew, _) if has_worked || self.variant == Some(OWN_KEY_UNCHECKED) => {
                 self.renewed = answer.sent;
                 if self.is_first { self.granted(answer.sent) } else { Next::Send(self.look()) }
             }
@@ -101,7 +101,7 @@ impl Recipe for EtcdRecipe {
     fn release(&self, ending: Ending) -> Option<EtcdAction> {
         Some(match ending {
             Ending::NotGranted => EtcdAction::Rollback,
-            _ if self.mutant == Some(UNLOCK_BY_NAME) => EtcdAction::DeleteAll,
+            _ if self.variant == Some(UNLOCK_BY_NAME) => EtcdAction::DeleteAll,
             _ => EtcdAction::Release,
         })
     }

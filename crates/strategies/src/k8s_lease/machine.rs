@@ -1,17 +1,17 @@
 //! `k8s-lease` as a [`Recipe`]. Between slots, the leader renews the Lease and the other replicas poll it. The leader
 //! also writes the Lease at the start of each slot, and uses that write's revision as the epoch.
 
+use locks::event::Why;
 use locks::ids::Endpoint;
-use locks::strategy::Info;
 use locks::ids::{At, Token};
 use locks::setup::Setup;
+use locks::strategy::Info;
 use locks::strategy::k8s_lease::*;
-use locks::event::Why;
 
+use super::commands::timestamp;
 use crate::k8s_lease::LeaseObject;
 use crate::k8s_lease::LeaseObjectAction;
 use crate::k8s_lease::LeaseSpec;
-use super::commands::timestamp;
 use crate::recipe::{AcquireResult, Ending, Next, Recipe, RecipeMachine, Renewal, lock_session, took_effect, values};
 use crate::{Param, Reply, SessionSpec};
 
@@ -19,7 +19,7 @@ pub type K8sLease = RecipeMachine<ElectionRecipe>;
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct ElectionRecipe {
-    mutant: Option<&'static str>,
+    variant: Option<&'static str>,
     host: String,
     /// The replica's identity in the election. The first attempt sets it, and later attempts reuse it.
     identity: String,
@@ -39,7 +39,7 @@ impl ElectionRecipe {
     fn may_write(&self, now: At) -> bool {
         let spec = &self.seen.1;
         let duration_ms = spec.lease_duration_seconds.saturating_mul(1000);
-        let has_expired = match self.mutant {
+        let has_expired = match self.variant {
             Some(TRUSTS_TIMES) => {
                 spec.renew_time < timestamp(self.wall_us.saturating_sub_unsigned(duration_ms.saturating_mul(1000)))
             }
@@ -57,7 +57,7 @@ impl ElectionRecipe {
         }
         holder.clone_into(&mut spec.holder_identity);
         spec.lease_duration_seconds =
-            if self.mutant == Some(WHOLE_SECONDS) { self.lease_ms / 1000 } else { self.lease_ms.div_ceil(1000) };
+            if self.variant == Some(WHOLE_SECONDS) { self.lease_ms / 1000 } else { self.lease_ms.div_ceil(1000) };
         LeaseObjectAction::Write { name, revision, spec }
     }
 
@@ -85,9 +85,9 @@ impl Recipe for ElectionRecipe {
     type Action = LeaseObjectAction;
     const INFO: &'static Info = &INFO;
 
-    fn new(setup: &Setup, mutant: Option<&'static str>, host: &str) -> Self {
+    fn new(setup: &Setup, variant: Option<&'static str>, host: &str) -> Self {
         ElectionRecipe {
-            mutant,
+            variant,
             host: host.to_owned(),
             identity: String::new(),
             lease_ms: setup.lease_ms,
@@ -103,7 +103,7 @@ impl Recipe for ElectionRecipe {
 
     fn token(&mut self, fresh: Token) -> Token {
         if self.identity.is_empty() {
-            self.identity = if self.mutant == Some(HOST_IDENTITY) { self.host.clone() } else { fresh.0 };
+            self.identity = if self.variant == Some(HOST_IDENTITY) { self.host.clone() } else { fresh.0 };
         }
         Token(self.identity.clone())
     }
@@ -152,7 +152,7 @@ impl Recipe for ElectionRecipe {
     }
 
     fn resign(&self, is_working: bool) -> Option<LeaseObjectAction> {
-        (self.is_leader() && (!is_working || self.mutant == Some(RELEASES_FIRST))).then(|| self.write("release", ""))
+        (self.is_leader() && (!is_working || self.variant == Some(RELEASES_FIRST))).then(|| self.write("release", ""))
     }
 
     fn set_wall_clock(&mut self, wall_us: i64) {

@@ -3,10 +3,10 @@
 use std::fmt::Debug;
 use std::hash::Hash;
 
+use locks::event::Why;
 use locks::ids::{AttemptId, Endpoint, LockName, Token};
 use locks::setup::{Handler, Setup};
 use locks::strategy::Info;
-use locks::event::Why;
 
 use crate::epochs::EpochStatement;
 use crate::{Op, Param, Reply, Session};
@@ -57,8 +57,8 @@ pub trait LeaseStrategy: Clone + Eq + Hash + Debug + Send + 'static {
     const INFO: &'static Info;
     /// The stores that keep the lock, each with the name of its connection. Commands go to all stores in parallel.
     const STORES: &'static [(Endpoint, Session)];
-    /// Creates the strategy or its variant `mutant`, for a replica that runs on `host`.
-    fn new(setup: &Setup, mutant: Option<&'static str>, host: &str) -> Self;
+    /// Creates the strategy or its `variant`, for a replica that runs on `host`.
+    fn new(setup: &Setup, variant: Option<&'static str>, host: &str) -> Self;
     fn settings(&self, setup: &Setup) -> LeaseSettings {
         LeaseSettings::of(setup)
     }

@@ -3,11 +3,11 @@
 //!
 //! A session never has two commands in flight: a release waits for the answer to a renewal.
 
+use locks::event::Why;
 use locks::ids::{At, CommandId, Endpoint};
 use locks::machine::Outcome;
 use locks::setup::Setup;
 use locks::strategy::{Epochs, Info};
-use locks::event::Why;
 
 use super::attempt::{AfterRelease, LeaseAttempt, PendingCall, Phase, ReceivedGrant};
 use super::definition::{AcquireReply, ChangeReply, LeaseSettings, LeaseStrategy, LockRequest, read_change_reply};
@@ -42,8 +42,8 @@ impl<L: LeaseStrategy> Strategy for LeaseMachine<L> {
         L::INFO
     }
 
-    fn new(setup: &Setup, mutant: Option<&'static str>, host: &str) -> Self {
-        let lease = L::new(setup, mutant, host);
+    fn new(setup: &Setup, variant: Option<&'static str>, host: &str) -> Self {
+        let lease = L::new(setup, variant, host);
         let mut settings = lease.settings(setup);
         settings.epochs &= L::INFO.epochs == Epochs::Minted;
         LeaseMachine { lease, settings, commands: 0, attempt: None }

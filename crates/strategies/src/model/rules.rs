@@ -235,7 +235,7 @@ where
         reply
     }
 
-    /// Delivers the job's write (effect) to every modelled receiver. Each accepts or rejects it by its own guard, with
+    /// Delivers the job's write (effect) to every modelled sink. Each accepts or rejects it by its own guard, with
     /// the same code as the real bank service.
     fn settle(&self, world: &mut World<S>, id: MessageId, epoch: Option<u64>) {
         let current_epoch = S::Op::epoch(&world.store, LOCK);

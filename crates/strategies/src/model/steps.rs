@@ -10,7 +10,7 @@ use locks::ids::{At, Endpoint, Slot, Token};
 
 use super::command::ModelCommand;
 use super::rules::{NodeFault, Rules};
-use super::world::{CLOSE, LOCK, Message, MessageId, NAMES, Observations, Position, Replica, Step, World};
+use super::world::{CLOSE, LOCK, Message, MessageId, ModelStep, NAMES, Observations, Position, Replica, World};
 use crate::{EffectAnswer, Input, Reply, Strategy, WorkEnd};
 
 impl<S> Rules<'_, S>
@@ -19,14 +19,14 @@ where
 {
     /// The step that a replica can take immediately, if any. Finishing the work is not such a step, because the work
     /// may take any time.
-    pub fn own_step(&self, world: &World<S>, r: usize) -> Option<Step> {
+    pub fn own_step(&self, world: &World<S>, r: usize) -> Option<ModelStep> {
         let replica = &world.replicas[r];
         match replica.position {
             _ if !replica.alive => None,
-            _ if replica.strategy.next_timer().is_some_and(|at| at <= world.now) => Some(Step::Tick(r)),
-            Position::AtEnter { .. } => Some(Step::Enter(r)),
-            Position::AtEffect { .. } => Some(Step::SendEffect(r)),
-            _ if replica.unanswered.iter().any(|(.., until)| *until <= world.now) => Some(Step::TimedOut(r)),
+            _ if replica.strategy.next_timer().is_some_and(|at| at <= world.now) => Some(ModelStep::Tick(r)),
+            Position::AtEnter { .. } => Some(ModelStep::Enter(r)),
+            Position::AtEffect { .. } => Some(ModelStep::SendEffect(r)),
+            _ if replica.unanswered.iter().any(|(.., until)| *until <= world.now) => Some(ModelStep::TimedOut(r)),
             _ => None,
         }
     }
@@ -96,7 +96,7 @@ where
         }
     }
 
-    pub fn possible_steps(&self, world: &World<S>, steps: &mut Vec<Step>) {
+    pub fn possible_steps(&self, world: &World<S>, steps: &mut Vec<ModelStep>) {
         if self.is_finished(world) {
             return;
         }
@@ -106,71 +106,73 @@ where
             return steps.push(step);
         }
         let is_away = |message: &Message<S::Op>| matches!((message, world.away), (Message::Command { to, .. }, Some((node, _))) if *to == node);
-        steps.extend(world.in_flight.iter().filter(|(_, message)| !is_away(message)).map(|(at, _)| Step::Arrive(*at)));
+        steps.extend(
+            world.in_flight.iter().filter(|(_, message)| !is_away(message)).map(|(at, _)| ModelStep::Arrive(*at)),
+        );
         let alive = || world.replicas.iter().enumerate().filter(|(_, replica)| replica.alive);
         for (r, replica) in alive() {
             match replica.position {
-                Position::AtEnter { .. } => steps.push(Step::Enter(r)),
-                Position::Working => steps.push(Step::Finish(r)),
+                Position::AtEnter { .. } => steps.push(ModelStep::Enter(r)),
+                Position::Working => steps.push(ModelStep::Finish(r)),
                 Position::Nowhere | Position::AtEffect { .. } => {}
             }
             if replica.strategy.next_timer().is_some_and(|at| at <= world.now) {
-                steps.push(Step::Tick(r));
+                steps.push(ModelStep::Tick(r));
             }
         }
         if world.faults == 0 && self.bounds.fault.is_some() {
-            steps.push(Step::Fault);
+            steps.push(ModelStep::Fault);
         }
         if world.standby.as_ref().is_some_and(|standby| *standby != world.store) {
-            steps.push(Step::CatchUp);
+            steps.push(ModelStep::CatchUp);
         }
         for (r, replica) in alive() {
             if world.deaths < self.bounds.deaths && replica.fired && replica.outcome.is_none() {
-                steps.push(Step::Die(r));
+                steps.push(ModelStep::Die(r));
             }
         }
         if world.now.0 < self.bounds.last_moment * self.bounds.moment_ms
             && world.replicas[0].fired
             && self.may_time_pass(world)
         {
-            steps.push(Step::Time);
+            steps.push(ModelStep::Time);
         }
         for (r, replica) in alive() {
             // Replica A always starts its attempt first, at time 0. The replicas are symmetric, so starting with B
             // would only add mirror images of the same states.
             if !replica.fired && (r == 0 || world.replicas[0].fired) {
-                steps.push(Step::Fire(r));
+                steps.push(ModelStep::Fire(r));
             }
         }
         for (r, replica) in alive() {
             if matches!(replica.position, Position::AtEffect { .. }) {
-                steps.push(Step::SendEffect(r));
+                steps.push(ModelStep::SendEffect(r));
             }
             if replica.unanswered.iter().any(|(.., until)| *until <= world.now) {
-                steps.push(Step::TimedOut(r));
+                steps.push(ModelStep::TimedOut(r));
             }
             if replica.effect_open && !self.bounds.no_delays {
-                steps.push(Step::EffectTimedOut(r));
+                steps.push(ModelStep::EffectTimedOut(r));
             }
         }
     }
 
     /// Applies a step to `world`. Returns `None` if the step is impossible or changes nothing. The caller must then
     /// discard `world`.
-    pub fn take_step(&self, world: &mut World<S>, step: Step) -> Option<()> {
+    pub fn take_step(&self, world: &mut World<S>, step: ModelStep) -> Option<()> {
         match step {
-            Step::Time => self.set_clock(world, world.now.plus(self.bounds.moment_ms)),
-            Step::Fault => self.fault(world)?,
-            Step::CatchUp => world.standby = Some(world.store.clone()),
-            Step::Fire(r) => {
+            ModelStep::Time => self.set_clock(world, world.now.plus(self.bounds.moment_ms)),
+            ModelStep::Fault => self.fault(world)?,
+            ModelStep::CatchUp => world.standby = Some(world.store.clone()),
+            ModelStep::Fire(r) => {
                 world.replicas[r].fired = true;
                 let slot = Slot { schedule: LOCK.to_owned(), fire_ms: 0 };
                 let token = Token(format!("token of {}", NAMES[r]));
                 let due = Input::Due { attempt: self.attempt(r), slot, lock: LOCK.to_owned(), token, jitter: 0 };
                 self.feed(world, r, due);
             }
-            Step::Tick(r) => self.feed(world, r, Input::Tick),
-            Step::Enter(r) => {
+            ModelStep::Tick(r) => self.feed(world, r, Input::Tick),
+            ModelStep::Enter(r) => {
                 let Position::AtEnter { not_after } = world.replicas[r].position.clone() else { return None };
                 if not_after.is_none_or(|until| world.now < until) {
                     self.enter(world, r);
@@ -179,11 +181,11 @@ where
                     self.feed(world, r, Input::EnterRefused { attempt: self.attempt(r) });
                 }
             }
-            Step::Finish(r) => {
+            ModelStep::Finish(r) => {
                 world.replicas[r].position = Position::Nowhere;
                 self.feed(world, r, Input::WorkEnded { attempt: self.attempt(r), how: WorkEnd::Done });
             }
-            Step::SendEffect(r) => {
+            ModelStep::SendEffect(r) => {
                 let Position::AtEffect { epoch, .. } = world.replicas[r].position.clone() else { return None };
                 world.replicas[r].position = Position::Nowhere;
                 world.replicas[r].effect_open = true;
@@ -191,23 +193,23 @@ where
                 world.in_flight.insert(id, Message::Effect { epoch });
                 self.feed(world, r, Input::EffectSent { attempt: self.attempt(r) });
             }
-            Step::Arrive(id) => {
+            ModelStep::Arrive(id) => {
                 let message = world.in_flight.remove(&id)?;
                 self.arrive(world, id, message);
             }
-            Step::TimedOut(r) => {
+            ModelStep::TimedOut(r) => {
                 let late = world.replicas[r].unanswered.iter().position(|(.., until)| *until <= world.now)?;
                 let (command, sent, _) = world.replicas[r].unanswered.remove(late);
                 let back = MessageId { replica: r, direction: Direction::Reply, command: Some(command) };
                 world.in_flight.remove(&back);
                 self.feed(world, r, Input::Reply { command, sent, reply: Reply::Unknown });
             }
-            Step::EffectTimedOut(r) => {
+            ModelStep::EffectTimedOut(r) => {
                 world.replicas[r].effect_open = false;
                 let answer = EffectAnswer::Unknown;
                 self.feed(world, r, Input::EffectAnswered { attempt: self.attempt(r), answer });
             }
-            Step::Die(r) => {
+            ModelStep::Die(r) => {
                 world.deaths += 1;
                 let replica = &mut world.replicas[r];
                 (replica.alive, replica.inside, replica.effect_open) = (false, false, false);

@@ -24,7 +24,7 @@ pub struct World<S: Strategy> {
     pub standby: Option<<S::Op as Op>::Store>,
     pub replicas: Vec<Replica<S>>,
     pub in_flight: BTreeMap<MessageId, Message<S::Op>>,
-    /// One simulated receiver of the job's writes for each entry of [`GUARDS`]. Every write is sent to all of them.
+    /// One simulated sink of the job's writes for each entry of [`GUARDS`]. Every write is sent to all of them.
     pub sinks: [Sink; GUARDS.len()],
     pub observed: Observations,
     pub deaths: u8,
@@ -103,7 +103,7 @@ pub enum Message<O> {
 /// nothing but the attempt's outcome.
 pub const GUARDS: [Option<Guard>; 4] = [None, Some(Guard::MaxSeen), Some(Guard::CurrentEpoch), Some(Guard::UniqueSlot)];
 
-/// A modelled receiver of the job's writes (effects). Counts the writes that it accepted for the model's only slot.
+/// A modelled sink of the job's writes (effects). Counts the writes that it accepted for the model's only slot.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Sink {
     pub effects: u32,
@@ -148,7 +148,7 @@ impl Observations {
 
 /// A step of the model. The numbers are indexes into [`World::replicas`].
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub enum Step {
+pub enum ModelStep {
     /// The clock advances by `Bounds::moment_ms`.
     Time,
     /// The job becomes due on this replica, which starts an attempt.

@@ -1,11 +1,11 @@
 //! The state machine of the strategy `none`, which runs the critical section without taking a lock.
 
+use locks::event::Why;
 use locks::ids::{At, AttemptId};
 use locks::machine::Outcome;
 use locks::setup::Setup;
 use locks::strategy::Info;
 use locks::strategy::none::INFO;
-use locks::event::Why;
 
 use crate::critical_section::{CriticalSection, Grant, end_after_answer};
 use crate::{Input, Op, Output, Reply, SessionSpec, Strategy, Wire};

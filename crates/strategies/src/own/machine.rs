@@ -1,13 +1,13 @@
 //! Uses a lock library as an ordinary program would: one call at a time, without timeouts or retries. The lock is
 //! trusted until its deadline, or until the adapter reports it lost.
 
+use locks::event::Why;
 use locks::ids::{At, AttemptId, CommandId, Endpoint, LockName, Token};
 use locks::machine::Outcome;
 use locks::setup::{Handler, Setup};
 use locks::strategy::Info;
 use locks::strategy::own::protocol::{self, AdapterReply};
 use locks::strategy::own::{INFO, SESSION};
-use locks::event::Why;
 
 use crate::critical_section::{AttemptEnd, CriticalSection, Grant, end_after_answer};
 use crate::epochs::{EpochStatement, EpochTables};

@@ -1,12 +1,12 @@
 //! `pg-advisory` as a [`Recipe`]. A waiting replica polls for the lock, and never blocks in Postgres.
 
-use locks::ids::Endpoint;
-use locks::strategy::Info;
+use locks::event::Why;
 use locks::ids::At;
+use locks::ids::Endpoint;
 use locks::setup::Setup;
+use locks::strategy::Info;
 use locks::strategy::pg_advisory::*;
 use locks::strategy::pg_row_lock::idle_limit_ms;
-use locks::event::Why;
 
 use crate::pg_advisory::AdvisoryAction;
 use crate::recipe::{AcquireResult, Ending, LOCK, Next, Recipe, RecipeMachine, lock_session, took_effect};
@@ -19,7 +19,7 @@ const POOL: Session = Session("pool");
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct AdvisoryRecipe {
-    mutant: Option<&'static str>,
+    variant: Option<&'static str>,
     idle_ms: u64,
 }
 
@@ -27,18 +27,18 @@ impl Recipe for AdvisoryRecipe {
     type Action = AdvisoryAction;
     const INFO: &'static Info = &INFO;
 
-    fn new(setup: &Setup, mutant: Option<&'static str>, _: &str) -> Self {
-        AdvisoryRecipe { mutant, idle_ms: idle_limit_ms(setup.lease_ms) }
+    fn new(setup: &Setup, variant: Option<&'static str>, _: &str) -> Self {
+        AdvisoryRecipe { variant, idle_ms: idle_limit_ms(setup.lease_ms) }
     }
 
     fn sessions(&self) -> Vec<SessionSpec> {
-        let own = lock_session(Endpoint::Postgres, INFO.texts(self.mutant, &["acquire", "confirm", "release"]));
-        let pool = (self.mutant == Some(POOLED)).then(|| SessionSpec { session: POOL, ..own.clone() });
+        let own = lock_session(Endpoint::Postgres, INFO.texts(self.variant, &["acquire", "confirm", "release"]));
+        let pool = (self.variant == Some(POOLED)).then(|| SessionSpec { session: POOL, ..own.clone() });
         [own].into_iter().chain(pool).collect()
     }
 
     fn start(&mut self) -> AdvisoryAction {
-        AdvisoryAction::Acquire { sql: INFO.text_of(self.mutant, "acquire"), idle_ms: self.idle_ms }
+        AdvisoryAction::Acquire { sql: INFO.text_of(self.variant, "acquire"), idle_ms: self.idle_ms }
     }
 
     fn retry(&mut self, _: At, _: u64) -> AdvisoryAction {
@@ -62,12 +62,12 @@ impl Recipe for AdvisoryRecipe {
     }
 
     fn release(&self, ending: Ending) -> Option<AdvisoryAction> {
-        let session = if self.mutant == Some(POOLED) { POOL } else { LOCK };
-        let sql = INFO.text_of(self.mutant, "release");
+        let session = if self.variant == Some(POOLED) { POOL } else { LOCK };
+        let sql = INFO.text_of(self.variant, "release");
         (ending != Ending::NotGranted).then_some(AdvisoryAction::Release { sql, session })
     }
 
     fn keeps_connection(&self) -> bool {
-        self.mutant == Some(KEEPS_CONNECTION)
+        self.variant == Some(KEEPS_CONNECTION)
     }
 }

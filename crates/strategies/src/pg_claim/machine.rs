@@ -4,12 +4,12 @@
 //! The session never has two commands in flight. If an answer is lost, the state machine reads the slot's row instead
 //! of guessing.
 
+use locks::event::Why;
 use locks::ids::{At, AttemptId, CommandId, Endpoint, LockName, Token};
 use locks::machine::Outcome;
 use locks::setup::Setup;
 use locks::strategy::Info;
 use locks::strategy::pg_claim::{CLAIMS_BY_ID, COMMANDS, EFFECT_BEFORE_KEY, INFO, RESCUES_LIVE, UNCHECKED_COMPLETE};
-use locks::event::Why;
 
 use super::ending::ClaimEnding;
 use super::inside::CallPurpose;
@@ -29,7 +29,7 @@ const IN_DOUBT: AttemptEnd = (Outcome::Skipped, Why::InDoubt);
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct PgClaim {
     pub(super) settings: LeaseSettings,
-    mutant: Option<&'static str>,
+    variant: Option<&'static str>,
     /// A counter that generates command ids. It holds the id of the latest command.
     commands: u32,
     attempt: Option<ClaimAttempt>,
@@ -102,13 +102,13 @@ impl Strategy for PgClaim {
         &INFO
     }
 
-    fn new(setup: &Setup, mutant: Option<&'static str>, _: &str) -> Self {
-        PgClaim { settings: LeaseSettings::of(setup), mutant, commands: 0, attempt: None }
+    fn new(setup: &Setup, variant: Option<&'static str>, _: &str) -> Self {
+        PgClaim { settings: LeaseSettings::of(setup), variant, commands: 0, attempt: None }
     }
 
     fn sessions(&self) -> Vec<SessionSpec> {
-        let mutant = self.mutant.and_then(|name| INFO.mutant(name));
-        let prepare = COMMANDS.iter().filter_map(|(name, _)| INFO.command(mutant, name)).collect();
+        let variant = self.variant.and_then(|name| INFO.variant(name));
+        let prepare = COMMANDS.iter().filter_map(|(name, _)| INFO.command(variant, name)).collect();
         vec![SessionSpec {
             session: SESSION,
             to: Endpoint::Postgres,
@@ -187,8 +187,8 @@ impl Strategy for PgClaim {
 }
 
 impl PgClaim {
-    fn is(&self, mutant: &str) -> bool {
-        self.mutant == Some(mutant)
+    fn is(&self, variant: &str) -> bool {
+        self.variant == Some(variant)
     }
 
     /// Handle an input of the current attempt. Returns the attempt's outcome if it has ended.
@@ -208,7 +208,7 @@ impl PgClaim {
             }
             (Phase::Waiting { until, is_second_look }, Input::Tick) if now >= *until => {
                 // Reading the slot again to confirm an overdue heartbeat does not count as a retry. Retries skip their
-                // breakpoint, but this read must stop at its breakpoint.
+                // gate, but this read must stop at its gate.
                 let is_retry = !is_second_look;
                 self.look(attempt, is_retry, out);
                 None
@@ -412,7 +412,7 @@ impl PgClaim {
     }
 
     pub(super) fn completion_check(&self) -> CompletionCheck {
-        match self.mutant {
+        match self.variant {
             Some(UNCHECKED_COMPLETE) => CompletionCheck::Nothing,
             Some(EFFECT_BEFORE_KEY) => CompletionCheck::Claim,
             _ => CompletionCheck::Key,

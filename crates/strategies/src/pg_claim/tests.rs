@@ -3,8 +3,8 @@
 use super::{ClaimAction, ClaimTables, FinalState, PgClaim, SlotState};
 use crate::testing::*;
 
-fn new_driver(mutant: Option<&'static str>) -> FakeDriver<PgClaim> {
-    FakeDriver::new(&Setup { strategy: "pg-claim".into(), ..Setup::default() }, mutant)
+fn new_driver(variant: Option<&'static str>) -> FakeDriver<PgClaim> {
+    FakeDriver::new(&Setup { strategy: "pg-claim".into(), ..Setup::default() }, variant)
 }
 
 fn slot_row(state: &str, version: i64, picked_by: Option<&str>, dead: bool) -> Reply {
@@ -299,21 +299,21 @@ fn affected_rows(store: &mut ClaimTables, driver: &FakeDriver<PgClaim>, names: &
 
 #[test]
 fn claims_by_id_lets_two_claims_succeed() {
-    for (mutant, wins) in [(None, [1, 0]), (Some("claims-by-id"), [1, 1])] {
-        let mut driver = new_driver(mutant);
+    for (variant, wins) in [(None, [1, 0]), (Some("claims-by-id"), [1, 1])] {
+        let mut driver = new_driver(variant);
         send_effect(&mut driver);
         let mut store = ClaimTables::default();
         affected_rows(&mut store, &driver, &["look"]);
-        assert_eq!(affected_rows(&mut store, &driver, &["acquire", "acquire"]), wins, "{mutant:?}");
+        assert_eq!(affected_rows(&mut store, &driver, &["acquire", "acquire"]), wins, "{variant:?}");
     }
 }
 
 #[test]
 fn unchecked_complete_ends_a_slot_twice() {
-    for (mutant, ended) in
+    for (variant, ended) in
         [(None, vec![FinalState::Doubtful]), (Some("unchecked-complete"), vec![FinalState::Doubtful, FinalState::Done])]
     {
-        let mut driver = new_driver(mutant);
+        let mut driver = new_driver(variant);
         send_effect(&mut driver);
         driver.answered(EffectAnswer::Accepted);
         driver.left();
@@ -343,14 +343,14 @@ fn effect_before_key_leaves_no_trace_of_the_effect() {
 
 #[test]
 fn pages_show_the_sql_that_is_sent() {
-    for mutant in PgClaim::info().mutants.iter().map(Some).chain([None]) {
-        let prepared = PgClaim::new(&setup(), mutant.map(|mutant| mutant.name), "h").sessions().remove(0).prepare;
-        let mut driver = new_driver(mutant.map(|mutant| mutant.name));
+    for variant in PgClaim::info().variants.iter().map(Some).chain([None]) {
+        let prepared = PgClaim::new(&setup(), variant.map(|variant| variant.name), "h").sessions().remove(0).prepare;
+        let mut driver = new_driver(variant.map(|variant| variant.name));
         send_effect_with_or_without_key(&mut driver);
         for (_, _, op) in &driver.sent {
             let wire = op.wire();
-            assert!(prepared.contains(&wire.text), "{mutant:?}: {} was not prepared", wire.name);
-            assert_eq!(PgClaim::info().command(mutant, wire.name), Some(wire.text), "{mutant:?}: {}", wire.name);
+            assert!(prepared.contains(&wire.text), "{variant:?}: {} was not prepared", wire.name);
+            assert_eq!(PgClaim::info().command(variant, wire.name), Some(wire.text), "{variant:?}: {}", wire.name);
             for n in 1..=wire.params.len() {
                 let typed = ["text", "bigint"].map(|of| format!("${n}::{of}"));
                 assert!(typed.iter().any(|one| wire.text.contains(one)), "{}: ${n}:\n{}", wire.name, wire.text);

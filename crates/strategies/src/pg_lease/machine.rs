@@ -1,6 +1,7 @@
 //! Implements [`LeaseStrategy`] for `pg-lease`: the statements that acquire, renew and release the lock, and how their
 //! replies are parsed.
 
+use locks::event::Why;
 use locks::ids::{Endpoint, Token};
 use locks::setup::{Clock, Setup};
 use locks::strategy::Info;
@@ -8,7 +9,6 @@ use locks::strategy::pg_lease::sql::*;
 use locks::strategy::pg_lease::{
     HOST_TOKEN, INFO, LEADS_ON, NO_OWNER_CHECK, REPLICA_CLOCK, TIMEOUT_AS_GRANTED, ZONE_LESS,
 };
-use locks::event::Why;
 
 use super::statements::{LeaseAction, LeaseStatement};
 use crate::lease::{AcquireReply, Defects, LeaseMachine, LeaseStrategy, LockRequest};
@@ -40,8 +40,8 @@ impl LeaseStrategy for PgLeaseCommands {
     const INFO: &'static Info = &INFO;
     const STORES: &'static [(Endpoint, Session)] = &[(Endpoint::Postgres, Session("lock"))];
 
-    fn new(setup: &Setup, mutant: Option<&'static str>, host: &str) -> Self {
-        let is = |name| mutant == Some(name);
+    fn new(setup: &Setup, variant: Option<&'static str>, host: &str) -> Self {
+        let is = |name| variant == Some(name);
         PgLeaseCommands {
             replica_clock: (is(REPLICA_CLOCK) || setup.clock == Clock::Replica && !is(ZONE_LESS)).then_some(0),
             zone_less: is(ZONE_LESS),

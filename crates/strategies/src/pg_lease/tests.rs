@@ -6,8 +6,8 @@ use super::{LeaseStatement, LeaseTables, PgLease};
 use crate::testing::*;
 
 /// Drives an attempt by delivering `replies` at the given times. Returns the last statement that the strategy sent.
-fn statement(setup: &Setup, mutant: Option<&'static str>, token: &str, replies: &[(u64, Reply)]) -> LeaseStatement {
-    let mut driver = FakeDriver::<PgLease>::new(setup, mutant);
+fn statement(setup: &Setup, variant: Option<&'static str>, token: &str, replies: &[(u64, Reply)]) -> LeaseStatement {
+    let mut driver = FakeDriver::<PgLease>::new(setup, variant);
     driver.due_with(Token(token.to_owned()), 0);
     for (now, reply) in replies {
         driver.at(*now).reply(reply.clone());
@@ -17,16 +17,16 @@ fn statement(setup: &Setup, mutant: Option<&'static str>, token: &str, replies: 
     driver.sent.last().unwrap().2.clone()
 }
 
-fn acquire(mutant: Option<&'static str>, token: &str) -> LeaseStatement {
-    statement(&setup(), mutant, token, &[])
+fn acquire(variant: Option<&'static str>, token: &str) -> LeaseStatement {
+    statement(&setup(), variant, token, &[])
 }
 
-fn renew(mutant: Option<&'static str>, token: &str) -> LeaseStatement {
-    statement(&Setup { renew: true, ..setup() }, mutant, token, &[(2000, granted(1))])
+fn renew(variant: Option<&'static str>, token: &str) -> LeaseStatement {
+    statement(&Setup { renew: true, ..setup() }, variant, token, &[(2000, granted(1))])
 }
 
-fn release(mutant: Option<&'static str>, token: &str) -> LeaseStatement {
-    statement(&setup(), mutant, token, &[(3950, granted(1))])
+fn release(variant: Option<&'static str>, token: &str) -> LeaseStatement {
+    statement(&setup(), variant, token, &[(3950, granted(1))])
 }
 
 /// Applies each statement to the store model at the given time. Returns how many rows each statement changed.
@@ -61,8 +61,8 @@ fn pg_lease_excludes_renews_expires_and_releases() {
 
 #[test]
 fn replica_clock_takes_a_lock_that_is_still_held() {
-    for (setup, mutant) in [(setup(), Some("replica-clock")), (Setup { clock: Clock::Replica, ..setup() }, None)] {
-        let mut ahead = statement(&setup, mutant, "b", &[]);
+    for (setup, variant) in [(setup(), Some("replica-clock")), (Setup { clock: Clock::Replica, ..setup() }, None)] {
+        let mut ahead = statement(&setup, variant, "b", &[]);
         assert_eq!(ahead.wire().params.last(), Some(&Param::WallClock));
         ahead.replica_clock = Some(4000);
         let mut store = LeaseTables::default();
@@ -72,19 +72,19 @@ fn replica_clock_takes_a_lock_that_is_still_held() {
 
 #[test]
 fn no_owner_check_releases_and_extends_the_lock_of_another() {
-    let mutant = Some("no-owner-check");
+    let variant = Some("no-owner-check");
     let mut store = LeaseTables::default();
     let commands =
-        [(0, acquire(None, "a")), (10, renew(mutant, "b")), (20, release(mutant, "b")), (21, acquire(None, "c"))];
+        [(0, acquire(None, "a")), (10, renew(variant, "b")), (20, release(variant, "b")), (21, acquire(None, "c"))];
     assert_eq!(affected_rows(&mut store, &commands), [1, 1, 1, 1]);
 }
 
 #[test]
 fn host_token_lets_in_two_processes_on_one_host() {
-    let mutant = Some("host-token");
+    let variant = Some("host-token");
     let mut store = LeaseTables::default();
     let commands =
-        [(0, acquire(mutant, "a")), (10, acquire(mutant, "b")), (20, renew(mutant, "a")), (30, renew(mutant, "b"))];
+        [(0, acquire(variant, "a")), (10, acquire(variant, "b")), (20, renew(variant, "a")), (30, renew(variant, "b"))];
     assert_eq!(affected_rows(&mut store, &commands), [1, 1, 1, 1]);
     assert_eq!(store.locks["s"].token, Some(Token("host-a".to_owned())));
     let stranger = acquire(None, "c");
@@ -115,32 +115,32 @@ fn leads_on_ignores_its_deadline_and_failed_renewals() {
 /// Each SQL text must have one placeholder per parameter, numbered from `$1` without gaps and cast to a type.
 #[test]
 fn every_sql_text_matches_its_parameters() {
-    let mutants = PgLease::info().mutants.iter().map(|mutant| Some(mutant.name)).chain([None]);
-    for mutant in mutants {
+    let variants = PgLease::info().variants.iter().map(|variant| Some(variant.name)).chain([None]);
+    for variant in variants {
         for clock in [Clock::Store, Clock::Replica] {
             let plain = Setup { clock, ..setup() };
             let renewing = Setup { renew: true, ..plain.clone() };
             let asks = [
-                statement(&plain, mutant, "a", &[]),
-                statement(&renewing, mutant, "a", &[(2000, granted(1))]),
-                statement(&plain, mutant, "a", &[(1001, Reply::Unknown), (1002, rows(0)), (1003, rows(1))]),
+                statement(&plain, variant, "a", &[]),
+                statement(&renewing, variant, "a", &[(2000, granted(1))]),
+                statement(&plain, variant, "a", &[(1001, Reply::Unknown), (1002, rows(0)), (1003, rows(1))]),
             ];
-            let prepared = PgLease::new(&plain, mutant, "host-a").sessions().remove(0).prepare;
+            let prepared = PgLease::new(&plain, variant, "host-a").sessions().remove(0).prepare;
             for statement in asks {
                 let wire = statement.wire();
-                assert!(prepared.contains(&wire.text), "{mutant:?}: {} was not prepared", wire.name);
+                assert!(prepared.contains(&wire.text), "{variant:?}: {} was not prepared", wire.name);
                 for n in 1..=wire.params.len() {
                     let typed = ["text", "bigint", "timestamptz"].map(|of| format!("${n}::{of}"));
                     let shown = format!("${n}");
                     assert!(
                         wire.text.contains(&shown),
-                        "{mutant:?} {clock:?}: {} lacks ${n}:\n{}",
+                        "{variant:?} {clock:?}: {} lacks ${n}:\n{}",
                         wire.name,
                         wire.text
                     );
                     assert!(typed.iter().any(|one| wire.text.contains(one)), "{shown} has no type: {}", wire.text);
                 }
-                assert!(!wire.text.contains(&format!("${}", wire.params.len() + 1)), "{mutant:?}: {}", wire.text);
+                assert!(!wire.text.contains(&format!("${}", wire.params.len() + 1)), "{variant:?}: {}", wire.text);
                 assert_eq!(wire.text.contains("clock_timestamp()"), statement.replica_clock.is_none());
             }
         }
@@ -150,9 +150,9 @@ fn every_sql_text_matches_its_parameters() {
 #[test]
 fn pages_show_the_sql_that_is_sent() {
     let info = PgLease::info();
-    for mutant in info.mutants.iter().map(Some).chain([None]) {
-        let prepared = PgLease::new(&setup(), mutant.map(|mutant| mutant.name), "h").sessions().remove(0).prepare;
-        let shown: Vec<_> = ["acquire", "renew", "release"].map(|name| info.command(mutant, name).unwrap()).to_vec();
-        assert_eq!(prepared, shown, "{mutant:?}");
+    for variant in info.variants.iter().map(Some).chain([None]) {
+        let prepared = PgLease::new(&setup(), variant.map(|variant| variant.name), "h").sessions().remove(0).prepare;
+        let shown: Vec<_> = ["acquire", "renew", "release"].map(|name| info.command(variant, name).unwrap()).to_vec();
+        assert_eq!(prepared, shown, "{variant:?}");
     }
 }

@@ -4,6 +4,7 @@
 //! If the effect goes to the Postgres table `ledger`, it is written in the lock's own transaction, and counts only once
 //! Postgres confirms the commit.
 
+use locks::event::Why;
 use locks::ids::{At, AttemptId, CommandId, Endpoint, LockName, SinkName, Token};
 use locks::machine::Outcome;
 use locks::setup::Setup;
@@ -12,7 +13,6 @@ use locks::strategy::pg_row_lock::sql::{
     ACQUIRE, ACQUIRE_WAITING, BEGIN, BEGIN_REPEATABLE, COMMIT, CONFIRM, ENSURE, ROLLBACK,
 };
 use locks::strategy::pg_row_lock::{INFO, NO_BOUND, NO_ROW, REPEATABLE_READ, UNHANDLED_ERROR};
-use locks::event::Why;
 
 use super::acquisition::Acquisition;
 use super::statements::{RowLockAction, RowLockStatement};
@@ -29,7 +29,7 @@ pub(super) const EPOCHS: Session = Session("epochs");
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct PgRowLock {
     pub(super) settings: LeaseSettings,
-    pub(super) mutant: Option<&'static str>,
+    pub(super) variant: Option<&'static str>,
     pub(super) needs_epochs: bool,
     /// The connection on which to write the effect, if it belongs in the lock's transaction. Otherwise `None`.
     effect_session: Option<Session>,
@@ -88,15 +88,15 @@ impl Strategy for PgRowLock {
         &INFO
     }
 
-    fn new(setup: &Setup, mutant: Option<&'static str>, host: &str) -> Self {
+    fn new(setup: &Setup, variant: Option<&'static str>, host: &str) -> Self {
         PgRowLock {
             settings: LeaseSettings::of(setup),
-            mutant,
+            variant,
             needs_epochs: setup.needs_epochs(),
             effect_session: (setup.sink == SinkName::Ledger).then_some(SESSION),
             host: host.to_owned(),
             commands: 0,
-            row_exists: mutant == Some(NO_ROW),
+            row_exists: variant == Some(NO_ROW),
             is_dead: false,
             attempt: None,
         }
@@ -184,8 +184,8 @@ impl Strategy for PgRowLock {
 }
 
 impl PgRowLock {
-    pub(super) fn is(&self, mutant: &str) -> bool {
-        self.mutant == Some(mutant)
+    pub(super) fn is(&self, variant: &str) -> bool {
+        self.variant == Some(variant)
     }
 
     /// Whether `FOR UPDATE` should block on a locked row instead of failing immediately.

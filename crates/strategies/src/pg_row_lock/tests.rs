@@ -5,10 +5,10 @@ use locks::ids::SinkName;
 use super::{PgRowLock, RowLockTables};
 use crate::testing::*;
 
-fn new_driver(change: impl FnOnce(&mut Setup), mutant: Option<&'static str>) -> FakeDriver<PgRowLock> {
+fn new_driver(change: impl FnOnce(&mut Setup), variant: Option<&'static str>) -> FakeDriver<PgRowLock> {
     let mut setup = Setup { strategy: "pg-row-lock".into(), ..Setup::default() };
     change(&mut setup);
-    FakeDriver::new(&setup, mutant)
+    FakeDriver::new(&setup, variant)
 }
 
 fn with_ledger(setup: &mut Setup) {
@@ -203,8 +203,8 @@ fn epoch_is_minted_before_the_lock_and_published_after_it_on_a_second_session() 
 
 #[test]
 fn idle_transactions_are_limited_to_three_leases() {
-    let settings = |mutant| {
-        let driver = new_driver(|setup| setup.lease_ms = 1000, mutant);
+    let settings = |variant| {
+        let driver = new_driver(|setup| setup.lease_ms = 1000, variant);
         let settings = driver.strategy.sessions().remove(0).settings;
         settings.into_iter().find(|(name, _)| *name == "idle_in_transaction_session_timeout").unwrap().1
     };

@@ -1,12 +1,12 @@
 //! The [`Recipe`] of `pg-skip-locked`: which statement follows each reply.
 
-use locks::ids::Endpoint;
-use locks::strategy::Info;
+use locks::event::Why;
 use locks::ids::At;
+use locks::ids::Endpoint;
 use locks::setup::Setup;
+use locks::strategy::Info;
 use locks::strategy::pg_row_lock::idle_limit_ms;
 use locks::strategy::pg_skip_locked::*;
-use locks::event::Why;
 
 use crate::pg_skip_locked::JobAction;
 use crate::recipe::{AcquireResult, Ending, Next, Recipe, RecipeMachine, lock_session, values};
@@ -21,7 +21,7 @@ const OTHER_PLANS: [&str; 5] =
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct JobRecipe {
-    mutant: Option<&'static str>,
+    variant: Option<&'static str>,
     idle_ms: u64,
     /// How long the insert may block. It blocks if another replica has just inserted and locked the same row.
     lock_timeout_ms: u64,
@@ -33,9 +33,9 @@ impl Recipe for JobRecipe {
     const INFO: &'static Info = &INFO;
     const COMMITS_EFFECT: bool = true;
 
-    fn new(setup: &Setup, mutant: Option<&'static str>, _: &str) -> Self {
+    fn new(setup: &Setup, variant: Option<&'static str>, _: &str) -> Self {
         let lock_timeout_ms = setup.store_timeout_ms.div_ceil(2);
-        JobRecipe { mutant, lock_timeout_ms, idle_ms: idle_limit_ms(setup.lease_ms), is_in_transaction: false }
+        JobRecipe { variant, lock_timeout_ms, idle_ms: idle_limit_ms(setup.lease_ms), is_in_transaction: false }
     }
 
     fn sessions(&self) -> Vec<SessionSpec> {
@@ -43,10 +43,10 @@ impl Recipe for JobRecipe {
             ("idle_in_transaction_session_timeout", format!("{}ms", self.idle_ms)),
             ("lock_timeout", format!("{}ms", self.lock_timeout_ms)),
         ];
-        if self.mutant == Some(LIMIT_IN_SUBQUERY) {
+        if self.variant == Some(LIMIT_IN_SUBQUERY) {
             settings.extend(OTHER_PLANS.map(|name| (name, "off".to_owned())));
         }
-        let texts = INFO.texts(self.mutant, &["ensure", "begin", "look", "acquire", "confirm", "release", "rollback"]);
+        let texts = INFO.texts(self.variant, &["ensure", "begin", "look", "acquire", "confirm", "release", "rollback"]);
         vec![SessionSpec { settings, ..lock_session(Endpoint::Postgres, texts) }]
     }
 
@@ -71,8 +71,8 @@ impl Recipe for JobRecipe {
         };
         Next::Send(match (action, slot) {
             (JobAction::Ensure, _) => JobAction::Begin { idle_ms: self.idle_ms },
-            (JobAction::Begin { .. }, _) if self.mutant == Some(READS_BEFORE_LOCK) => JobAction::Look,
-            (JobAction::Begin { .. }, _) => JobAction::Acquire { sql: INFO.text_of(self.mutant, "acquire") },
+            (JobAction::Begin { .. }, _) if self.variant == Some(READS_BEFORE_LOCK) => JobAction::Look,
+            (JobAction::Begin { .. }, _) => JobAction::Acquire { sql: INFO.text_of(self.variant, "acquire") },
             (JobAction::Rollback, _) => return Next::Busy(Why::NoDueSlot),
             (JobAction::Look, Some(slot)) => JobAction::AcquireChosen(slot),
             (_, slot @ Some(_)) => return Next::Granted { since: answer.sent, epoch: None, slot },

@@ -4,10 +4,10 @@
 use std::fmt::Debug;
 use std::hash::Hash;
 
+use locks::event::Why;
 use locks::ids::{At, AttemptId, Endpoint, LockName, Slot, Token};
 use locks::setup::Setup;
 use locks::strategy::Info;
-use locks::event::Why;
 
 use crate::epochs::{EpochStatement, EpochTables};
 use crate::{Op, Param, Reply, Session, SessionSpec, Wire};
@@ -148,7 +148,7 @@ pub trait Recipe: Clone + Eq + Hash + Debug + Send + 'static {
     /// that commit.
     const COMMITS_EFFECT: bool = false;
 
-    fn new(setup: &Setup, mutant: Option<&'static str>, host: &str) -> Self;
+    fn new(setup: &Setup, variant: Option<&'static str>, host: &str) -> Self;
 
     fn sessions(&self) -> Vec<SessionSpec>;
 

@@ -1,12 +1,12 @@
 //! The state of [`RecipeMachine`], and its behaviour between attempts. The modules `acquire` and `hold` handle an
 //! attempt.
 
+use locks::event::Why;
 use locks::ids::{At, CommandId, Endpoint, SinkName};
 use locks::machine::Outcome;
 use locks::setup::Setup;
 use locks::strategy::Info;
 use locks::strategy::epochs;
-use locks::event::Why;
 
 use super::{Action, LOCK, Recipe, RecipeCommand, Request, lock_session};
 use crate::critical_section::{AttemptEnd, CriticalSection};
@@ -79,9 +79,9 @@ impl<R: Recipe> Strategy for RecipeMachine<R> {
         R::INFO
     }
 
-    fn new(setup: &Setup, mutant: Option<&'static str>, host: &str) -> Self {
+    fn new(setup: &Setup, variant: Option<&'static str>, host: &str) -> Self {
         RecipeMachine {
-            recipe: R::new(setup, mutant, host),
+            recipe: R::new(setup, variant, host),
             settings: LeaseSettings { renew: setup.renew && R::INFO.has_lease, ..LeaseSettings::of(setup) },
             effect_session: (!R::INFO.has_lease && setup.sink == SinkName::Ledger).then_some(LOCK),
             commands: 0,
@@ -277,7 +277,7 @@ impl<R: Recipe> RecipeMachine<R> {
         self.push(RecipeCommand::Epoch(statement), Some(attempt), out);
     }
 
-    /// Sends a command. Only commands that belong to an attempt stop at gates (breakpoints).
+    /// Sends a command. Only commands that belong to an attempt stop at gates.
     pub(super) fn push(&mut self, op: Command<R>, attempt: Option<&RecipeAttempt>, out: &mut Outputs<R>) {
         let (to, session, blocks_ms) = Self::route(&op);
         self.commands = self.commands.wrapping_add(1);

@@ -1,14 +1,14 @@
 //! The [`Recipe`] of `redis-queue`: which command follows each reply.
 
-use locks::ids::Endpoint;
-use locks::strategy::Info;
-use locks::ids::At;
-use locks::setup::Setup;
-use locks::strategy::redis_queue::*;
 use locks::event::Why;
+use locks::ids::At;
+use locks::ids::Endpoint;
+use locks::setup::Setup;
+use locks::strategy::Info;
+use locks::strategy::redis_queue::*;
 
-use crate::redis_queue::QueueAction;
 use crate::recipe::{AcquireResult, Ending, Next, Recipe, RecipeMachine, lock_session};
+use crate::redis_queue::QueueAction;
 use crate::{Param, Reply, SessionSpec};
 
 pub type RedisQueue = RecipeMachine<QueueRecipe>;
@@ -18,7 +18,7 @@ const MAX_WAIT_MS: u64 = 250;
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct QueueRecipe {
-    mutant: Option<&'static str>,
+    variant: Option<&'static str>,
     lease_ms: u64,
     /// When the worker sent the last heartbeat before getting its slot. The lease starts at this time.
     alive_since: At,
@@ -29,7 +29,7 @@ pub struct QueueRecipe {
 
 impl QueueRecipe {
     fn acquire(&self, remaining_wait_ms: u64) -> QueueAction {
-        match (self.mutant, remaining_wait_ms.min(self.lease_ms / 3).min(MAX_WAIT_MS)) {
+        match (self.variant, remaining_wait_ms.min(self.lease_ms / 3).min(MAX_WAIT_MS)) {
             (Some(BRPOP), _) => QueueAction::Pop,
             (Some(KEEPS_CONNECTION), _) => QueueAction::AcquireWaiting { wait_ms: 0 },
             // Do not block for 1 ms: Redis may round that down to 0, which means "block forever".
@@ -43,17 +43,17 @@ impl Recipe for QueueRecipe {
     type Action = QueueAction;
     const INFO: &'static Info = &INFO;
 
-    fn new(setup: &Setup, mutant: Option<&'static str>, _: &str) -> Self {
-        QueueRecipe { mutant, lease_ms: setup.lease_ms, alive_since: At(0), is_in_doubt: false }
+    fn new(setup: &Setup, variant: Option<&'static str>, _: &str) -> Self {
+        QueueRecipe { variant, lease_ms: setup.lease_ms, alive_since: At(0), is_in_doubt: false }
     }
 
     fn sessions(&self) -> Vec<SessionSpec> {
-        let scripts = INFO.texts(self.mutant, &["ensure", "begin", "reap", "complete", "release"]);
+        let scripts = INFO.texts(self.variant, &["ensure", "begin", "reap", "complete", "release"]);
         vec![SessionSpec { needs_all_keys: true, ..lock_session(Endpoint::Redis(1), scripts) }]
     }
 
     fn start(&mut self) -> QueueAction {
-        QueueAction::Ensure { replaces: self.mutant == Some(LATEST_ONLY) }
+        QueueAction::Ensure { replaces: self.variant == Some(LATEST_ONLY) }
     }
 
     fn retry(&mut self, _: At, _: u64) -> QueueAction {
@@ -67,7 +67,7 @@ impl Recipe for QueueRecipe {
             (QueueAction::Ensure { .. }, _) => Next::Send(QueueAction::Begin { lease_ms: self.lease_ms }),
             (QueueAction::Begin { .. }, _) => {
                 self.alive_since = answer.sent;
-                Next::Send(QueueAction::Reap { by_age: self.mutant == Some(REAPS_LIVE) })
+                Next::Send(QueueAction::Reap { by_age: self.variant == Some(REAPS_LIVE) })
             }
             (QueueAction::Reap { .. }, _) => Next::Send(self.acquire(answer.remaining_wait_ms)),
             (_, Param::Text(slot)) => match slot.parse() {
@@ -90,11 +90,11 @@ impl Recipe for QueueRecipe {
         match ending {
             Ending::NotGranted => (!self.is_in_doubt).then_some(QueueAction::Rollback),
             Ending::Unfinished => Some(QueueAction::Release),
-            Ending::Done => Some(QueueAction::Complete { unlocks: self.mutant == Some(UNLOCKS_AT_END) }),
+            Ending::Done => Some(QueueAction::Complete { unlocks: self.variant == Some(UNLOCKS_AT_END) }),
         }
     }
 
     fn keeps_connection(&self) -> bool {
-        self.mutant == Some(KEEPS_CONNECTION)
+        self.variant == Some(KEEPS_CONNECTION)
     }
 }

@@ -1,12 +1,12 @@
 //! Implements [`LeaseStrategy`] for `redis-set-nx`: the commands that acquire, renew and release the lock, and how
 //! their replies are parsed.
 
+use locks::event::Why;
 use locks::ids::Endpoint;
-use locks::strategy::{Info, redis_keys};
 use locks::ids::Token;
 use locks::setup::Setup;
 use locks::strategy::redis_set_nx::*;
-use locks::event::Why;
+use locks::strategy::{Info, redis_keys};
 
 use crate::epochs::EpochStatement;
 use crate::lease::{AcquireReply, Defects, LeaseMachine, LeaseStrategy, LockRequest};
@@ -17,15 +17,15 @@ pub type RedisSetNx = LeaseMachine<SetNxCommands>;
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct SetNxCommands {
-    mutant: Option<&'static str>,
+    variant: Option<&'static str>,
     host: Token,
     /// How long `WAIT` may block. This is shorter than the command timeout, so that Redis replies in time.
     wait_ms: u64,
 }
 
 impl SetNxCommands {
-    fn is(&self, mutant: &str) -> bool {
-        self.mutant == Some(mutant)
+    fn is(&self, variant: &str) -> bool {
+        self.variant == Some(variant)
     }
 
     fn command(&self, action: KeyAction, request: &LockRequest, at: Endpoint) -> KeyLockCommand {
@@ -40,8 +40,8 @@ impl LeaseStrategy for SetNxCommands {
     const INFO: &'static Info = &INFO;
     const STORES: &'static [(Endpoint, Session)] = &[(Endpoint::Redis(1), Session("lock"))];
 
-    fn new(setup: &Setup, mutant: Option<&'static str>, host: &str) -> Self {
-        SetNxCommands { mutant, host: Token(host.to_owned()), wait_ms: (setup.store_timeout_ms / 2).max(1) }
+    fn new(setup: &Setup, variant: Option<&'static str>, host: &str) -> Self {
+        SetNxCommands { variant, host: Token(host.to_owned()), wait_ms: (setup.store_timeout_ms / 2).max(1) }
     }
 
     fn texts(&self) -> Vec<&'static str> {
@@ -60,7 +60,7 @@ impl LeaseStrategy for SetNxCommands {
     }
 
     fn acquire(&self, request: &LockRequest, lease_ms: u64, at: Endpoint) -> KeyLockCommand {
-        let action = match self.mutant {
+        let action = match self.variant {
             Some(LOOK_THEN_TAKE) => KeyAction::Look,
             Some(SETNX_EXPIRE) => KeyAction::SetWithoutExpiry,
             Some(WHOLE_SECONDS) => KeyAction::SetSeconds { lease_s: lease_ms / 1000 },
@@ -71,7 +71,7 @@ impl LeaseStrategy for SetNxCommands {
     }
 
     fn confirm(&self, request: &LockRequest, lease_ms: u64) -> Option<KeyLockCommand> {
-        let action = match self.mutant {
+        let action = match self.variant {
             Some(LOOK_THEN_TAKE) => KeyAction::Overwrite { lease_ms },
             Some(SETNX_EXPIRE) => KeyAction::Expire { lease_ms },
             Some(WAIT_1) => KeyAction::Wait { timeout_ms: self.wait_ms },
@@ -85,7 +85,7 @@ impl LeaseStrategy for SetNxCommands {
     }
 
     fn release(&self, request: &LockRequest, at: Endpoint) -> KeyLockCommand {
-        let action = match self.mutant {
+        let action = match self.variant {
             Some(PLAIN_DEL) => KeyAction::Delete,
             Some(TWO_KEYS) => KeyAction::DeleteOwnAndSignal,
             _ => KeyAction::DeleteOwn,

@@ -5,8 +5,8 @@ use super::RedisSetNx;
 use crate::redis_keys::{KeyLockCommand, KeyLockModel};
 use crate::testing::*;
 
-fn new_driver(mutant: Option<&'static str>) -> FakeDriver<RedisSetNx> {
-    FakeDriver::new(&Setup { strategy: "redis-set-nx".into(), ..Setup::default() }, mutant)
+fn new_driver(variant: Option<&'static str>) -> FakeDriver<RedisSetNx> {
+    FakeDriver::new(&Setup { strategy: "redis-set-nx".into(), ..Setup::default() }, variant)
 }
 
 fn guarded() -> FakeDriver<RedisSetNx> {
@@ -15,12 +15,12 @@ fn guarded() -> FakeDriver<RedisSetNx> {
 }
 
 /// Runs one attempt per token, and returns the first command called `name` from each attempt.
-fn commands(mutant: Option<&'static str>, tokens: &[&str], name: &str) -> Vec<KeyLockCommand> {
+fn commands(variant: Option<&'static str>, tokens: &[&str], name: &str) -> Vec<KeyLockCommand> {
     let one = |token: &&str| {
-        let mut driver = new_driver(mutant);
+        let mut driver = new_driver(variant);
         driver.due_with(Token((*token).to_owned()), 0);
         // The first command of `look-then-take` is a GET: nil means that the lock is free.
-        driver.reply(if mutant == Some("look-then-take") { nil() } else { ok() });
+        driver.reply(if variant == Some("look-then-take") { nil() } else { ok() });
         if driver.strategy.state() == "acquiring" {
             driver.reply(count(1));
         }
@@ -197,12 +197,12 @@ fn plain_del_releases_the_lock_of_another() {
 
 #[test]
 fn look_then_take_lets_in_two_replicas_that_looked_before_either_took() {
-    let mutant = Some("look-then-take");
-    let (looks, takes) = (commands(mutant, &["a", "b"], "look"), commands(mutant, &["a", "b"], "acquire"));
+    let variant = Some("look-then-take");
+    let (looks, takes) = (commands(variant, &["a", "b"], "look"), commands(variant, &["a", "b"], "acquire"));
     let mut store = KeyLockModel::default();
     assert_eq!((apply(&mut store, 0, &looks[0]), apply(&mut store, 1, &looks[1])), (nil(), nil()));
     assert_eq!((apply(&mut store, 2, &takes[0]), apply(&mut store, 3, &takes[1])), (ok(), ok()));
-    let mut driver = new_driver(mutant);
+    let mut driver = new_driver(variant);
     assert_eq!(short(&driver.due()), ["send look"]);
     let taken = apply(&mut store, 4, &looks[0]);
     assert_eq!(short(&driver.reply(taken)), ["skipped: busy"], "a late look finds the lock busy");
@@ -211,11 +211,11 @@ fn look_then_take_lets_in_two_replicas_that_looked_before_either_took() {
 #[test]
 fn setnx_expire_never_expires_between_its_commands() {
     let mut store = KeyLockModel::default();
-    let mutant = Some("setnx-expire");
-    assert_eq!(apply(&mut store, 0, &commands(mutant, &["a"], "acquire")[0]), count(1));
-    assert_eq!(apply(&mut store, 1 << 40, &commands(mutant, &["b"], "acquire")[0]), count(0));
-    assert_eq!(apply(&mut store, 1 << 40, &commands(mutant, &["a"], "expire")[0]), count(1));
-    assert_eq!(apply(&mut store, 1 << 41, &commands(mutant, &["b"], "acquire")[0]), count(1));
+    let variant = Some("setnx-expire");
+    assert_eq!(apply(&mut store, 0, &commands(variant, &["a"], "acquire")[0]), count(1));
+    assert_eq!(apply(&mut store, 1 << 40, &commands(variant, &["b"], "acquire")[0]), count(0));
+    assert_eq!(apply(&mut store, 1 << 40, &commands(variant, &["a"], "expire")[0]), count(1));
+    assert_eq!(apply(&mut store, 1 << 41, &commands(variant, &["b"], "acquire")[0]), count(1));
 }
 
 #[test]
@@ -276,10 +276,10 @@ fn leaks_cancelled_waits_until_the_lease_expires() {
 
 #[test]
 fn no_jitter_retries_in_step() {
-    for (mutant, in_step) in [(Some("no-jitter"), true), (None, false)] {
+    for (variant, in_step) in [(Some("no-jitter"), true), (None, false)] {
         let again = |jitter| {
             let setup = Setup { acquire_timeout_ms: 1000, ..Setup::default() };
-            let mut driver = FakeDriver::<RedisSetNx>::new(&setup, mutant);
+            let mut driver = FakeDriver::<RedisSetNx>::new(&setup, variant);
             driver.due_with(Token("a".to_owned()), jitter);
             driver.reply(nil());
             driver.strategy.next_timer()
@@ -290,20 +290,20 @@ fn no_jitter_retries_in_step() {
 
 #[test]
 fn scripts_use_one_key_and_are_loaded_first() {
-    let mutants = RedisSetNx::info().mutants.iter().map(|mutant| Some(mutant.name)).chain([None]);
-    for mutant in mutants {
-        let prepared = new_driver(mutant).strategy.sessions().remove(0).prepare;
+    let variants = RedisSetNx::info().variants.iter().map(|variant| Some(variant.name)).chain([None]);
+    for variant in variants {
+        let prepared = new_driver(variant).strategy.sessions().remove(0).prepare;
         for name in ["acquire", "release"] {
-            let wire = commands(mutant, &["a"], name)[0].wire();
+            let wire = commands(variant, &["a"], name)[0].wire();
             if matches!(wire.language, Language::Lua | Language::LuaByHash) {
-                assert!(prepared.contains(&wire.text), "{mutant:?}: {name} was not loaded");
+                assert!(prepared.contains(&wire.text), "{variant:?}: {name} was not loaded");
                 let keys = wire.params.iter().filter(|param| matches!(param, Param::Key(_))).count();
                 let named = (1..=9).filter(|n| wire.text.contains(&format!("KEYS[{n}]"))).count();
-                let two = mutant == Some("two-keys") && name == "release";
-                assert_eq!((keys, named), if two { (2, 2) } else { (1, 1) }, "{mutant:?}: {name}");
+                let two = variant == Some("two-keys") && name == "release";
+                assert_eq!((keys, named), if two { (2, 2) } else { (1, 1) }, "{variant:?}: {name}");
             }
-            let shown = RedisSetNx::info().command(RedisSetNx::info().mutant(mutant.unwrap_or("")), name);
-            assert_eq!(shown, Some(wire.text), "{mutant:?}");
+            let shown = RedisSetNx::info().command(RedisSetNx::info().variant(variant.unwrap_or("")), name);
+            assert_eq!(shown, Some(wire.text), "{variant:?}");
         }
     }
 }

@@ -2,9 +2,9 @@
 //! node timeout and the margin for clock drift.
 
 use locks::ids::Endpoint;
-use locks::strategy::{Info, redis_keys};
 use locks::setup::Setup;
 use locks::strategy::redlock::*;
+use locks::strategy::{Info, redis_keys};
 
 use crate::epochs::EpochStatement;
 use crate::lease::{AcquireReply, Defects, LeaseMachine, LeaseSettings, LeaseStrategy, LockRequest};
@@ -15,12 +15,12 @@ pub type Redlock = LeaseMachine<RedlockCommands>;
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct RedlockCommands {
-    mutant: Option<&'static str>,
+    variant: Option<&'static str>,
 }
 
 impl RedlockCommands {
-    fn is(&self, mutant: &str) -> bool {
-        self.mutant == Some(mutant)
+    fn is(&self, variant: &str) -> bool {
+        self.variant == Some(variant)
     }
 }
 
@@ -35,8 +35,8 @@ impl LeaseStrategy for RedlockCommands {
         (NODES[4], Session("lock-5")),
     ];
 
-    fn new(_: &Setup, mutant: Option<&'static str>, _: &str) -> Self {
-        RedlockCommands { mutant }
+    fn new(_: &Setup, variant: Option<&'static str>, _: &str) -> Self {
+        RedlockCommands { variant }
     }
 
     fn settings(&self, setup: &Setup) -> LeaseSettings {

@@ -4,14 +4,14 @@ use super::Redlock;
 use crate::redis_keys::KeyLockModel;
 use crate::testing::*;
 
-fn new_driver(mutant: Option<&'static str>) -> FakeDriver<Redlock> {
-    new_driver_with(mutant, |_| {})
+fn new_driver(variant: Option<&'static str>) -> FakeDriver<Redlock> {
+    new_driver_with(variant, |_| {})
 }
 
-fn new_driver_with(mutant: Option<&'static str>, change: impl FnOnce(&mut Setup)) -> FakeDriver<Redlock> {
+fn new_driver_with(variant: Option<&'static str>, change: impl FnOnce(&mut Setup)) -> FakeDriver<Redlock> {
     let mut setup = Setup { strategy: "redlock".into(), ..Setup::default() };
     change(&mut setup);
-    FakeDriver::new(&setup, mutant)
+    FakeDriver::new(&setup, variant)
 }
 
 impl FakeDriver<Redlock> {
@@ -141,8 +141,8 @@ fn all_nodes_needed_fails_with_one_dead_node() {
 
 #[test]
 fn late_quorum_is_released_unless_elapsed_time_is_unchecked() {
-    for (mutant, enters) in [(None, false), (Some("elapsed-unchecked"), true)] {
-        let mut driver = new_driver(mutant);
+    for (variant, enters) in [(None, false), (Some("elapsed-unchecked"), true)] {
+        let mut driver = new_driver(variant);
         driver.due();
         driver.at(4100);
         let out = short(&driver.answer_all([ok(), ok(), ok(), ok(), ok()]));

@@ -11,7 +11,6 @@
 //! | `shortest` | the breadth-first search |
 //! | `script` | moves as sentences and as a scenario |
 
-
 mod moves;
 mod scope;
 mod script;

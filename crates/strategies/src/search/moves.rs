@@ -11,9 +11,9 @@ use super::state::State;
 use crate::Strategy;
 use crate::model::command::ModelCommand;
 use crate::model::rules::Rules;
-use crate::model::world::{NAMES, Step};
+use crate::model::world::{ModelStep, NAMES};
 
-/// An upper bound on the number of gates (breakpoints) that one attempt passes.
+/// An upper bound on the number of gates that one attempt passes.
 const MAX_GATES: usize = 32;
 
 pub(super) struct Moves<'a, S> {
@@ -41,7 +41,7 @@ impl<S: Strategy<Op: ModelCommand>> Moves<'_, S> {
         moves
     }
 
-    /// Lists the moves that advance only replica `r`: one move for each breakpoint that it can reach, farthest first.
+    /// Lists the moves that advance only replica `r`: one move for each gate that it can reach, farthest first.
     fn runs(&self, before: &State<S>, r: usize) -> Vec<(Move, State<S>)> {
         let replica = &before.world.replicas[r];
         let is_again = replica.outcome == Some(Outcome::Skipped) && !before.has_fired_again;
@@ -53,7 +53,7 @@ impl<S: Strategy<Op: ModelCommand>> Moves<'_, S> {
             state.activities.push(Activity::Resumes);
             state.resume(&self.rules, r);
         }
-        // If the replica reaches the same breakpoint several times, create a move only for the first time. A scenario
+        // If the replica reaches the same gate several times, create a move only for the first time. A scenario
         // could not replay the later ones, because `advance` stops at the first match.
         let mut seen = Vec::new();
         if is_again || !replica.fired {
@@ -100,7 +100,7 @@ impl<S: Strategy<Op: ModelCommand>> Moves<'_, S> {
         // Do not restart Redis while a replica is paused: that replica could not reconnect before its next command.
         let is_possible = self.scope.has_one_redis() && before.world.faults == 0 && before.paused == [false; 2];
         let mut state = is_possible.then(|| before.clone())?;
-        self.rules.take_step(&mut state.world, Step::Fault)?;
+        self.rules.take_step(&mut state.world, ModelStep::Fault)?;
         Some((Move::RestartRedis, state))
     }
 

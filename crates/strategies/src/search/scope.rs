@@ -5,7 +5,7 @@ use locks::guard::Guard;
 use locks::ids::Endpoint;
 use locks::setup::Setup;
 use locks::strategy::pg_row_lock::idle_limit_ms;
-use locks::strategy::{self, Info, LockAt, Mutant, Unknown};
+use locks::strategy::{self, Info, LockAt, Unknown, Variant};
 
 pub(super) const MAX_MOVES: usize = 8;
 pub(super) const MAX_FAULTS: usize = 2;
@@ -29,13 +29,13 @@ pub enum SearchError {
 pub struct Scope {
     pub(super) setup: Setup,
     pub(super) info: &'static Info,
-    pub(super) mutant: Option<&'static Mutant>,
+    pub(super) variant: Option<&'static Variant>,
     is_shortened: bool,
 }
 
 impl Scope {
     pub fn of(wanted: &Setup) -> Result<Scope, SearchError> {
-        let (info, mutant) = strategy::find(&wanted.strategy)?;
+        let (info, variant) = strategy::find(&wanted.strategy)?;
         if wanted.strategy.own().is_some() {
             return Err(SearchError::NoModel);
         }
@@ -65,7 +65,7 @@ impl Scope {
             ..Setup::default()
         };
         let times = |setup: &Setup| (setup.lease_ms, setup.work_ms, setup.acquire_timeout_ms);
-        Ok(Scope { is_shortened: times(&setup) != times(wanted), setup, info, mutant })
+        Ok(Scope { is_shortened: times(&setup) != times(wanted), setup, info, variant })
     }
 
     pub(super) fn has_lock(&self) -> bool {
@@ -107,8 +107,8 @@ impl Scope {
                  {lease_ms} ms, work {work_ms} ms, waiting for the lock {acquire_timeout_ms} ms."
             ));
         }
-        if let Some(mutant) = self.mutant.filter(|mutant| mutant.broken) {
-            let defect = mutant.text;
+        if let Some(variant) = self.variant.filter(|variant| variant.broken) {
+            let defect = variant.text;
             lines.push(format!("The shortest failure may be unrelated to this variant's deliberate defect: {defect}"));
         }
         lines

@@ -43,7 +43,7 @@ impl ModelVisitor for Search<'_> {
 
     fn visit<S: Strategy<Op: ModelCommand>>(self) -> SearchResult {
         let Search { scope, harm, must_stop } = self;
-        let strategies = NAMES.map(|host| S::new(&scope.setup, scope.mutant.map(|mutant| mutant.name), host));
+        let strategies = NAMES.map(|host| S::new(&scope.setup, scope.variant.map(|variant| variant.name), host));
         let bounds = Bounds { closes: true, ..Bounds::faulty(NodeFault::LosesKeys { node: 1, away_ms: 0 }) };
         let moves = Moves { rules: Rules { strategies: &strategies, setup: &scope.setup, bounds: &bounds }, scope };
         // To save memory, keep full states only for the current depth, and only hashes of earlier states.

@@ -1,4 +1,4 @@
-//! The state of a search. The search advances the modelled replicas from one gate (breakpoint) to the next, as a
+//! The state of a search. The search advances the modelled replicas from one gate to the next, as a
 //! scenario does. Messages arrive at once, except for commands that wait at a closed gate. Time passes only while a
 //! replica works, waits or is paused.
 
@@ -11,7 +11,7 @@ use super::scope::{MAX_WAIT_MS, grant_ms};
 use super::script::Activity;
 use crate::model::command::ModelCommand;
 use crate::model::rules::Rules;
-use crate::model::world::{LOCK, Message, MessageId, NAMES, Position, Step, World};
+use crate::model::world::{LOCK, Message, MessageId, ModelStep, NAMES, Position, World};
 use crate::{EffectAnswer, Input, Op, Reply, Strategy};
 
 /// The iteration limit of the simulation loops. Without it, a replica that keeps retrying could hang the search.
@@ -77,14 +77,14 @@ impl<S: Strategy<Op: ModelCommand>> State<S> {
     }
 
     pub fn crash(&mut self, rules: &Rules<S>, r: usize) -> Option<()> {
-        // Drop the commands that are held at a breakpoint: the replica crashes before it sends them.
+        // Drop the commands that are held at a gate: the replica crashes before it sends them.
         self.world.in_flight.retain(|id, _| id.replica != r);
-        rules.take_step(&mut self.world, Step::Die(r))?;
+        rules.take_step(&mut self.world, ModelStep::Die(r))?;
         self.deliver_ungated(rules);
         Some(())
     }
 
-    /// The gate (breakpoint) at which replica `r` is stopped, if any.
+    /// The gate at which replica `r` is stopped, if any.
     pub fn gate(&self, rules: &Rules<S>, r: usize) -> Option<Gate> {
         let replica = &self.world.replicas[r];
         match replica.position {
@@ -95,7 +95,7 @@ impl<S: Strategy<Op: ModelCommand>> State<S> {
         }
     }
 
-    /// Advances the clock until replica `r` stops at a breakpoint. Returns `None` if it never does.
+    /// Advances the clock until replica `r` stops at a gate. Returns `None` if it never does.
     pub fn reach_gate(&mut self, rules: &Rules<S>, r: usize) -> Option<Gate> {
         let limit = self.world.now.plus(2 * MAX_WAIT_MS);
         for _ in 0..MAX_STEPS {
@@ -110,7 +110,7 @@ impl<S: Strategy<Op: ModelCommand>> State<S> {
         None
     }
 
-    /// Resumes replica `r` from its breakpoint. Returns `None` if its next statement would block on the other replica's
+    /// Resumes replica `r` from its gate. Returns `None` if its next statement would block on the other replica's
     /// open transaction.
     pub fn pass_gate(&mut self, rules: &Rules<S>, r: usize) -> Option<()> {
         // A guarded payment holds database locks until its transaction ends, so it blocks the other replica's payment.
@@ -130,7 +130,7 @@ impl<S: Strategy<Op: ModelCommand>> State<S> {
 
     fn work(&mut self, rules: &Rules<S>, r: usize) -> Option<()> {
         let is_working = |state: &Self| state.world.replicas[r].position == Position::Working;
-        rules.take_step(&mut self.world, Step::Enter(r))?;
+        rules.take_step(&mut self.world, ModelStep::Enter(r))?;
         self.had_two_holders |= self.world.inside() == 2 && self.payments == 0;
         let end = self.world.now.plus(rules.setup.work_ms);
         while is_working(self) && self.world.now < end {
@@ -140,7 +140,7 @@ impl<S: Strategy<Op: ModelCommand>> State<S> {
             let Setup { work_ms, lease_ms, .. } = *rules.setup;
             let is_long = S::info().lock_at != LockAt::Nowhere && work_ms >= grant_ms(S::info(), lease_ms);
             self.activities.push(if is_long { Activity::WorksLong } else { Activity::Works });
-            rules.take_step(&mut self.world, Step::Finish(r))?;
+            rules.take_step(&mut self.world, ModelStep::Finish(r))?;
         }
         if !self.world.replicas[r].inside {
             self.activities.push(Activity::GivesUp);
@@ -148,7 +148,7 @@ impl<S: Strategy<Op: ModelCommand>> State<S> {
         Some(())
     }
 
-    /// Delivers replica `r`'s payment to the simulated receiver. Unlike the receivers in `crate::model`, this one
+    /// Delivers replica `r`'s payment to the simulated sink. Unlike the sinks in `crate::model`, this one
     /// applies the configured guards, reports rejections to the replica, and supports transactions.
     fn pay(&mut self, rules: &Rules<S>, r: usize, epoch: Option<u64>, is_in_session: bool) {
         let own = self.world.replicas[r].taken.clone().unwrap_or_else(|| slot(self.slot));
@@ -197,7 +197,7 @@ impl<S: Strategy<Op: ModelCommand>> State<S> {
             self.set_clock(rules, at);
             let (was_inside, waiting) = (self.world.replicas[r].inside, self.commands_at_gate(r));
             rules.feed(&mut self.world, r, Input::Tick);
-            // When a replica leaves its critical section, cancel its commands that are still held at a breakpoint.
+            // When a replica leaves its critical section, cancel its commands that are still held at a gate.
             if was_inside && !self.world.replicas[r].inside {
                 waiting.into_iter().for_each(|id| self.fail(rules, id, Reply::NotSent));
             }

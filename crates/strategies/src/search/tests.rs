@@ -1,5 +1,5 @@
-use locks::harm::Harm;
 use locks::guard::Guard::{self, CurrentEpoch, MaxSeen, UniqueSlot};
+use locks::harm::Harm;
 use locks::ids::SinkName::{self, Bank, Ledger};
 use locks::setup::Setup;
 use locks::strategy;
@@ -73,7 +73,7 @@ fn work_longer_than_the_lease_is_lost_without_a_fault_unless_the_lease_is_renewe
 #[test]
 fn every_strategy_and_variant_has_a_counterexample_that_is_a_valid_scenario() {
     for info in strategy::ALL {
-        let variants = info.mutants.iter().map(|mutant| format!("{}/{}", info.name, mutant.name));
+        let variants = info.variants.iter().map(|variant| format!("{}/{}", info.name, variant.name));
         for name in variants.chain([info.name.to_owned()]) {
             let ways = Harm::ALL.map(|harm| counterexample(&setup(&name, &[], Bank), harm));
             assert!(ways.iter().any(Option::is_some), "{name}");

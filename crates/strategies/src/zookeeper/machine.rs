@@ -1,14 +1,14 @@
 //! The [`Recipe`] of `zookeeper`: which request follows each reply.
 
-use locks::ids::Endpoint;
-use locks::strategy::Info;
-use locks::ids::At;
-use locks::setup::Setup;
-use locks::strategy::zookeeper::*;
 use locks::event::Why;
+use locks::ids::At;
+use locks::ids::Endpoint;
+use locks::setup::Setup;
+use locks::strategy::Info;
+use locks::strategy::zookeeper::*;
 
-use crate::zookeeper::ZnodeAction;
 use crate::recipe::{AcquireResult, Ending, Next, Recipe, RecipeMachine, lock_session, took_effect, values};
+use crate::zookeeper::ZnodeAction;
 use crate::{Param, Reply, SessionSpec};
 
 pub type ZooKeeper = RecipeMachine<NodeRecipe>;
@@ -18,7 +18,7 @@ const MAX_WAIT_MS: u64 = 1000;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct NodeRecipe {
-    mutant: Option<&'static str>,
+    variant: Option<&'static str>,
     lease_ms: u64,
     /// The session's timeout. The server may choose a shorter timeout than the requested lease.
     session_ms: u64,
@@ -34,7 +34,7 @@ impl NodeRecipe {
     fn find_place(&mut self, answer: &AcquireResult) -> Next<ZnodeAction> {
         let names =
             values(answer.reply).iter().filter_map(|name| if let Param::Text(name) = name { Some(name) } else { None });
-        if !names.clone().any(|name| *name == self.node) && self.mutant != Some(OLD_NODE) {
+        if !names.clone().any(|name| *name == self.node) && self.variant != Some(OLD_NODE) {
             return Next::Failed(Why::SessionExpired);
         }
         match names.filter(|name| parse_node(name) < parse_node(&self.node)).max_by_key(|name| parse_node(name)) {
@@ -51,8 +51,8 @@ impl Recipe for NodeRecipe {
     type Action = ZnodeAction;
     const INFO: &'static Info = &INFO;
 
-    fn new(setup: &Setup, mutant: Option<&'static str>, _: &str) -> Self {
-        NodeRecipe { mutant, lease_ms: setup.lease_ms, ..NodeRecipe::default() }
+    fn new(setup: &Setup, variant: Option<&'static str>, _: &str) -> Self {
+        NodeRecipe { variant, lease_ms: setup.lease_ms, ..NodeRecipe::default() }
     }
 
     fn sessions(&self) -> Vec<SessionSpec> {
@@ -66,7 +66,7 @@ impl Recipe for NodeRecipe {
 
     fn retry(&mut self, _: At, remaining_wait_ms: u64) -> ZnodeAction {
         let wait_ms = remaining_wait_ms.min(self.session_ms / 3).min(MAX_WAIT_MS);
-        match self.mutant {
+        match self.variant {
             Some(WATCHES_ALL) => ZnodeAction::WaitForAny { wait_ms },
             _ => ZnodeAction::Wait { node: self.before.clone(), wait_ms },
         }
@@ -85,13 +85,13 @@ impl Recipe for NodeRecipe {
             }
             (ZnodeAction::Acquire, ..)
                 if *answer.reply == Reply::Unknown
-                    && self.mutant == Some(CREATES_AGAIN)
+                    && self.variant == Some(CREATES_AGAIN)
                     && answer.remaining_wait_ms > 0 =>
             {
                 ZnodeAction::Acquire
             }
             (ZnodeAction::Look, Some(true), _) => return self.find_place(answer),
-            (ZnodeAction::Look, ..) if self.mutant == Some(OLD_NODE) => {
+            (ZnodeAction::Look, ..) if self.variant == Some(OLD_NODE) => {
                 ZnodeAction::Connect { timeout_ms: self.lease_ms }
             }
             (ZnodeAction::Wait { .. }, Some(true), _) => return Next::Busy(Why::Busy),

@@ -1,5 +1,5 @@
 //! An in-memory lab that runs the real strategies against a model of their store. The test advances the clock. The lab
-//! logs the same events as a real run: those of the replicas, the network proxies and the receiver of effects.
+//! logs the same events as a real run: those of the replicas, the network proxies and the sink of effects.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -52,8 +52,8 @@ impl Lab {
 
     pub fn add_with(&mut self, name: &str, setup: &Setup, change: impl FnOnce(PgLease) -> PgLease) {
         let own = setup.of_replica(name);
-        let (_, mutant) = find(&own.strategy).unwrap();
-        let strategy = change(PgLease::new(&own, mutant.map(|mutant| mutant.name), &setup.host_of(name)));
+        let (_, variant) = find(&own.strategy).unwrap();
+        let strategy = change(PgLease::new(&own, variant.map(|variant| variant.name), &setup.host_of(name)));
         let replica = Replica {
             strategy,
             stubborn: own.handler == Handler::Stubborn,

@@ -1,5 +1,5 @@
 //! Replays real-world failures of distributed locks on a model of the store. Each case checks the verdict for the
-//! correct strategy, and for a broken variant (mutant) that the case must expose. The scenario files run the same cases
+//! correct strategy, and for a broken variant (variant) that the case must expose. The scenario files run the same cases
 //! on real processes.
 
 mod lab;

@@ -5,7 +5,7 @@ use stateright::{Model, Property};
 use strategies::Strategy;
 use strategies::model::rules::Rules;
 pub use strategies::model::rules::{Bounds, NodeFault};
-use strategies::model::world::{Step, World};
+use strategies::model::world::{ModelStep, World};
 
 use crate::report::Checkable;
 
@@ -31,17 +31,17 @@ impl<S: Strategy> Lab<S> {
 
 impl<S: Checkable> Model for Lab<S> {
     type State = World<S>;
-    type Action = Step;
+    type Action = ModelStep;
 
     fn init_states(&self) -> Vec<World<S>> {
         vec![self.rules().first_world()]
     }
 
-    fn actions(&self, world: &World<S>, steps: &mut Vec<Step>) {
+    fn actions(&self, world: &World<S>, steps: &mut Vec<ModelStep>) {
         self.rules().possible_steps(world, steps);
     }
 
-    fn next_state(&self, last: &World<S>, step: Step) -> Option<World<S>> {
+    fn next_state(&self, last: &World<S>, step: ModelStep) -> Option<World<S>> {
         let mut world = last.clone();
         self.rules().take_step(&mut world, step)?;
         Some(world)

@@ -12,10 +12,10 @@ use crate::invariants::*;
 use crate::lab::{Bounds, Invariant, Lab};
 use crate::report::check;
 
-fn lab(bounds: Bounds, mutant: Option<&'static str>, invariants: Vec<Invariant<PgClaim>>) -> Lab<PgClaim> {
+fn lab(bounds: Bounds, variant: Option<&'static str>, invariants: Vec<Invariant<PgClaim>>) -> Lab<PgClaim> {
     let strategy = "pg-claim".into();
     let setup = Setup { strategy, lease_ms: 2, margin_ms: 1, store_timeout_ms: 1, ..Setup::default() };
-    let strategies = ["A", "B"].map(|host| PgClaim::new(&setup, mutant, host));
+    let strategies = ["A", "B"].map(|host| PgClaim::new(&setup, variant, host));
     Lab { strategies, setup, bounds: Bounds { last_moment: 3, ..bounds }, invariants }
 }
 

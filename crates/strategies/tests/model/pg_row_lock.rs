@@ -12,19 +12,19 @@ use crate::invariants::*;
 use crate::lab::{Bounds, Invariant, Lab};
 use crate::report::check;
 
-fn lab(bounds: Bounds, mutant: Option<&'static str>, invariants: Vec<Invariant<PgRowLock>>) -> Lab<PgRowLock> {
-    lab_of(Handler::Cooperative, bounds, mutant, invariants)
+fn lab(bounds: Bounds, variant: Option<&'static str>, invariants: Vec<Invariant<PgRowLock>>) -> Lab<PgRowLock> {
+    lab_of(Handler::Cooperative, bounds, variant, invariants)
 }
 
 fn lab_of(
     handler: Handler,
     bounds: Bounds,
-    mutant: Option<&'static str>,
+    variant: Option<&'static str>,
     invariants: Vec<Invariant<PgRowLock>>,
 ) -> Lab<PgRowLock> {
     let strategy = "pg-row-lock".into();
     let setup = Setup { strategy, lease_ms: 1, margin_ms: 1, store_timeout_ms: 1, handler, ..Setup::default() };
-    let strategies = ["A", "B"].map(|host| PgRowLock::new(&setup, mutant, host));
+    let strategies = ["A", "B"].map(|host| PgRowLock::new(&setup, variant, host));
     Lab { strategies, setup, bounds: Bounds { last_moment: 3, ..bounds }, invariants }
 }
 

@@ -1,5 +1,5 @@
 //! Random runs of models that are too large for an exhaustive search. These runs are longer, combine all job handlers
-//! and renewal settings, and pause or crash replicas at any breakpoint. Both `redlock` replicas reach all five nodes.
+//! and renewal settings, and pause or crash replicas at any gate. Both `redlock` replicas reach all five nodes.
 //!
 //! The invariants are checked after every step. Each state machine also gets inputs that it must ignore: early timer
 //! ticks and duplicate replies.
@@ -11,7 +11,7 @@ use locks::setup::{Handler, Setup};
 use proptest::prelude::*;
 use proptest::test_runner::{Config, RngAlgorithm, TestCaseError, TestRng, TestRunner};
 use stateright::Model;
-use strategies::model::world::{Step, World};
+use strategies::model::world::{ModelStep, World};
 use strategies::pg_claim::PgClaim;
 use strategies::pg_lease::PgLease;
 use strategies::pg_row_lock::PgRowLock;
@@ -108,10 +108,10 @@ fn random_run<S: Checkable>(lab: &Lab<S>, choices: &[u16]) -> Result<World<S>, T
 
 /// Whether the random number `choice` allows `step`. Message deliveries are always allowed, clock steps sometimes, and
 /// crashes rarely. Without this bias, few runs would get as far as acquiring the lock.
-fn is_likely(step: &Step, choice: u16) -> bool {
+fn is_likely(step: &ModelStep, choice: u16) -> bool {
     match step {
-        Step::Die(_) => choice.is_multiple_of(STEPS_PER_CRASH),
-        Step::Time | Step::TimedOut(_) | Step::EffectTimedOut(_) => choice.is_multiple_of(4),
+        ModelStep::Die(_) => choice.is_multiple_of(STEPS_PER_CRASH),
+        ModelStep::Time | ModelStep::TimedOut(_) | ModelStep::EffectTimedOut(_) => choice.is_multiple_of(4),
         _ => true,
     }
 }

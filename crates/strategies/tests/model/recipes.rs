@@ -27,12 +27,12 @@ fn setup<S: Checkable>() -> Setup {
 /// Returns a model in which replica A tries to lock only once, and replica B waits for the lock.
 fn lab<S: Checkable>(
     setup: Setup,
-    mutant: Option<&'static str>,
+    variant: Option<&'static str>,
     bounds: Bounds,
     invariants: Vec<Invariant<S>>,
 ) -> Lab<S> {
     let patient = Setup { acquire_timeout_ms: 2 * STEP_MS, ..setup.clone() };
-    let strategies = [&setup, &patient].map(|setup| S::new(setup, mutant, "host"));
+    let strategies = [&setup, &patient].map(|setup| S::new(setup, variant, "host"));
     Lab { strategies, setup, bounds: Bounds { moment_ms: STEP_MS, last_moment: 2, ..bounds }, invariants }
 }
 
@@ -81,8 +81,8 @@ fn zookeeper_excludes_unless_paused() {
     excludes_unless_paused::<ZooKeeper>();
 }
 
-fn violates<S: Checkable>(mutant: &'static str, invariant: fn() -> Invariant<S>) {
-    check(mutant, lab::<S>(setup::<S>(), Some(mutant), Bounds::no_pauses(), Vec::new()), &[invariant]);
+fn violates<S: Checkable>(variant: &'static str, invariant: fn() -> Invariant<S>) {
+    check(variant, lab::<S>(setup::<S>(), Some(variant), Bounds::no_pauses(), Vec::new()), &[invariant]);
 }
 
 #[test]

@@ -21,18 +21,18 @@ fn setup() -> Setup {
     Setup { strategy, lease_ms: LEASE, margin_ms: MARGIN, store_timeout_ms: 1, ..Setup::default() }
 }
 
-fn lab(bounds: Bounds, mutant: Option<&'static str>, invariants: Vec<Invariant<RedisSetNx>>) -> Lab<RedisSetNx> {
-    lab_of(setup(), bounds, mutant, invariants)
+fn lab(bounds: Bounds, variant: Option<&'static str>, invariants: Vec<Invariant<RedisSetNx>>) -> Lab<RedisSetNx> {
+    lab_of(setup(), bounds, variant, invariants)
 }
 
 fn lab_of(
     setup: Setup,
     bounds: Bounds,
-    mutant: Option<&'static str>,
+    variant: Option<&'static str>,
     invariants: Vec<Invariant<RedisSetNx>>,
 ) -> Lab<RedisSetNx> {
-    let hosts = if mutant == Some("host-token") { ["host", "host"] } else { ["A", "B"] };
-    let strategies = hosts.map(|host| RedisSetNx::new(&setup, mutant, host));
+    let hosts = if variant == Some("host-token") { ["host", "host"] } else { ["A", "B"] };
+    let strategies = hosts.map(|host| RedisSetNx::new(&setup, variant, host));
     Lab { strategies, setup, bounds, invariants }
 }
 

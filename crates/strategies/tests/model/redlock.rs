@@ -33,17 +33,17 @@ fn faulty(fault: NodeFault) -> Bounds {
     bare_quorum(Bounds::faulty(fault))
 }
 
-fn lab(bounds: Bounds, mutant: Option<&'static str>, invariants: Vec<Invariant<Redlock>>) -> Lab<Redlock> {
-    lab_of(setup(), bounds, mutant, invariants)
+fn lab(bounds: Bounds, variant: Option<&'static str>, invariants: Vec<Invariant<Redlock>>) -> Lab<Redlock> {
+    lab_of(setup(), bounds, variant, invariants)
 }
 
 fn lab_of(
     setup: Setup,
     bounds: Bounds,
-    mutant: Option<&'static str>,
+    variant: Option<&'static str>,
     invariants: Vec<Invariant<Redlock>>,
 ) -> Lab<Redlock> {
-    let strategies = ["A", "B"].map(|host| Redlock::new(&setup, mutant, host));
+    let strategies = ["A", "B"].map(|host| Redlock::new(&setup, variant, host));
     Lab { strategies, setup, bounds, invariants }
 }
 

@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use locks::setup::Setup;
 use stateright::{Checker, Model, Path};
 use strategies::model::command::ModelCommand;
-use strategies::model::world::{GUARDS, Message, MessageId, NAMES, Step, World};
+use strategies::model::world::{GUARDS, Message, MessageId, ModelStep, NAMES, World};
 use strategies::{Op, Strategy};
 
 use crate::lab::{Invariant, Lab};
@@ -39,7 +39,7 @@ pub fn check<S: Checkable>(name: &str, lab: Lab<S>, violated: &[fn() -> Invarian
 }
 
 /// Finds a shortest counterexample. The search uses one invariant and one thread, so the result is deterministic.
-pub fn find_counterexample<S: Checkable>(lab: &Lab<S>, invariant: Invariant<S>) -> Option<Path<World<S>, Step>> {
+pub fn find_counterexample<S: Checkable>(lab: &Lab<S>, invariant: Invariant<S>) -> Option<Path<World<S>, ModelStep>> {
     let checker = Lab { invariants: vec![invariant], ..lab.clone() }.checker().spawn_bfs().join();
     println!("  {} states until a counterexample", checker.state_count());
     checker.discovery(invariant.0)
@@ -47,7 +47,7 @@ pub fn find_counterexample<S: Checkable>(lab: &Lab<S>, invariant: Invariant<S>) 
 
 /// Renders a counterexample as a scenario file, or explains why that is impossible. Returns an empty string unless
 /// `PRINT_SCENARIOS` is set.
-fn as_scenario<S: Checkable>(lab: &Lab<S>, path: &Path<World<S>, Step>) -> String {
+fn as_scenario<S: Checkable>(lab: &Lab<S>, path: &Path<World<S>, ModelStep>) -> String {
     if std::env::var_os("PRINT_SCENARIOS").is_none() {
         return String::new();
     }
@@ -59,11 +59,11 @@ fn as_scenario<S: Checkable>(lab: &Lab<S>, path: &Path<World<S>, Step>) -> Strin
 }
 
 /// Describes a counterexample, one line per step.
-fn report<S: Checkable>(path: &Path<World<S>, Step>) -> String {
+fn report<S: Checkable>(path: &Path<World<S>, ModelStep>) -> String {
     let mut text = String::new();
     let states = path.clone().into_states();
     for (step, (before, after)) in path.clone().into_actions().iter().zip(states.iter().zip(&states[1..])) {
-        if *step == Step::Time {
+        if *step == ModelStep::Time {
             continue;
         }
         let _ = write!(text, "    t={} {}", before.now.0, describe(step, before));
@@ -93,7 +93,7 @@ fn report<S: Checkable>(path: &Path<World<S>, Step>) -> String {
     text
 }
 
-fn describe<S: Checkable>(step: &Step, before: &World<S>) -> String {
+fn describe<S: Checkable>(step: &ModelStep, before: &World<S>) -> String {
     let message = |id: &MessageId| match before.in_flight.get(id) {
         Some(Message::Command { op, .. }) => format!("{}'s {}", NAMES[id.replica], op.wire().name),
         Some(Message::Reply { reply, .. }) => format!("the answer {reply:?} to {}", NAMES[id.replica]),
@@ -105,17 +105,17 @@ fn describe<S: Checkable>(step: &Step, before: &World<S>) -> String {
         None => "nothing".to_owned(),
     };
     match step {
-        Step::Time => "time passes".to_owned(),
-        Step::Fire(r) => format!("{} gets the slot", NAMES[*r]),
-        Step::Tick(r) => format!("{} handles a timer", NAMES[*r]),
-        Step::Enter(r) => format!("{} enters", NAMES[*r]),
-        Step::Finish(r) => format!("{} ends its work", NAMES[*r]),
-        Step::SendEffect(r) => format!("{} sends its effect", NAMES[*r]),
-        Step::Arrive(id) => format!("{} arrives", message(id)),
-        Step::TimedOut(r) => format!("{} times out waiting for the store", NAMES[*r]),
-        Step::EffectTimedOut(r) => format!("{} times out waiting for the sink", NAMES[*r]),
-        Step::Die(r) => format!("{} is killed", NAMES[*r]),
-        Step::Fault => "the fault of the node happens".to_owned(),
-        Step::CatchUp => "the node's replica catches up".to_owned(),
+        ModelStep::Time => "time passes".to_owned(),
+        ModelStep::Fire(r) => format!("{} gets the slot", NAMES[*r]),
+        ModelStep::Tick(r) => format!("{} handles a timer", NAMES[*r]),
+        ModelStep::Enter(r) => format!("{} enters", NAMES[*r]),
+        ModelStep::Finish(r) => format!("{} ends its work", NAMES[*r]),
+        ModelStep::SendEffect(r) => format!("{} sends its effect", NAMES[*r]),
+        ModelStep::Arrive(id) => format!("{} arrives", message(id)),
+        ModelStep::TimedOut(r) => format!("{} times out waiting for the store", NAMES[*r]),
+        ModelStep::EffectTimedOut(r) => format!("{} times out waiting for the sink", NAMES[*r]),
+        ModelStep::Die(r) => format!("{} is killed", NAMES[*r]),
+        ModelStep::Fault => "the fault of the node happens".to_owned(),
+        ModelStep::CatchUp => "the node's replica catches up".to_owned(),
     }
 }

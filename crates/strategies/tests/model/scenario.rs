@@ -1,5 +1,5 @@
 //! Turns a counterexample into a scenario, so that it can be repeated with real replicas and stores. The script
-//! advances each replica to the gate (breakpoint) that matches its position in the model, and repeats pauses, kills and
+//! advances each replica to the gate that matches its position in the model, and repeats pauses, kills and
 //! faults. Where a lease expires in the model, the script waits for the real lease to expire. At the end all replicas
 //! continue, and the model's results become the expectations.
 //!
@@ -14,7 +14,7 @@ use locks::setup::Setup;
 use scenario::{Bound, Expect, Scenario, Step as ScriptStep};
 use stateright::{Model, Path};
 use strategies::Op;
-use strategies::model::world::{LOCK, Message, NAMES, Position, Step, World};
+use strategies::model::world::{LOCK, Message, ModelStep, NAMES, Position, World};
 
 use crate::lab::{Lab, NodeFault};
 use crate::report::Checkable;
@@ -36,7 +36,7 @@ pub struct ScenarioHeader {
 
 pub fn scenario_for<S: Checkable>(
     lab: &Lab<S>,
-    path: &Path<World<S>, Step>,
+    path: &Path<World<S>, ModelStep>,
     header: ScenarioHeader,
 ) -> Result<Scenario, NotScriptable> {
     let ScenarioHeader { name, title, setup } = header;
@@ -90,9 +90,9 @@ fn expected<S: Checkable>(world: &World<S>, setup: &Setup) -> Expect {
 
 impl<S: Checkable> Lab<S> {
     /// Returns the step that replica `r` takes next if no further fault occurs.
-    fn next_undisturbed_step(&self, world: &World<S>, r: usize) -> Option<Step> {
-        let arrives = world.in_flight.keys().find(|id| id.replica == r).map(|id| Step::Arrive(*id));
-        let works = (world.replicas[r].position == Position::Working).then_some(Step::Finish(r));
+    fn next_undisturbed_step(&self, world: &World<S>, r: usize) -> Option<ModelStep> {
+        let arrives = world.in_flight.keys().find(|id| id.replica == r).map(|id| ModelStep::Arrive(*id));
+        let works = (world.replicas[r].position == Position::Working).then_some(ModelStep::Finish(r));
         arrives.or_else(|| self.rules().own_step(world, r)).or(works)
     }
 }
@@ -102,45 +102,45 @@ struct Script<'l, S: Checkable> {
     lab: &'l Lab<S>,
     setup: Setup,
     actions: Vec<Action>,
-    /// The breakpoint at which the script has left each replica.
+    /// The gate at which the script has left each replica.
     at: [Option<Gate>; NAMES.len()],
-    /// The replica that is between two breakpoints in the model, if any. The scenario must first let it reach its next
-    /// breakpoint.
+    /// The replica that is between two gates in the model, if any. The scenario must first let it reach its next
+    /// gate.
     between_gates: Option<usize>,
     paused: BTreeSet<usize>,
 }
 
 impl<S: Checkable> Script<'_, S> {
     /// Take a step in the model, and add the matching actions to the script.
-    fn add(&mut self, before: World<S>, step: Step) -> Result<World<S>, NotScriptable> {
+    fn add(&mut self, before: World<S>, step: ModelStep) -> Result<World<S>, NotScriptable> {
         let not_scriptable = |what: &str| NotScriptable(format!("at {:?}, {step:?}: {what}", before.now));
         let after =
             self.lab.next_state(&before, step.clone()).ok_or_else(|| not_scriptable("not possible in this state"))?;
         let of = match &step {
-            Step::Time | Step::Fault | Step::CatchUp | Step::Die(_) | Step::Fire(_) => None,
-            Step::Arrive(id) => Some(id.replica),
-            Step::Tick(r) | Step::Enter(r) | Step::Finish(r) | Step::SendEffect(r) => Some(*r),
-            Step::TimedOut(r) | Step::EffectTimedOut(r) => Some(*r),
+            ModelStep::Time | ModelStep::Fault | ModelStep::CatchUp | ModelStep::Die(_) | ModelStep::Fire(_) => None,
+            ModelStep::Arrive(id) => Some(id.replica),
+            ModelStep::Tick(r) | ModelStep::Enter(r) | ModelStep::Finish(r) | ModelStep::SendEffect(r) => Some(*r),
+            ModelStep::TimedOut(r) | ModelStep::EffectTimedOut(r) => Some(*r),
         };
         if self.between_gates.is_some() && self.between_gates != of {
             return Err(not_scriptable("a replica is between two gates"));
         }
         match &step {
-            Step::Fire(r) => self.fire(*r, before.replicas.iter().any(|replica| replica.fired)),
-            Step::Time => self.pass_time(&before, &after),
-            Step::Fault => self.fault().ok_or_else(|| not_scriptable("no script can cause this fault"))?,
-            Step::Die(r) => self.actions.push(Action::Kill(vec![NAMES[*r].to_owned()])),
-            Step::Finish(r) if !matches!(after.replicas[*r].position, Position::AtEffect { .. }) => {
+            ModelStep::Fire(r) => self.fire(*r, before.replicas.iter().any(|replica| replica.fired)),
+            ModelStep::Time => self.pass_time(&before, &after),
+            ModelStep::Fault => self.fault().ok_or_else(|| not_scriptable("no script can cause this fault"))?,
+            ModelStep::Die(r) => self.actions.push(Action::Kill(vec![NAMES[*r].to_owned()])),
+            ModelStep::Finish(r) if !matches!(after.replicas[*r].position, Position::AtEffect { .. }) => {
                 return Err(not_scriptable("no script can end the work at this moment"));
             }
-            Step::Tick(r) if before.replicas[*r].strategy.state() != "releasing" => {
+            ModelStep::Tick(r) if before.replicas[*r].strategy.state() != "releasing" => {
                 return Err(not_scriptable("a timer"));
             }
-            Step::TimedOut(_) | Step::EffectTimedOut(_) => return Err(not_scriptable("a timeout")),
-            Step::CatchUp => return Err(not_scriptable("no script can force the node's replica to catch up")),
-            Step::Arrive(id) if id.direction == Direction::Request => self.between_gates = Some(id.replica),
-            Step::SendEffect(r) => self.between_gates = Some(*r),
-            Step::Arrive(_) | Step::Tick(_) | Step::Enter(_) | Step::Finish(_) => {}
+            ModelStep::TimedOut(_) | ModelStep::EffectTimedOut(_) => return Err(not_scriptable("a timeout")),
+            ModelStep::CatchUp => return Err(not_scriptable("no script can force the node's replica to catch up")),
+            ModelStep::Arrive(id) if id.direction == Direction::Request => self.between_gates = Some(id.replica),
+            ModelStep::SendEffect(r) => self.between_gates = Some(*r),
+            ModelStep::Arrive(_) | ModelStep::Tick(_) | ModelStep::Enter(_) | ModelStep::Finish(_) => {}
         }
         for r in 0..NAMES.len() {
             self.advance(r, current_gate(&after, r));
@@ -194,7 +194,7 @@ impl<S: Checkable> Script<'_, S> {
         Some(())
     }
 
-    /// Adds an action that runs replica `r` up to the breakpoint `gate`. If the previous action also advances this
+    /// Adds an action that runs replica `r` up to the gate `gate`. If the previous action also advances this
     /// replica, the new action replaces it.
     fn advance(&mut self, r: usize, gate: Option<Gate>) {
         if gate.is_none() || gate == self.at[r] {
@@ -213,8 +213,8 @@ impl<S: Checkable> Script<'_, S> {
     }
 }
 
-/// Returns the breakpoint at which replica `r` waits in the model. Returns `None` if the replica has not started an
-/// attempt, is dead, or is between two breakpoints.
+/// Returns the gate at which replica `r` waits in the model. Returns `None` if the replica has not started an
+/// attempt, is dead, or is between two gates.
 fn current_gate<S: Checkable>(world: &World<S>, r: usize) -> Option<Gate> {
     let replica = &world.replicas[r];
     match replica.position {

@@ -43,8 +43,9 @@ fn setup(strategy: &str, lease_ms: u64) -> Setup {
 }
 
 fn lab<S: Checkable>(setup: &Setup, bounds: Bounds) -> Lab<S> {
-    let mutant = setup.strategy.mutant.as_deref().and_then(|name| S::info().mutant(name)).map(|mutant| mutant.name);
-    let strategies = ["A", "B"].map(|host| S::new(setup, mutant, host));
+    let variant =
+        setup.strategy.variant.as_deref().and_then(|name| S::info().variant(name)).map(|variant| variant.name);
+    let strategies = ["A", "B"].map(|host| S::new(setup, variant, host));
     Lab { strategies, setup: setup.clone(), bounds, invariants: Vec::new() }
 }
 

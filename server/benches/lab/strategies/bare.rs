@@ -1,5 +1,5 @@
 //! The benchmark's baseline client: replays the recorded commands of a lock strategy, without the replica's state
-//! machine, driver, breakpoints and events. It uses the same client libraries as a replica, prepared statements, and
+//! machine, driver, gates and events. It uses the same client libraries as a replica, prepared statements, and
 //! one connection per store session.
 
 use std::collections::BTreeMap;

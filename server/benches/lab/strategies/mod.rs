@@ -170,7 +170,7 @@ struct Race<'a> {
 
 impl<'a> Race<'a> {
     async fn start(arena: &'a Arena, strategy: &'static str) -> Result<Race<'a>, Failure> {
-        // Drop the receiver: the benchmark ignores the proxies' traffic reports.
+        // Drop the receiver: the benchmark ignores the links' traffic reports.
         let (passed, _) = mpsc::unbounded_channel();
         let upstream = |endpoint| arena.upstream(endpoint).or_else(|| arena.upstream(Endpoint::Postgres));
         let none = arena.upstream(Endpoint::Postgres).ok_or("the arena has no Postgres")?;

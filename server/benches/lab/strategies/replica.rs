@@ -1,4 +1,4 @@
-//! Controls a replica process for benchmarks. The replica has no timers or breakpoints, and its job handler returns at
+//! Controls a replica process for benchmarks. The replica has no timers or gates, and its job handler returns at
 //! once. Its events are read only after a lock attempt ends, so that reading does not slow the attempt down.
 
 use std::time::Duration;

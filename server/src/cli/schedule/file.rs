@@ -3,8 +3,8 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use scenario::cron;
 use locks::catalog::{self, Change, Schedule};
+use scenario::cron;
 use scenario::{MAX_BYTES, Problem};
 use toml_edit::{ArrayOfTables, DocumentMut, Item, Table};
 

@@ -1,5 +1,5 @@
 //! The store in which one submission runs: a private Postgres or Redis in which the submission has minimal rights. The
-//! process supervisor starts it under the kernel's resource limits, and everything is removed afterwards. Nothing here
+//! warden starts it under the kernel's resource limits, and everything is removed afterwards. Nothing here
 //! depends on an exercise.
 //!
 //! | module | what it holds |

@@ -88,7 +88,7 @@ fn recipe(version: (u32, u32)) -> TemplateRecipe {
     }
 }
 
-/// SQL that creates the roles, the audit log, and the breakpoint at which the grader can pause a statement.
+/// SQL that creates the roles, the audit log, and the gate at which the grader can pause a statement.
 const FILL: &str = include_str!("sandbox.sql");
 
 /// Prepares the template. Each database consists of some 300 files that are copied for every submission, so the
@@ -206,7 +206,7 @@ impl Sandbox {
 impl Drop for Sandbox {
     fn drop(&mut self) {
         let Some(folder) = self.folder.take() else { return };
-        // No tokio runtime means that the lab is exiting. The process supervisor then kills the cluster.
+        // No tokio runtime means that the lab is exiting. The warden then kills the cluster.
         if let Ok(runtime) = tokio::runtime::Handle::try_current() {
             runtime.spawn(end(self.process.clone(), self.cluster.clone(), folder));
         }

@@ -211,7 +211,7 @@ impl Sandbox {
 impl Drop for Sandbox {
     fn drop(&mut self) {
         let Some(folder) = self.folder.take() else { return };
-        // No tokio runtime means that the lab is exiting. The process supervisor then kills Redis.
+        // No tokio runtime means that the lab is exiting. The warden then kills Redis.
         if let Ok(runtime) = tokio::runtime::Handle::try_current() {
             runtime.spawn(end(self.process.clone(), folder));
         }

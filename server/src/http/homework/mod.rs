@@ -19,8 +19,8 @@ pub use submissions::Submissions;
 use app::Page;
 use app::homework::content::Text;
 use app::homework::data::{Grading, Results};
-use app::run::test_case;
 use app::homework::{ExercisePage, ExerciseProgress, HomeworkPage, HomeworkProgress, Passed, SubmissionView};
+use app::run::test_case;
 use axum::body::Bytes;
 use axum::extract::{Path, Query, State};
 use axum::http::{HeaderMap, StatusCode, header};
@@ -37,7 +37,6 @@ use super::learner::Learner;
 use super::live::rate_limited;
 use super::pages::{problem, show};
 use super::problem::ApiError;
-use crate::control::Control;
 use crate::control::homework::{ExerciseSummary as Row, Submission};
 
 /// How many submissions one IP address may send in a burst. After that, it may send one every `SUBMISSION_MS`.
@@ -145,7 +144,7 @@ async fn press(
             store_draft(&app, &learner, exercise, &form.text).await?;
             return Ok(Redirect::to(&format!("/homework/{name}")).into_response());
         }
-        let grading = app.homework.submit(app.run_store.clone(), &learner.0, exercise, form.text).await?;
+        let grading = app.homework.submit(app.archive.clone(), &learner.0, exercise, form.text).await?;
         grading.await.map_err(ApiError::lab)??;
         match parts_only {
             true => Ok(Html(load(&app, &learner, exercise).await.map_err(ApiError::lab)?.parts()).into_response()),
@@ -167,7 +166,7 @@ async fn start_grading(
 ) -> Result<StatusCode, ApiError> {
     let exercise = find_exercise(&name)?;
     let text = form::submission(&body, exercise).map_err(ApiError::Bad)?;
-    app.homework.submit(app.run_store.clone(), &learner.0, exercise, text).await?;
+    app.homework.submit(app.archive.clone(), &learner.0, exercise, text).await?;
     Ok(StatusCode::ACCEPTED)
 }
 
@@ -193,7 +192,7 @@ async fn results(
 async fn with_steps(app: &App, mut page: ExercisePage) -> ExercisePage {
     if let Some(SubmissionView { graded: Graded::Failed(failure), .. }) = &page.shown
         && let Some(run) = &failure.run
-        && let Ok(log) = app.run_store.log(run).await
+        && let Ok(log) = app.archive.log(run).await
     {
         page.steps = test_case::steps(log.after(0).iter().map(|event| &**event)).unwrap_or_default();
     }

@@ -12,7 +12,7 @@ use engine::lab::Lab;
 use tokio::task::JoinHandle;
 
 use crate::control::Control;
-use crate::control::archive::{RunStore, RunStoreError};
+use crate::control::archive::{RunArchive, RunArchiveError};
 use crate::grader::{self, Progress};
 
 pub struct Submissions {
@@ -61,11 +61,11 @@ impl Submissions {
     /// disconnects.
     pub async fn submit(
         self: &Arc<Self>,
-        run_store: RunStore,
+        archive: RunArchive,
         learner: &str,
         exercise: &'static Exercise,
         text: String,
-    ) -> Result<JoinHandle<Result<(), RunStoreError>>, SubmitError> {
+    ) -> Result<JoinHandle<Result<(), RunArchiveError>>, SubmitError> {
         // Save the draft first, so that the text is not lost if another submission is still being graded.
         self.control().await?.save_draft(learner, exercise.slug, &text).await?;
         let progress = Progress::default();
@@ -77,7 +77,7 @@ impl Submissions {
         Ok(tokio::spawn(async move {
             let (lab, learner) = (&guard.0.lab, &guard.1);
             let graded = grader::grade_with_progress(lab, exercise, text.as_bytes(), &progress).await;
-            let stored = grader::store_submission(lab, &run_store, learner, exercise, &text, graded).await;
+            let stored = grader::store_submission(lab, &archive, learner, exercise, &text, graded).await;
             drop(guard);
             stored.map(drop).inspect_err(|error| tracing::error!(%error, "a homework result could not be stored"))
         }))

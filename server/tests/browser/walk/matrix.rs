@@ -1,5 +1,5 @@
 //! Drives the activities of lesson steps 6 and 8 on the failure matrix page: comparing strategies, predicting results,
-//! and measuring results with a guard. A guard is a check by which the receiver rejects bad writes.
+//! and measuring results with a guard. A guard is a check by which the sink rejects bad writes.
 
 use std::time::Duration;
 

@@ -4,11 +4,11 @@ use leptos::html;
 use leptos::prelude::*;
 
 use super::controls::{MAIN, QUIET, submit};
-use crate::ui::icons::Icon;
-use crate::ui::html::escaped;
 use crate::lesson::scenes::data::{OwnRun, OwnState};
-use crate::ui::import::import_button;
 use crate::lesson::scenes::state::SceneState;
+use crate::ui::html::escaped;
+use crate::ui::icons::Icon;
+use crate::ui::import::import_button;
 
 /// The key of the draft in the browser's local storage.
 const DRAFT: &str = "own";

@@ -3,9 +3,9 @@
 use film::Node;
 use leptos::prelude::*;
 
-use crate::ui::icons::Icon;
 use crate::lesson::scenes::lanes::{self, Lane, LaneSymbol, NumberedHighlight};
 use crate::lesson::scenes::state::{Phase, SceneState};
+use crate::ui::icons::Icon;
 use crate::ui::{hue, words};
 
 /// The legend's entries, as (first lesson step that uses the symbol, swimlane, CSS classes, meaning).

@@ -5,9 +5,9 @@ use leptos::prelude::*;
 
 use super::controls::{MAIN, QUIET, actions, button, heading, prose, submit};
 use super::{explanation, stepping};
-use crate::ui::icons::Icon;
 use crate::lesson::scenes::data::{LearnerState, RunData, RunStatus, SceneData};
 use crate::lesson::scenes::state::SceneState;
+use crate::ui::icons::Icon;
 
 pub(super) fn keep(state: SceneState) -> AnyView {
     let (scene, learned) = (state.scene(SceneData::clone), state.learned.read());

@@ -2,8 +2,8 @@
 
 use leptos::prelude::*;
 
-use crate::ui::icons::Icon;
 use crate::lesson::scenes::data::StepProgress;
+use crate::ui::icons::Icon;
 
 /// Renders the step navigation. `current` is the step to highlight, or `None` on the final "Your decision" page.
 pub(crate) fn step_bar(steps: &[StepProgress], current: Option<u8>) -> AnyView {

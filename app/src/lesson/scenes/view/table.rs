@@ -5,9 +5,9 @@ use film::RunResult;
 use leptos::prelude::*;
 
 use super::{explanation, scene_state};
-use crate::ui::icons::Icon;
 use crate::lesson::scenes::data::{LearnerState, Question, RunData, SceneData};
 use crate::lesson::scenes::state::{Phase, SceneState};
+use crate::ui::icons::Icon;
 
 #[component]
 pub(super) fn Table() -> impl IntoView {

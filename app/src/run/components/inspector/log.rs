@@ -2,10 +2,10 @@
 
 use leptos::prelude::*;
 
-use crate::ui::badge::Badge;
 use crate::run::components::event_link::EventLink;
 use crate::run::components::view_state::{Part, view_state_of};
 use crate::run::stage::view::rows::{self, LogLine};
+use crate::ui::badge::Badge;
 
 /// Maximum number of lines shown.
 const MAX_LINES: usize = 200;

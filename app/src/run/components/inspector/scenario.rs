@@ -2,10 +2,10 @@
 
 use leptos::prelude::*;
 
+use crate::run::components::view_state::{Part, Stream, view_state_of};
 use crate::ui::client;
 use crate::ui::client::http::{Body, send};
 use crate::ui::icons::Icon;
-use crate::run::components::view_state::{Part, Stream, view_state_of};
 
 #[component]
 pub(super) fn Scenario() -> impl IntoView {

@@ -2,11 +2,11 @@
 
 use leptos::prelude::*;
 
+use crate::run::components::view_state::{Part, view_state_of};
+use crate::run::stage::view::rows::{self, Sheet, SheetCellData};
+use crate::run::test_case;
 use crate::ui::badge::Badge;
 use crate::ui::icons::Icon;
-use crate::run::components::view_state::{Part, view_state_of};
-use crate::run::test_case;
-use crate::run::stage::view::rows::{self, Sheet, SheetCellData};
 
 #[component]
 pub(super) fn Sheets(is_sandbox: bool) -> impl IntoView {

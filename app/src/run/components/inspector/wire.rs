@@ -3,12 +3,12 @@
 use leptos::prelude::*;
 
 use super::Tab;
-use crate::ui::badge::Badge;
 use crate::run::components::event_link::EventLink;
 use crate::run::components::view_state::{Part, view_state, view_state_of};
-use crate::ui::highlight;
-use crate::run::test_case;
 use crate::run::stage::view::rows::{self, WireLine};
+use crate::run::test_case;
+use crate::ui::badge::Badge;
+use crate::ui::highlight;
 
 /// Maximum number of commands shown.
 const MAX_LINES: usize = 40;

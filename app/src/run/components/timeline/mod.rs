@@ -4,12 +4,12 @@
 
 use leptos::prelude::*;
 
+use super::transport::{PlayheadPosition, Transport, pressed};
+use super::view_state::{Part, view_state_of};
+use crate::ui::icons::Icon;
 use mini::Mini;
 use picture::Picture;
 use table::Table;
-use crate::ui::icons::Icon;
-use super::transport::{PlayheadPosition, Transport, pressed};
-use super::view_state::{Part, view_state_of};
 
 mod mini;
 mod picture;

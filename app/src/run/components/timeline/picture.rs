@@ -5,11 +5,11 @@ use leptos::prelude::*;
 use wasm_bindgen::JsCast;
 
 use super::View;
-use crate::ui::client;
 use crate::run::components::view_state::{Part, Playhead, view_state_of};
 use crate::run::stage::view::timeline::{self, Lanes, Mark};
-use crate::ui::{hue, words};
 use crate::run::stage::wire::Wire;
+use crate::ui::client;
+use crate::ui::{hue, words};
 
 #[component]
 pub(super) fn Picture(view: View) -> impl IntoView {

@@ -2,10 +2,10 @@
 
 use leptos::prelude::*;
 
-use crate::ui::badge::Badge;
-use crate::ui::icons::Icon;
 use crate::run::components::view_state::{Part, view_state_of};
 use crate::run::stage::view::timeline::{self, TableRow};
+use crate::ui::badge::Badge;
+use crate::ui::icons::Icon;
 
 #[component]
 pub(super) fn Table() -> impl IntoView {

@@ -3,11 +3,11 @@
 use leptos::html;
 use leptos::prelude::*;
 
-use crate::ui::icons::Icon;
 use super::view_state::{Stream, view_state};
-use crate::ui::client::http::{self, Body};
 use crate::run::data::MAX_NAME_CHARS;
 use crate::run::stage::Stage;
+use crate::ui::client::http::{self, Body};
+use crate::ui::icons::Icon;
 
 mod regression;
 mod search;

@@ -4,9 +4,9 @@ use leptos::html;
 use leptos::prelude::*;
 
 use super::Modal;
-use crate::ui::client::http::{self, Body};
 use crate::run::components::view_state::{Notice, view_state};
 use crate::run::data::TestFile;
+use crate::ui::client::http::{self, Body};
 
 #[component]
 pub(super) fn SaveTest() -> impl IntoView {

@@ -8,9 +8,9 @@ use locks::setup::Setup;
 use serde_json::json;
 
 use super::Modal;
-use crate::ui::client::http::{self, Body};
 use crate::run::components::view_state::{Notice, view_state};
 use crate::run::data::{RealRun, SearchReport};
+use crate::ui::client::http::{self, Body};
 use crate::ui::words;
 
 /// The search results received so far, one per kind of violation, in the order of [`Harm::ALL`].

@@ -4,9 +4,9 @@ use leptos::html;
 use leptos::prelude::*;
 
 use super::Modal;
+use crate::run::components::view_state::{ViewState, view_state};
 use crate::ui::client;
 use crate::ui::icons::Icon;
-use crate::run::components::view_state::{ViewState, view_state};
 
 #[component]
 pub(super) fn Share() -> impl IntoView {

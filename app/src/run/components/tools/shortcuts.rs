@@ -5,10 +5,10 @@ use leptos::prelude::*;
 use locks::setup::Handler;
 use serde_json::{Value, json};
 
-use crate::ui::client::http::{self, Body};
-use crate::ui::icons::Icon;
 use crate::run::components::view_state::view_state;
 use crate::run::stage::Stage;
+use crate::ui::client::http::{self, Body};
+use crate::ui::icons::Icon;
 use crate::ui::words;
 
 #[component]

@@ -3,12 +3,12 @@
 use leptos::prelude::*;
 
 use super::{figure_pairs, run_link, setup_differences};
-use crate::ui::icons::Icon;
 use crate::run::data::ComparedRun;
-use crate::ui::agreement::{Agreement, AgreementSign};
 use crate::run::stage::view::figures::Figure;
-use crate::ui::words;
 use crate::run::stage::{Stage, setup_period};
+use crate::ui::agreement::{Agreement, AgreementSign};
+use crate::ui::icons::Icon;
+use crate::ui::words;
 
 pub(super) fn table(runs: &[ComparedRun; 2]) -> AnyView {
     let of_both = |value: fn(&Stage) -> String| runs.each_ref().map(|run| value(&run.stage));

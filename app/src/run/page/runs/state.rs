@@ -6,9 +6,9 @@ use leptos::task::spawn_local;
 use serde::Deserialize;
 use web_sys::{FocusOptions, HtmlInputElement};
 
-use crate::ui::client::http::{self, Body};
 use crate::run::data::RunLine;
 use crate::run::page::short_id;
+use crate::ui::client::http::{self, Body};
 
 #[derive(Clone, Copy)]
 pub(super) struct RunList {

@@ -7,10 +7,10 @@ use serde::{Deserialize, Serialize};
 use wasm_bindgen::prelude::*;
 use web_sys::{HtmlElement, IntersectionObserver, IntersectionObserverEntry, IntersectionObserverInit};
 
-use crate::ui::client::{performance_ms, prefers_reduced_motion};
-use crate::ui::icons::Icon;
 use crate::run::picture::Timeline;
 use crate::run::picture::view::{LaneNames, SvgPicture};
+use crate::ui::client::{performance_ms, prefers_reduced_motion};
+use crate::ui::icons::Icon;
 use crate::ui::root::Root;
 
 pub(crate) const ROOT: Root<Replay> = Root { id: "replay", view: replay };

@@ -5,11 +5,11 @@ use locks::machine::{LockState, Outcome};
 use locks::strategy;
 
 use super::{epoch_words, listed};
-use crate::ui::words;
 use crate::run::stage::Stage;
 use crate::run::stage::lock::HoldEnd;
 use crate::run::stage::replica::{AttemptView, Process};
 use crate::run::stage::track::Effect;
+use crate::ui::words;
 
 /// How long the caption keeps reporting a stale or duplicate effect on an earlier slot, in microseconds.
 const VIOLATION_CAPTION_US: u64 = 8_000_000;
@@ -274,11 +274,11 @@ pub struct StrategyNote {
 /// Describes the run's current strategy. Returns `None` if this build does not contain the strategy.
 pub fn strategy_note(stage: &Stage) -> Option<StrategyNote> {
     let setup = &stage.setup;
-    let (info, mutant) = strategy::find(&setup.strategy).ok()?;
+    let (info, variant) = strategy::find(&setup.strategy).ok()?;
     Some(StrategyNote {
         name: setup.strategy.to_string(),
-        text: mutant.map_or(info.text, |mutant| mutant.text),
-        is_broken: mutant.is_some_and(|mutant| mutant.broken),
+        text: variant.map_or(info.text, |variant| variant.text),
+        is_broken: variant.is_some_and(|variant| variant.broken),
         outlasts_lease: info.has_lease && !setup.renew && setup.work_ms >= setup.lease_ms,
     })
 }

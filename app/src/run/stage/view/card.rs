@@ -1,5 +1,5 @@
 //! The content of a replica's status card: its process state, its task state and three rows ([`Witness`]). The rows
-//! show what the replica believes, what the lock store reports, and which effects the receiver accepted.
+//! show what the replica believes, what the lock store reports, and which effects the sink accepted.
 //!
 //! A symbol between two rows ([`RowAgreement`]) shows whether they agree. Only lock ownership is compared, not the
 //! displayed texts. The symbol is red only if two critical sections overlap, or if an effect is stale or a duplicate.
@@ -9,11 +9,11 @@ use locks::machine::{LockState, Outcome, TaskState};
 use locks::strategy::{LockAt, pg_row_lock};
 
 use super::epoch_words;
-use crate::ui::words;
 use crate::run::stage::Stage;
 use crate::run::stage::lock::{HoldEnd, Lock};
 use crate::run::stage::replica::{AttemptView, Process, Replica};
 use crate::run::stage::track::Effect;
+use crate::ui::words;
 
 /// How long a replica and the store may disagree before the card shows it. A shorter mismatch is usually just a message
 /// in flight.
@@ -75,7 +75,7 @@ pub struct Card {
     pub state: &'static str,
     pub believes: Witness,
     pub store: Witness,
-    /// The effects that the receiver accepted for the slot.
+    /// The effects that the sink accepted for the slot.
     pub sink: Witness,
     /// Whether the replica and the store agree.
     pub first: RowAgreement,
@@ -194,7 +194,7 @@ fn belief(stage: &Stage, replica: &Replica, attempt: Option<&AttemptView>, name:
 /// The Postgres idle timeout, if the lock is tied to a database session. A session that is idle for this long loses the
 /// lock. `None` for other kinds of lock, or if the timeout is disabled.
 fn idle_bound_ms(stage: &Stage) -> Option<u64> {
-    let bounded = stage.setup.strategy.mutant.as_deref() != Some("no-bound");
+    let bounded = stage.setup.strategy.variant.as_deref() != Some("no-bound");
     let is_in_session = matches!(stage.strategy()?.lock_at, LockAt::RowLock | LockAt::Advisory | LockAt::JobRow);
     (bounded && is_in_session).then(|| stage.setup.lease_ms * pg_row_lock::IDLE_LIMIT_LEASES)
 }

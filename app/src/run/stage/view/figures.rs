@@ -4,8 +4,8 @@
 use locks::judge::{Finding, Verdict};
 
 use super::listed;
-use crate::ui::words;
 use crate::run::stage::Stage;
+use crate::ui::words;
 
 /// Tooltip of the "overlaps" counter.
 const OVERLAPS: &str = "Pairs of replicas that were in the critical section at the same time. A replica counts as \

@@ -1,4 +1,4 @@
-//! The panel that shows whether each guard (a check at the receiver) would reject a stale or duplicate side effect.
+//! The panel that shows whether each guard (a check at the sink) would reject a stale or duplicate side effect.
 //!
 //! The panel shows one effect. It prefers an effect in flight, then an effect that a former holder could still send,
 //! then the latest effect that arrived. The real guard code makes each decision, using the state of the sink and the
@@ -10,10 +10,10 @@ use locks::ids::{AttemptId, LockName, Slot};
 use locks::strategy::Epochs;
 
 use super::epoch_words;
-use crate::ui::words;
 use crate::run::stage::Stage;
 use crate::run::stage::replica::Process;
 use crate::run::stage::track::{Effect, InFlightEffect};
+use crate::ui::words;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum GuardDecision {

@@ -6,9 +6,9 @@ use locks::machine::{LockState, TaskState};
 use locks::strategy::LockAt;
 
 use super::ring::{Ring, ring};
-use crate::ui::words;
 use crate::run::stage::Stage;
 use crate::run::stage::lock::{HoldEnd, PreviousHold};
+use crate::ui::words;
 
 #[derive(Clone, Debug, PartialEq)]
 pub struct LockCard {

@@ -4,8 +4,8 @@
 use locks::ids::Endpoint;
 use locks::machine::LockState;
 
-use crate::ui::hue;
 use crate::run::stage::lock::Lock;
+use crate::ui::hue;
 
 #[derive(Clone, Debug, PartialEq)]
 pub struct Ring {

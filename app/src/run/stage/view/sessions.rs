@@ -10,7 +10,7 @@ use serde_json::Value;
 
 /// One step of a grading run, with its results.
 #[derive(Clone, Debug, PartialEq, BorshSerialize, BorshDeserialize)]
-pub struct Step {
+pub struct SessionStep {
     /// The `seq` of the event that began this step of the grading run.
     pub seq: u64,
     /// The name of the database client that ran the step. `None` if the grader ran the step itself.
@@ -23,8 +23,8 @@ pub struct Step {
 }
 
 /// The steps of a run. `None` if the run does not belong to the homework.
-pub fn steps<'a>(events: impl Iterator<Item = &'a Event>) -> Option<Vec<Step>> {
-    let mut steps = Vec::<Step>::new();
+pub fn steps<'a>(events: impl Iterator<Item = &'a Event>) -> Option<Vec<SessionStep>> {
+    let mut steps = Vec::<SessionStep>::new();
     for event in events {
         match (&event.kind, steps.last_mut()) {
             (Kind::Began { tag, .. }, _) => {
@@ -46,7 +46,7 @@ pub fn steps<'a>(events: impl Iterator<Item = &'a Event>) -> Option<Vec<Step>> {
     (!steps.is_empty()).then_some(steps)
 }
 
-fn step(seq: u64, action: &Action) -> Step {
+fn step(seq: u64, action: &Action) -> SessionStep {
     let (session, action) = match action {
         Action::Session(fields) => session_action(fields),
         Action::Wait(Wait::Ms(ms)) => (None, format!("waits {ms} ms")),
@@ -58,7 +58,7 @@ fn step(seq: u64, action: &Action) -> Step {
         Action::Redis { command, .. } => (None, command.clone()),
         other => (None, scenario::action::to_toml_inline(other)),
     };
-    Step { seq, session, action, answers: Vec::new(), changes: Vec::new(), violation: None }
+    SessionStep { seq, session, action, answers: Vec::new(), changes: Vec::new(), violation: None }
 }
 
 fn session_action(fields: &BTreeMap<String, Value>) -> (Option<String>, String) {

@@ -15,7 +15,7 @@ const LEASES_MS: [u64; 4] = [500, 1500, 5000, 30_000];
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Choice {
     pub strategy: StrategyName,
-    /// The check that the receiver runs on each write. With `None`, it accepts every write.
+    /// The check that the sink runs on each write. With `None`, it accepts every write.
     pub guard: Option<Guard>,
     pub lease_ms: u64,
     /// Whether the lease is renewed while the work goes on.

@@ -9,7 +9,7 @@ use chrono::DateTime;
 
 use super::schedules::locked_above;
 use crate::homework::reason::Violation;
-use crate::homework::schedule::{Arg, Session, Step, grader, learner};
+use crate::homework::schedule::{Arg, CaseStep, Session, grader, learner};
 use crate::homework::sql::LOOK;
 use crate::homework::sql::row_in_words;
 use crate::homework::sql::{Change, Observation, QueryResult, RowMap, SqlJudge, plain_text};
@@ -52,36 +52,36 @@ pub struct Model {
 }
 
 impl SqlJudge for Model {
-    fn check(&mut self, step: &Step, seen: &Observation) -> Result<(), Violation> {
+    fn check(&mut self, step: &CaseStep, seen: &Observation) -> Result<(), Violation> {
         if let Some(state) = &seen.state {
             self.slots = state.iter().filter_map(slot).collect();
         }
         self.changes.extend(seen.changes.iter().cloned());
         match step {
-            Step::Begin(by) => _ = self.open.insert(*by, Vec::new()),
-            Step::Rollback(by) => _ = self.open.remove(by),
+            CaseStep::Begin(by) => _ = self.open.insert(*by, Vec::new()),
+            CaseStep::Rollback(by) => _ = self.open.remove(by),
             // The grader only locked these slots without claiming them, so its commit frees them.
-            Step::Commit(by) if by.is_grader => _ = self.open.remove(by),
-            Step::Commit(by) => {
+            CaseStep::Commit(by) if by.is_grader => _ = self.open.remove(by),
+            CaseStep::Commit(by) => {
                 for claim in self.open.remove(by).unwrap_or_default() {
                     self.commit(claim);
                 }
             }
-            Step::Send(by, args, gate) => {
+            CaseStep::Send(by, args, gate) => {
                 let available = (*gate != Some(LOOK)).then(|| self.available(seen.ended_us, seen.ended_us));
                 self.pending.insert(learner(by), (args.clone(), available));
             }
-            Step::Submit(by, args) => self.answered(learner(by), args, None, seen.answer.as_ref())?,
-            Step::SendOwn(by, sql) => {
+            CaseStep::Submit(by, args) => self.answered(learner(by), args, None, seen.answer.as_ref())?,
+            CaseStep::SendOwn(by, sql) => {
                 let held = self.slots.keys().filter(|id| locked_above(sql).is_some_and(|above| **id > above));
                 let held = held.map(|id| (*id, (*by).to_owned(), String::new())).collect();
                 self.open.insert(grader(by), held);
             }
-            Step::Answer(by) if !by.is_grader => {
+            CaseStep::Answer(by) if !by.is_grader => {
                 let (args, available) = self.pending.remove(by).unwrap_or_default();
                 self.answered(*by, &args, available, seen.answer.as_ref())?;
             }
-            Step::Settle(by) if seen.is_blocked => {
+            CaseStep::Settle(by) if seen.is_blocked => {
                 return Err(Violation::new(
                     "waited",
                     format!("{} gets an answer without waiting", by.replica),

@@ -1,6 +1,6 @@
 use std::collections::BTreeMap;
 
-use crate::homework::schedule::{Arg, Random, Replica, Schedule, Step, grader, learner};
+use crate::homework::schedule::{Arg, CaseStep, Random, Replica, Schedule, grader, learner};
 use crate::homework::sql::{LOOK, align_to_tenth, install_look_gate};
 
 /// The number of randomly generated test cases.
@@ -23,23 +23,23 @@ fn claim_args(by: Replica, number: usize) -> Vec<Arg> {
     vec![Arg::text(by), Arg::Text(format!("{by}-{number}"))]
 }
 
-fn submit(by: Replica, number: usize) -> Step {
-    Step::Submit(by, claim_args(by, number))
+fn submit(by: Replica, number: usize) -> CaseStep {
+    CaseStep::Submit(by, claim_args(by, number))
 }
 
 /// Inserts one slot per `(id, seconds until it fires, state)` tuple. Negative seconds lie in the past.
-fn insert_slots(rows: &[(i64, i64, &str)]) -> Step {
+fn insert_slots(rows: &[(i64, i64, &str)]) -> CaseStep {
     let rows = rows.iter().map(|(id, in_s, state)| {
         let by = if *state == "due" { "null, null" } else { "'Z', 'Z-1'" };
         format!("({id}, 'settle', clock_timestamp() + {in_s} * interval '1 s', '{state}', {by})")
     });
-    Step::Sql(format!("insert into slot values {}", rows.collect::<Vec<_>>().join(", ")))
+    CaseStep::Sql(format!("insert into slot values {}", rows.collect::<Vec<_>>().join(", ")))
 }
 
 /// Inserts `count` due slots. Earlier slots have higher ids, so that a submission that sorts by id instead of fire time
 /// fails the test.
-fn insert_many(first_id: i64, count: i64) -> Step {
-    Step::Sql(format!(
+fn insert_many(first_id: i64, count: i64) -> CaseStep {
+    CaseStep::Sql(format!(
         "insert into slot select {first_id} + {count} - n, 'settle', clock_timestamp() - interval '1 day' + n * interval '1 s', \
          'due', null, null from generate_series(1, {count}) n"
     ))
@@ -50,8 +50,8 @@ const LOCK_ABOVE: &str = "select from slot where id > ";
 
 /// Makes replica `by` lock every slot with an id above `id`, as if it were claiming them. The locks last until its
 /// transaction ends.
-fn lock_above(by: Replica, id: i64) -> Step {
-    Step::SendOwn(by, format!("{LOCK_ABOVE}{id} for update"))
+fn lock_above(by: Replica, id: i64) -> CaseStep {
+    CaseStep::SendOwn(by, format!("{LOCK_ABOVE}{id} for update"))
 }
 
 /// Extracts the id from a statement that [`lock_above`] built.
@@ -63,30 +63,30 @@ const NOW: &str = "clock_timestamp()";
 
 /// Inserts one slot in state `due` per `(id, schedule, offset)` tuple. The slot fires `offset` microseconds after
 /// `base`, a SQL expression.
-fn insert_due(base: &str, rows: &[(i64, &str, i64)]) -> Step {
+fn insert_due(base: &str, rows: &[(i64, &str, i64)]) -> CaseStep {
     let rows = rows.iter().map(|(id, schedule, in_us)| format!("({id}, '{schedule}', {in_us})"));
-    Step::Sql(format!(
+    CaseStep::Sql(format!(
         "insert into slot select id, schedule, {base} + in_us * interval '1 us', 'due', null, null from (values {}) as of \
          (id, schedule, in_us)",
         rows.collect::<Vec<_>>().join(", ")
     ))
 }
 
-fn analyze() -> Step {
-    Step::Sql("analyze slot".to_owned())
+fn analyze() -> CaseStep {
+    CaseStep::Sql("analyze slot".to_owned())
 }
 
 pub fn schedules() -> Vec<Schedule> {
     let three = || insert_slots(&[(3, -30, "due"), (2, -20, "due"), (1, -10, "due")]);
     // B claims a slot while A's transaction is open. The step `end` then ends A's transaction, and C claims a slot.
-    let while_a_is_open = |end: Step| {
+    let while_a_is_open = |end: CaseStep| {
         vec![
             three(),
-            Step::Begin(learner("A")),
+            CaseStep::Begin(learner("A")),
             submit("A", 1),
-            Step::Send("B", claim_args("B", 1), None),
-            Step::Settle(learner("B")),
-            Step::Answer(learner("B")),
+            CaseStep::Send("B", claim_args("B", 1), None),
+            CaseStep::Settle(learner("B")),
+            CaseStep::Answer(learner("B")),
             end,
             submit("C", 1),
         ]
@@ -115,11 +115,15 @@ pub fn schedules() -> Vec<Schedule> {
                 submit("B", 2),
             ],
         ),
-        Schedule::new("3", "B claims a slot before A commits its claim", while_a_is_open(Step::Commit(learner("A")))),
+        Schedule::new(
+            "3",
+            "B claims a slot before A commits its claim",
+            while_a_is_open(CaseStep::Commit(learner("A"))),
+        ),
         Schedule::new(
             "4",
             "A's claim is rolled back, and C gets A's slot",
-            while_a_is_open(Step::Rollback(learner("A"))),
+            while_a_is_open(CaseStep::Rollback(learner("A"))),
         ),
         Schedule::new(
             "5",
@@ -131,18 +135,18 @@ pub fn schedules() -> Vec<Schedule> {
             "A holds two of three slots, B takes the third, and none is left for C",
             vec![
                 three(),
-                Step::Begin(learner("A")),
+                CaseStep::Begin(learner("A")),
                 submit("A", 1),
                 submit("A", 2),
-                Step::Begin(learner("B")),
-                Step::Send("B", claim_args("B", 1), None),
-                Step::Settle(learner("B")),
-                Step::Answer(learner("B")),
-                Step::Send("C", claim_args("C", 1), None),
-                Step::Settle(learner("C")),
-                Step::Answer(learner("C")),
-                Step::Commit(learner("B")),
-                Step::Commit(learner("A")),
+                CaseStep::Begin(learner("B")),
+                CaseStep::Send("B", claim_args("B", 1), None),
+                CaseStep::Settle(learner("B")),
+                CaseStep::Answer(learner("B")),
+                CaseStep::Send("C", claim_args("C", 1), None),
+                CaseStep::Settle(learner("C")),
+                CaseStep::Answer(learner("C")),
+                CaseStep::Commit(learner("B")),
+                CaseStep::Commit(learner("A")),
             ],
         ),
         Schedule::new(
@@ -155,7 +159,7 @@ pub fn schedules() -> Vec<Schedule> {
         let mut steps = vec![insert_many(1, 20), analyze()];
         steps.extend(off.iter().map(|plan| {
             let name: &'static str = plan_setting(plan);
-            Step::Set(learner("A"), name, "off".to_owned())
+            CaseStep::Set(learner("A"), name, "off".to_owned())
         }));
         steps.extend([submit("A", 1), submit("A", 2)]);
         all.push(Schedule::new(format!("8-{}", number + 1), format!("plans without {}", off.join(" and ")), steps));
@@ -172,12 +176,12 @@ pub fn schedules() -> Vec<Schedule> {
             "A and B both select a slot before either updates its row",
             vec![
                 three(),
-                Step::Send("A", claim_args("A", 1), Some("write")),
-                Step::Send("B", claim_args("B", 1), Some("write")),
-                Step::Pass("A"),
-                Step::Pass("B"),
-                Step::Answer(learner("A")),
-                Step::Answer(learner("B")),
+                CaseStep::Send("A", claim_args("A", 1), Some("write")),
+                CaseStep::Send("B", claim_args("B", 1), Some("write")),
+                CaseStep::Pass("A"),
+                CaseStep::Pass("B"),
+                CaseStep::Answer(learner("A")),
+                CaseStep::Answer(learner("B")),
             ],
         ),
         Schedule::new(
@@ -186,17 +190,17 @@ pub fn schedules() -> Vec<Schedule> {
             vec![
                 three(),
                 install_look_gate("slot"),
-                Step::Send("B", claim_args("B", 1), Some(LOOK)),
+                CaseStep::Send("B", claim_args("B", 1), Some(LOOK)),
                 submit("A", 1),
-                Step::Pass("B"),
-                Step::Answer(learner("B")),
+                CaseStep::Pass("B"),
+                CaseStep::Answer(learner("B")),
             ],
         ),
         Schedule::new(
             "12",
             "two jobs have due slots, and one due slot has the same fire time as a finished slot",
             vec![
-                Step::Sql(
+                CaseStep::Sql(
                     "insert into slot select id, schedule, now() - in_s * interval '1 s', state, null, null from (values \
                      (1, 'settle', 50, 'done'), (2, 'settle', 40, 'done'), (3, 'settle', 40, 'due'), \
                      (4, 'dispatch', 30, 'due'), (5, 'settle', 40, 'done')) as of (id, schedule, in_s, state)"
@@ -215,20 +219,20 @@ pub fn schedules() -> Vec<Schedule> {
 /// Returns test cases in which the submission must claim the earliest slot that is due and unlocked.
 fn about_order() -> [Schedule; 6] {
     const MINUTE_US: i64 = 60_000_000;
-    let zone = |by: Replica, zone: &str| Step::Set(learner(by), "TimeZone", zone.to_owned());
+    let zone = |by: Replica, zone: &str| CaseStep::Set(learner(by), "TimeZone", zone.to_owned());
     [
         Schedule::new(
             "13",
             "C has locked all but the last two of two thousand slots",
             vec![
                 insert_many(1, 2000),
-                Step::Begin(grader("C")),
+                CaseStep::Begin(grader("C")),
                 lock_above("C", 2),
-                Step::Answer(grader("C")),
+                CaseStep::Answer(grader("C")),
                 submit("A", 1),
                 submit("B", 1),
                 submit("A", 2),
-                Step::Rollback(grader("C")),
+                CaseStep::Rollback(grader("C")),
                 submit("B", 2),
             ],
         ),
@@ -350,11 +354,15 @@ fn random_series(seed: u64) -> Schedule {
         match random.between(1, 10) {
             1..=2 if !*is_open => {
                 *is_open = true;
-                steps.push(Step::Begin(learner(by)));
+                steps.push(CaseStep::Begin(learner(by)));
             }
             1..=3 if *is_open => {
                 *is_open = false;
-                steps.push(if random.percent(60) { Step::Commit(learner(by)) } else { Step::Rollback(learner(by)) });
+                steps.push(if random.percent(60) {
+                    CaseStep::Commit(learner(by))
+                } else {
+                    CaseStep::Rollback(learner(by))
+                });
             }
             4..=5 => {
                 next_id -= 1;
@@ -367,6 +375,6 @@ fn random_series(seed: u64) -> Schedule {
         }
     }
     let still_open = open.into_iter().filter(|(_, is_open)| *is_open);
-    steps.extend(still_open.map(|(by, _)| Step::Commit(learner(by))));
+    steps.extend(still_open.map(|(by, _)| CaseStep::Commit(learner(by))));
     Schedule::new(format!("seed-{seed}"), "a random series", steps)
 }

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use crate::homework::reason::Violation;
-use crate::homework::schedule::{Arg, Session, Step, learner};
+use crate::homework::schedule::{Arg, CaseStep, Session, learner};
 use crate::homework::sql::row_in_words;
 use crate::homework::sql::{Change, Observation, QueryResult, RowMap, SqlJudge, column};
 
@@ -43,23 +43,23 @@ pub struct Model {
 }
 
 impl SqlJudge for Model {
-    fn check(&mut self, step: &Step, seen: &Observation) -> Result<(), Violation> {
+    fn check(&mut self, step: &CaseStep, seen: &Observation) -> Result<(), Violation> {
         if let Some(state) = &seen.state {
             let newest = |row| Some((column(row, "name"), (row.get("epoch")?.as_i64()?, column(row, "holder"))));
             self.newest = state.iter().filter_map(newest).collect();
         }
         self.changes.extend(seen.changes.iter().cloned());
         match step {
-            Step::Begin(by) => _ = self.open.insert(*by, Vec::new()),
-            Step::Commit(by) => self.unconfirmed.extend(self.open.remove(by).unwrap_or_default()),
-            Step::Rollback(by) => _ = self.open.remove(by),
-            Step::Send(by, args, _) => _ = self.pending.insert(learner(by), args.clone()),
-            Step::Submit(by, args) => self.answered(learner(by), args, seen.answer.as_ref())?,
-            Step::Answer(by) if !by.is_grader => {
+            CaseStep::Begin(by) => _ = self.open.insert(*by, Vec::new()),
+            CaseStep::Commit(by) => self.unconfirmed.extend(self.open.remove(by).unwrap_or_default()),
+            CaseStep::Rollback(by) => _ = self.open.remove(by),
+            CaseStep::Send(by, args, _) => _ = self.pending.insert(learner(by), args.clone()),
+            CaseStep::Submit(by, args) => self.answered(learner(by), args, seen.answer.as_ref())?,
+            CaseStep::Answer(by) if !by.is_grader => {
                 let args = self.pending.remove(by).unwrap_or_default();
                 self.answered(*by, &args, seen.answer.as_ref())?;
             }
-            Step::Settle(by)
+            CaseStep::Settle(by)
                 if by.is_grader && !seen.is_blocked && self.open.values().any(|entries| !entries.is_empty()) =>
             {
                 return Err(Violation::new(

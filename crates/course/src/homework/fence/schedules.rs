@@ -1,6 +1,6 @@
 use std::collections::BTreeMap;
 
-use crate::homework::schedule::{Arg, Random, Replica, Schedule, Step, grader, learner};
+use crate::homework::schedule::{Arg, CaseStep, Random, Replica, Schedule, grader, learner};
 
 /// The number of randomly generated test cases.
 const SEEDS: u64 = 40;
@@ -8,8 +8,8 @@ const SEEDS: u64 = 40;
 const SERIES_STEPS: usize = 40;
 
 /// Grants the lock to `holder` by writing the lock's row directly.
-fn grant(lock: &str, epoch: i64, holder: &str) -> Step {
-    Step::Sql(format!(
+fn grant(lock: &str, epoch: i64, holder: &str) -> CaseStep {
+    CaseStep::Sql(format!(
         "insert into lock (name, epoch, token, holder, expires_at) \
          values ('{lock}', {epoch}, '{holder}-{epoch}', '{holder}', clock_timestamp() + interval '1 min') \
          on conflict (name) do update set epoch = excluded.epoch, token = excluded.token, holder = excluded.holder, \
@@ -18,8 +18,8 @@ fn grant(lock: &str, epoch: i64, holder: &str) -> Step {
 }
 
 /// The grader takes over the lock on behalf of replica `by`.
-fn take_over(by: Replica) -> Step {
-    Step::SendOwn(
+fn take_over(by: Replica) -> CaseStep {
+    CaseStep::SendOwn(
         by,
         format!(
             "update lock set epoch = epoch + 1, holder = '{by}', token = '{by}-' || (epoch + 1), \
@@ -33,8 +33,8 @@ fn args(lock: &str, slot: &str, epoch: i64, replica: &str) -> Vec<Arg> {
     vec![Arg::text(lock), Arg::text(slot), Arg::Int(epoch), Arg::Int(cents), Arg::text(replica)]
 }
 
-fn write(by: Replica, slot: &str, epoch: i64) -> Step {
-    Step::Submit(by, args("settle", slot, epoch, by))
+fn write(by: Replica, slot: &str, epoch: i64) -> CaseStep {
+    CaseStep::Submit(by, args("settle", slot, epoch, by))
 }
 
 pub fn schedules() -> Vec<Schedule> {
@@ -58,7 +58,7 @@ pub fn schedules() -> Vec<Schedule> {
         Schedule::new(
             "5",
             "A's lease expired hours ago, and there is no newer holder",
-            vec![grant("settle", 1, "A"), Step::Elapse(24 * 3_600_000), write("A", "s1", 1)],
+            vec![grant("settle", 1, "A"), CaseStep::Elapse(24 * 3_600_000), write("A", "s1", 1)],
         ),
         Schedule::new(
             "6",
@@ -73,9 +73,9 @@ pub fn schedules() -> Vec<Schedule> {
                 grant("dispatch", 2, "B"),
                 write("A", "s1", 2),
                 write("A", "s2", 5),
-                Step::Submit("B", args("dispatch", "s3", 2, "B")),
+                CaseStep::Submit("B", args("dispatch", "s3", 2, "B")),
                 grant("d_spatch", 9, "C"),
-                Step::Submit("C", args("d_spatch", "s4", 2, "C")),
+                CaseStep::Submit("C", args("d_spatch", "s4", 2, "C")),
             ],
         ),
         Schedule::new(
@@ -85,8 +85,8 @@ pub fn schedules() -> Vec<Schedule> {
                 grant("settle", 5, "A"),
                 grant("dispatch", 2, "B"),
                 write("A", "s1", 5),
-                Step::Submit("B", args("dispatch", "s1", 2, "B")),
-                Step::Submit("B", args("dispatch", "s2", 2, "B")),
+                CaseStep::Submit("B", args("dispatch", "s1", 2, "B")),
+                CaseStep::Submit("B", args("dispatch", "s2", 2, "B")),
                 write("A", "s2", 5),
             ],
         ),
@@ -106,44 +106,44 @@ pub fn schedules() -> Vec<Schedule> {
             "B takes over before A's write is committed: B must wait",
             vec![
                 grant("settle", 1, "A"),
-                Step::Begin(learner("A")),
+                CaseStep::Begin(learner("A")),
                 write("A", "s1", 1),
                 take_over("B"),
-                Step::Settle(grader("B")),
-                Step::Commit(learner("A")),
-                Step::Answer(grader("B")),
+                CaseStep::Settle(grader("B")),
+                CaseStep::Commit(learner("A")),
+                CaseStep::Answer(grader("B")),
                 write("A", "s2", 1),
                 write("B", "s3", 2),
             ],
         ),
     ];
-    let during_takeover = |name: &str, title: &str, end: Step| {
+    let during_takeover = |name: &str, title: &str, end: CaseStep| {
         let steps = vec![
             grant("settle", 1, "A"),
-            Step::Begin(grader("B")),
+            CaseStep::Begin(grader("B")),
             take_over("B"),
-            Step::Answer(grader("B")),
-            Step::Send("A", args("settle", "s1", 1, "A"), None),
-            Step::Settle(learner("A")),
+            CaseStep::Answer(grader("B")),
+            CaseStep::Send("A", args("settle", "s1", 1, "A"), None),
+            CaseStep::Settle(learner("A")),
             end,
-            Step::Answer(learner("A")),
+            CaseStep::Answer(learner("A")),
         ];
         Schedule::new(name, title, steps)
     };
     all.extend([
-        during_takeover("11-1", "A writes during B's takeover, and B then commits", Step::Commit(grader("B"))),
-        during_takeover("11-2", "A writes during B's takeover, and B then rolls back", Step::Rollback(grader("B"))),
+        during_takeover("11-1", "A writes during B's takeover, and B then commits", CaseStep::Commit(grader("B"))),
+        during_takeover("11-2", "A writes during B's takeover, and B then rolls back", CaseStep::Rollback(grader("B"))),
         Schedule::new(
             "12",
             "the lock holder sends two writes concurrently",
             vec![
                 grant("settle", 1, "A"),
-                Step::Begin(learner("A")),
+                CaseStep::Begin(learner("A")),
                 write("A", "s1", 1),
-                Step::Send("C", args("settle", "s2", 1, "A"), None),
-                Step::Settle(learner("C")),
-                Step::Commit(learner("A")),
-                Step::Answer(learner("C")),
+                CaseStep::Send("C", args("settle", "s2", 1, "A"), None),
+                CaseStep::Settle(learner("C")),
+                CaseStep::Commit(learner("A")),
+                CaseStep::Answer(learner("C")),
             ],
         ),
         Schedule::new(
@@ -160,7 +160,7 @@ pub fn schedules() -> Vec<Schedule> {
                 write("A", "s3", 8),
                 write("A", "s4", 9),
                 write("A", "s5", 5),
-                Step::Submit("A", args("s_t%", "s6", 5, "A")),
+                CaseStep::Submit("A", args("s_t%", "s6", 5, "A")),
             ],
         ),
     ]);
@@ -187,7 +187,7 @@ fn random_series(seed: u64) -> Schedule {
         let writer = holders.get(&(lock, used_epoch)).copied().unwrap_or(replica);
         let slot = slots.entry(lock).or_insert(0);
         *slot += 1;
-        Step::Submit(writer, args(lock, &format!("slot-{slot}"), used_epoch, writer))
+        CaseStep::Submit(writer, args(lock, &format!("slot-{slot}"), used_epoch, writer))
     });
     Schedule::new(format!("seed-{seed}"), "a random series", steps.collect())
 }

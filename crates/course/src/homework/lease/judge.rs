@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use chrono::DateTime;
 
 use crate::homework::reason::Violation;
-use crate::homework::schedule::{Arg, Session, Step, learner};
+use crate::homework::schedule::{Arg, CaseStep, Session, learner};
 use crate::homework::sql::row_in_words;
 use crate::homework::sql::{Change, Observation, QueryResult, RowMap, SqlJudge, plain_text};
 
@@ -43,7 +43,7 @@ pub struct Model {
 }
 
 impl SqlJudge for Model {
-    fn check(&mut self, step: &Step, seen: &Observation) -> Result<(), Violation> {
+    fn check(&mut self, step: &CaseStep, seen: &Observation) -> Result<(), Violation> {
         if let Some(state) = &seen.state {
             self.rows.clear();
             for row in state {
@@ -56,18 +56,18 @@ impl SqlJudge for Model {
         // Ignore updates that leave a row's values unchanged. They are not violations.
         self.changes.extend(seen.changes.iter().filter(|change| change.old != change.new).cloned());
         match step {
-            Step::Begin(by) => _ = self.open.insert(*by, Vec::new()),
-            Step::Rollback(by) => _ = self.open.remove(by),
-            Step::Commit(by) => self.unconfirmed.extend(self.open.remove(by).unwrap_or_default()),
-            Step::Send(by, args, _) => {
+            CaseStep::Begin(by) => _ = self.open.insert(*by, Vec::new()),
+            CaseStep::Rollback(by) => _ = self.open.remove(by),
+            CaseStep::Commit(by) => self.unconfirmed.extend(self.open.remove(by).unwrap_or_default()),
+            CaseStep::Send(by, args, _) => {
                 let mut overlaps = self.is_granted_elsewhere(learner(by), lock(args));
                 for (_, overlapped) in self.pending.values_mut().filter(|(other, _)| lock(other) == lock(args)) {
                     (overlaps, *overlapped) = (true, true);
                 }
                 self.pending.insert(learner(by), (args.clone(), overlaps));
             }
-            Step::Submit(by, args) => self.answered(learner(by), args, false, seen.answer.as_ref())?,
-            Step::Answer(by) => {
+            CaseStep::Submit(by, args) => self.answered(learner(by), args, false, seen.answer.as_ref())?,
+            CaseStep::Answer(by) => {
                 // Another replica may have committed while this statement was blocked. Apply those changes before
                 // judging the reply.
                 self.compare(false)?;

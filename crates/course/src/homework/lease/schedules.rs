@@ -1,4 +1,4 @@
-use crate::homework::schedule::{Arg, Random, Replica, Schedule, Step, learner};
+use crate::homework::schedule::{Arg, CaseStep, Random, Replica, Schedule, learner};
 use crate::homework::sql::{LOOK, align_to_tenth, install_look_gate};
 
 /// The number of randomly generated test cases.
@@ -14,18 +14,18 @@ fn args(lock: &str, holder: &str, number: usize, lease_ms: i64, clock_ms: i64) -
 }
 
 /// The replica asks for the lock `settle` and waits for the answer.
-fn take(by: Replica, number: usize, lease_ms: i64) -> Step {
-    Step::Submit(by, args("settle", by, number, lease_ms, 0))
+fn take(by: Replica, number: usize, lease_ms: i64) -> CaseStep {
+    CaseStep::Submit(by, args("settle", by, number, lease_ms, 0))
 }
 
 /// Like [`take`], but does not wait for the answer.
-fn send_take(by: Replica, number: usize) -> Step {
-    Step::Send(by, args("settle", by, number, LEASE_MS, 0), None)
+fn send_take(by: Replica, number: usize) -> CaseStep {
+    CaseStep::Send(by, args("settle", by, number, LEASE_MS, 0), None)
 }
 
 /// Inserts a lease that expires in `in_ms`, which may be negative.
-fn insert_lease(lock: &str, epoch: i64, in_ms: i64) -> Step {
-    Step::Sql(format!(
+fn insert_lease(lock: &str, epoch: i64, in_ms: i64) -> CaseStep {
+    CaseStep::Sql(format!(
         "insert into lease values ('{lock}', 'Z', 'before', {epoch}, clock_timestamp() + {in_ms} * interval '1 ms')"
     ))
 }
@@ -42,9 +42,9 @@ pub fn schedules() -> Vec<Schedule> {
                 take("A", 3, LEASE_MS),
                 align_to_tenth(),
                 insert_lease("dispatch", 7, 600),
-                Step::Submit("B", args("dispatch", "B", 4, LEASE_MS, 0)),
+                CaseStep::Submit("B", args("dispatch", "B", 4, LEASE_MS, 0)),
                 insert_lease("digest", 7, 1500),
-                Step::Submit("B", args("digest", "B", 5, LEASE_MS, 0)),
+                CaseStep::Submit("B", args("digest", "B", 5, LEASE_MS, 0)),
             ],
         ),
         Schedule::new(
@@ -53,7 +53,7 @@ pub fn schedules() -> Vec<Schedule> {
             [500, 1500, 90_000, 1]
                 .into_iter()
                 .enumerate()
-                .map(|(number, ms)| Step::Submit("A", args(&format!("lock-{number}"), "A", number, ms, 0)))
+                .map(|(number, ms)| CaseStep::Submit("A", args(&format!("lock-{number}"), "A", number, ms, 0)))
                 .collect(),
         ),
         Schedule::new(
@@ -64,7 +64,7 @@ pub fn schedules() -> Vec<Schedule> {
                 insert_lease("settle", 7, -1000),
                 take("A", 1, LEASE_MS),
                 insert_lease("dispatch", 7, -1),
-                Step::Submit("A", args("dispatch", "A", 2, LEASE_MS, 0)),
+                CaseStep::Submit("A", args("dispatch", "A", 2, LEASE_MS, 0)),
             ],
         ),
         Schedule::new(
@@ -75,17 +75,17 @@ pub fn schedules() -> Vec<Schedule> {
         Schedule::new(
             "5",
             "A holds the lock, and B's clock is ahead by more than the lease",
-            vec![take("A", 1, LEASE_MS), Step::Submit("B", args("settle", "B", 2, LEASE_MS, LEASE_MS + 1500))],
+            vec![take("A", 1, LEASE_MS), CaseStep::Submit("B", args("settle", "B", 2, LEASE_MS, LEASE_MS + 1500))],
         ),
         Schedule::new(
             "6",
             "A's clock is an hour behind",
-            vec![Step::Submit("A", args("settle", "A", 1, LEASE_MS, -3_600_000)), take("B", 2, LEASE_MS)],
+            vec![CaseStep::Submit("A", args("settle", "A", 1, LEASE_MS, -3_600_000)), take("B", 2, LEASE_MS)],
         ),
         Schedule::new(
             "7",
             "A acquires a lease long after A's transaction began",
-            vec![Step::Begin(learner("A")), Step::Wait(150), take("A", 1, 100), Step::Commit(learner("A"))],
+            vec![CaseStep::Begin(learner("A")), CaseStep::Wait(150), take("A", 1, 100), CaseStep::Commit(learner("A"))],
         ),
         Schedule::new(
             "8",
@@ -93,11 +93,11 @@ pub fn schedules() -> Vec<Schedule> {
             vec![
                 // Begin the transaction before inserting the lease. This guarantees that the lease expires after the
                 // transaction began, even on a busy machine.
-                Step::Begin(learner("A")),
+                CaseStep::Begin(learner("A")),
                 insert_lease("settle", 7, 80),
-                Step::Wait(130),
+                CaseStep::Wait(130),
                 take("A", 1, LEASE_MS),
-                Step::Commit(learner("A")),
+                CaseStep::Commit(learner("A")),
             ],
         ),
         zones("9", "sessions in three time zones", ["America/New_York", "Asia/Tokyo", "UTC"]),
@@ -107,19 +107,19 @@ pub fn schedules() -> Vec<Schedule> {
             ["summer time ends in 20 min", "summer time ends in -20 min", "UTC"],
         ),
     ];
-    let during_take = |name: &str, title: &str, begin: Option<Step>, end: Step| {
+    let during_take = |name: &str, title: &str, begin: Option<CaseStep>, end: CaseStep| {
         let steps = [
-            Step::Begin(learner("A")),
+            CaseStep::Begin(learner("A")),
             take("A", 1, LEASE_MS),
             send_take("B", 2),
-            Step::Settle(learner("B")),
+            CaseStep::Settle(learner("B")),
             end,
-            Step::Answer(learner("B")),
+            CaseStep::Answer(learner("B")),
             take("C", 3, LEASE_MS),
         ];
         Schedule::new(name, title, begin.into_iter().chain(steps).collect())
     };
-    let (commit, rollback) = (Step::Commit(learner("A")), Step::Rollback(learner("A")));
+    let (commit, rollback) = (CaseStep::Commit(learner("A")), CaseStep::Rollback(learner("A")));
     all.extend([
         during_take(
             "11-1",
@@ -145,13 +145,13 @@ pub fn schedules() -> Vec<Schedule> {
             "B waits for A's transaction, and A's lease expires before A commits",
             vec![
                 insert_lease("settle", 7, -1000),
-                Step::Begin(learner("A")),
+                CaseStep::Begin(learner("A")),
                 take("A", 1, 150),
                 send_take("B", 2),
-                Step::Settle(learner("B")),
-                Step::Wait(250),
-                Step::Commit(learner("A")),
-                Step::Answer(learner("B")),
+                CaseStep::Settle(learner("B")),
+                CaseStep::Wait(250),
+                CaseStep::Commit(learner("A")),
+                CaseStep::Answer(learner("B")),
                 take("C", 3, LEASE_MS),
             ],
         ),
@@ -159,14 +159,19 @@ pub fn schedules() -> Vec<Schedule> {
             "14",
             "two replicas with the same name ask for the lock",
             vec![
-                Step::Submit("A", args("settle", "node-1", 1, LEASE_MS, 0)),
-                Step::Submit("B", args("settle", "node-1", 2, LEASE_MS, 0)),
+                CaseStep::Submit("A", args("settle", "node-1", 1, LEASE_MS, 0)),
+                CaseStep::Submit("B", args("settle", "node-1", 2, LEASE_MS, 0)),
             ],
         ),
         Schedule::new(
             "14-2",
             "A asks for the same lock twice in one transaction",
-            vec![Step::Begin(learner("A")), take("A", 1, LEASE_MS), take("A", 2, LEASE_MS), Step::Commit(learner("A"))],
+            vec![
+                CaseStep::Begin(learner("A")),
+                take("A", 1, LEASE_MS),
+                take("A", 2, LEASE_MS),
+                CaseStep::Commit(learner("A")),
+            ],
         ),
         Schedule::new(
             "15",
@@ -176,8 +181,8 @@ pub fn schedules() -> Vec<Schedule> {
                 insert_lease("digest", 5, -60_000),
                 insert_lease("SETTLE", 9, -60_000),
                 take("A", 1, LEASE_MS),
-                Step::Submit("B", args("dispatch", "B", 2, LEASE_MS, 0)),
-                Step::Submit("B", args("digest", "B", 3, LEASE_MS, 0)),
+                CaseStep::Submit("B", args("dispatch", "B", 2, LEASE_MS, 0)),
+                CaseStep::Submit("B", args("digest", "B", 3, LEASE_MS, 0)),
             ],
         ),
         Schedule::new(
@@ -188,7 +193,7 @@ pub fn schedules() -> Vec<Schedule> {
                 insert_lease("settle-2", 3, -60_000),
                 insert_lease("set", 3, -60_000),
                 take("A", 1, LEASE_MS),
-                Step::Submit("B", args("s_t%", "B", 2, LEASE_MS, 0)),
+                CaseStep::Submit("B", args("s_t%", "B", 2, LEASE_MS, 0)),
             ],
         ),
         Schedule::new(
@@ -197,13 +202,13 @@ pub fn schedules() -> Vec<Schedule> {
             vec![
                 insert_lease("settle", 7, -1000),
                 install_look_gate("lease"),
-                Step::Send("B", args("settle", "B", 1, LEASE_MS, 0), Some(LOOK)),
+                CaseStep::Send("B", args("settle", "B", 1, LEASE_MS, 0), Some(LOOK)),
                 // If B's statement has locked the row already, A waits for it.
                 send_take("A", 2),
-                Step::Settle(learner("A")),
-                Step::Pass("B"),
-                Step::Answer(learner("A")),
-                Step::Answer(learner("B")),
+                CaseStep::Settle(learner("A")),
+                CaseStep::Pass("B"),
+                CaseStep::Answer(learner("A")),
+                CaseStep::Answer(learner("B")),
                 take("C", 3, LEASE_MS),
             ],
         ),
@@ -216,10 +221,13 @@ pub fn schedules() -> Vec<Schedule> {
 /// replica asks for the lock while the lease is valid, and again after it has expired.
 fn zones(name: &str, title: &str, zones: [&str; 3]) -> Schedule {
     const REPLICAS: [Replica; 3] = ["A", "B", "C"];
-    let mut steps: Vec<Step> =
-        REPLICAS.into_iter().zip(zones).map(|(by, zone)| Step::Set(learner(by), "TimeZone", zone.to_owned())).collect();
+    let mut steps: Vec<CaseStep> = REPLICAS
+        .into_iter()
+        .zip(zones)
+        .map(|(by, zone)| CaseStep::Set(learner(by), "TimeZone", zone.to_owned()))
+        .collect();
     let mut number = 0;
-    let mut take_next = |steps: &mut Vec<Step>, by: Replica| {
+    let mut take_next = |steps: &mut Vec<CaseStep>, by: Replica| {
         number += 1;
         steps.push(take(by, number, LEASE_MS));
     };
@@ -228,9 +236,9 @@ fn zones(name: &str, title: &str, zones: [&str; 3]) -> Schedule {
             let (first, second) = (REPLICAS[holder], REPLICAS[(holder + next) % 3]);
             take_next(&mut steps, first);
             take_next(&mut steps, second);
-            steps.push(Step::Elapse(LEASE_MS + 1000));
+            steps.push(CaseStep::Elapse(LEASE_MS + 1000));
             take_next(&mut steps, second);
-            steps.push(Step::Elapse(LEASE_MS + 1000));
+            steps.push(CaseStep::Elapse(LEASE_MS + 1000));
         }
     }
     Schedule::new(name, title, steps)
@@ -242,23 +250,27 @@ fn random_series(seed: u64) -> Schedule {
     const LOCKS: [&str; 3] = ["settle", "dispatch", "digest"];
     const REPLICAS: [Replica; 3] = ["A", "B", "C"];
     let mut random = Random::from_seed(seed);
-    let mut steps = vec![Step::Set(learner("B"), "TimeZone", "America/New_York".to_owned())];
+    let mut steps = vec![CaseStep::Set(learner("B"), "TimeZone", "America/New_York".to_owned())];
     for number in 0..SERIES_STEPS {
         let (lock, by) = (random.choose(&LOCKS), random.choose(&REPLICAS));
         let args = args(lock, by, number, random.between(1, 500), random.between(-5000, 5000));
         let in_transaction = random.percent(30);
         if in_transaction {
-            steps.push(Step::Begin(learner(by)));
+            steps.push(CaseStep::Begin(learner(by)));
         }
         if random.percent(25) {
-            steps.push(Step::Wait(random.between(1, 4) as u64));
+            steps.push(CaseStep::Wait(random.between(1, 4) as u64));
         }
-        steps.push(Step::Submit(by, args));
+        steps.push(CaseStep::Submit(by, args));
         if in_transaction {
-            steps.push(if random.percent(80) { Step::Commit(learner(by)) } else { Step::Rollback(learner(by)) });
+            steps.push(if random.percent(80) {
+                CaseStep::Commit(learner(by))
+            } else {
+                CaseStep::Rollback(learner(by))
+            });
         }
         if random.percent(40) {
-            steps.push(Step::Elapse(random.between(1, 400)));
+            steps.push(CaseStep::Elapse(random.between(1, 400)));
         }
     }
     Schedule::new(format!("seed-{seed}"), "a random series", steps)

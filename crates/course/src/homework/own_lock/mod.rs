@@ -21,7 +21,7 @@ pub const EXERCISE: Exercise = Exercise {
     ],
 };
 
-/// The faults that the learner's lock must tolerate on its own, without fencing at the receiver. Faults in a store that
+/// The faults that the learner's lock must tolerate on its own, without fencing at the sink. Faults in a store that
 /// the lock does not use are skipped.
 pub const FAULTS: [&str; 9] = [
     "two-at-once",

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::homework::reason::Violation;
 use crate::homework::reason::truncated;
-use crate::homework::schedule::{Arg, Session, Step, learner};
+use crate::homework::schedule::{Arg, CaseStep, Session, learner};
 use crate::homework::sql::row_in_words;
 use crate::homework::sql::{Observation, QueryResult, RowMap, SqlJudge, column};
 
@@ -34,7 +34,7 @@ struct PaymentAttempt {
 }
 
 impl SqlJudge for Model {
-    fn check(&mut self, step: &Step, seen: &Observation) -> Result<(), Violation> {
+    fn check(&mut self, step: &CaseStep, seen: &Observation) -> Result<(), Violation> {
         if let Some(rows) = &seen.state {
             let unpaid = rows.iter().filter(|row| column(row, "paid") == "false");
             self.unpaid = unpaid.map(|row| (invoice_of(row), column(row, "cents"))).collect();
@@ -42,12 +42,12 @@ impl SqlJudge for Model {
         let changes = seen.changes.iter().filter(|change| change.old != change.new);
         self.changed.extend(changes.filter_map(|change| change.new.as_ref()).map(invoice_of));
         match (step, &seen.answer) {
-            (Step::Begin(by), _) => _ = self.transactions.entry(*by).or_default(),
-            (Step::Commit(by), _) => self.committed.extend(self.transactions.remove(by).unwrap_or_default()),
-            (Step::Rollback(by), _) => _ = self.transactions.remove(by),
-            (Step::Send(by, args, _), _) => _ = self.pending.insert(learner(by), self.attempt(args)),
-            (Step::Submit(by, args), Some(answer)) => self.check_reply(learner(by), self.attempt(args), answer)?,
-            (Step::Answer(by), Some(answer)) => {
+            (CaseStep::Begin(by), _) => _ = self.transactions.entry(*by).or_default(),
+            (CaseStep::Commit(by), _) => self.committed.extend(self.transactions.remove(by).unwrap_or_default()),
+            (CaseStep::Rollback(by), _) => _ = self.transactions.remove(by),
+            (CaseStep::Send(by, args, _), _) => _ = self.pending.insert(learner(by), self.attempt(args)),
+            (CaseStep::Submit(by, args), Some(answer)) => self.check_reply(learner(by), self.attempt(args), answer)?,
+            (CaseStep::Answer(by), Some(answer)) => {
                 let attempt = self.pending.remove(by).unwrap_or_default();
                 self.check_reply(*by, attempt, answer)?;
             }

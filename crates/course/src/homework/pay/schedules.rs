@@ -1,7 +1,7 @@
 //! The test cases of the exercise `pay`. The bank pays as soon as the learner's statement returns a row. A rollback
 //! after the payment simulates a crash.
 
-use crate::homework::schedule::{Arg, Random, Replica, Schedule, Step, learner};
+use crate::homework::schedule::{Arg, CaseStep, Random, Replica, Schedule, learner};
 
 /// An invoice's customer and number.
 type Invoice = (&'static str, i64);
@@ -11,17 +11,17 @@ const RANDOM_SCHEDULES: u64 = 10;
 
 /// Builds the steps of a test case, and gives every payment attempt its own token.
 #[derive(Default)]
-struct Steps(Vec<Step>);
+struct Steps(Vec<CaseStep>);
 
 impl Steps {
     fn with(invoices: &[Invoice]) -> Steps {
         let insert = |(customer, number): &Invoice| {
-            Step::Sql(format!("insert into invoice values (default, '{customer}', {number}, 1200, false)"))
+            CaseStep::Sql(format!("insert into invoice values (default, '{customer}', {number}, 1200, false)"))
         };
         Steps(invoices.iter().map(insert).collect())
     }
 
-    fn then(mut self, step: Step) -> Steps {
+    fn then(mut self, step: CaseStep) -> Steps {
         self.0.push(step);
         self
     }
@@ -32,23 +32,23 @@ impl Steps {
 
     fn begin(self, by: Replica, invoice: Invoice) -> Steps {
         let args = self.args(by, invoice);
-        self.then(Step::Begin(learner(by))).then(Step::Submit(by, args))
+        self.then(CaseStep::Begin(learner(by))).then(CaseStep::Submit(by, args))
     }
 
     fn pay(self, by: Replica, invoice: Invoice) -> Steps {
-        self.begin(by, invoice).then(Step::Commit(learner(by)))
+        self.begin(by, invoice).then(CaseStep::Commit(learner(by)))
     }
 
     fn crash(self, by: Replica, invoice: Invoice) -> Steps {
-        self.begin(by, invoice).then(Step::Rollback(learner(by)))
+        self.begin(by, invoice).then(CaseStep::Rollback(learner(by)))
     }
 }
 
 /// B tries to pay while A's transaction is open. The step `end` ends A's transaction.
-fn race(end: Step) -> Steps {
+fn race(end: CaseStep) -> Steps {
     let (mut steps, b) = (Steps::with(&[INVOICE]).begin("A", INVOICE), learner("B"));
-    let send = Step::Send("B", steps.args("B", INVOICE), None);
-    steps.0.extend([Step::Begin(b), send, Step::Settle(b), end, Step::Answer(b), Step::Commit(b)]);
+    let send = CaseStep::Send("B", steps.args("B", INVOICE), None);
+    steps.0.extend([CaseStep::Begin(b), send, CaseStep::Settle(b), end, CaseStep::Answer(b), CaseStep::Commit(b)]);
     steps.pay("B", INVOICE)
 }
 
@@ -58,7 +58,7 @@ fn pay_all(invoices: &[Invoice]) -> Steps {
 
 pub(super) fn schedules() -> Vec<Schedule> {
     let crashed = || Steps::with(&[INVOICE]).crash("A", INVOICE);
-    let import = Step::Sql("update invoice set id = default, cents = 1250".to_owned());
+    let import = CaseStep::Sql("update invoice set id = default, cents = 1250".to_owned());
     let fixed = [
         ("1", "A pays and commits", pay_all(&[INVOICE])),
         ("2", "B tries to pay an invoice that is already paid", pay_all(&[INVOICE]).pay("B", INVOICE)),
@@ -72,8 +72,8 @@ pub(super) fn schedules() -> Vec<Schedule> {
         ),
         ("6", "A pays invoices of customers whose names end with digits", pay_all(&[("shop1", 12), ("shop11", 2)])),
         ("6-2", "A pays invoices of customers whose names begin with digits", pay_all(&[("24shop", 1), ("4shop", 12)])),
-        ("7", "A and B pay at the same time, and A commits", race(Step::Commit(learner("A")))),
-        ("7-2", "A and B pay at the same time, and A crashes", race(Step::Rollback(learner("A")))),
+        ("7", "A and B pay at the same time, and A commits", race(CaseStep::Commit(learner("A")))),
+        ("7-2", "A and B pay at the same time, and A crashes", race(CaseStep::Rollback(learner("A")))),
     ];
     let fixed = fixed.into_iter().map(|(name, title, steps)| Schedule::new(name, title, steps.0));
     fixed.chain((1..=RANDOM_SCHEDULES).map(random_series)).collect()

@@ -4,7 +4,7 @@
 use crate::homework::lua::Response;
 use crate::homework::lua::{Keys, LuaJudge, Observation, reply_in_words};
 use crate::homework::reason::Violation;
-use crate::homework::schedule::{Arg, Step, escape};
+use crate::homework::schedule::{Arg, CaseStep, escape};
 
 #[derive(Default)]
 pub struct Model {
@@ -14,17 +14,17 @@ pub struct Model {
 }
 
 impl LuaJudge for Model {
-    fn check(&mut self, step: &Step, seen: &Observation) -> Result<(), Violation> {
+    fn check(&mut self, step: &CaseStep, seen: &Observation) -> Result<(), Violation> {
         match step {
-            Step::Submit(_, args) => {
+            CaseStep::Submit(_, args) => {
                 self.begin(args);
                 self.release(seen, true)
             }
-            Step::Send(_, args, _) => {
+            CaseStep::Send(_, args, _) => {
                 self.begin(args);
                 self.release(seen, false)
             }
-            Step::Answer(_) => self.release(seen, true),
+            CaseStep::Answer(_) => self.release(seen, true),
             _ => {
                 // The grader made this change itself, so accept it without checking.
                 self.keys.clone_from(&seen.keys);

@@ -1,5 +1,5 @@
 use crate::homework::lua::acquire;
-use crate::homework::schedule::{Arg, Random, Replica, Schedule, Step, learner};
+use crate::homework::schedule::{Arg, CaseStep, Random, Replica, Schedule, learner};
 
 /// The lock key that most test cases use.
 const KEY: &str = "lock:settle";
@@ -14,15 +14,15 @@ fn args(key: &str, token: &[u8]) -> Vec<Arg> {
     vec![Arg::Bytes(key.as_bytes().to_vec()), Arg::Bytes(token.to_vec())]
 }
 
-fn release(by: Replica, key: &str, token: &[u8]) -> Step {
-    Step::Submit(by, args(key, token))
+fn release(by: Replica, key: &str, token: &[u8]) -> CaseStep {
+    CaseStep::Submit(by, args(key, token))
 }
 
 /// A releases after its lease has expired and B got the lock. Then C must find the lock busy.
-fn late_release(a: &[u8], b: &[u8]) -> Vec<Step> {
+fn late_release(a: &[u8], b: &[u8]) -> Vec<CaseStep> {
     vec![
         acquire(KEY, a, Some(LEASE_MS)),
-        Step::Elapse(LEASE_MS as i64 + 1),
+        CaseStep::Elapse(LEASE_MS as i64 + 1),
         acquire(KEY, b, Some(UNUSUAL_LEASE_MS)),
         release("A", KEY, a),
         acquire(KEY, b"c0ffee", Some(LEASE_MS)),
@@ -49,7 +49,7 @@ pub fn schedules(scripts: usize) -> Vec<Schedule> {
         Schedule::new(
             "4",
             "A releases after its lease has expired, and the lock is free",
-            vec![acquire(KEY, A, Some(LEASE_MS)), Step::Elapse(LEASE_MS as i64 + 1), release("A", KEY, A)],
+            vec![acquire(KEY, A, Some(LEASE_MS)), CaseStep::Elapse(LEASE_MS as i64 + 1), release("A", KEY, A)],
         ),
     ];
     for step in 2..=scripts {
@@ -59,10 +59,10 @@ pub fn schedules(scripts: usize) -> Vec<Schedule> {
             format!("A's lease expires and B acquires the lock before A runs script {step} of its release"),
             vec![
                 acquire(KEY, A, Some(LEASE_MS)),
-                Step::Send("A", args(KEY, A), Some(gate)),
-                Step::Elapse(LEASE_MS as i64 + 1),
+                CaseStep::Send("A", args(KEY, A), Some(gate)),
+                CaseStep::Elapse(LEASE_MS as i64 + 1),
                 acquire(KEY, B, Some(UNUSUAL_LEASE_MS)),
-                Step::Answer(learner("A")),
+                CaseStep::Answer(learner("A")),
             ],
         ));
     }
@@ -70,7 +70,7 @@ pub fn schedules(scripts: usize) -> Vec<Schedule> {
         Schedule::new(
             name,
             title,
-            [late_release(a, b), vec![Step::Elapse(LEASE_MS as i64 * 2)], late_release(b, a)].concat(),
+            [late_release(a, b), vec![CaseStep::Elapse(LEASE_MS as i64 * 2)], late_release(b, a)].concat(),
         )
     };
     all.extend([
@@ -104,7 +104,7 @@ pub fn schedules(scripts: usize) -> Vec<Schedule> {
     for (number, token) in [&b"a-1.c%w*[x]"[..], b"\0\xff", b" ", b"0"].into_iter().enumerate() {
         let steps = [
             late_release(token, B),
-            vec![Step::Elapse(LEASE_MS as i64 * 2)],
+            vec![CaseStep::Elapse(LEASE_MS as i64 * 2)],
             vec![acquire(KEY, token, Some(LEASE_MS)), release("A", KEY, token)],
         ];
         all.push(Schedule::new(format!("11-{}", number + 1), "a token of any bytes", steps.concat()));
@@ -136,7 +136,7 @@ fn random_series(seed: u64) -> Schedule {
         let (key, token) = (random.choose(&KEYS), random.choose(&TOKENS));
         match random.between(1, 10) {
             1..=4 => acquire(key, token, (!random.percent(10)).then_some(random.between(10_000, 90_000) as u64)),
-            5 => Step::Elapse(random.between(5_000, 95_000)),
+            5 => CaseStep::Elapse(random.between(5_000, 95_000)),
             _ => release(random.choose(&["A", "B", "C"]), key, token),
         }
     });

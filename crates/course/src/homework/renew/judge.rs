@@ -4,7 +4,7 @@
 use crate::homework::lua::Response;
 use crate::homework::lua::{Keys, LuaJudge, Observation, reply_in_words};
 use crate::homework::reason::Violation;
-use crate::homework::schedule::{Arg, Step, escape};
+use crate::homework::schedule::{Arg, CaseStep, escape};
 
 /// The tolerance for rounded times, in milliseconds.
 const ROUNDING_MS: i64 = 5;
@@ -17,12 +17,12 @@ pub struct Model {
 }
 
 impl LuaJudge for Model {
-    fn check(&mut self, step: &Step, seen: &Observation) -> Result<(), Violation> {
+    fn check(&mut self, step: &CaseStep, seen: &Observation) -> Result<(), Violation> {
         let before = std::mem::replace(&mut self.keys, seen.keys.clone());
         // Expiry times drift with the real time that the test takes. Allow for that drift, so that a slow machine gets
         // the same result.
         let tolerance_ms = seen.ended_ms - *self.began_ms.get_or_insert(seen.began_ms) + ROUNDING_MS;
-        let Step::Submit(_, args) = step else { return Ok(()) };
+        let CaseStep::Submit(_, args) = step else { return Ok(()) };
         let [key, token, Arg::Int(lease_ms), Arg::Int(sent_ms)] = args.as_slice() else { return Ok(()) };
         let (key, token) = (key.bytes(), token.bytes());
         let own = before.get(&key).filter(|(value, _)| *value == token);

@@ -1,7 +1,7 @@
 //! The test cases of the exercise `renew`. Leases last whole minutes, so no key expires by itself during a test.
 
 use crate::homework::lua;
-use crate::homework::schedule::{Arg, Random, Replica, Schedule, Step};
+use crate::homework::schedule::{Arg, CaseStep, Random, Replica, Schedule};
 
 const KEY: &str = "lock:settle";
 const MINUTE_MS: i64 = 60_000;
@@ -9,24 +9,24 @@ const MINUTE_MS: i64 = 60_000;
 const START_MS: i64 = 5_000_000;
 const RANDOM_SCHEDULES: u64 = 40;
 
-fn acquire(key: &str, token: &str, lease_min: i64) -> Step {
+fn acquire(key: &str, token: &str, lease_min: i64) -> CaseStep {
     lua::acquire(key, token.as_bytes(), Some((lease_min * MINUTE_MS).unsigned_abs()))
 }
 
-fn elapse(minutes: i64) -> Step {
-    Step::Elapse(minutes * MINUTE_MS)
+fn elapse(minutes: i64) -> CaseStep {
+    CaseStep::Elapse(minutes * MINUTE_MS)
 }
 
 /// Returns the step in which a renewal arrives at Redis. The replica sent it `sent_min` minutes into the test case.
-fn renew(by: Replica, key: &str, token: &str, lease_min: i64, sent_min: i64) -> Step {
+fn renew(by: Replica, key: &str, token: &str, lease_min: i64, sent_min: i64) -> CaseStep {
     let (lease, sent) = (Arg::Int(lease_min * MINUTE_MS), Arg::Int(START_MS + sent_min * MINUTE_MS));
-    Step::Submit(by, vec![Arg::text(key), Arg::text(token), lease, sent])
+    CaseStep::Submit(by, vec![Arg::text(key), Arg::text(token), lease, sent])
 }
 
 pub(super) fn schedules(_scripts: usize) -> Vec<Schedule> {
     let a_acquires = || acquire(KEY, "A:1", 4);
     let a_renews = || renew("A", KEY, "A:1", 4, 2);
-    let release = Step::Redis(vec![b"DEL".to_vec(), KEY.into()]);
+    let release = CaseStep::Redis(vec![b"DEL".to_vec(), KEY.into()]);
     let mut all = vec![
         Schedule::new("1", "A renews in time", vec![a_acquires(), elapse(2), a_renews()]),
         Schedule::new(

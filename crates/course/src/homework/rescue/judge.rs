@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use chrono::DateTime;
 
 use crate::homework::reason::Violation;
-use crate::homework::schedule::{Arg, Session, Step, learner};
+use crate::homework::schedule::{Arg, CaseStep, Session, learner};
 use crate::homework::sql::row_in_words;
 use crate::homework::sql::{Observation, QueryResult, RowMap, SqlJudge, column};
 
@@ -25,7 +25,7 @@ pub struct Model {
 }
 
 impl SqlJudge for Model {
-    fn check(&mut self, step: &Step, seen: &Observation) -> Result<(), Violation> {
+    fn check(&mut self, step: &CaseStep, seen: &Observation) -> Result<(), Violation> {
         let by_id = |row: &RowMap| (column(row, "id"), row.clone());
         if let Some(rows) = &seen.state {
             self.slots = rows.iter().map(by_id).collect();
@@ -33,19 +33,21 @@ impl SqlJudge for Model {
         let changes = seen.changes.iter().filter(|change| change.old != change.new);
         self.changed.extend(changes.filter_map(|change| change.new.as_ref()).map(by_id));
         match (step, &seen.answer) {
-            (Step::Begin(by), _) => _ = self.locked.entry(*by).or_default(),
-            (Step::Commit(by), _) if !by.is_grader => self.rescued.extend(self.locked.remove(by).unwrap_or_default()),
-            (Step::Commit(by) | Step::Rollback(by), _) => _ = self.locked.remove(by),
-            (Step::Send(by, args, _), _) => _ = self.pending.insert(learner(by), args.clone()),
-            (Step::Submit(by, args), Some(answer)) => self.check_reply(learner(by), args, answer)?,
-            (Step::Answer(by), Some(answer)) if by.is_grader => {
+            (CaseStep::Begin(by), _) => _ = self.locked.entry(*by).or_default(),
+            (CaseStep::Commit(by), _) if !by.is_grader => {
+                self.rescued.extend(self.locked.remove(by).unwrap_or_default())
+            }
+            (CaseStep::Commit(by) | CaseStep::Rollback(by), _) => _ = self.locked.remove(by),
+            (CaseStep::Send(by, args, _), _) => _ = self.pending.insert(learner(by), args.clone()),
+            (CaseStep::Submit(by, args), Some(answer)) => self.check_reply(learner(by), args, answer)?,
+            (CaseStep::Answer(by), Some(answer)) if by.is_grader => {
                 self.locked.entry(*by).and_modify(|ids| ids.extend(answer.rows.iter().flatten().flatten().cloned()));
             }
-            (Step::Answer(by), Some(answer)) => {
+            (CaseStep::Answer(by), Some(answer)) => {
                 let args = self.pending.remove(by).unwrap_or_default();
                 self.check_reply(*by, &args, answer)?;
             }
-            (Step::Settle(by), _) if seen.is_blocked => {
+            (CaseStep::Settle(by), _) if seen.is_blocked => {
                 let observed = format!("{} waits for a row that another transaction has locked", by.replica);
                 return Err(Violation::new("waited", "a reply without waiting", observed));
             }

@@ -1,7 +1,7 @@
 //! The test cases of the exercise `rescue`. The age of every heartbeat differs from the timeout by at least a minute.
 //! So no claim expires merely because real time passes during a test.
 
-use crate::homework::schedule::{Arg, Random, Replica, Schedule, Step, grader, learner};
+use crate::homework::schedule::{Arg, CaseStep, Random, Replica, Schedule, grader, learner};
 use crate::homework::sql::{LOOK, install_look_gate};
 
 const MINUTE_MS: i64 = 60_000;
@@ -11,8 +11,8 @@ const HEARTBEAT: &str = "update slot set heartbeat_at = clock_timestamp() where 
 const FINISH: &str = "update slot set state = 'done' where id = 1";
 
 /// Adds a slot that worker B claimed an hour ago. B's last heartbeat was `silent_min` minutes ago.
-fn slot(id: i64, state: &str, silent_min: i64) -> Step {
-    Step::Sql(format!(
+fn slot(id: i64, state: &str, silent_min: i64) -> CaseStep {
+    CaseStep::Sql(format!(
         "insert into slot values ({id}, '{state}', 'B', 'token-{id}', clock_timestamp() - interval '1 hour', \
          clock_timestamp() - interval '{silent_min} min')"
     ))
@@ -22,36 +22,41 @@ fn args(limit_min: i64, clock_ahead_min: i64) -> Vec<Arg> {
     vec![Arg::Int(limit_min * MINUTE_MS), Arg::Clock(clock_ahead_min * MINUTE_MS)]
 }
 
-fn rescue() -> Step {
-    Step::Submit("A", args(LIMIT_MIN, 0))
+fn rescue() -> CaseStep {
+    CaseStep::Submit("A", args(LIMIT_MIN, 0))
 }
 
-fn rescue_without_waiting(by: Replica) -> Vec<Step> {
-    vec![Step::Send(by, args(LIMIT_MIN, 0), None), Step::Settle(learner(by)), Step::Answer(learner(by))]
+fn rescue_without_waiting(by: Replica) -> Vec<CaseStep> {
+    vec![CaseStep::Send(by, args(LIMIT_MIN, 0), None), CaseStep::Settle(learner(by)), CaseStep::Answer(learner(by))]
 }
 
 pub(super) fn schedules() -> Vec<Schedule> {
     let (dead, alive) = (|id| slot(id, "claimed", LIMIT_MIN + 1), |id| slot(id, "claimed", LIMIT_MIN - 1));
-    let with_clock = |ahead_min| vec![dead(1), alive(2), Step::Submit("A", args(LIMIT_MIN, ahead_min))];
+    let with_clock = |ahead_min| vec![dead(1), alive(2), CaseStep::Submit("A", args(LIMIT_MIN, ahead_min))];
     let worker = grader("B");
     let open_heartbeat = |end| {
-        let start =
-            vec![dead(1), dead(2), Step::Begin(worker), Step::SendOwn("B", HEARTBEAT.into()), Step::Answer(worker)];
+        let start = vec![
+            dead(1),
+            dead(2),
+            CaseStep::Begin(worker),
+            CaseStep::SendOwn("B", HEARTBEAT.into()),
+            CaseStep::Answer(worker),
+        ];
         [start, rescue_without_waiting("A"), vec![end, rescue()]].concat()
     };
     let two_rescuers = [
-        vec![dead(1), Step::Begin(learner("A")), rescue(), dead(2)],
+        vec![dead(1), CaseStep::Begin(learner("A")), rescue(), dead(2)],
         rescue_without_waiting("C"),
-        vec![Step::Commit(learner("A"))],
+        vec![CaseStep::Commit(learner("A"))],
     ];
     let after_read = |sql: &str| {
         vec![
             dead(1),
             install_look_gate("slot"),
-            Step::Send("A", args(LIMIT_MIN, 0), Some(LOOK)),
-            Step::Sql(sql.to_owned()),
-            Step::Pass("A"),
-            Step::Answer(learner("A")),
+            CaseStep::Send("A", args(LIMIT_MIN, 0), Some(LOOK)),
+            CaseStep::Sql(sql.to_owned()),
+            CaseStep::Pass("A"),
+            CaseStep::Answer(learner("A")),
         ]
     };
     let mut all = vec![
@@ -65,8 +70,8 @@ pub(super) fn schedules() -> Vec<Schedule> {
             "the replica that runs your statement has a clock that is 10 minutes behind",
             with_clock(-10),
         ),
-        Schedule::new("6", "a heartbeat is not committed yet", open_heartbeat(Step::Commit(worker))),
-        Schedule::new("6-2", "a worker dies during a heartbeat", open_heartbeat(Step::Rollback(worker))),
+        Schedule::new("6", "a heartbeat is not committed yet", open_heartbeat(CaseStep::Commit(worker))),
+        Schedule::new("6-2", "a worker dies during a heartbeat", open_heartbeat(CaseStep::Rollback(worker))),
         Schedule::new("7", "two replicas rescue abandoned slots at the same time", two_rescuers.concat()),
         Schedule::new("8", "a heartbeat arrives while your statement runs", after_read(HEARTBEAT)),
         Schedule::new("8-2", "the worker finishes while your statement runs", after_read(FINISH)),
@@ -81,8 +86,8 @@ fn random_series(seed: u64) -> Schedule {
         let minutes = 2 * random.between(1, 5);
         match random.between(1, 10) {
             1..=5 => slot(id, random.choose(&["claimed", "claimed", "done"]), minutes - 1),
-            6 => Step::Elapse(minutes * MINUTE_MS),
-            _ => Step::Submit("A", args(minutes, 0)),
+            6 => CaseStep::Elapse(minutes * MINUTE_MS),
+            _ => CaseStep::Submit("A", args(minutes, 0)),
         }
     });
     Schedule::new(format!("seed-{seed}"), "a random series", steps.collect())

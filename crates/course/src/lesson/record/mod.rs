@@ -29,7 +29,7 @@ pub struct Command {
     pub name: String,
     pub to: Option<Endpoint>,
     pub sent: Option<Moment>,
-    /// When the proxy forwarded the command to the store.
+    /// When the link forwarded the command to the store.
     pub passed: Option<Moment>,
     /// The reply as the replica got it, or [`Reply::Unknown`] after a timeout.
     pub answered: Option<(Reply, Moment)>,

@@ -12,9 +12,9 @@ use locks::setup::Setup;
 
 use super::record::Moment;
 use super::scene::Stop;
-use super::{Check, DONE_ONLY, Evaluation, Record, Scene, Step, Task};
+use super::{Check, DONE_ONLY, Evaluation, LessonStep, Record, Scene, Task};
 
-pub(super) const STEP: Step = Step {
+pub(super) const STEP: LessonStep = LessonStep {
     number: 1,
     summary: "A job runs once with one scheduler. What happens with two?",
     text: include_str!("text.md"),

@@ -12,12 +12,12 @@ use locks::strategy::{self, LockScope};
 
 use super::record::{AttemptRecord, SCHEDULE};
 use super::scene::Stop;
-use super::{Check, DONE_ONLY, Evaluation, Proof, Record, Scene, Step, Task};
+use super::{Check, DONE_ONLY, Evaluation, LessonStep, Proof, Record, Scene, Task};
 
 const CELLS: &[&str] =
     &["tick-m1", "tick-m2", "tick-m3", "handler-m1", "handler-m2", "handler-m3", "effect-m1", "effect-m2", "effect-m3"];
 
-pub(super) const STEP: Step = Step {
+pub(super) const STEP: LessonStep = LessonStep {
     number: 2,
     summary: "You can protect the scheduler's tick, the job's handler or its payment. What can still go wrong?",
     text: include_str!("text.md"),
@@ -117,7 +117,7 @@ fn has_concurrent_attempts(record: &Record) -> bool {
 /// Whether one lock covers all slots of the schedule.
 fn locks_schedule(Setup { strategy, .. }: &Setup) -> bool {
     let info = strategy::info(&strategy.strategy).filter(|info| info.name != "none");
-    strategy.mutant.is_none() && info.is_some_and(|info| info.scope == LockScope::Schedule)
+    strategy.variant.is_none() && info.is_some_and(|info| info.scope == LockScope::Schedule)
 }
 
 /// Checks that two replicas paid the same slot one after the other, although the lock prevented any overlap.

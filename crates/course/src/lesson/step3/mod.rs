@@ -8,13 +8,13 @@ mod tests;
 use locks::event::{Param, Reply};
 use locks::machine::{Outcome, TaskState};
 
-use super::{Check, DONE_ONLY, Evaluation, NOT_CLOSED, Record, Step, TOO_LATE, Task};
+use super::{Check, DONE_ONLY, Evaluation, LessonStep, NOT_CLOSED, Record, TOO_LATE, Task};
 use crate::lesson::record::AttemptRecord;
 
-const MUTANT: &str = "redis-set-nx/look-then-take";
+const VARIANT: &str = "redis-set-nx/look-then-take";
 const STRATEGY: &str = "redis-set-nx";
 
-pub(super) const STEP: Step = Step {
+pub(super) const STEP: LessonStep = LessonStep {
     number: 3,
     summary: "Advance two replicas step by step until both are in the critical section, without injecting any fault.",
     text: include_str!("text.md"),
@@ -77,7 +77,7 @@ fn complete_attempt(record: &Record) -> Evaluation {
 /// Checks that the `look-then-take` variant let both replicas into their critical sections at once, without any fault.
 fn both_enter(record: &Record) -> Evaluation {
     let attempts = record.newest();
-    if !all_used(record, &attempts, MUTANT) {
+    if !all_used(record, &attempts, VARIANT) {
         return Evaluation::hint("other-lock");
     }
     if !record.faults.is_empty() {
@@ -85,7 +85,7 @@ fn both_enter(record: &Record) -> Evaluation {
     }
     // The learner may have switched strategies during the run. Ignore overlaps that involve another strategy.
     let has_attempt_under_other_lock = |from_us: u64, until_us: u64| {
-        record.attempts.values().filter(|one| !one.is_under(MUTANT)).any(|one| {
+        record.attempts.values().filter(|one| !one.is_under(VARIANT)).any(|one| {
             let left = one.left.map_or(u64::MAX, |at| at.at_us);
             one.entered.is_some_and(|at| at.at_us < until_us) && left > from_us
         })

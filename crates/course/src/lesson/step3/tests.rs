@@ -5,7 +5,7 @@ fn stage(strategy: &str) -> Log {
     Log::new("lesson/3/look-then-take", setup)
 }
 
-const MUTANT: &str = "redis-set-nx/look-then-take";
+const VARIANT: &str = "redis-set-nx/look-then-take";
 
 fn nil() -> Reply {
     Reply::Redis(Param::Null)
@@ -24,7 +24,7 @@ fn pass_all_states(log: &mut Log, ms: u64, attempt: &str) {
 
 #[test]
 fn a_complete_attempt_needs_a_successful_release() {
-    let mut log = stage(MUTANT);
+    let mut log = stage(VARIANT);
     assert_eq!(log.hint("3a"), "not-fired");
     log.due(10, "A.1.1", 1);
     assert_eq!(log.hint("3a"), "under-way");
@@ -39,7 +39,7 @@ fn a_complete_attempt_needs_a_successful_release() {
 
 #[test]
 fn both_enter_when_both_checked_before_acquiring() {
-    let mut log = stage(MUTANT);
+    let mut log = stage(VARIANT);
     log.due(10, "A.1.1", 1);
     assert_eq!(log.hint("3b"), "one-alone");
     log.due(11, "B.1.1", 1);
@@ -48,7 +48,7 @@ fn both_enter_when_both_checked_before_acquiring() {
     assert_eq!(log.hint("3b"), "both-looked");
     log.command(30, "A.1.1", "acquire", ok()).command(31, "B.1.1", "acquire", ok());
     log.entered(40, "A.1.1").entered(41, "B.1.1");
-    // Both replicas stop at the breakpoint before their payment, which proves that both are still in their critical
+    // Both replicas stop at the gate before their payment, which proves that both are still in their critical
     // sections.
     log.add(
         42,
@@ -83,7 +83,7 @@ fn both_enter_when_both_checked_before_acquiring() {
 
 #[test]
 fn checking_after_the_acquire_is_too_late() {
-    let mut log = stage(MUTANT);
+    let mut log = stage(VARIANT);
     log.due(10, "A.1.1", 1).due(11, "B.1.1", 1).command(20, "A.1.1", "look", nil());
     log.command(21, "A.1.1", "acquire", ok());
     log.command(22, "B.1.1", "look", Reply::Redis(Param::Text("a".to_owned())));
@@ -92,11 +92,11 @@ fn checking_after_the_acquire_is_too_late() {
 
 #[test]
 fn a_fault_or_another_strategy_does_not_count() {
-    let mut log = stage(MUTANT);
+    let mut log = stage(VARIANT);
     log.fault(5, 1, Fault::Pause { process: ProcessName::Replica("A".to_owned()) }, true);
     assert_eq!(log.hint("3b"), "fault");
     assert_eq!(stage("redis-set-nx").hint("3b"), "other-lock");
-    assert_eq!(stage(MUTANT).hint("3c"), "other-lock");
+    assert_eq!(stage(VARIANT).hint("3c"), "other-lock");
 }
 
 #[test]
@@ -126,12 +126,12 @@ fn sequential_attempts_do_not_count() {
 
 #[test]
 fn hint_says_at_once_when_both_can_no_longer_enter() {
-    let mut log = stage(MUTANT);
+    let mut log = stage(VARIANT);
     log.due(10, "A.1.1", 1).due(11, "B.1.1", 1).command(20, "A.1.1", "look", nil());
     assert_eq!(log.hint("3b"), "nobody-looked");
     assert_eq!(log.command(30, "A.1.1", "acquire", ok()).hint("3b"), "too-late", "B has not looked yet");
 
-    let mut log = stage(MUTANT);
+    let mut log = stage(VARIANT);
     log.due(10, "A.1.1", 1).due(11, "B.1.1", 1).command(20, "A.1.1", "look", nil()).command(21, "B.1.1", "look", nil());
     assert_eq!(log.command(30, "A.1.1", "acquire", ok()).entered(40, "A.1.1").hint("3b"), "both-looked");
     assert_eq!(log.left(50, "A.1.1").hint("3b"), "too-late", "A has left before B entered");

@@ -7,9 +7,9 @@ use locks::guard::Guard;
 
 use super::record::{AttemptRecord, Command};
 use super::scene::{self, Stop};
-use super::{Check, DONE_ONLY, Evaluation, Record, Scene, Step, Task};
+use super::{Check, DONE_ONLY, Evaluation, LessonStep, Record, Scene, Task};
 
-pub(super) const STEP: Step = Step {
+pub(super) const STEP: LessonStep = LessonStep {
     number: 4,
     summary: "A message gets lost. What does the sender know?",
     text: include_str!("text.md"),

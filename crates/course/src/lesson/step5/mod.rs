@@ -8,11 +8,11 @@ mod tests;
 use locks::machine::{LockState, Outcome};
 
 use super::record::{AttemptRecord, Span};
-use super::{Check, Evaluation, Proof, Record, Step, Task};
+use super::{Check, Evaluation, LessonStep, Proof, Record, Task};
 
 const STATES: &[&str] = &["free", "held", "expired", "executed", "skipped", "lost"];
 
-pub(super) const STEP: Step = Step {
+pub(super) const STEP: LessonStep = LessonStep {
     number: 5,
     summary: "When is a replica wrong about its own lock?",
     text: include_str!("text.md"),

@@ -8,7 +8,7 @@ use locks::event::{Fault, ProcessName};
 use locks::ids::Endpoint;
 
 use super::record::{AttemptRecord, Span};
-use super::{Cell, Check, Evaluation, Proof, Record, Step, Task};
+use super::{Check, Evaluation, LessonStep, MatrixAnswer, Proof, Record, Task};
 
 /// The learner must measure each fault under at least this many strategies.
 const MIN_RESULTS: usize = 5;
@@ -16,7 +16,7 @@ const MIN_RESULTS: usize = 5;
 /// timeout.
 const MAX_TAKEOVER_US: u64 = 4_000_000;
 
-pub(super) const STEP: Step = Step {
+pub(super) const STEP: LessonStep = LessonStep {
     number: 6,
     summary: "Under the same fault, which strategies let a second replica take the lock?",
     text: include_str!("text.md"),
@@ -53,7 +53,7 @@ const TASKS: &[Task] = &[
 ];
 
 /// Checks that the learner ran three faults of the matrix, each against at least [`MIN_RESULTS`] strategies.
-fn races(cells: &[Cell]) -> Evaluation {
+fn races(cells: &[MatrixAnswer]) -> Evaluation {
     let mut scripts: Vec<&str> = cells.iter().map(|cell| cell.script.as_str()).collect();
     scripts.sort_unstable();
     scripts.dedup();
@@ -163,7 +163,7 @@ fn cut_row_lock(record: &Record) -> Evaluation {
     };
     let Some(b) = b else { return Evaluation::hint("nobody-waits") };
     let granted = b.granted.as_ref().map(|grant| grant.at);
-    match (strategy.mutant.as_deref(), granted, cut.ended) {
+    match (strategy.variant.as_deref(), granted, cut.ended) {
         (None, Some(granted), _)
             if granted.at_us > cut.began.at_us && granted.at_us <= cut.began.at_us + MAX_TAKEOVER_US =>
         {

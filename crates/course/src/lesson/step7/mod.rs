@@ -7,14 +7,14 @@ mod tests;
 
 use locks::event::Fault;
 
-use super::{Check, DONE_ONLY, Evaluation, Proof, Record, ScenarioRun, Step, Task};
+use super::{Check, DONE_ONLY, Evaluation, LessonStep, Proof, Record, ScenarioRun, Task};
 
 /// How many times the run must kill a lock holder and have another replica take over.
 const MIN_TAKEOVERS: usize = 5;
 /// The longest takeover time that passes the task.
 const MAX_TAKEOVER_MS: u64 = 4000;
 
-pub(super) const STEP: Step = Step {
+pub(super) const STEP: LessonStep = LessonStep {
     number: 7,
     summary: "How do you know that your test can fail?",
     text: include_str!("text.md"),

@@ -6,7 +6,7 @@ mod tests;
 
 use locks::guard::Guard;
 
-use super::{Cell, Check, DONE_ONLY, Evaluation, Proof, Record, Step, Task};
+use super::{Check, DONE_ONLY, Evaluation, LessonStep, MatrixAnswer, Proof, Record, Task};
 
 /// The number of matrix cells that must be predicted before they are measured.
 const MIN_PREDICTED: usize = 12;
@@ -15,7 +15,7 @@ const MIN_CORRECT: usize = 8;
 /// The faults that the learner's production set-up must withstand.
 const REQUIRED_FAULTS: [&str; 4] = ["crash-while-holding", "pause-past-lease", "work-longer-than-lease", "cut-off"];
 
-pub(super) const STEP: Step = Step {
+pub(super) const STEP: LessonStep = LessonStep {
     number: 8,
     summary: "Which strategy and guard would you use in production?",
     text: include_str!("text.md"),
@@ -50,7 +50,7 @@ const TASKS: &[Task] = &[
 ];
 
 /// Checks that the learner predicted enough matrix cells before measuring them. Wrong predictions count too.
-fn predicted(cells: &[Cell]) -> Evaluation {
+fn predicted(cells: &[MatrixAnswer]) -> Evaluation {
     let predicted = cells.iter().filter(|cell| cell.predicted_first && cell.covered.is_some()).count();
     match predicted {
         MIN_PREDICTED.. => Evaluation::proves(super::DONE, 0),
@@ -88,13 +88,13 @@ fn stale_effect_first(record: &Record) -> Evaluation {
 }
 
 /// Checks that the failure matrix has a combination of strategy and [`Guard`] that withstood all [`REQUIRED_FAULTS`].
-fn covers_required_faults(cells: &[Cell]) -> Evaluation {
-    let is_guarded = |cell: &&Cell| {
+fn covers_required_faults(cells: &[MatrixAnswer]) -> Evaluation {
+    let is_guarded = |cell: &&MatrixAnswer| {
         cell.guard != "none" && cell.strategy != "none" && REQUIRED_FAULTS.contains(&cell.script.as_str())
     };
     let mut hint = "no-guard";
     for cell in cells.iter().filter(is_guarded) {
-        let has_same_setup = |other: &&Cell| other.guard == cell.guard && other.strategy == cell.strategy;
+        let has_same_setup = |other: &&MatrixAnswer| other.guard == cell.guard && other.strategy == cell.strategy;
         let covered = |script: &str| cells.iter().filter(has_same_setup).find(|other| other.script == script)?.covered;
         let results: Vec<Option<bool>> = REQUIRED_FAULTS.iter().map(|script| covered(script)).collect();
         if results.iter().all(|covered| *covered == Some(true)) {

@@ -1,14 +1,14 @@
-use crate::lesson::Cell;
+use crate::lesson::MatrixAnswer;
 use crate::lesson::test_log::*;
 
-fn check(task: &str, cells: &[Cell]) -> Evaluation {
+fn check(task: &str, cells: &[MatrixAnswer]) -> Evaluation {
     let Check::Matrix(check) = step(8).unwrap().task(task).unwrap().check else { panic!("task {task}") };
     check(cells)
 }
 
-fn cell(script: &str, guard: &str, covered: Option<bool>, predicted_first: bool) -> Cell {
+fn cell(script: &str, guard: &str, covered: Option<bool>, predicted_first: bool) -> MatrixAnswer {
     let (script, strategy, guard) = (script.to_owned(), "pg-lease".to_owned(), guard.to_owned());
-    Cell { script, strategy, guard, covered, predicted_first }
+    MatrixAnswer { script, strategy, guard, covered, predicted_first }
 }
 
 #[test]
@@ -24,7 +24,7 @@ fn twelve_cells_must_be_predicted_before_they_are_measured() {
 #[test]
 fn one_strategy_with_one_guard_must_cover_all_required_faults() {
     let all = ["crash-while-holding", "pause-past-lease", "work-longer-than-lease", "cut-off"];
-    let mut cells: Vec<Cell> = all.iter().map(|script| cell(script, "none", Some(true), false)).collect();
+    let mut cells: Vec<MatrixAnswer> = all.iter().map(|script| cell(script, "none", Some(true), false)).collect();
     assert_eq!(check("c", &cells).hint, Some("no-guard"));
     cells.iter_mut().for_each(|cell| cell.guard = "current-epoch".to_owned());
     assert_eq!(check("c", &cells).proved.len(), 1);

@@ -1,5 +1,5 @@
 //! Checks that a lock adapter follows the protocol. Starts it twice, as clients A and B, and sends every kind of
-//! request, without faults. The check runs as the hidden command `aegis adapter-check` under the process supervisor,
+//! request, without faults. The check runs as the hidden command `aegis adapter-check` under the warden,
 //! which kills leftover processes.
 
 mod client;

@@ -69,7 +69,7 @@ impl Decoder {
     }
 
     /// Buffers `bytes` and returns the messages that are now complete. `has_hold` says whether a fault is holding back
-    /// traffic on this proxy.
+    /// traffic on this link.
     pub(super) fn feed(&mut self, direction: Direction, bytes: &[u8], has_hold: bool) -> Vec<Decoded> {
         let side = usize::from(direction == Direction::Reply);
         let unread = [&std::mem::take(&mut self.unread[side]), bytes].concat();

@@ -83,7 +83,7 @@ impl<S: Strategy> Driver<S> {
         attempt
     }
 
-    /// Lets a finished attempt pass its final breakpoint, `done`, so that the next attempt can start.
+    /// Lets a finished attempt pass its final gate, `done`, so that the next attempt can start.
     pub(super) fn pass_finished(&mut self) {
         if let Some(waiting) = self.gates.take_first(|waiting| waiting.gate == Gate::Done) {
             self.emit_passed(&waiting);

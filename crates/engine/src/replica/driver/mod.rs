@@ -1,5 +1,5 @@
 //! The driver runs the strategy for one schedule. It feeds inputs to the strategy and performs the returned outputs in
-//! order. Each output first passes a gate, a breakpoint at which a script can pause the attempt. The strategy alone
+//! order. Each output first passes a gate, at which a script can pause the attempt. The strategy alone
 //! decides what a reply, a deadline or a lost session means.
 
 mod attempt;
@@ -50,7 +50,7 @@ pub(super) enum Message {
         /// The lock that the attempt would have competed for.
         lock: LockName,
     },
-    /// Resumes an attempt at the given breakpoint or, if `None`, at the one where it has waited longest.
+    /// Resumes an attempt at the given gate or, if `None`, at the one where it has waited longest.
     Pass(AttemptId, Option<Gate>),
     /// Cancels the current attempt.
     Cancel,
@@ -60,7 +60,7 @@ pub(super) enum Message {
     Elapsed,
     /// Stops the driver after the current attempt. A new driver handles later slots.
     Retire,
-    /// A newer driver has received a slot. If this driver's attempt waits at the breakpoint `done`, let it continue.
+    /// A newer driver has received a slot. If this driver's attempt waits at the gate `done`, let it continue.
     Replaced,
     /// Release all locks, then end.
     Shutdown,
@@ -261,7 +261,7 @@ impl<S: Strategy> Driver<S> {
         outputs
     }
 
-    /// Withdraws a cancelled attempt's outputs that still wait at breakpoints, as the contract of `Input::Cancel`
+    /// Withdraws a cancelled attempt's outputs that still wait at gates, as the contract of `Input::Cancel`
     /// requires.
     fn withdraw_outputs(&mut self, attempt: &AttemptId) {
         while let Some(waiting) =
@@ -271,7 +271,7 @@ impl<S: Strategy> Driver<S> {
         }
     }
 
-    /// Drops a strategy output that waits at a breakpoint, and tells the strategy that it was not performed.
+    /// Drops a strategy output that waits at a gate, and tells the strategy that it was not performed.
     /// `Output::Leave` (leave the critical section) is performed anyway.
     fn reject_output(&mut self, mut waiting: Waiting<S::Op>) {
         self.emit_passed(&waiting);
@@ -279,7 +279,7 @@ impl<S: Strategy> Driver<S> {
             Some(Output::Send { command, op, .. }) => {
                 let not_sent = |command| Input::Reply { command, sent: now(), reply: Reply::NotSent };
                 self.inputs.push_back(not_sent(command));
-                // Consecutive commands with the same name share one breakpoint, so report them all as not sent.
+                // Consecutive commands with the same name share one gate, so report them all as not sent.
                 let name = op.wire().name;
                 let shares_gate = |output: &mut Output<S::Op>| outputs::command_name(output) == Some(name);
                 while let Some(Output::Send { command, .. }) = waiting.outputs.pop_front_if(shares_gate) {

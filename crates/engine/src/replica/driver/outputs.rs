@@ -1,4 +1,4 @@
-//! Performs a strategy's outputs, such as store commands. Each output can be held at a gate (breakpoint), and is logged
+//! Performs a strategy's outputs, such as store commands. Each output can be held at a gate, and is logged
 //! before it is performed.
 
 use std::collections::VecDeque;
@@ -23,7 +23,7 @@ use crate::replica::session::redis;
 /// What the driver does with one output of the strategy.
 enum OutputAction {
     Perform,
-    /// Wait at an enabled breakpoint. If a deadline is given, the attempt resumes automatically at that time.
+    /// Wait at an enabled gate. If a deadline is given, the attempt resumes automatically at that time.
     Wait(AttemptId, Gate, Option<At>),
     /// Drop the output, because the deadline for using the lock has passed. The driver reports this to the strategy
     /// with the given `Input`.
@@ -35,10 +35,10 @@ fn has_passed(not_after: Option<At>) -> bool {
 }
 
 impl<S: Strategy> Driver<S> {
-    /// Performs outputs in order, until one must wait at a breakpoint.
+    /// Performs outputs in order, until one must wait at a gate.
     ///
-    /// `passed` is the name of the command that has just passed its breakpoint. Consecutive commands with the same name
-    /// skip the breakpoint, so that Redlock sends its five commands together.
+    /// `passed` is the name of the command that has just passed its gate. Consecutive commands with the same name
+    /// skip the gate, so that Redlock sends its five commands together.
     pub(super) fn perform(&mut self, mut outputs: VecDeque<Output<S::Op>>, mut passed: Option<&'static str>) {
         while let Some(output) = outputs.pop_front() {
             match self.decide(&output, passed) {
@@ -55,7 +55,7 @@ impl<S: Strategy> Driver<S> {
         }
     }
 
-    /// Parks an attempt at a breakpoint and logs `GateReached`.
+    /// Parks an attempt at a gate and logs `GateReached`.
     pub(super) fn wait(&mut self, waiting: Waiting<S::Op>) {
         let (text, params) = self.request_text(waiting.outputs.front());
         self.context.emit(Kind::GateReached {
@@ -88,7 +88,7 @@ impl<S: Strategy> Driver<S> {
         Some(Effect { attempt: attempt.clone(), lock, slot, epoch, token })
     }
 
-    /// Resumes from a breakpoint: performs the output that waited there, then the outputs queued behind it.
+    /// Resumes from a gate: performs the output that waited there, then the outputs queued behind it.
     pub(super) fn pass_gate(&mut self, mut waiting: Waiting<S::Op>) {
         self.emit_passed(&waiting);
         if let Some(output) = waiting.outputs.pop_front() {
@@ -125,7 +125,7 @@ impl<S: Strategy> Driver<S> {
                 (attempt, Gate::Enter, false, None)
             }
             // This is the last lease check before the effect is sent. The lease is not checked again when the attempt
-            // resumes from the `effect` breakpoint.
+            // resumes from the `effect` gate.
             Output::Effect { attempt, not_after, .. } if has_passed(*not_after) => {
                 return OutputAction::Reject(Input::EffectRefused { attempt: attempt.clone() });
             }

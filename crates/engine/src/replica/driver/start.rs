@@ -66,18 +66,18 @@ impl DriverHandle {
 impl Visitor for Spec {
     type Out = Result<DriverHandle, Error>;
 
-    fn visit<S: Strategy>(self, mutant: Option<&'static str>) -> Result<DriverHandle, Error> {
+    fn visit<S: Strategy>(self, variant: Option<&'static str>) -> Result<DriverHandle, Error> {
         let Spec { context, schedule, setup, audit } = self;
         let settings = Settings::for_replica(&setup, &context.name);
         let own = setup.of_replica(&context.name);
-        let strategy = S::new(&own, mutant, &setup.host_of(&context.name));
+        let strategy = S::new(&own, variant, &setup.host_of(&context.name));
         let (messages, inbox) = mpsc::unbounded_channel();
         let limit = Duration::from_millis(own.store_timeout_ms);
         let mut openings = Vec::new();
         let mut stores = BTreeMap::new();
         for SessionSpec { session, to, mut prepare, needs_all_keys, settings: mut from_strategy } in strategy.sessions()
         {
-            if mutant == Some(SYNC_STANDBY.name) {
+            if variant == Some(SYNC_STANDBY.name) {
                 from_strategy.push(("synchronous_commit", "on".to_owned()));
             }
             let name = format!("{schedule}/{}", session.0);

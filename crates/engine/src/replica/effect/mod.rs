@@ -1,5 +1,5 @@
-//! Sends each side effect of a job to its receiver (the sink), exactly once and exactly as logged. This module checks
-//! nothing: the driver has decided that the effect may be sent, and the receiver decides whether to accept it.
+//! Sends each side effect of a job to its sink, exactly once and exactly as logged. This module checks
+//! nothing: the driver has decided that the effect may be sent, and the sink decides whether to accept it.
 
 mod ledger;
 
@@ -33,7 +33,7 @@ pub(super) struct Effect {
     pub(super) token: Option<Token>,
 }
 
-/// Sends one schedule's side effects to their receiver: the bank or the ledger table.
+/// Sends one schedule's side effects to their sink: the bank or the ledger table.
 pub(super) struct Sink {
     target: Target,
     timeout: Duration,

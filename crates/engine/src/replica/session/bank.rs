@@ -27,7 +27,7 @@ pub(in crate::replica) struct Bank {
 }
 
 impl Bank {
-    /// Creates the client without connecting. Returns `None` if the replica has no proxy for the bank.
+    /// Creates the client without connecting. Returns `None` if the replica has no link for the bank.
     pub(in crate::replica) fn new(context: &Rc<Context>, session: &str) -> Option<Bank> {
         Some(Bank { port: context.port(Endpoint::Bank)?, name: context.session_name(session) })
     }

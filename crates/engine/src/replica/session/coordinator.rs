@@ -24,7 +24,7 @@ pub(in crate::replica) enum Coordinator {
 }
 
 impl Coordinator {
-    /// Creates the client without connecting. Returns `None` if the replica has no proxy for `store`.
+    /// Creates the client without connecting. Returns `None` if the replica has no link for `store`.
     pub(in crate::replica) fn new(context: &Context, store: Endpoint, session: &str) -> Option<Coordinator> {
         let (host, port) = ("127.0.0.1".to_owned(), context.port(store)?);
         let (name, prefix) = (context.session_name(session), context.key_prefix().to_owned());

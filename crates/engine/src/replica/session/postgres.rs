@@ -49,7 +49,7 @@ pub(in crate::replica) struct Settings {
 }
 
 impl Postgres {
-    /// Creates the client for the named session, without connecting. Returns `None` if the replica has no proxy for
+    /// Creates the client for the named session, without connecting. Returns `None` if the replica has no link for
     /// Postgres.
     pub(in crate::replica) fn new(
         context: &Rc<Context>,

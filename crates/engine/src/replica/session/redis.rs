@@ -1,5 +1,5 @@
 //! Sessions on a Redis node, each with one pinned connection. On connecting, a session sends `CLIENT SETNAME` so that
-//! the proxy can identify it, then loads its scripts. Each call is one request on the wire, unless a `NOSCRIPT` error
+//! the link can identify it, then loads its scripts. Each call is one request on the wire, unless a `NOSCRIPT` error
 //! forces a resend. The session enforces timeouts itself, so the client library's timeouts are disabled.
 
 use std::rc::Rc;
@@ -57,7 +57,7 @@ impl Drop for Conn {
 }
 
 impl Redis {
-    /// Creates the client for the named session, without connecting. Returns `None` if the replica has no proxy for the
+    /// Creates the client for the named session, without connecting. Returns `None` if the replica has no link for the
     /// node.
     pub(in crate::replica) fn new(
         context: &Rc<Context>,

@@ -1,4 +1,4 @@
-//! `advance`: lets replicas pass the gate (breakpoint) at which they wait. With `until`, they continue until they reach
+//! `advance`: lets replicas pass the gate at which they wait. With `until`, they continue until they reach
 //! the named gate or their attempt ends.
 
 use std::time::Duration;
@@ -18,7 +18,7 @@ use crate::run::environment::Environment;
 use crate::run::error::ActError;
 use crate::run::state::{AttemptState, ReplicaState, RunState};
 
-/// How long to wait for a replica's next breakpoint before checking whether its handler can finish in time. The wait
+/// How long to wait for a replica's next gate before checking whether its handler can finish in time. The wait
 /// then continues until the step's deadline.
 const TIME_TO_GATE: Duration = Duration::from_millis(300);
 
@@ -70,13 +70,13 @@ async fn pass_one_gate(env: &Environment, name: &str, deadline: Instant) -> Resu
     let waiting = waiting?;
     let number = waiting.number;
     pass(env, waiting)?;
-    // Wait until the log shows that the replica has left the breakpoint. Otherwise the script's next step would still
+    // Wait until the log shows that the replica has left the gate. Otherwise the script's next step would still
     // see the replica waiting there.
     let has_passed = |state: &RunState| (!is_waiting_at(state, name, number)).then_some(());
     Ok(env.state_watch.until(left(deadline), has_passed).await)
 }
 
-/// Resumes one attempt repeatedly, until it reaches the breakpoint `until` or ends. Returns `None` if neither happens
+/// Resumes one attempt repeatedly, until it reaches the gate `until` or ends. Returns `None` if neither happens
 /// before the deadline.
 async fn pass_gates_until(
     env: &Environment,
@@ -108,7 +108,7 @@ async fn pass_gates_until(
             Some(outcome) if ended_before.as_ref() != Some(&waiting.attempt) => {
                 return check_end(name, until, outcome).map(Some);
             }
-            // The attempt has already ended, which counts as reaching the breakpoint `done`.
+            // The attempt has already ended, which counts as reaching the gate `done`.
             Some(_) if *until == Gate::Done => return Ok(Some(())),
             Some(outcome) if waiting.gate == Gate::Done && !has_next(env, name) => {
                 let outcome = outcome.name();
@@ -121,7 +121,7 @@ async fn pass_gates_until(
     }
 }
 
-/// Picks the attempt to advance: the oldest one that has not reached the breakpoint `until`. A replica can have several
+/// Picks the attempt to advance: the oldest one that has not reached the gate `until`. A replica can have several
 /// attempts, for different schedules or set-ups.
 fn attempt_to_move(replica: &ReplicaState, until: &Gate) -> Option<AttemptId> {
     let is_there = |attempt: &AttemptState| attempt.at.iter().any(|(gate, _)| until.covers(gate));
@@ -164,13 +164,13 @@ fn check_time_for_work<T>(
     }
 }
 
-/// Whether the replica is running and still waits at the breakpoint stop with this `number`.
+/// Whether the replica is running and still waits at the gate stop with this `number`.
 fn is_waiting_at(state: &RunState, name: &str, number: u64) -> bool {
     let Some(replica) = state.replicas.get(name).filter(|replica| replica.runs()) else { return false };
     replica.attempts.values().any(|attempt| attempt.at.iter().any(|(_, other)| *other == number))
 }
 
-/// Fails if the attempt lost its lock on the way to the breakpoint `enter` or `effect`. An attempt that ends early for
+/// Fails if the attempt lost its lock on the way to the gate `enter` or `effect`. An attempt that ends early for
 /// any other reason is not an error.
 fn check_end(name: &str, until: &Gate, outcome: Outcome) -> Result<(), ActError> {
     if outcome == Outcome::Lost && matches!(until, Gate::Enter | Gate::Effect) {

@@ -1,4 +1,4 @@
-//! `cut`: makes the proxies block traffic in both directions. The bytes stay buffered until the action `heal`.
+//! `cut`: makes the links block traffic in both directions. The bytes stay buffered until the action `heal`.
 
 use locks::action::Links;
 use locks::event::Fault;

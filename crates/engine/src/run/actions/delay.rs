@@ -1,4 +1,4 @@
-//! `delay`: adds latency to all traffic through the selected proxies. A delay of 0 without jitter removes the latency.
+//! `delay`: adds latency to all traffic through the selected links. A delay of 0 without jitter removes the latency.
 
 use locks::action::Links;
 use locks::event::Fault;

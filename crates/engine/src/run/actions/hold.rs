@@ -1,4 +1,4 @@
-//! `hold`: makes the proxies buffer requests or replies until the action `let_go`.
+//! `hold`: makes the links buffer requests or replies until the action `let_go`.
 
 use locks::action::{Direction, Links};
 use locks::event::Fault;

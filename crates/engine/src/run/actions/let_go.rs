@@ -1,4 +1,4 @@
-//! `let_go`: makes the proxies deliver the messages that the action `hold` has buffered, and stop buffering.
+//! `let_go`: makes the links deliver the messages that the action `hold` has buffered, and stop buffering.
 
 use locks::action::{Direction, Links};
 use locks::event::Fault;

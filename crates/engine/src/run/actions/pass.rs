@@ -1,4 +1,4 @@
-//! Finds the gates (breakpoints) at which replicas wait, and resumes the replicas. Used by `advance` and `chaos`.
+//! Finds the gates at which replicas wait, and resumes the replicas. Used by `advance` and `chaos`.
 
 use std::collections::BTreeMap;
 
@@ -19,7 +19,7 @@ pub(super) struct Waiting {
     pub(super) outcome: Option<Outcome>,
 }
 
-/// Returns the breakpoint at which an attempt has waited longest. Breakpoints for which `Pass` was already sent are
+/// Returns the gate at which an attempt has waited longest. Gates for which `Pass` was already sent are
 /// skipped, even if the log does not show that yet.
 pub(super) fn gate_of(id: &AttemptId, attempt: &AttemptState, passed: &BTreeMap<AttemptId, u64>) -> Option<Waiting> {
     let passed = passed.get(id).copied().unwrap_or(0);
@@ -27,7 +27,7 @@ pub(super) fn gate_of(id: &AttemptId, attempt: &AttemptState, passed: &BTreeMap<
     Some(Waiting { attempt: id.clone(), gate: gate.clone(), number: *number, outcome: attempt.progress.outcome() })
 }
 
-/// Returns the breakpoint that a replica should pass next, preferring running attempts to finished ones. Returns `None`
+/// Returns the gate that a replica should pass next, preferring running attempts to finished ones. Returns `None`
 /// if the replica has yet to start an attempt for a fired slot, because that attempt may take priority.
 pub(super) fn next_gate(replica: &ReplicaState, passed: &BTreeMap<AttemptId, u64>) -> Option<Waiting> {
     if !replica.fired.is_empty() {

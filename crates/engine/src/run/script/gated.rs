@@ -1,4 +1,4 @@
-//! Converts a recorded incident to scenario steps. The steps stop replicas at breakpoints, to force the order of events
+//! Converts a recorded incident to scenario steps. The steps stop replicas at gates, to force the order of events
 //! that occurred by chance in the original run. The scenario waits in real time only when a lease must expire.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -44,7 +44,7 @@ pub(super) fn setup(incident: &Incident) -> Setup {
         setup.node_timeout_ms = setup.node_timeout_ms.max(GENEROUS_TIMEOUT_MS);
     }
     // If a fault interrupted the job, make the job longer, so that it is still running when the fault is replayed.
-    // There is no breakpoint inside a job that could hold it until then.
+    // There is no gate inside a job that could hold it until then.
     for name in setup.replicas.clone() {
         let mut entered =
             attempts.iter().filter(|attempt| attempt.id.replica == name && attempt.entered.is_some()).peekable();

@@ -118,7 +118,7 @@ pub(super) fn find(events: &[Arc<Event>], schedule: &str) -> Option<Incident> {
     Some(Incident { setup: setup_at(events, start)?, attempts, moves, violations })
 }
 
-/// Returns the attempts since the last reset or change of strategy or guard. In a run without breakpoints, slots that
+/// Returns the attempts since the last reset or change of strategy or guard. In a run without gates, slots that
 /// are still in progress are left out, unless a fault has hit the running attempt.
 fn current_attempts(events: &[Arc<Event>], moves: &[IncidentAction]) -> Option<Vec<IncidentAttempt>> {
     let start = events.iter().rposition(|event| match &event.kind {

@@ -5,7 +5,7 @@
 //!   `locks::role`).
 //! - If a lease expired before the next action, the scenario waits for the expiry. If work ended, it waits as long as
 //!   the work took.
-//! - Single-stepping becomes "advance to this breakpoint", because the number of breakpoints depends on the strategy.
+//! - Single-stepping becomes "advance to this gate", because the number of gates depends on the strategy.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -134,8 +134,8 @@ impl Writer<'_> {
             Action::Fire(fire) if self.setup.catalog().iter().all(|schedule| schedule.name != fire.schedule) => return,
             // Skip waits for a lock to be held, because `advance` already waits for that.
             Action::Wait(Wait::Lock { states, .. }) if *states == [LockState::Held] => return,
-            // Skip an `advance` to the `acquire` breakpoint. Replicas stop there anyway, and the strategy `none` does
-            // not have that breakpoint.
+            // Skip an `advance` to the `acquire` gate. Replicas stop there anyway, and the strategy `none` does
+            // not have that gate.
             Action::Advance(Advance { until: Some(Gate::Send(Some(command))), .. }) if command == "acquire" => return,
             Action::Set(change) => {
                 // Omit changes to the timer settings, because the replay fires all slots with `fire` steps.
@@ -195,7 +195,7 @@ impl Writer<'_> {
         let over_us = over.map(|(_, over_us)| over_us);
         let from_us = over_us.unwrap_or(since_us);
         let wait_us = match self.setup.gated {
-            // After an `advance` without `until`, give the replica a moment to reach its next breakpoint.
+            // After an `advance` without `until`, give the replica a moment to reach its next gate.
             Gated::Yes(_) if self.settles => SETTLE_US.min(at_us - since_us),
             Gated::Yes(_) => 0,
             Gated::No if role_is_awaited || self.moved_us <= from_us => 0,
@@ -238,10 +238,10 @@ impl Writer<'_> {
             }
         }
         let until = match (passed, reached) {
-            // Emit no step if the replica did not move, or if it only moved past the breakpoint `done`. The next
+            // Emit no step if the replica did not move, or if it only moved past the gate `done`. The next
             // `advance` moves past `done` anyway.
             (None, _) | (Some(Gate::Done), None) => return,
-            // Advance without a target breakpoint, because the breakpoints before `acquire` differ between strategies.
+            // Advance without a target gate, because the gates before `acquire` differ between strategies.
             (_, None) | (Some(Gate::Done), _) => None,
             (_, Some(Gate::Send(Some(command)))) if command == "acquire" => None,
             // Stop before the next store command, whatever its name. Strategies name their release commands

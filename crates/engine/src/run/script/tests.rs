@@ -66,7 +66,7 @@ impl Log {
         );
     }
 
-    /// Logs that the learner stepped a replica from breakpoint `passed` to breakpoint `reached`.
+    /// Logs that the learner stepped a replica from gate `passed` to gate `reached`.
     fn step(&mut self, at_ms: u64, replica: &str, passed: Gate, reached: Gate) {
         self.act(at_ms, &format!("advance = {{ replica = \"{replica}\" }}"));
         let of = attempt(replica);

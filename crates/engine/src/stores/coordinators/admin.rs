@@ -1,4 +1,4 @@
-//! The lab's admin client for etcd and ZooKeeper. It connects directly, so network faults injected by the proxies do
+//! The lab's admin client for etcd and ZooKeeper. It connects directly, so network faults injected by the links do
 //! not affect it.
 
 use std::io;

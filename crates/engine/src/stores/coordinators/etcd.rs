@@ -50,7 +50,7 @@ pub struct Entry {
 }
 
 impl Etcd {
-    /// Connects and waits for etcd's first reply. The link proxy logs this connection under the name `session`.
+    /// Connects and waits for etcd's first reply. The link logs this connection under the name `session`.
     pub async fn connect(to: &Upstream, session: &str, prefix: &str) -> io::Result<Etcd> {
         let stream = match to {
             Upstream::Unix(path) => Either::Left(UnixStream::connect(path).await?),

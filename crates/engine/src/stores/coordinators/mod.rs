@@ -1,7 +1,7 @@
 //! etcd and ZooKeeper, the coordination stores. They start only for runs that need them.
 //!
 //! The lab has its own small clients for both. The usual libraries renew leases and reconnect in the background, and
-//! the lab could not pause those requests at a breakpoint.
+//! the lab could not pause those requests at a gate.
 
 pub mod admin;
 pub mod etcd;

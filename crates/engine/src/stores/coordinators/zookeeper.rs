@@ -46,7 +46,7 @@ type Stream = FramedRead<TcpStream, LengthDelimitedCodec>;
 
 pub struct ZooKeeper {
     address: (String, u16),
-    /// The name under which the link proxy logs this client's connection.
+    /// The name under which the link logs this client's connection.
     name: String,
     /// This run's root node, which is prepended to every path.
     root: String,
@@ -103,7 +103,7 @@ impl ZooKeeper {
         request.put_i32(session.timeout_ms);
         request.put_i64(session.id);
         request.extend(with_length(&session.password));
-        // The read-only flag (false), then the session name. ZooKeeper ignores the name, but the link proxy reads it.
+        // The read-only flag (false), then the session name. ZooKeeper ignores the name, but the link reads it.
         request.put_u8(0);
         request.extend(self.name.as_bytes());
         stream.get_mut().write_all(&with_length(&request)).await?;

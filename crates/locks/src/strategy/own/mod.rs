@@ -66,7 +66,7 @@ impl Profile {
 pub const INFO: Info = Info {
     name: "own",
     text: "Your own lock. Each replica asks your adapter program to acquire, renew and release it.",
-    mutants: &[],
+    variants: &[],
     scope: LockScope::Schedule,
     has_lease: false,
     epochs: Epochs::None,

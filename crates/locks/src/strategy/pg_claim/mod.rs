@@ -9,7 +9,7 @@
 //! dies, the effect may have arrived, so the slot ends as `doubtful` and never runs again. Each claim and rescue
 //! increments the row's version, which is also the epoch. The holder's later updates all check that version.
 
-use super::{Commands, Epochs, Info, LockAt, LockScope, Mutant};
+use super::{Commands, Epochs, Info, LockAt, LockScope, Variant};
 use crate::ids::Endpoint;
 
 pub mod sql;
@@ -33,29 +33,29 @@ pub const INFO: Info = Info {
     name: "pg-claim",
     text: "One row per slot, claimed by a compare-and-set on its version. A heartbeat keeps the claim alive. If the \
            heartbeat stops, another replica takes the claim over with a higher epoch.",
-    mutants: &[
-        Mutant {
+    variants: &[
+        Variant {
             name: CLAIMS_BY_ID,
             text: "The claim checks neither the row's version nor its state: if two replicas both see that the slot \
                 is due, both claim it.",
             broken: true,
             commands: &[("acquire", sql::CLAIM_BY_ID)],
         },
-        Mutant {
+        Variant {
             name: RESCUES_LIVE,
             text: "A claim is taken over as soon as its heartbeat is overdue. So after an outage of the \
                    store, jobs that are still running are started a second time.",
             broken: true,
             commands: &[],
         },
-        Mutant {
+        Variant {
             name: UNCHECKED_COMPLETE,
             text: "Completing a slot does not check the owner: a replica whose claim was taken over also completes \
                    the slot, so it is completed twice.",
             broken: true,
             commands: &[("complete", sql::COMPLETE_ANY)],
         },
-        Mutant {
+        Variant {
             name: EFFECT_BEFORE_KEY,
             text: "No idempotency key is written before the effect is sent: if the replica dies after sending it, the \
                    slot looks as if nothing had been done, and runs again.",

@@ -1,7 +1,7 @@
 //! `pg-lease`: a lease in a Postgres row. A single statement takes a free or expired lock and increments its epoch. The
 //! database's clock measures the lease.
 
-use super::{Commands, Epochs, Info, LockAt, LockScope, Mutant};
+use super::{Commands, Epochs, Info, LockAt, LockScope, Variant};
 use crate::ids::Endpoint;
 
 pub mod sql;
@@ -19,8 +19,8 @@ pub const INFO: Info = Info {
     name: "pg-lease",
     text: "One row per lock. A replica inserts it, or takes it over once it has expired by the database's clock. Each \
            grant raises the epoch.",
-    mutants: &[
-        Mutant {
+    variants: &[
+        Variant {
             name: REPLICA_CLOCK,
             text: "The lease is compared with the replica's own clock: a replica whose clock is ahead takes a lock \
                    that is still held.",
@@ -31,7 +31,7 @@ pub const INFO: Info = Info {
                 ("release", sql::RELEASE_REPLICA),
             ],
         },
-        Mutant {
+        Variant {
             name: ZONE_LESS,
             text: "The lease's expiry is stored without a time zone: database sessions in other time zones read a \
                    wrong time.",
@@ -42,28 +42,28 @@ pub const INFO: Info = Info {
                 ("release", sql::RELEASE_ZONE_LESS),
             ],
         },
-        Mutant {
+        Variant {
             name: NO_OWNER_CHECK,
             text: "Renewal and release do not check the owner: a replica whose lease has expired releases or extends \
                    another replica's lock.",
             broken: true,
             commands: &[("renew", sql::RENEW_ANY), ("release", sql::RELEASE_ANY)],
         },
-        Mutant {
+        Variant {
             name: HOST_TOKEN,
             text: "The token is the host name, and the lock is re-entrant for the same token: two processes on one \
                    host both hold the lock.",
             broken: true,
             commands: &[("acquire", sql::OR_SAME_TOKEN)],
         },
-        Mutant {
+        Variant {
             name: TIMEOUT_AS_GRANTED,
             text: "A lock request that gets no reply is treated as successful: the replica starts its work without \
                    knowing whether it holds the lock.",
             broken: true,
             commands: &[],
         },
-        Mutant {
+        Variant {
             name: LEADS_ON,
             text: "The holder ignores failed renewals and does not stop at its deadline.",
             broken: true,

@@ -5,7 +5,7 @@
 //! transaction that is idle for [`IDLE_LIMIT_LEASES`] times `lease_ms`. The replica stops trusting its lock by then. A
 //! holder that is paused for longer loses the lock, just as it would lose a lease.
 
-use super::{Commands, Epochs, Info, LockAt, LockScope, Mutant};
+use super::{Commands, Epochs, Info, LockAt, LockScope, Variant};
 use crate::ids::Endpoint;
 
 pub mod sql;
@@ -40,28 +40,28 @@ pub const INFO: Info = Info {
     text: "A row locked FOR UPDATE in a transaction that stays open during the work. The lock ends with the \
            transaction: on a commit, a closed connection or a restart of Postgres, or when the transaction is idle for \
            three times the lease.",
-    mutants: &[
-        Mutant {
+    variants: &[
+        Variant {
             name: NO_ROW,
             text: "The row is never created, and the number of locked rows is not checked: FOR UPDATE finds nothing \
                    to lock, and both replicas enter.",
             broken: true,
             commands: &[],
         },
-        Mutant {
+        Variant {
             name: REPEATABLE_READ,
             text: "The lock is taken in a REPEATABLE READ transaction: a replica that waited for it does not see what \
                    the last holder wrote.",
             broken: true,
             commands: &[("begin", sql::BEGIN_REPEATABLE)],
         },
-        Mutant {
+        Variant {
             name: NO_BOUND,
             text: "Idle transactions have no timeout: a holder that is cut off from Postgres keeps the lock for hours.",
             broken: true,
             commands: &[],
         },
-        Mutant {
+        Variant {
             name: UNHANDLED_ERROR,
             text: "Postgres returns an error when another replica gets the lock first. That error is not handled and \
                    stops the scheduler: no later slot runs.",

@@ -6,8 +6,8 @@ use serde_json::{Value, json};
 use wasm_bindgen::JsCast;
 
 use super::{Input, change_catalog};
-use crate::ui::client::http::{self, Body};
 use crate::run::components::view_state::view_state;
+use crate::ui::client::http::{self, Body};
 
 /// The texts in the form's fields.
 #[derive(Clone, Copy, Default)]

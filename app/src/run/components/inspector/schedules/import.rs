@@ -5,8 +5,8 @@ use locks::catalog::Imported;
 use serde_json::json;
 
 use super::{Input, change_catalog};
-use crate::ui::client::http::{self, Body};
 use crate::run::components::view_state::view_state;
+use crate::ui::client::http::{self, Body};
 
 #[component]
 pub(super) fn CrontabImport() -> impl IntoView {

@@ -7,10 +7,10 @@ use leptos::prelude::*;
 use locks::catalog::Schedule;
 use serde_json::{Value, json};
 
-use crate::ui::client::http::{self, Body};
-use crate::ui::badge::Badge;
 use crate::run::components::view_state::{Part, ViewState, view_state, view_state_of};
 use crate::run::stage::view::catalog::{self, Binding};
+use crate::ui::badge::Badge;
+use crate::ui::client::http::{self, Body};
 
 #[component]
 pub(super) fn Schedules() -> impl IntoView {

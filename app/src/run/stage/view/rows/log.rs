@@ -4,8 +4,8 @@ use locks::event::{Event, Kind, ProcessState, Source};
 
 use super::wire::{answer_words, result};
 use crate::run::stage::view::epoch_words;
-use crate::ui::words;
 use crate::run::stage::wire::WireReply;
+use crate::ui::words;
 
 /// An event as a line of the log.
 #[derive(Clone, Debug, PartialEq, Eq)]

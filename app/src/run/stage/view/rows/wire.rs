@@ -3,8 +3,8 @@
 use locks::event::{EffectAnswer, Param, Reply};
 
 use crate::run::stage::Stage;
-use crate::ui::words;
 use crate::run::stage::wire::{Route, WireReply, WireRow};
+use crate::ui::words;
 
 /// One row of the Wire tab: a request and its reply.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

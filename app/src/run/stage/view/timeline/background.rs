@@ -5,11 +5,11 @@ use std::fmt::Write;
 
 use super::marks::message;
 use super::{Lanes, Scale, ShownSchedules, schedule_of};
-use crate::ui::html::escaped;
 use crate::run::stage::Stage;
 use crate::run::stage::view::epoch_words;
-use crate::ui::{hue, words};
 use crate::run::stage::wire::WireRow;
+use crate::ui::html::escaped;
+use crate::ui::{hue, words};
 
 /// Half the width of a tick's label, in pixels.
 const HALF_LABEL_WIDTH: f64 = 20.0;

@@ -11,9 +11,9 @@ use locks::strategy::LockAt;
 use super::geometry::Area;
 use super::labels::badge;
 use super::{MapView, is_used};
-use crate::ui::html::escaped;
 use crate::run::stage::replica::Process;
 use crate::run::stage::topology::Recovery;
+use crate::ui::html::escaped;
 use crate::ui::words;
 
 /// How long a store's box shows a notice after a restart or failover, in microseconds.

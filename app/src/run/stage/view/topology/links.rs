@@ -5,11 +5,11 @@ use std::fmt::Write;
 use locks::action::Direction;
 use locks::ids::Endpoint;
 
+use super::geometry::Area;
 use super::labels::{LabelSpace, MapLabel};
 use super::{MapView, is_used, packets};
 use crate::run::stage::topology::{Link, Packet};
 use crate::ui::hue;
-use super::geometry::Area;
 use crate::ui::words;
 
 /// Possible positions of a label along its line, the best one first.

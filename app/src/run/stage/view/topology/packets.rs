@@ -14,8 +14,8 @@ use super::{MapView, links};
 use crate::run::stage::replica::Process;
 use crate::run::stage::topology::{Link, Packet};
 use crate::run::stage::view::rows::result;
-use crate::ui::words;
 use crate::run::stage::wire::WireReply;
+use crate::ui::words;
 
 /// The minimum and maximum time that an animated message takes to travel half of its link, in microseconds.
 const HALF_LINK_US: (u64, u64) = (150_000, 600_000);
@@ -43,7 +43,7 @@ pub fn place(packet: &Packet, link: Option<&Link>, stopped: bool, now_us: u64, s
     let half = if still { 0 } else { (packet.delay_ms * 500).clamp(HALF_LINK_US.0, HALF_LINK_US.1) };
 
     let Some(passed) = passed else {
-        // After the sender times out, draw the request only while the proxy still buffers it.
+        // After the sender times out, draw the request only while the link still buffers it.
         if answered.is_some() && !holds_back(Direction::Request) && !slow {
             return None;
         }

@@ -7,10 +7,10 @@ use locks::ids::Endpoint;
 
 use super::geometry::Area;
 use super::{MapView, boxes, is_used, links};
-use crate::ui::html::escaped;
 use crate::run::stage::menu::Target;
 use crate::run::stage::replica::Process;
 use crate::run::stage::topology::Recovery;
+use crate::ui::html::escaped;
 
 /// Render the map's click targets as SVG.
 pub fn svg(view: &MapView<'_>) -> String {

@@ -15,7 +15,7 @@ use crate::run::environment::Environment;
 use crate::run::error::ActError;
 use series::{ChaosState, ChaosStep};
 
-/// How long to wait for a replica to reach a breakpoint before giving up on advancing it.
+/// How long to wait for a replica to reach a gate before giving up on advancing it.
 const GATE_LIMIT: Duration = Duration::from_millis(300);
 
 pub(super) async fn run(env: &Environment, seed: u64, faults: u64, limit_ms: u64) -> Result<(), ActError> {
@@ -64,7 +64,7 @@ pub(super) async fn run(env: &Environment, seed: u64, faults: u64, limit_ms: u64
     result
 }
 
-/// Lets a replica pass its next breakpoint. Does nothing if it reaches none in time.
+/// Lets a replica pass its next gate. Does nothing if it reaches none in time.
 async fn pass_gate(env: &Environment, name: &str) -> Result<(), ActError> {
     if env.state().setup.gated == Gated::No {
         return Ok(());

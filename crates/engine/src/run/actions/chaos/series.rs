@@ -1,4 +1,4 @@
-//! Generates a pseudo-random sequence of moves: resume a replica from a breakpoint, wait, or inject a fault. The same
+//! Generates a pseudo-random sequence of moves: resume a replica from a gate, wait, or inject a fault. The same
 //! seed and parameters give the same sequence on every machine.
 
 use std::time::Duration;
@@ -19,7 +19,7 @@ pub(super) struct ChaosState {
 
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum ChaosStep {
-    /// Resume this replica from the breakpoint at which it waits.
+    /// Resume this replica from the gate at which it waits.
     Pass(String),
     Wait(Duration),
     /// Inject `fault`. `undo` is the action that ends it, or `None` if the fault ends by itself.
@@ -32,13 +32,13 @@ pub(super) enum ChaosStep {
 
 /// How many faults may be in force at the same time.
 const MAX_OPEN: usize = 2;
-/// The maximum number of times that a replica is resumed from a breakpoint before the next fault is chosen.
+/// The maximum number of times that a replica is resumed from a gate before the next fault is chosen.
 const MAX_MOVES: u64 = 4;
 /// The longest random wait in the sequence.
 const MAX_WAIT_MS: u64 = 40;
 
 /// Generates a sequence of moves that injects `faults` random faults and also ends each of them. The moves between the
-/// faults are waits, or resume a replica from its breakpoint.
+/// faults are waits, or resume a replica from its gate.
 pub(super) fn draw_series(seed: u64, faults: u64, state: &ChaosState) -> Vec<ChaosStep> {
     let mut random = StdRng::seed_from_u64(seed);
     let mut series = Vec::new();

@@ -3,8 +3,8 @@
 use std::fmt::Write;
 
 use super::{MarkWriter, text_width};
-use crate::ui::html::escaped;
 use crate::run::stage::track::CauseKind;
+use crate::ui::html::escaped;
 
 impl MarkWriter<'_> {
     pub(super) fn causes(&mut self) {

@@ -5,11 +5,11 @@ use std::fmt::Write;
 
 use super::super::{Lanes, Scale, schedule_of};
 use super::MarkWriter;
+use crate::run::stage::wire::WireRow;
 use crate::ui::html::escaped;
 use crate::ui::{hue, words};
-use crate::run::stage::wire::WireRow;
 
-/// A message that a proxy delayed for at least this long is drawn even if it is not selected.
+/// A message that a link delayed for at least this long is drawn even if it is not selected.
 const LATE_US: u64 = 50_000;
 
 impl MarkWriter<'_> {

@@ -5,8 +5,8 @@ use std::fmt::Write;
 
 use super::super::{schedule_of, sections};
 use super::{MarkWriter, repeated_positions, text_width};
-use crate::ui::html::escaped;
 use crate::run::stage::track::{Section, Wait};
+use crate::ui::html::escaped;
 use crate::ui::{hue, words};
 
 impl MarkWriter<'_> {

@@ -7,8 +7,8 @@ use locks::machine::LockState;
 
 use super::super::schedule_of;
 use super::{MarkWriter, repeated_positions, text_width};
-use crate::ui::html::escaped;
 use crate::run::stage::lock::HoldEnd;
+use crate::ui::html::escaped;
 use crate::ui::hue;
 
 impl MarkWriter<'_> {
