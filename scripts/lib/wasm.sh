@@ -48,6 +48,7 @@ get_wasm_toolchain() {
     get_debian_toolchain
     # In a common folder, the builds of two compilers would discard each other's results.
     WASM_FOLDER=$ROOT/target/wasm
+    # shellcheck disable=SC2034 # For scripts/test.
     WASM_CLIPPY=$DEBIAN_RUST/usr/bin/clippy-driver
     WASM_ENV=("RUSTC=$DEBIAN_RUST/usr/bin/rustc" "LD_LIBRARY_PATH=$(debian_libraries)")
 }

@@ -7,13 +7,13 @@
 //! | [`matrix`] | the matrix page and the reports of `aegis matrix` |
 //! | [`grader`] | runs learners' answers to the homework |
 //! | [`tutor`] | leads a learner through the lesson |
-//! | [`site`], [`http`] | the files of the page, and the routes |
+//! | [`site`], `http` | the files of the page, and the routes |
 //! | [`cli`] | the commands |
 
 pub mod cli;
 pub mod control;
 pub mod grader;
-pub mod http;
+mod http;
 pub mod live;
 pub mod matrix;
 mod shutdown;

@@ -10,15 +10,16 @@ use std::future::Future;
 use engine::arena::Arena;
 use locks::event::{Param, Reply};
 use locks::ids::{At, AttemptId, Token};
-use locks::strategy::{pg_claim, pg_row_lock};
-use pg_claim::{ClaimAction, ClaimRow, ClaimStatement, ClaimTables, Claimer, CompletionCheck, FinalState, SlotState};
-use pg_row_lock::{RowLockAction, RowLockStatement, RowLockTables};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::select;
 use proptest::test_runner::{Config, TestCaseError, TestRunner};
 use sqlx::postgres::PgRow;
 use sqlx::{Column, Connection, Either, Executor, PgConnection, Row, TypeInfo, ValueRef};
+use strategies::pg_claim::{
+    ClaimAction, ClaimRow, ClaimStatement, ClaimTables, Claimer, CompletionCheck, FinalState, SlotState,
+};
+use strategies::pg_row_lock::{RowLockAction, RowLockStatement, RowLockTables};
 use strategies::{Op, Wire};
 use tokio::runtime::Runtime;
 use tokio_stream::StreamExt;

@@ -1,6 +1,6 @@
 //! Grades sample submissions for the exercises that run on Postgres or Redis. Correct submissions must pass. Wrong ones
 //! must fail the expected test case for the expected reason. The samples are in
-//! `locks/src/homework/{exercise}/answers.toml`.
+//! `crates/course/src/homework/{exercise}/answers.toml`.
 
 use std::sync::Arc;
 

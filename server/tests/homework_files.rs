@@ -16,7 +16,6 @@ use server::grader::run_scenario;
 use tokio_util::sync::CancellationToken;
 
 use crate::common;
-use crate::homework::test_store_exercises;
 
 async fn run(lab: &Lab, scenario: &Scenario) -> Finished {
     run_scenario(lab, scenario, None, &CancellationToken::new()).await

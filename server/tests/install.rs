@@ -20,7 +20,7 @@ use tempfile::TempDir;
 use crate::common::learner::{Learner, form};
 use crate::common::served::Served;
 use crate::common::until;
-use chrome::{Chrome, DEFAULT_TIMEOUT};
+use chrome::Chrome;
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the packages and a browser: scripts/test --all runs it"]

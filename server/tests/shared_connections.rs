@@ -1,7 +1,5 @@
 //! Tests that a lab stays below the connection limit of a shared Postgres.
 
-use engine::arena::Arena;
-use engine::lab::Lab;
 use locks::ids::Endpoint;
 use serde_json::{Value, json};
 use tokio::process::Command;

@@ -10,8 +10,7 @@ use super::result;
 use super::state::{HomeworkProgress, SubmissionView};
 use super::view::{ROOT, changed_parts};
 use crate::run::test_case::StepLine;
-use crate::ui::static_html;
-use crate::ui::words;
+use crate::ui::{static_html, words};
 
 #[derive(Clone, Debug)]
 pub struct ExercisePage {

@@ -9,10 +9,9 @@ use course::homework::keep::state::{Phase, Row, State};
 use course::homework::keep::table::Table;
 use leptos::prelude::*;
 
-use super::view::with_code;
 use crate::ui::badge::Badge;
 use crate::ui::html::escaped;
-use crate::ui::static_html;
+use crate::ui::{static_html, with_code};
 
 /// The width of one move's column, in pixels.
 const COLUMN_WIDTH: usize = 58;

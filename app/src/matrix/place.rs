@@ -3,8 +3,7 @@
 use std::fmt;
 use std::str::FromStr;
 
-use locks::guard::Guard;
-use locks::guard::guard_name;
+use locks::guard::{Guard, guard_name};
 use serde::{Deserialize, Serialize};
 
 /// The name of a cell: its strategy and its fault, such as `redlock/clock-jump`.

@@ -2,11 +2,11 @@
 //! browser starts from the same state without another request.
 
 use borsh::{BorshDeserialize, BorshSerialize};
-use locks::event::{EndReason, Event};
+use locks::event::EndReason;
 use serde::{Deserialize, Serialize};
 
 use super::stage::Stage;
-use super::test_case::{self, StepLine};
+use super::test_case::StepLine;
 
 /// The data of a run's page: the run's state and the user's permissions.
 #[derive(Clone, Debug, PartialEq, BorshSerialize, BorshDeserialize)]
@@ -43,17 +43,23 @@ pub enum Heading {
     },
 }
 
+#[cfg(feature = "ssr")]
 impl RunPage {
     /// Compute a page from the whole log of a run.
-    pub fn new<'a>(id: String, events: impl Iterator<Item = &'a Event> + Clone, live: bool, owner: bool) -> RunPage {
+    pub fn new<'a>(
+        id: String,
+        events: impl Iterator<Item = &'a locks::event::Event> + Clone,
+        live: bool,
+        owner: bool,
+    ) -> RunPage {
         let mut stage = Stage::default();
         events.clone().for_each(|event| stage.push(event));
         if live {
             return RunPage { id, stage, live, owner, at: None, heading: Heading::None };
         }
         let at = stage.opening(events.clone());
-        let exercise = events.clone().next().and_then(test_case::exercise_of);
-        let heading = match test_case::steps(events) {
+        let exercise = events.clone().next().and_then(super::test_case::exercise_of);
+        let heading = match super::test_case::steps(events) {
             Some(steps) => Heading::Homework { exercise, steps },
             None => Heading::Verdict { exercise },
         };

@@ -2,12 +2,15 @@
 //! use the same terms. They never shorten values, because a failure often depends on one character of a token.
 
 use borsh::{BorshDeserialize, BorshSerialize};
-use locks::event::{Event, Kind, Param, Reply};
+#[cfg(feature = "ssr")]
+use locks::event::{Event, Kind};
+use locks::event::{Param, Reply};
 use locks::ids::Endpoint;
 use serde::{Deserialize, Serialize};
 
 use super::stage::Stage;
 use super::stage::view::rows::{self, Sheet, WireLine};
+#[cfg(feature = "ssr")]
 use super::stage::view::sessions;
 use super::stage::wire::{WireReply, WireRow};
 
@@ -26,6 +29,7 @@ pub struct StepLine {
 }
 
 /// Extracts the steps of a homework test case from its events. Returns `None` for any other kind of run.
+#[cfg(feature = "ssr")]
 pub fn steps<'a>(events: impl Iterator<Item = &'a Event> + Clone) -> Option<Vec<StepLine>> {
     let steps = sessions::steps(events.clone())?;
     let mut events = events.filter(|event| !matches!(event.kind, Kind::Ended { .. })).peekable();
@@ -49,6 +53,7 @@ pub fn steps<'a>(events: impl Iterator<Item = &'a Event> + Clone) -> Option<Vec<
 }
 
 /// If the run is part of grading a homework exercise, returns that exercise's slug. `first` is the run's first event.
+#[cfg(feature = "ssr")]
 pub(crate) fn exercise_of(first: &Event) -> Option<String> {
     let Kind::Began { tag: Some(tag), .. } = &first.kind else { return None };
     tag.strip_prefix("homework/")?.split('/').next().map(str::to_owned)

@@ -82,13 +82,6 @@ impl Html {
         self
     }
 
-    /// End an element that has no content, such as `input`.
-    pub fn void(&mut self) -> &mut Html {
-        self.end_tag();
-        self.open.pop();
-        self
-    }
-
     /// Add a whole element with a class and a text.
     pub fn element(&mut self, tag: &'static str, class: &str, text: &str) -> &mut Html {
         self.class(tag, class).text(text).close()

@@ -28,6 +28,8 @@ pub mod problem;
 pub(crate) mod root;
 pub mod words;
 
+use leptos::prelude::*;
+
 /// Returns the letter (`a` to `i`) that selects a replica's colour and hatch pattern in CSS classes and SVG ids.
 pub fn hue(name: &str) -> char {
     match name.as_bytes() {
@@ -41,7 +43,16 @@ pub fn hue(name: &str) -> char {
 
 /// Renders a view to static HTML, without Leptos's hydration markers.
 #[cfg(feature = "ssr")]
-pub(crate) fn static_html(view: impl FnOnce() -> leptos::prelude::AnyView) -> String {
-    use leptos::prelude::{Owner, RenderHtml};
+pub(crate) fn static_html(view: impl FnOnce() -> AnyView) -> String {
     Owner::new().with(|| view().to_html()).replace("<!>", "")
+}
+
+/// Renders text, and formats the parts between backticks as code.
+pub(crate) fn with_code(text: &str) -> AnyView {
+    let parts = text.split('`').map(str::to_owned).enumerate().filter(|(_, part)| !part.is_empty());
+    let parts = parts.map(|(index, part)| match index % 2 {
+        0 => part.into_any(),
+        _ => view! { <code>{part}</code> }.into_any(),
+    });
+    parts.collect_view().into_any()
 }

@@ -3,10 +3,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use locks::event::{EffectAnswer, Event, Fault, Kind, Param, ProcessName, ProcessState, Reply, Source};
-use locks::event::{LoggedWhy, Why};
-use locks::ids::Gate;
-use locks::ids::Slot;
+use locks::event::{EffectAnswer, Event, Fault, Kind, LoggedWhy, Param, ProcessName, ProcessState, Reply, Source, Why};
+use locks::ids::{Gate, Slot};
 use locks::machine::Outcome;
 
 use super::links::LinkState;

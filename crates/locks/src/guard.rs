@@ -11,9 +11,8 @@ use crate::ids::{InvalidName, as_text};
 
 /// A check that decides whether a sink accepts a job's side effect. Guards can be combined, because each catches
 /// different mistakes.
-#[derive(
-    Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize, BorshSerialize, BorshDeserialize,
-)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+#[derive(Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(try_from = "String", into = "String")]
 pub enum Guard {
     /// Rejects a write whose epoch (fencing token) is lower than the highest one accepted so far for the lock.

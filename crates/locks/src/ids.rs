@@ -35,9 +35,8 @@ macro_rules! as_text {
 pub(crate) use as_text;
 
 /// One firing of a schedule, whose work must happen exactly once. Prints as `settle-invoices@1764450000000`.
-#[derive(
-    Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize, BorshSerialize, BorshDeserialize,
-)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+#[derive(Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct Slot {
     pub schedule: String,
@@ -65,9 +64,8 @@ impl FromStr for Slot {
 as_text!(Slot);
 
 /// One replica's attempt at one slot. Prints as `A.2.17`: replica, incarnation, number.
-#[derive(
-    Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize, BorshSerialize, BorshDeserialize,
-)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+#[derive(Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct AttemptId {
     pub replica: String,
@@ -101,9 +99,8 @@ as_text!(AttemptId);
 pub type LockName = String;
 
 /// Proves that an attempt owns a lock: 160 random bits in hexadecimal, new for each acquisition.
-#[derive(
-    Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize, BorshSerialize, BorshDeserialize,
-)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+#[derive(Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(transparent)]
 pub struct Token(pub String);
 
@@ -127,16 +124,14 @@ impl fmt::Display for Token {
 
 /// A command's sequence number, from 1. Each replica process counts separately for each scheduled job, so the number is
 /// not globally unique.
-#[derive(
-    Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize, BorshSerialize, BorshDeserialize,
-)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+#[derive(Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(transparent)]
 pub struct CommandId(pub u32);
 
 /// A network destination: a store, the bank service, or the replication connection of a store.
-#[derive(
-    Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize, BorshSerialize, BorshDeserialize,
-)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+#[derive(Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(try_from = "String", into = "String")]
 pub enum Endpoint {
     Postgres,
@@ -216,21 +211,8 @@ impl FromStr for Endpoint {
 as_text!(Endpoint);
 
 /// Selects the receiver of a job's side effects (its payments).
-#[derive(
-    Clone,
-    Copy,
-    Debug,
-    PartialEq,
-    Eq,
-    Hash,
-    PartialOrd,
-    Ord,
-    Serialize,
-    Deserialize,
-    BorshSerialize,
-    BorshDeserialize,
-    Default,
-)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Default)]
+#[derive(Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum SinkName {
     /// The simulated bank: an HTTP service with its own store.
@@ -250,21 +232,8 @@ impl fmt::Display for SinkName {
 }
 
 /// A time on a replica's monotonic clock, in milliseconds. Model tests use small numbers: 0, 1, 2 and so on.
-#[derive(
-    Clone,
-    Copy,
-    Debug,
-    PartialEq,
-    Eq,
-    Hash,
-    PartialOrd,
-    Ord,
-    Serialize,
-    Deserialize,
-    BorshSerialize,
-    BorshDeserialize,
-    Default,
-)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Default)]
+#[derive(Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(transparent)]
 pub struct At(pub u64);
 
@@ -279,9 +248,8 @@ impl At {
 }
 
 /// A breakpoint in an attempt. A replica waits there until a scenario step or the user lets it continue.
-#[derive(
-    Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize, BorshSerialize, BorshDeserialize,
-)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+#[derive(Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(try_from = "String", into = "String")]
 pub enum Gate {
     /// The replica waits before it sends the command with this name. `None` matches any command.

@@ -14,9 +14,8 @@ use crate::strategy::own::{self, Profile};
 use crate::strategy::{self, Info};
 
 /// A strategy, with an optional variant: `pg-lease` or `pg-lease/no-owner-check`.
-#[derive(
-    Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize, BorshSerialize, BorshDeserialize,
-)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+#[derive(Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(from = "String", into = "String")]
 pub struct StrategyName {
     pub strategy: String,
@@ -64,9 +63,8 @@ impl From<StrategyName> for String {
 }
 
 /// How the handler reacts when it is asked to stop because the grant has expired.
-#[derive(
-    Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, BorshSerialize, BorshDeserialize, Default,
-)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Default)]
+#[derive(Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Handler {
     #[default]
@@ -79,9 +77,8 @@ pub enum Handler {
 }
 
 /// The clock that measures a lease.
-#[derive(
-    Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, BorshSerialize, BorshDeserialize, Default,
-)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Default)]
+#[derive(Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Clock {
     /// The store's clock, read inside the statement.

@@ -2,9 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use locks::action::Role;
 use locks::action::{
-    Action, Advance, Assert, Direction, EventPattern, Fire, Links, NodeAction, PostgresAction, RoleStep, Wait,
+    Action, Advance, Assert, Direction, EventPattern, Fire, Links, NodeAction, PostgresAction, Role, RoleStep, Wait,
 };
 use locks::catalog::{Change, Edit, Misfire};
 use locks::guard::Guard;

@@ -4,9 +4,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use locks::action::Role;
 use locks::action::{
-    Action, Advance, Assert, CatalogUpdate, Direction, Fire, Links, NodeAction, PostgresAction, RoleStep, Wait,
+    Action, Advance, Assert, CatalogUpdate, Direction, Fire, Links, NodeAction, PostgresAction, Role, RoleStep, Wait,
 };
 use locks::ids::{Endpoint, Gate};
 use locks::setup::{Gated, Setup, SetupChange};

@@ -8,7 +8,7 @@
 use locks::ids::{At, AttemptId, Endpoint, Token};
 use locks::machine::Outcome;
 
-use super::{EffectAnswer, Input, Output, Session, Why, WorkEnd};
+use super::contract::{EffectAnswer, Input, Output, Session, Why, WorkEnd};
 
 /// The outcome of an attempt, and the reason in a few words.
 pub(super) type AttemptEnd = (Outcome, Why);

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use locks::ids::LockName;
 use locks::strategy::epochs::{MINT, MINT_AND_READ, PUBLISH, PUBLISH_IF_UNCHANGED};
 
-use crate::{Language, Param, Reply, Wire};
+use crate::contract::{Language, Param, Reply, Wire};
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum EpochStatement {

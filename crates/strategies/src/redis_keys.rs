@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use locks::ids::{At, Endpoint, LockName, Token};
 use locks::strategy::redis_keys::*;
 
+use crate::contract::{Language, Op, Param, Reply, Why, Wire};
 use crate::epochs::{EpochStatement, EpochTables};
 use crate::lease::{AcquireReply, LockRequest};
-use crate::{Language, Op, Param, Reply, Why, Wire};
 
 /// A command to a Redis node, or a statement to Postgres about epochs.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

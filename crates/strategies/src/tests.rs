@@ -248,7 +248,7 @@ fn every_folder_of_a_strategy_is_in_the_registry() {
     folders.sort();
     let mut names: Vec<_> = ALL.iter().map(|info| info.name).collect();
     names.sort_unstable();
-    assert_eq!(folders, names, "add a missing folder to `registry!` in lib.rs");
+    assert_eq!(folders, names, "add a missing folder to `registry!` in registry.rs");
 }
 
 #[test]

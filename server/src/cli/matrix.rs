@@ -28,8 +28,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::command::{self, EXIT_INCONCLUSIVE, EXIT_MISMATCH, EXIT_OK};
 use super::lock_options::{LockOptions, Programs};
-use crate::matrix::report::Matrix;
-use crate::matrix::report::default_folder;
+use crate::matrix::report::{Matrix, default_folder};
 
 #[derive(Clone, Debug, ClapArgs)]
 pub struct Args {

@@ -1,19 +1,19 @@
 //! The command line of `aegis`: parses the arguments and calls the module that implements the command.
 
-pub mod cases;
-pub mod command;
-pub mod doctor;
+mod cases;
+mod command;
+mod doctor;
 pub mod gallery;
-pub mod grade;
-pub mod junit;
-pub mod lock;
-pub mod lock_options;
+mod grade;
+mod junit;
+mod lock;
+mod lock_options;
 mod log_levels;
-pub mod matrix;
-pub mod run;
+mod matrix;
+mod run;
 pub mod run_report;
-pub mod schedule;
-pub mod serve;
+mod schedule;
+mod serve;
 
 use std::io::IsTerminal;
 use std::process::ExitCode;

@@ -20,9 +20,8 @@ use tokio_util::sync::CancellationToken;
 use crate::cli::schedule::file::CatalogFile;
 use crate::control::Control;
 use crate::control::archive::RunArchive;
-use crate::http::listen;
 use crate::http::problem::Causes;
-use crate::http::{App, homework, metrics, origin, router, sse};
+use crate::http::{App, homework, listen, metrics, origin, router, sse};
 use crate::live::{Limits, Sessions};
 use crate::matrix::board::Board;
 use crate::matrix::queue::MatrixQueue;
@@ -145,7 +144,7 @@ async fn serve_lab(
 ) -> Result<(), ServeError> {
     // Start the control plane's database now, so that the first request does not wait for it. This also makes a second
     // `aegis serve` on the same data folder fail immediately.
-    Control::of(&lab).await?;
+    Control::of(lab).await?;
     let archive = RunArchive::new(lab.clone());
     let sessions = Arc::new(sessions(archive.clone()));
     sessions.recover().await;

@@ -4,8 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use course::homework::reason::Violation;
-use course::homework::reason::{BrokenRule, Reason};
+use course::homework::reason::{BrokenRule, Reason, Violation};
 use course::homework::schedule::Schedule;
 use course::homework::{Failure, Graded, Mistake};
 use tokio::time::timeout;

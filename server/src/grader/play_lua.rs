@@ -7,9 +7,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use course::homework::Mistake;
-use course::homework::lua::LuaExercise;
-use course::homework::lua::Response;
-use course::homework::lua::{Keys, LuaJudge, Observation};
+use course::homework::lua::{Keys, LuaExercise, LuaJudge, Observation, Response};
 use course::homework::reason::truncated;
 use course::homework::schedule::{Arg, CaseStep, Replica, command_line, escape};
 use locks::event::{Param, Reply};

@@ -14,8 +14,7 @@ use locks::event::{Event, Kind, Param, Reply};
 use locks::judge::Verdict;
 use scenario::{Problem, Scenario};
 
-use super::Progress;
-use super::commented;
+use super::{Progress, commented};
 
 /// The maximum number of times that a scenario is run to get the expected result.
 const MAX_TRIES: usize = 3;

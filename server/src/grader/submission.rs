@@ -34,6 +34,6 @@ pub async fn store_submission(
         Graded::Failed(failure) => failure.run.as_deref(),
         _ => None,
     };
-    let id = Control::of(&lab).await?.save_submission(learner, exercise.slug, text, graded.clone(), run).await?;
+    let id = Control::of(lab).await?.save_submission(learner, exercise.slug, text, graded.clone(), run).await?;
     Ok((id, graded))
 }

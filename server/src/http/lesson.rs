@@ -34,8 +34,7 @@ use super::learner::Learner;
 use super::live::rate_limited;
 use super::pages::{problem, show};
 use super::problem::ApiError;
-use crate::tutor::TutorError;
-use crate::tutor::progress;
+use crate::tutor::{TutorError, progress};
 
 /// The rate limit for the lesson's `POST` requests, per IP address.
 const PER_SECOND: u64 = 10;

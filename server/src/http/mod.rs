@@ -33,22 +33,22 @@
 //! | `GET /healthz`, `/metrics` | monitoring |
 
 mod headers;
-pub mod homework;
+pub(crate) mod homework;
 mod learner;
 mod lesson;
-pub mod listen;
+pub(crate) mod listen;
 mod live;
 mod matrix;
-pub mod metrics;
-pub mod origin;
+pub(crate) mod metrics;
+pub(crate) mod origin;
 mod pages;
-pub mod problem;
+pub(crate) mod problem;
 mod regression;
 mod rejections;
 mod runs;
 mod schedules;
 mod search;
-pub mod sse;
+pub(crate) mod sse;
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -88,7 +88,7 @@ const GRADING_LIMIT: Duration = Duration::from_secs(150);
 
 /// The state that all handlers share.
 #[derive(Clone)]
-pub struct App {
+pub(crate) struct App {
     /// The accepted host names.
     pub(crate) names: Arc<origin::AllowedHosts>,
     pub(crate) lab: Arc<Lab>,
@@ -106,7 +106,7 @@ pub struct App {
     pub(crate) streams: sse::Streams,
 }
 
-pub fn router(app: App) -> Router {
+pub(crate) fn router(app: App) -> Router {
     // Serve static files for paths that match no route. If no file matches either, render the 404 page.
     let site = ServeDir::new(&app.site)
         .append_index_html_on_directories(false)

@@ -3,8 +3,7 @@
 
 use std::sync::PoisonError;
 
-use course::lesson::Record;
-use course::lesson::cost_of;
+use course::lesson::{Record, cost_of};
 use engine::error::LabError;
 use film::Cost;
 use locks::strategy;

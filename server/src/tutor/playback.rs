@@ -3,9 +3,8 @@
 
 use app::lesson::scenes::data::RunStatus;
 use course::lesson::{Check, Evaluation, LessonStep, Record, Scene};
-use film::RunResult;
 use film::turns::{self, Turn};
-use film::{Film, Frame};
+use film::{Film, Frame, RunResult};
 use locks::event::Event;
 
 pub(super) struct Playback {

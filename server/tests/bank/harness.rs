@@ -2,9 +2,7 @@
 
 use std::time::Duration;
 
-use engine::arena::Arena;
 use engine::bank::{Bank, Settled, database_of};
-use engine::lab::Lab;
 use engine::protocol::bank::{BankReply, SETTLEMENTS_PATH, Settlement};
 use locks::guard::Guard;
 use locks::ids::{AttemptId, Slot, Token};

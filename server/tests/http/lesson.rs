@@ -13,7 +13,7 @@ fn every_page_exists() {
     let lab = Served::start();
     let learner = Learner::new(&lab);
     let agenda = learner.page("/lesson");
-    for step in locks::lesson::STEPS {
+    for step in course::lesson::STEPS {
         assert!(agenda.contains(&format!("href=\"/lesson/{}\"", step.number)));
         let page = learner.page(&format!("/lesson/{}", step.number));
         assert!(page.contains("id=\"prediction\""), "step {} begins with a prediction", step.number);
@@ -137,7 +137,7 @@ async fn result_counts_when_it_was_explained_and_seen() {
 fn activity_counts_only_when_the_learner_keeps_its_result() {
     let lab = Served::start();
     let learner = Learner::new(&lab);
-    for question in app::lesson::Lesson::step(8).unwrap().quiz() {
+    for question in app::lesson::pages::Lesson::step(8).unwrap().quiz() {
         let right = question.choices.iter().find(|choice| choice.right).unwrap();
         assert_eq!(learner.press("/lesson/8", &format!("predict={}&choice={}", question.id, right.value)).status, 303);
     }

@@ -3,10 +3,8 @@
 
 use std::time::Duration;
 
-use engine::arena::Arena;
 use engine::arena::replica::ReplicaProcess;
 use engine::bank::Bank;
-use engine::lab::Lab;
 use engine::link::{Links, Passed, Upstream};
 use engine::protocol::control::Control;
 use locks::event::{Kind, Line, Reply};

@@ -4,7 +4,6 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use locks::catalog;
 use scenario::cron::timetable::{Timetable, parse_time};
 use sha2::{Digest, Sha256};
 
@@ -23,7 +22,7 @@ fn imported_crontab_fires_like_cronsim_for_a_year() {
     fs::write(folder.path().join("crontab"), include_str!("crontab").replace('\n', "\r\n")).unwrap();
     let (status, output) = schedule(folder.path(), &["import", "jobs.toml", "crontab"]);
     assert_eq!(status, 0, "{output}");
-    let catalog = catalog::parse(&fs::read_to_string(folder.path().join("jobs.toml")).unwrap()).unwrap();
+    let catalog = scenario::cron::parse(&fs::read_to_string(folder.path().join("jobs.toml")).unwrap()).unwrap();
     assert_eq!(catalog.len(), 10);
 
     let [start_ms, end_ms] = ["2027-01-01", "2028-01-01"].map(|day| parse_time(day).unwrap());
@@ -50,7 +49,7 @@ fn edits_keep_comments_and_never_leave_an_invalid_file() {
     }
     let edited = fs::read_to_string(&file).unwrap();
     assert!(edited.contains("# above") && edited.contains("cron = \"@weekly\" # beside\nwork_ms = 5"), "{edited}");
-    assert!(catalog::parse(&edited).unwrap()[1].paused);
+    assert!(scenario::cron::parse(&edited).unwrap()[1].paused);
 
     let (status, output) = schedule(folder.path(), &["delete", "x.toml", "a"]);
     assert!(status == 2 && output.contains("no schedule is called `a`"), "{output}");

@@ -2,10 +2,10 @@
 
 use leptos::prelude::*;
 
-use super::with_code;
 use crate::homework::data::{ResultKind, belongs_to};
 use crate::homework::session::Session;
 use crate::ui::icons::Icon;
+use crate::ui::with_code;
 
 #[derive(Clone, Copy, PartialEq)]
 enum Status {

@@ -9,9 +9,8 @@ use web_sys::HtmlTextAreaElement;
 
 use crate::homework::indent::{self, Key};
 use crate::homework::session::Session;
-use crate::ui::highlight;
 use crate::ui::html::escaped;
-use crate::ui::words;
+use crate::ui::{highlight, words};
 
 const MIN_ROWS: usize = 10;
 

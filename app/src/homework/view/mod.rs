@@ -11,12 +11,10 @@ use crate::ui::root::Root;
 mod checks;
 mod editor;
 mod result;
-mod steps;
 
 use checks::Checks;
 use editor::Editor;
 use result::{ResultLegend, ResultPanel};
-pub(crate) use steps::StepTable;
 
 pub(crate) const ROOT: Root<ExerciseData> = Root { id: "exercise", view: exercise_page };
 
@@ -133,14 +131,4 @@ fn code_block(label: &'static str, extension: &str, code: &str) -> AnyView {
     let html = highlight::html(extension, code);
     view! { <pre class="code" tabindex="0" role="group" aria-label=label><code inner_html=html></code></pre> }
         .into_any()
-}
-
-/// Renders text, and formats the parts between backticks as code.
-pub(super) fn with_code(text: &str) -> AnyView {
-    let parts = text.split('`').map(str::to_owned).enumerate().filter(|(_, part)| !part.is_empty());
-    let parts = parts.map(|(index, part)| match index % 2 {
-        0 => part.into_any(),
-        _ => view! { <code>{part}</code> }.into_any(),
-    });
-    parts.collect_view().into_any()
 }

@@ -2,11 +2,13 @@
 
 use leptos::prelude::*;
 
-use super::{StepTable, code_block, with_code};
+use super::code_block;
 use crate::homework::data::{Counterexample, Evidence, Grading, Report, ResultKind};
 use crate::homework::session::Session;
+use crate::run::components::step_table::StepTable;
 use crate::ui::agreement::{Agreement, AgreementSign};
 use crate::ui::icons::Icon;
+use crate::ui::with_code;
 
 /// The CSS class, icon and name of a result's label.
 fn label(kind: ResultKind) -> (&'static str, &'static str, &'static str) {

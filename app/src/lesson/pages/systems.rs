@@ -3,8 +3,7 @@
 use leptos::prelude::*;
 use locks::strategy::{self, Info, LockAt};
 
-use crate::ui::markup::Claim;
-use crate::ui::markup::Markup;
+use crate::ui::markup::{Claim, Markup};
 
 /// Returns the page's HTML, its claims about which strategy covers which fault, and any markup errors.
 pub fn text() -> (String, Vec<Claim>, Vec<String>) {

@@ -3,10 +3,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use film::Detail;
-use film::Frame;
 use film::turns::Turn;
-use film::{Cost, RunResult};
+use film::{Cost, Detail, Frame, RunResult};
 use serde::{Deserialize, Serialize};
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]

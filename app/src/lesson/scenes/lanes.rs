@@ -1,8 +1,7 @@
 //! Draws a run as a swimlane diagram, with one column per snapshot of the run (`Frame`). This keeps the order of events
 //! readable, whether they are a millisecond or three seconds apart.
 
-use film::Detail;
-use film::{Frame, Node, ReplicaLane, StoreLane};
+use film::{Detail, Frame, Node, ReplicaLane, StoreLane};
 use locks::ids::Slot;
 
 use crate::ui::{hue, words};

@@ -1,8 +1,7 @@
 //! Tests the phases of a lesson scene without a browser. The phase is derived from the run's frames and the learner's
 //! answers.
 
-use film::RunResult;
-use film::{Film, Frame, Highlight};
+use film::{Film, Frame, Highlight, RunResult};
 use leptos::prelude::*;
 use locks::event::{EffectAnswer, EndReason, Event, Kind, Source};
 use locks::ids::{AttemptId, SinkName, Slot};

@@ -2,8 +2,7 @@
 //! button that runs all remaining cells.
 
 use leptos::prelude::*;
-use locks::guard::Guard;
-use locks::guard::guard_name;
+use locks::guard::{Guard, guard_name};
 
 use super::choice_link;
 use super::menu::LinkMenu;

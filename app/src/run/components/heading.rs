@@ -4,8 +4,8 @@
 use leptos::prelude::*;
 
 use super::figures::Tally;
+use super::step_table::StepTable;
 use super::view_state::view_state;
-use crate::homework::view::StepTable;
 use crate::run::data::Heading;
 use crate::run::stage::setup_period;
 use crate::run::stage::view::figures::whole_figures;

@@ -20,6 +20,7 @@ mod moves;
 pub(crate) mod notice;
 pub(crate) mod run_bar;
 pub(crate) mod run_view;
+pub(crate) mod step_table;
 pub(crate) mod steps;
 pub mod stream;
 mod task_machine;

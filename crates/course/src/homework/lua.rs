@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::Exercise;
+use super::definition::Exercise;
 use super::reason::{BrokenRule, Reason, Violation};
 use super::schedule::{CaseStep, ExerciseSettings, Schedule, escape};
 

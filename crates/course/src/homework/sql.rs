@@ -2,7 +2,7 @@
 
 use serde_json::{Map, Value};
 
-use super::Exercise;
+use super::definition::Exercise;
 use super::reason::{BrokenRule, Reason, Violation, truncated};
 use super::schedule::{CaseStep, ExerciseSettings, Schedule};
 

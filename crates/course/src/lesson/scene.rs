@@ -1,8 +1,7 @@
 //! A scene is a situation that the learner predicts, watches and explains. Each scene is a row in its lesson step's
 //! results table, with one cell per run. A `:::scene` block in the step's `text.md` defines the texts and runs.
 
-use film::{Detail, RunResult};
-use film::{Film, Frame};
+use film::{Detail, Film, Frame, RunResult};
 
 use super::Record;
 

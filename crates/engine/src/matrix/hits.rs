@@ -4,8 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use locks::action::Role;
-use locks::action::{Action, Advance};
+use locks::action::{Action, Advance, Role};
 use locks::event::{Event, Fault, Kind, ProcessName};
 use locks::ids::{AttemptId, Gate};
 use locks::log_model::Attempt;

@@ -7,8 +7,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use super::StoreError;
-use super::install;
+use super::{StoreError, install};
 
 /// The oldest Postgres version that runs can use. Postgres 13 lacks `client_connection_check_interval`, and its
 /// `pg_terminate_backend` cannot wait for the backend to exit. This limit does not apply to existing learner data,

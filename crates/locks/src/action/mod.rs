@@ -1,7 +1,7 @@
 //! Actions: what a click in the lab or a step of a scenario does to a run.
 //!
-//! Here an action is data, with a [`Description`]. The crates `scenario` and `engine` have a file for each action: the
-//! first reads and writes it, and the second performs it.
+//! Here an action is data, with a [`Description`]. The crate `scenario` reads and writes it, and `engine` performs
+//! it.
 
 use std::collections::BTreeMap;
 

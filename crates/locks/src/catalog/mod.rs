@@ -71,9 +71,8 @@ pub fn defaults() -> Vec<Schedule> {
 }
 
 /// What a replica does with slots that became due while it was stopped.
-#[derive(
-    Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize, BorshSerialize, BorshDeserialize,
-)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+#[derive(Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Misfire {
     #[default]

@@ -47,9 +47,8 @@ pub(super) fn read<'de, D: Deserializer<'de>>(from: D) -> Result<StoreCommand, D
 }
 
 /// A parameter of a command, or a value of a reply.
-#[derive(
-    Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize, BorshSerialize, BorshDeserialize,
-)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+#[derive(Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Param {
     /// SQL null, Redis nil.

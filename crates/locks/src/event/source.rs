@@ -7,9 +7,8 @@ use crate::ids::{Endpoint, InvalidName, SinkName, as_text};
 
 /// The component that reported an event. Prints as `runner`, `replica A.1`, `link A postgres` (a proxy), `store
 /// redis-1` or `sink bank`. Events with equal timestamps are sorted by source.
-#[derive(
-    Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize, BorshSerialize, BorshDeserialize,
-)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+#[derive(Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(try_from = "String", into = "String")]
 pub enum Source {
     /// The scenario runner. It reports the scenario's steps, process starts and exits, and injected faults.

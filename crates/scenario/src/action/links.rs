@@ -1,4 +1,4 @@
-//! Selects the network links for the actions `cut`, `heal`, `delay`, `hold` and `let_go`: `{ replica, endpoint }`.
+//! The actions on links: `cut`, `heal`, `delay`, `hold` and `let_go`.
 
 use super::prelude::*;
 use locks::ids::Endpoint;
@@ -6,7 +6,7 @@ use locks::ids::Endpoint;
 use crate::toml_text::{TomlTable, one_or_more, quoted};
 
 /// Serialise the links as a TOML table. The caller adds the action's other keys.
-pub(super) fn write(links: &Links) -> TomlTable {
+fn write(links: &Links) -> TomlTable {
     let mut table = TomlTable::default();
     table.add_some("replica", (!links.replica.is_empty()).then(|| one_or_more(&links.replica)));
     let all_redis = (1..=Endpoint::REDIS_NODES).map(Endpoint::Redis);
@@ -18,18 +18,18 @@ pub(super) fn write(links: &Links) -> TomlTable {
     table
 }
 
-pub(super) fn write_direction(direction: Direction) -> String {
+fn write_direction(direction: Direction) -> String {
     quoted(match direction {
         Direction::Request => "request",
         Direction::Reply => "reply",
     })
 }
 
-pub(super) const DIRECTIONS: &[(&str, Direction)] = &[("request", Direction::Request), ("reply", Direction::Reply)];
+const DIRECTIONS: &[(&str, Direction)] = &[("request", Direction::Request), ("reply", Direction::Reply)];
 
 /// Parses the links, then calls `rest` to parse the action's other keys. `rest` runs even if the links are invalid, so
 /// that all errors are reported at once.
-pub(super) fn read(
+fn read(
     node: &Node,
     name: &str,
     problems: &mut Problems,
@@ -40,4 +40,72 @@ pub(super) fn read(
     let action = rest(&mut table, links, problems);
     table.done(problems);
     action
+}
+
+pub(super) fn write_cut(links: &Links) -> String {
+    write(links).inline()
+}
+
+/// `cut = { replica, endpoint }`: block links in both directions. Sent bytes stay buffered until `heal`.
+pub(super) fn read_cut(node: &Node, problems: &mut Problems) -> Option<Action> {
+    read(node, "`cut`", problems, |_, links, _| Some(Action::Cut(links?)))
+}
+
+pub(super) fn write_heal(links: &Links, drop: bool) -> String {
+    let mut table = write(links);
+    table.add_some("drop", drop.then(|| "true".to_owned()));
+    table.inline()
+}
+
+/// `heal = { replica, endpoint, drop }`: restore network links that were cut. With `drop`, their connections are reset.
+pub(super) fn read_heal(node: &Node, problems: &mut Problems) -> Option<Action> {
+    read(node, "`heal`", problems, |table, links, problems| {
+        let drop = table.flag("drop", problems).unwrap_or(false);
+        Some(Action::Heal { links: links?, drop })
+    })
+}
+
+pub(super) fn write_delay(links: &Links, ms: u64, jitter_ms: u64) -> String {
+    let mut table = write(links);
+    table.add("ms", ms.to_string());
+    table.add_some("jitter_ms", (jitter_ms > 0).then(|| jitter_ms.to_string()));
+    table.inline()
+}
+
+/// `delay = { replica, endpoint, ms, jitter_ms }`: delay every message on links. `ms = 0` ends the delay.
+pub(super) fn read_delay(node: &Node, problems: &mut Problems) -> Option<Action> {
+    read(node, "`delay`", problems, |table, links, problems| {
+        table.need("ms", problems);
+        let ms = table.ms("ms", 0, problems);
+        let jitter_ms = table.ms("jitter_ms", 0, problems).unwrap_or(0);
+        Some(Action::Delay { links: links?, ms: ms?, jitter_ms })
+    })
+}
+
+pub(super) fn write_hold(links: &Links, what: Direction) -> String {
+    let mut table = write(links);
+    table.add("what", write_direction(what));
+    table.inline()
+}
+
+/// `hold = { replica, endpoint, what }`: hold back requests or replies until `let_go`.
+pub(super) fn read_hold(node: &Node, problems: &mut Problems) -> Option<Action> {
+    read(node, "`hold`", problems, |table, links, problems| {
+        let what = table.need("what", problems).and_then(|node| word(node, "what", DIRECTIONS, problems));
+        Some(Action::Hold { links: links?, what: what? })
+    })
+}
+
+pub(super) fn write_let_go(links: &Links, what: Option<Direction>) -> String {
+    let mut table = write(links);
+    table.add_some("what", what.map(write_direction));
+    table.inline()
+}
+
+/// `let_go = { replica, endpoint, what }`: end a `hold` fault, and deliver the messages that it buffered.
+pub(super) fn read_let_go(node: &Node, problems: &mut Problems) -> Option<Action> {
+    read(node, "`let_go`", problems, |table, links, problems| {
+        let what = table.get("what").map(|node| word(node, "what", DIRECTIONS, problems));
+        Some(Action::LetGo { links: links?, what: what.map_or(Some(None), |what| what.map(Some))? })
+    })
 }

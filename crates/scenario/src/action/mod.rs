@@ -1,43 +1,31 @@
-//! How scenario files read and write each action, one file per action.
+//! How scenario files read and write each action. An action with several values has a file of its own, except
+//! that the actions on links share one.
 
-mod add;
 mod advance;
 mod assert;
-mod cancel;
 mod chaos;
 mod clock;
-mod cut;
-mod delay;
 mod elapse;
-mod failover;
 mod fire;
-mod heal;
-mod hold;
-mod kill;
-mod let_go;
 mod links;
 mod node;
-mod pause;
 mod postgres;
 mod redis;
-mod remove;
 mod reset;
-mod resume;
 mod role;
 mod schedule;
 mod session;
 mod set;
-mod sql;
-mod start;
-mod terminate_backend;
-mod time;
 mod wait;
 
 use locks::action::Action;
+use locks::ids::Endpoint;
 
 use crate::read::node::Node;
 use crate::read::problems::Problems;
 pub use crate::read::read_json;
+use crate::read::schedule::time;
+use crate::read::values::{node_or, replicas, text};
 use crate::toml_text;
 
 /// Format the action as a line of a scenario file: `pause = "A"`.
@@ -48,11 +36,11 @@ pub fn to_toml_inline(action: &Action) -> String {
         Action::Wait(wait) => wait::write(wait),
         Action::Assert(assert) => assert::write(assert),
         Action::Set(change) => set::write(change),
-        Action::Cut(links) => cut::write(links),
-        Action::Heal { links, drop } => heal::write(links, *drop),
-        Action::Delay { links, ms, jitter_ms } => delay::write(links, *ms, *jitter_ms),
-        Action::Hold { links, what } => hold::write(links, *what),
-        Action::LetGo { links, what } => let_go::write(links, *what),
+        Action::Cut(links) => links::write_cut(links),
+        Action::Heal { links, drop } => links::write_heal(links, *drop),
+        Action::Delay { links, ms, jitter_ms } => links::write_delay(links, *ms, *jitter_ms),
+        Action::Hold { links, what } => links::write_hold(links, *what),
+        Action::LetGo { links, what } => links::write_let_go(links, *what),
         Action::Node(action) => node::write(action),
         Action::Reset => reset::write(),
         Action::Chaos { seed, faults, limit_ms } => chaos::write(*seed, *faults, *limit_ms),
@@ -71,33 +59,33 @@ pub(crate) const READERS: &[(&str, Reader)] = &[
     ("advance", advance::read),
     ("wait", wait::read),
     ("assert", assert::read),
-    ("pause", pause::read),
-    ("resume", resume::read),
-    ("kill", kill::read),
-    ("start", start::read),
-    ("cancel", cancel::read),
-    ("add", add::read),
-    ("remove", remove::read),
+    ("pause", |node, problems| replicas(node, "pause", problems).map(Action::Pause)),
+    ("resume", |node, problems| replicas(node, "resume", problems).map(Action::Resume)),
+    ("kill", |node, problems| replicas(node, "kill", problems).map(Action::Kill)),
+    ("start", |node, problems| replicas(node, "start", problems).map(Action::Start)),
+    ("cancel", |node, problems| replicas(node, "cancel", problems).map(Action::Cancel)),
+    ("add", |node, problems| replicas(node, "add", problems).map(Action::Add)),
+    ("remove", |node, problems| replicas(node, "remove", problems).map(Action::Remove)),
     ("clock", clock::read),
-    ("terminate_backend", terminate_backend::read),
+    ("terminate_backend", |node, problems| replicas(node, "terminate_backend", problems).map(Action::TerminateBackend)),
     ("set", set::read),
-    ("cut", cut::read),
-    ("heal", heal::read),
-    ("delay", delay::read),
-    ("hold", hold::read),
-    ("let_go", let_go::read),
+    ("cut", links::read_cut),
+    ("heal", links::read_heal),
+    ("delay", links::read_delay),
+    ("hold", links::read_hold),
+    ("let_go", links::read_let_go),
     ("node", node::read),
-    ("failover", failover::read),
+    ("failover", |node, problems| node_or(&[Endpoint::Postgres], node, "failover", problems).map(Action::Failover)),
     ("postgres", postgres::read),
     ("elapse", elapse::read),
     ("reset", reset::read),
-    ("sql", sql::read),
+    ("sql", |node, problems| text(node, "sql", problems).map(Action::Sql)),
     ("redis", redis::read),
     ("chaos", chaos::read),
     ("session", session::read),
     ("role", role::read),
     ("schedule", schedule::read),
-    ("time", time::read),
+    ("time", |node, problems| time(node, "time", problems).map(Action::Time)),
 ];
 
 type Reader = fn(&Node, &mut Problems) -> Option<Action>;
@@ -106,7 +94,6 @@ type Reader = fn(&Node, &mut Problems) -> Option<Action>;
 mod prelude {
     pub(super) use locks::action::*;
 
-    pub(super) use super::links;
     pub(super) use crate::read::expect::pattern;
     pub(super) use crate::read::node::{Node, Table, Value as NodeValue};
     pub(super) use crate::read::problems::Problems;

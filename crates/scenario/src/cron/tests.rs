@@ -4,8 +4,7 @@ use proptest::test_runner::RngSeed;
 
 use super::timetable::{Timetable, parse_time};
 use crate::Scenario;
-use crate::cron::crontab;
-use crate::cron::to_toml;
+use crate::cron::{crontab, to_toml};
 use crate::read::schedule::parse;
 
 fn in_berlin(cron: &str, from: &str, count: usize) -> Vec<String> {

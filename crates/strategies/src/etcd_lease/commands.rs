@@ -3,9 +3,9 @@
 use locks::ids::{At, Token};
 use locks::strategy::etcd_lease::*;
 
+use crate::contract::{Language, Reply, Wire};
 use crate::recipe::{Action, Request, found, int, nothing, text};
 use crate::wait_queue::WaitQueue;
-use crate::{Language, Reply, Wire};
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum EtcdAction {

@@ -1,15 +1,14 @@
 //! `etcd-lease` as a [`Recipe`]. A waiter polls until its key is the oldest, and renews its lease meanwhile.
 
 use locks::event::Why;
-use locks::ids::Endpoint;
-use locks::ids::{At, Token};
+use locks::ids::{At, Endpoint, Token};
 use locks::setup::Setup;
 use locks::strategy::Info;
 use locks::strategy::etcd_lease::*;
 
+use crate::contract::{Param, SessionSpec};
 use crate::etcd_lease::EtcdAction;
 use crate::recipe::{AcquireResult, Ending, Next, Recipe, RecipeMachine, lock_session, took_effect, values};
-use crate::{Param, SessionSpec};
 
 pub type EtcdLease = RecipeMachine<EtcdRecipe>;
 

@@ -5,8 +5,8 @@ use locks::strategy::k8s_lease::{LOOK, WRITE};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
+use crate::contract::{Language, Reply, Wire};
 use crate::recipe::{Action, Request, found, int, text};
-use crate::{Language, Reply, Wire};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]

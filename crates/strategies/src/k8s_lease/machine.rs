@@ -2,18 +2,15 @@
 //! also writes the Lease at the start of each slot, and uses that write's revision as the epoch.
 
 use locks::event::Why;
-use locks::ids::Endpoint;
-use locks::ids::{At, Token};
+use locks::ids::{At, Endpoint, Token};
 use locks::setup::Setup;
 use locks::strategy::Info;
 use locks::strategy::k8s_lease::*;
 
 use super::commands::timestamp;
-use crate::k8s_lease::LeaseObject;
-use crate::k8s_lease::LeaseObjectAction;
-use crate::k8s_lease::LeaseSpec;
+use crate::contract::{Param, Reply, SessionSpec};
+use crate::k8s_lease::{LeaseObject, LeaseObjectAction, LeaseSpec};
 use crate::recipe::{AcquireResult, Ending, Next, Recipe, RecipeMachine, Renewal, lock_session, took_effect, values};
-use crate::{Param, Reply, SessionSpec};
 
 pub type K8sLease = RecipeMachine<ElectionRecipe>;
 

@@ -8,8 +8,8 @@ use locks::ids::{AttemptId, Endpoint, LockName, Token};
 use locks::setup::{Handler, Setup};
 use locks::strategy::Info;
 
+use crate::contract::{Op, Param, Reply, Session};
 use crate::epochs::EpochStatement;
-use crate::{Op, Param, Reply, Session};
 
 /// The lock that an attempt asks for, and the token that proves its ownership.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

@@ -6,7 +6,7 @@ use super::attempt::{LeaseAttempt, PendingCall, Phase};
 use super::definition::{ChangeReply, LeaseStrategy, read_change_reply};
 use super::machine::{LeaseMachine, Outputs};
 use super::quorum_call::QuorumCall;
-use crate::{Input, Output};
+use crate::contract::{Input, Output};
 
 impl<L: LeaseStrategy> LeaseMachine<L> {
     pub(super) fn on_inside(&mut self, attempt: &mut LeaseAttempt, now: At, input: &Input, out: &mut Outputs<L::Op>) {

@@ -12,9 +12,9 @@ use locks::strategy::{Epochs, Info};
 use super::attempt::{AfterRelease, LeaseAttempt, PendingCall, Phase, ReceivedGrant};
 use super::definition::{AcquireReply, ChangeReply, LeaseSettings, LeaseStrategy, LockRequest, read_change_reply};
 use super::quorum_call::QuorumCall;
+use crate::contract::{Input, Output, Reply, Session, SessionSpec, Strategy};
 use crate::critical_section::{AttemptEnd, CriticalSection, Grant, end_after_answer};
 use crate::epochs::{EpochStatement, minted_epoch, published_epoch};
-use crate::{Input, Output, Reply, Session, SessionSpec, Strategy};
 
 /// The Postgres connection that generates and stores epochs (fencing tokens).
 const EPOCHS: Session = Session("epochs");

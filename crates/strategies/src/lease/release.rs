@@ -8,7 +8,7 @@ use super::definition::{ChangeReply, LeaseStrategy, read_change_reply};
 use super::inside::record_answer;
 use super::machine::{LeaseMachine, Outputs};
 use super::quorum_call::QuorumCall;
-use crate::Input;
+use crate::contract::Input;
 use crate::critical_section::{AttemptEnd, end_after_answer};
 
 /// The maximum number of release attempts once the lock is effectively free, that is, once too few stores still hold it

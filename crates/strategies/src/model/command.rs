@@ -2,12 +2,12 @@
 
 use locks::ids::{At, Endpoint};
 
+use crate::contract::{Op, Param, Reply, Session};
 use crate::none::NoCommand;
 use crate::pg_claim::{ClaimAction, ClaimStatement, ClaimTables, FinalState, SlotState};
 use crate::pg_lease::{LeaseStatement, LeaseTables};
 use crate::pg_row_lock::{OpenTransaction, RowLockAction, RowLockStatement, RowLockTables};
 use crate::redis_keys::{KeyLockCommand, KeyLockModel};
-use crate::{Op, Param, Reply, Session};
 
 /// How a command has changed the lock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -7,7 +7,7 @@ pub mod rules;
 mod steps;
 pub mod world;
 
-use crate::Strategy;
+use crate::contract::Strategy;
 use command::ModelCommand;
 
 /// A callback that is generic over the strategy type. It is a trait because closures cannot be generic.

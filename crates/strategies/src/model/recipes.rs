@@ -4,6 +4,7 @@
 use locks::ids::{At, Endpoint};
 
 use super::command::{LockChange, ModelCommand};
+use crate::contract::{Reply, Session};
 use crate::etcd_lease::EtcdAction;
 use crate::k8s_lease::LeaseObjectAction;
 use crate::pg_advisory::AdvisoryAction;
@@ -11,7 +12,6 @@ use crate::pg_skip_locked::JobAction;
 use crate::recipe::{Action, RecipeCommand};
 use crate::redis_queue::QueueAction;
 use crate::zookeeper::ZnodeAction;
-use crate::{Reply, Session};
 
 #[diagnostic::on_unimplemented(note = "implement `ModelAction` for this type in strategies/src/model/recipes.rs")]
 pub trait ModelAction: Action {

@@ -18,7 +18,7 @@ use locks::strategy::{LockAt, pg_row_lock};
 
 use super::command::{LockChange, ModelCommand};
 use super::world::{CLOSE, GUARDS, LOCK, Message, MessageId, NAMES, Position, World};
-use crate::{EffectAnswer, Input, Op, Output, Param, Reply, Strategy, WorkEnd};
+use crate::contract::{EffectAnswer, Input, Op, Output, Param, Reply, Strategy, WorkEnd};
 
 /// Limits the states that a model check explores. Time advances in fixed steps called moments.
 #[derive(Clone)]

@@ -11,7 +11,7 @@ use locks::ids::{At, Endpoint, Slot, Token};
 use super::command::ModelCommand;
 use super::rules::{NodeFault, Rules};
 use super::world::{CLOSE, LOCK, Message, MessageId, ModelStep, NAMES, Observations, Position, Replica, World};
-use crate::{EffectAnswer, Input, Reply, Strategy, WorkEnd};
+use crate::contract::{EffectAnswer, Input, Reply, Strategy, WorkEnd};
 
 impl<S> Rules<'_, S>
 where

@@ -10,7 +10,7 @@ use locks::guard::Guard;
 use locks::ids::{At, CommandId, Endpoint, Slot};
 use locks::machine::Outcome;
 
-use crate::{Op, Reply, Session, Strategy};
+use crate::contract::{Op, Reply, Session, Strategy};
 
 pub const NAMES: [&str; 2] = ["A", "B"];
 /// The name of the only lock.

@@ -7,8 +7,8 @@ use locks::setup::Setup;
 use locks::strategy::Info;
 use locks::strategy::none::INFO;
 
+use crate::contract::{Input, Op, Output, Reply, SessionSpec, Strategy, Wire};
 use crate::critical_section::{CriticalSection, Grant, end_after_answer};
-use crate::{Input, Op, Output, Reply, SessionSpec, Strategy, Wire};
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct NoLock {

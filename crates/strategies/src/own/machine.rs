@@ -9,9 +9,9 @@ use locks::strategy::Info;
 use locks::strategy::own::protocol::{self, AdapterReply};
 use locks::strategy::own::{INFO, SESSION};
 
+use crate::contract::{Input, Language, Op, Output, Param, Reply, Session, SessionSpec, Strategy, Wire};
 use crate::critical_section::{AttemptEnd, CriticalSection, Grant, end_after_answer};
 use crate::epochs::{EpochStatement, EpochTables};
-use crate::{Input, Language, Op, Output, Param, Reply, Session, SessionSpec, Strategy, Wire};
 
 const ADAPTER: Session = Session(SESSION);
 const EPOCHS: Session = Session("epochs");

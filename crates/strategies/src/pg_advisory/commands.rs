@@ -3,8 +3,8 @@
 use locks::ids::At;
 use locks::strategy::pg_advisory::CONFIRM;
 
+use crate::contract::{Language, Reply, Session, Wire};
 use crate::recipe::{Action, LOCK, Request, found, int, nothing, text};
-use crate::{Language, Reply, Session, Wire};
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum AdvisoryAction {

@@ -1,16 +1,15 @@
 //! `pg-advisory` as a [`Recipe`]. A waiting replica polls for the lock, and never blocks in Postgres.
 
 use locks::event::Why;
-use locks::ids::At;
-use locks::ids::Endpoint;
+use locks::ids::{At, Endpoint};
 use locks::setup::Setup;
 use locks::strategy::Info;
 use locks::strategy::pg_advisory::*;
 use locks::strategy::pg_row_lock::idle_limit_ms;
 
+use crate::contract::{Session, SessionSpec};
 use crate::pg_advisory::AdvisoryAction;
 use crate::recipe::{AcquireResult, Ending, LOCK, Next, Recipe, RecipeMachine, lock_session, took_effect};
-use crate::{Session, SessionSpec};
 
 pub type PgAdvisory = RecipeMachine<AdvisoryRecipe>;
 

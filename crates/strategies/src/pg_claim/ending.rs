@@ -6,8 +6,8 @@ use locks::ids::At;
 
 use super::machine::{ClaimAttempt, Outputs, PendingCommand, PgClaim, Phase, SESSION};
 use super::statements::{ClaimAction, FinalState, ObservedClaim, SlotState};
+use crate::contract::{EffectAnswer, Input, Output, Reply};
 use crate::critical_section::{AttemptEnd, end_after_answer};
-use crate::{EffectAnswer, Input, Output, Reply};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 enum ClosingAction {

@@ -6,8 +6,8 @@ use locks::ids::At;
 
 use super::machine::{ClaimAttempt, Outputs, PendingCommand, PgClaim, Phase, SESSION};
 use super::statements::{ClaimAction, ObservedClaim, SlotState};
+use crate::contract::{Input, Output, Reply};
 use crate::critical_section::{GRANT_LOST, GRANT_OVER};
-use crate::{Input, Output, Reply};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) enum CallPurpose {

@@ -16,9 +16,9 @@ use super::inside::CallPurpose;
 use super::statements::{
     ClaimAction, ClaimStatement, Claimer, CompletionCheck, FinalState, ObservedClaim, SlotState, number,
 };
+use crate::contract::{EffectAnswer, Input, Output, Param, Reply, Session, SessionSpec, Strategy};
 use crate::critical_section::{AttemptEnd, CriticalSection, Grant};
 use crate::lease::LeaseSettings;
-use crate::{EffectAnswer, Input, Output, Param, Reply, Session, SessionSpec, Strategy};
 
 pub(super) const SESSION: Session = Session("lock");
 /// The maximum number of immediate retries if reading the slot's row returns nothing.

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use locks::ids::{At, AttemptId, LockName, Token};
 use locks::strategy::pg_claim::sql;
 
-use crate::{Language, Op, Param, Reply, Wire};
+use crate::contract::{Language, Op, Param, Reply, Wire};
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct ClaimStatement {

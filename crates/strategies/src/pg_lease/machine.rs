@@ -11,8 +11,8 @@ use locks::strategy::pg_lease::{
 };
 
 use super::statements::{LeaseAction, LeaseStatement};
+use crate::contract::{Param, Reply, Session};
 use crate::lease::{AcquireReply, Defects, LeaseMachine, LeaseStrategy, LockRequest};
-use crate::{Param, Reply, Session};
 
 pub type PgLease = LeaseMachine<PgLeaseCommands>;
 

@@ -11,9 +11,9 @@ use locks::strategy::pg_row_lock::{NO_ROW, REPEATABLE_READ};
 
 use super::machine::{EPOCHS, Outputs, PgRowLock, Phase, RowLockAttempt, SESSION};
 use super::statements::RowLockAction;
+use crate::contract::{Input, Output, Reply, Session};
 use crate::critical_section::{AttemptEnd, SESSION_LOST};
 use crate::epochs::{EpochStatement, minted_epoch};
-use crate::{Input, Output, Reply, Session};
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Acquisition {

@@ -16,10 +16,10 @@ use locks::strategy::pg_row_lock::{INFO, NO_BOUND, NO_ROW, REPEATABLE_READ, UNHA
 
 use super::acquisition::Acquisition;
 use super::statements::{RowLockAction, RowLockStatement};
+use crate::contract::{EffectAnswer, Input, Output, Reply, Session, SessionSpec, Strategy};
 use crate::critical_section::{AttemptEnd, CriticalSection, Grant, end_after_answer};
 use crate::epochs::EpochStatement;
 use crate::lease::LeaseSettings;
-use crate::{EffectAnswer, Input, Output, Reply, Session, SessionSpec, Strategy};
 
 /// The session of the lock's transaction.
 pub(super) const SESSION: Session = Session("lock");

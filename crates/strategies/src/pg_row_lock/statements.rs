@@ -6,8 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use locks::ids::{At, LockName};
 use locks::strategy::pg_row_lock::sql;
 
+use crate::contract::{Language, Op, Param, Reply, Wire};
 use crate::epochs::{EpochStatement, EpochTables};
-use crate::{Language, Op, Param, Reply, Wire};
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct RowLockStatement {

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use locks::ids::{At, Slot};
 use locks::strategy::pg_skip_locked::*;
 
+use crate::contract::{Language, Param, Reply, Wire};
 use crate::recipe::{Action, Request, found, int, nothing, text};
-use crate::{Language, Param, Reply, Wire};
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum JobAction {

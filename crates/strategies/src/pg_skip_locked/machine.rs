@@ -1,16 +1,15 @@
 //! The [`Recipe`] of `pg-skip-locked`: which statement follows each reply.
 
 use locks::event::Why;
-use locks::ids::At;
-use locks::ids::Endpoint;
+use locks::ids::{At, Endpoint};
 use locks::setup::Setup;
 use locks::strategy::Info;
 use locks::strategy::pg_row_lock::idle_limit_ms;
 use locks::strategy::pg_skip_locked::*;
 
+use crate::contract::{Param, Reply, SessionSpec};
 use crate::pg_skip_locked::JobAction;
 use crate::recipe::{AcquireResult, Ending, Next, Recipe, RecipeMachine, lock_session, values};
-use crate::{Param, Reply, SessionSpec};
 
 pub type PgSkipLocked = RecipeMachine<JobRecipe>;
 

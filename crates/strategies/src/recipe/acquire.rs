@@ -10,9 +10,9 @@ use locks::machine::Outcome;
 
 use super::machine::{Command, Outputs, Phase, RecipeAttempt};
 use super::{AcquireResult, Next, Recipe, RecipeCommand, RecipeMachine, took_effect};
+use crate::contract::{Output, Reply};
 use crate::critical_section::{CriticalSection, GRANT_LOST, Grant, SESSION_LOST};
 use crate::epochs::{EpochStatement, minted_epoch};
-use crate::{Output, Reply};
 
 impl<R: Recipe> RecipeMachine<R> {
     pub(super) fn start(&mut self, attempt: &mut RecipeAttempt, out: &mut Outputs<R>) {

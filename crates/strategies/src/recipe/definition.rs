@@ -9,8 +9,8 @@ use locks::ids::{At, AttemptId, Endpoint, LockName, Slot, Token};
 use locks::setup::Setup;
 use locks::strategy::Info;
 
+use crate::contract::{Op, Param, Reply, Session, SessionSpec, Wire};
 use crate::epochs::{EpochStatement, EpochTables};
-use crate::{Op, Param, Reply, Session, SessionSpec, Wire};
 
 pub const LOCK: Session = Session("lock");
 

@@ -8,8 +8,8 @@ use locks::machine::Outcome;
 
 use super::machine::{Outputs, Phase, RecipeAttempt};
 use super::{Ending, LOCK, Recipe, RecipeCommand, RecipeMachine, Renewal, took_effect};
+use crate::contract::{EffectAnswer, Input, Output, Reply};
 use crate::critical_section::end_after_answer;
-use crate::{EffectAnswer, Input, Output, Reply};
 
 impl<R: Recipe> RecipeMachine<R> {
     /// Handles every input of the current attempt except replies from stores.

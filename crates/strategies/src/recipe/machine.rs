@@ -5,14 +5,13 @@ use locks::event::Why;
 use locks::ids::{At, CommandId, Endpoint, SinkName};
 use locks::machine::Outcome;
 use locks::setup::Setup;
-use locks::strategy::Info;
-use locks::strategy::epochs;
+use locks::strategy::{Info, epochs};
 
 use super::{Action, LOCK, Recipe, RecipeCommand, Request, lock_session};
+use crate::contract::{EffectAnswer, Input, Op, Output, Reply, Session, SessionSpec, Strategy};
 use crate::critical_section::{AttemptEnd, CriticalSection};
 use crate::epochs::EpochStatement;
 use crate::lease::LeaseSettings;
-use crate::{EffectAnswer, Input, Op, Output, Reply, Session, SessionSpec, Strategy};
 
 const EPOCHS: Session = Session("epochs");
 

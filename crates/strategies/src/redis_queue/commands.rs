@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use locks::ids::{At, Slot, Token};
 use locks::strategy::redis_queue::*;
 
+use crate::contract::{Language, Param, Reply, Wire};
 use crate::recipe::{Action, Request, int, text};
-use crate::{Language, Param, Reply, Wire};
 
 /// The age at which the script `REAP_BY_AGE` treats a worker as dead. The script tests `age > 1` in whole seconds.
 const REAPED_AFTER_MS: u64 = 2000;

@@ -1,15 +1,14 @@
 //! The [`Recipe`] of `redis-queue`: which command follows each reply.
 
 use locks::event::Why;
-use locks::ids::At;
-use locks::ids::Endpoint;
+use locks::ids::{At, Endpoint};
 use locks::setup::Setup;
 use locks::strategy::Info;
 use locks::strategy::redis_queue::*;
 
+use crate::contract::{Param, Reply, SessionSpec};
 use crate::recipe::{AcquireResult, Ending, Next, Recipe, RecipeMachine, lock_session};
 use crate::redis_queue::QueueAction;
-use crate::{Param, Reply, SessionSpec};
 
 pub type RedisQueue = RecipeMachine<QueueRecipe>;
 

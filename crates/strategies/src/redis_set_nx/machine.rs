@@ -2,16 +2,15 @@
 //! their replies are parsed.
 
 use locks::event::Why;
-use locks::ids::Endpoint;
-use locks::ids::Token;
+use locks::ids::{Endpoint, Token};
 use locks::setup::Setup;
 use locks::strategy::redis_set_nx::*;
 use locks::strategy::{Info, redis_keys};
 
+use crate::contract::{Param, Reply, Session};
 use crate::epochs::EpochStatement;
 use crate::lease::{AcquireReply, Defects, LeaseMachine, LeaseStrategy, LockRequest};
 use crate::redis_keys::{KeyAction, KeyLockCommand, read_acquire_reply};
-use crate::{Param, Reply, Session};
 
 pub type RedisSetNx = LeaseMachine<SetNxCommands>;
 

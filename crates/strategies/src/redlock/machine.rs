@@ -6,10 +6,10 @@ use locks::setup::Setup;
 use locks::strategy::redlock::*;
 use locks::strategy::{Info, redis_keys};
 
+use crate::contract::{Reply, Session};
 use crate::epochs::EpochStatement;
 use crate::lease::{AcquireReply, Defects, LeaseMachine, LeaseSettings, LeaseStrategy, LockRequest};
 use crate::redis_keys::{KeyAction, KeyLockCommand, read_acquire_reply};
-use crate::{Reply, Session};
 
 pub type Redlock = LeaseMachine<RedlockCommands>;
 

@@ -8,7 +8,7 @@ use locks::strategy::LockScope;
 use super::scope::{MAX_FAULTS, Scope};
 use super::script::{Activity, Move};
 use super::state::State;
-use crate::Strategy;
+use crate::contract::Strategy;
 use crate::model::command::ModelCommand;
 use crate::model::rules::Rules;
 use crate::model::world::{ModelStep, NAMES};

@@ -9,11 +9,12 @@ use super::moves::Moves;
 use super::scope::{MAX_MOVES, Scope, SearchError};
 use super::script::{Counterexample, Move};
 use super::state::State;
+use crate::contract::Strategy;
 use crate::model::ModelVisitor;
 use crate::model::command::ModelCommand;
 use crate::model::rules::{Bounds, NodeFault, Rules};
 use crate::model::world::{NAMES, Observations};
-use crate::{Strategy, dispatch_model};
+use crate::registry::dispatch_model;
 
 #[derive(Clone, Debug)]
 pub struct SearchResult {

@@ -9,10 +9,10 @@ use locks::strategy::LockAt;
 
 use super::scope::{MAX_WAIT_MS, grant_ms};
 use super::script::Activity;
+use crate::contract::{EffectAnswer, Input, Op, Reply, Strategy};
 use crate::model::command::ModelCommand;
 use crate::model::rules::Rules;
 use crate::model::world::{LOCK, Message, MessageId, ModelStep, NAMES, Position, World};
-use crate::{EffectAnswer, Input, Op, Reply, Strategy};
 
 /// The iteration limit of the simulation loops. Without it, a replica that keeps retrying could hang the search.
 const MAX_STEPS: usize = 10_000;

@@ -3,9 +3,9 @@
 use locks::ids::{At, Token};
 use locks::strategy::zookeeper::*;
 
+use crate::contract::{Language, Param, Reply, Wire};
 use crate::recipe::{Action, Request, found, int, nothing, text};
 use crate::wait_queue::WaitQueue;
-use crate::{Language, Param, Reply, Wire};
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum ZnodeAction {

@@ -1,15 +1,14 @@
 //! The [`Recipe`] of `zookeeper`: which request follows each reply.
 
 use locks::event::Why;
-use locks::ids::At;
-use locks::ids::Endpoint;
+use locks::ids::{At, Endpoint};
 use locks::setup::Setup;
 use locks::strategy::Info;
 use locks::strategy::zookeeper::*;
 
+use crate::contract::{Param, Reply, SessionSpec};
 use crate::recipe::{AcquireResult, Ending, Next, Recipe, RecipeMachine, lock_session, took_effect, values};
 use crate::zookeeper::ZnodeAction;
-use crate::{Param, Reply, SessionSpec};
 
 pub type ZooKeeper = RecipeMachine<NodeRecipe>;
 

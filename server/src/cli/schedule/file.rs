@@ -4,8 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use locks::catalog::{self, Change, Schedule};
-use scenario::cron;
-use scenario::{MAX_BYTES, Problem};
+use scenario::{MAX_BYTES, Problem, cron};
 use toml_edit::{ArrayOfTables, DocumentMut, Item, Table};
 
 use crate::cli::command::read_text;

@@ -8,8 +8,7 @@ use super::View;
 use crate::run::components::view_state::{Part, Playhead, view_state_of};
 use crate::run::stage::view::timeline::{self, Lanes, Mark};
 use crate::run::stage::wire::Wire;
-use crate::ui::client;
-use crate::ui::{hue, words};
+use crate::ui::{client, hue, words};
 
 #[component]
 pub(super) fn Picture(view: View) -> impl IntoView {

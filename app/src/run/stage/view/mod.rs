@@ -24,6 +24,7 @@ pub mod guard_panel;
 pub mod lock_card;
 pub mod ring;
 pub mod rows;
+#[cfg(feature = "ssr")]
 pub mod sessions;
 pub mod timeline;
 pub mod topology;

@@ -5,7 +5,7 @@ use scenario::Scenario;
 use scenario::read::node::{Node, Table, Value};
 use scenario::read::problems::Problems;
 
-use crate::homework::Mistake;
+use crate::homework::result::Mistake;
 
 /// The parts of the exercise whose moves are run as scenarios.
 pub const PARTS: [Part; 2] = [

@@ -6,7 +6,7 @@ use scenario::read::node::{Node, Table, Value};
 use scenario::read::problems::Problems;
 
 use super::stories::STORIES;
-use crate::homework::Mistake;
+use crate::homework::result::Mistake;
 
 /// The lease durations that the learner can choose from.
 const LEASES_MS: [u64; 4] = [500, 1500, 5000, 30_000];

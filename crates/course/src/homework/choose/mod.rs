@@ -6,7 +6,7 @@ pub mod stories;
 #[cfg(test)]
 mod tests;
 
-use super::{Exercise, Language};
+use super::definition::{Exercise, Language};
 
 pub const EXERCISE: Exercise = Exercise {
     number: 8,

@@ -10,9 +10,7 @@ use chrono::DateTime;
 use super::schedules::locked_above;
 use crate::homework::reason::Violation;
 use crate::homework::schedule::{Arg, CaseStep, Session, grader, learner};
-use crate::homework::sql::LOOK;
-use crate::homework::sql::row_in_words;
-use crate::homework::sql::{Change, Observation, QueryResult, RowMap, SqlJudge, plain_text};
+use crate::homework::sql::{Change, LOOK, Observation, QueryResult, RowMap, SqlJudge, plain_text, row_in_words};
 
 /// The tolerance for a slot's fire time, because the learner's SQL may round times to milliseconds.
 const ROUNDING_US: i64 = 1000;

@@ -6,9 +6,9 @@ pub mod schedules;
 
 use locks::ids::Endpoint;
 
+use super::definition::{Exercise, Language};
 use super::schedule::ExerciseSettings;
 use super::sql::{SqlExercise, Tables};
-use super::{Exercise, Language};
 
 pub const EXERCISE: Exercise = Exercise {
     number: 4,

@@ -7,8 +7,7 @@ use std::collections::BTreeMap;
 
 use crate::homework::reason::Violation;
 use crate::homework::schedule::{Arg, CaseStep, Session, learner};
-use crate::homework::sql::row_in_words;
-use crate::homework::sql::{Change, Observation, QueryResult, RowMap, SqlJudge, column};
+use crate::homework::sql::{Change, Observation, QueryResult, RowMap, SqlJudge, column, row_in_words};
 
 /// A row of the table `ledger`, which the learner's statement writes to.
 #[derive(Clone, Debug, PartialEq)]

@@ -3,7 +3,7 @@
 use super::search::{MAX_FAULT_FREE_TICK, MAX_TICK, Trace, Violation};
 use super::state::{Call, Move, Phase, Row, State, StoreReply, Timer};
 use super::table::{Base, Table};
-use crate::homework::Failure;
+use crate::homework::result::Failure;
 
 /// One line of a counterexample: a transition of the model, and the resulting state.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -17,7 +17,8 @@ pub mod table;
 #[cfg(test)]
 mod tests;
 
-use super::{Exercise, Graded, Language};
+use super::definition::{Exercise, Language};
+use super::result::Graded;
 
 pub const EXERCISE: Exercise = Exercise {
     number: 3,

@@ -4,7 +4,7 @@
 use scenario::read::node::{Node, Table as Entries, Value};
 use scenario::read::problems::Problems;
 
-use crate::homework::Mistake;
+use crate::homework::result::Mistake;
 
 /// The state that a lock holder enters after a timer fires or the store replies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

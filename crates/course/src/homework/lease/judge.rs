@@ -9,8 +9,7 @@ use chrono::DateTime;
 
 use crate::homework::reason::Violation;
 use crate::homework::schedule::{Arg, CaseStep, Session, learner};
-use crate::homework::sql::row_in_words;
-use crate::homework::sql::{Change, Observation, QueryResult, RowMap, SqlJudge, plain_text};
+use crate::homework::sql::{Change, Observation, QueryResult, RowMap, SqlJudge, plain_text, row_in_words};
 
 /// The tolerance for timestamps, because the learner's SQL may round times to milliseconds.
 const ROUNDING_US: i64 = 1000;

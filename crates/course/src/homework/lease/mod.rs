@@ -7,9 +7,9 @@ pub mod schedules;
 
 use locks::ids::Endpoint;
 
+use super::definition::{Exercise, Language};
 use super::schedule::ExerciseSettings;
 use super::sql::{SqlExercise, Tables};
-use super::{Exercise, Language};
 
 pub const EXERCISE: Exercise = Exercise {
     number: 2,

@@ -1,7 +1,7 @@
 //! Exercise 9: implement a complete lock as an external program. The server grades it by injecting the faults of the
 //! failure matrix.
 
-use super::{Exercise, Language};
+use super::definition::{Exercise, Language};
 
 pub const EXERCISE: Exercise = Exercise {
     number: 9,

@@ -4,11 +4,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::homework::reason::Violation;
-use crate::homework::reason::truncated;
+use crate::homework::reason::{Violation, truncated};
 use crate::homework::schedule::{Arg, CaseStep, Session, learner};
-use crate::homework::sql::row_in_words;
-use crate::homework::sql::{Observation, QueryResult, RowMap, SqlJudge, column};
+use crate::homework::sql::{Observation, QueryResult, RowMap, SqlJudge, column, row_in_words};
 
 #[derive(Default)]
 pub struct Model {

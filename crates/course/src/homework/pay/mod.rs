@@ -5,10 +5,10 @@ mod schedules;
 
 use locks::ids::Endpoint;
 
+use super::definition::{Exercise, Language};
 use super::reason::{BrokenRule, Reason};
 use super::schedule::ExerciseSettings;
 use super::sql::{SqlExercise, Tables};
-use super::{Exercise, Language};
 
 pub const EXERCISE: Exercise = Exercise {
     number: 12,

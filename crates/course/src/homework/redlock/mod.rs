@@ -10,7 +10,7 @@ mod tests;
 
 pub use properties::{Formulas, grade};
 
-use super::{Exercise, Language};
+use super::definition::{Exercise, Language};
 
 pub const EXERCISE: Exercise = Exercise {
     number: 6,

@@ -1,7 +1,7 @@
 //! Checks the learner's Redlock formulas against a fixed list of properties, and reports the first counterexample.
 
 use super::expression::{self, Expression, RequiredFormula, Type, Value};
-use crate::homework::{Failure, Graded, Mistake};
+use crate::homework::result::{Failure, Graded, Mistake};
 
 /// The variables that the `validity` formula may use.
 const NUMBERS: &[(&str, Type)] =

@@ -1,8 +1,7 @@
 //! Judges submissions to exercise `release`. The model knows all keys with their tokens and expiries. A release must
 //! delete its own key and change nothing else.
 
-use crate::homework::lua::Response;
-use crate::homework::lua::{Keys, LuaJudge, Observation, reply_in_words};
+use crate::homework::lua::{Keys, LuaJudge, Observation, Response, reply_in_words};
 use crate::homework::reason::Violation;
 use crate::homework::schedule::{Arg, CaseStep, escape};
 

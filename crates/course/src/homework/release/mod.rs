@@ -7,9 +7,9 @@ mod schedules;
 
 use locks::ids::Endpoint;
 
+use super::definition::{Exercise, Language};
 use super::lua::LuaExercise;
 use super::schedule::ExerciseSettings;
-use super::{Exercise, Language};
 
 pub const EXERCISE: Exercise = Exercise {
     number: 1,

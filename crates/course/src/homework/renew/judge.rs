@@ -1,8 +1,7 @@
 //! Judges submissions to exercise `renew`. A renewal must extend only the caller's own lease, must never shorten it,
 //! and must return a deadline that is still safe if the reply arrives late.
 
-use crate::homework::lua::Response;
-use crate::homework::lua::{Keys, LuaJudge, Observation, reply_in_words};
+use crate::homework::lua::{Keys, LuaJudge, Observation, Response, reply_in_words};
 use crate::homework::reason::Violation;
 use crate::homework::schedule::{Arg, CaseStep, escape};
 

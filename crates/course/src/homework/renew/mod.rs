@@ -5,10 +5,10 @@ mod schedules;
 
 use locks::ids::Endpoint;
 
+use super::definition::{Exercise, Language};
 use super::lua::LuaExercise;
 use super::reason::{BrokenRule, Reason};
 use super::schedule::ExerciseSettings;
-use super::{Exercise, Language};
 
 pub const EXERCISE: Exercise = Exercise {
     number: 10,

@@ -7,8 +7,7 @@ use chrono::DateTime;
 
 use crate::homework::reason::Violation;
 use crate::homework::schedule::{Arg, CaseStep, Session, learner};
-use crate::homework::sql::row_in_words;
-use crate::homework::sql::{Observation, QueryResult, RowMap, SqlJudge, column};
+use crate::homework::sql::{Observation, QueryResult, RowMap, SqlJudge, column, row_in_words};
 
 #[derive(Default)]
 pub struct Model {

@@ -1,7 +1,6 @@
 //! Step 4 shows the rows and keys that a replica writes for one slot, and what a replica can conclude from a timeout.
 
-use film::Status;
-use film::{Detail, Film, Frame, RunResult};
+use film::{Detail, Film, Frame, RunResult, Status};
 use locks::event::EffectAnswer;
 use locks::guard::Guard;
 

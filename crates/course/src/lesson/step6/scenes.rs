@@ -1,7 +1,6 @@
 //! The scenes of lesson step 6. Defines where each animation pauses and how each run is summarized.
 
-use film::{Detail, RunResult};
-use film::{Film, Frame, Node};
+use film::{Detail, Film, Frame, Node, RunResult};
 
 use crate::lesson::Record;
 use crate::lesson::scene::{Scene, Stop, entries_and_payments};

@@ -1,7 +1,6 @@
 //! The scenes of lesson step 7. Defines where each animation pauses and how each run is summarized.
 
-use film::{Detail, RunResult};
-use film::{Film, Frame};
+use film::{Detail, Film, Frame, RunResult};
 
 use crate::lesson::Record;
 use crate::lesson::scene::{Scene, Stop};

@@ -5,8 +5,7 @@ use locks::ids::Endpoint;
 
 use crate::run::environment::Environment;
 use crate::run::error::ActError;
-use crate::run::outsider;
-use crate::run::{coordinators, keys};
+use crate::run::{coordinators, keys, outsider};
 
 /// Generates one `update` per strategy table that moves its timestamps back by `$1` milliseconds. Key columns,
 /// `fire_at`, the catalog, `audit` and `ledger` are left unchanged.

@@ -13,8 +13,7 @@ use locks::ids::Endpoint;
 use crate::clock::now_us;
 use crate::run::environment::Environment;
 use crate::run::error::ActError;
-use crate::run::outsider;
-use crate::run::{coordinators, keys, redis_nodes};
+use crate::run::{coordinators, keys, outsider, redis_nodes};
 
 pub(super) async fn run(env: &Environment, action: &NodeAction) -> Result<(), ActError> {
     if let NodeAction::Kill(node)

@@ -7,8 +7,7 @@ use locks::ids::Endpoint;
 use crate::run::aliases::Aliases;
 use crate::run::environment::Environment;
 use crate::run::error::ActError;
-use crate::run::outsider;
-use crate::run::{coordinators, keys};
+use crate::run::{coordinators, keys, outsider};
 
 /// Generates the statements that empty the tables of strategies and sinks. Strategy tables use `delete`, so that
 /// triggers report each removed row. `audit` and `ledger` are truncated.

@@ -4,8 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use locks::action::Role;
-use locks::action::RoleStep;
+use locks::action::{Role, RoleStep};
 use locks::machine::LockState;
 use locks::role::{Roles, lease_over_us};
 use locks::strategy;

@@ -6,10 +6,9 @@ use locks::setup::{Gated, Setup, SetupChange};
 use locks::strategy;
 
 use crate::protocol::control::Control;
-use crate::run::connections;
 use crate::run::environment::{Environment, check_observable, replicated_node};
 use crate::run::error::ActError;
-use crate::run::{coordinators, postgres_pair, redis_nodes, redis_pair};
+use crate::run::{connections, coordinators, postgres_pair, redis_nodes, redis_pair};
 
 pub(super) async fn run(env: &Environment, change: &SetupChange) -> Result<(), ActError> {
     if let Some(name) = &change.strategy {

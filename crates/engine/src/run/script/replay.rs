@@ -9,8 +9,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use locks::action::Role;
-use locks::action::{Action, Advance, Fire, RoleStep, Wait};
+use locks::action::{Action, Advance, Fire, Role, RoleStep, Wait};
 use locks::event::{Event, Kind, LoggedWhy, Why};
 use locks::ids::{AttemptId, Gate, Slot};
 use locks::machine::LockState;

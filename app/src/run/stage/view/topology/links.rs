@@ -9,8 +9,7 @@ use super::geometry::Area;
 use super::labels::{LabelSpace, MapLabel};
 use super::{MapView, is_used, packets};
 use crate::run::stage::topology::{Link, Packet};
-use crate::ui::hue;
-use crate::ui::words;
+use crate::ui::{hue, words};
 
 /// Possible positions of a label along its line, the best one first.
 const LABEL_POSITIONS: [f64; 7] = [0.5, 0.4, 0.6, 0.3, 0.7, 0.2, 0.8];

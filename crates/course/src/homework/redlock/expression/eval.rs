@@ -1,7 +1,7 @@
 //! Computes the value of an expression. Its types have been checked, so only overflows and divisions by zero can fail.
 
 use super::parse::{Node, Operator, Tree};
-use crate::homework::Mistake;
+use crate::homework::result::Mistake;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Value {

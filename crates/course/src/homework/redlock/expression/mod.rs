@@ -20,7 +20,7 @@ mod token;
 pub use eval::Value;
 use parse::Tree;
 
-use crate::homework::Mistake;
+use crate::homework::result::Mistake;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Type {

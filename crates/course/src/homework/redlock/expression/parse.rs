@@ -2,7 +2,7 @@
 
 use super::token::{Token, TokenKind};
 use super::{Position, RequiredFormula, Type};
-use crate::homework::Mistake;
+use crate::homework::result::Mistake;
 
 /// The maximum nesting depth of brackets and unary operators. The limit prevents a stack overflow.
 const MAX_DEPTH: u8 = 40;

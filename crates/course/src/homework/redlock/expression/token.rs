@@ -1,7 +1,7 @@
 //! Splits a line into tokens.
 
 use super::Position;
-use crate::homework::Mistake;
+use crate::homework::result::Mistake;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Token {

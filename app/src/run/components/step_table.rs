@@ -3,11 +3,11 @@
 
 use leptos::prelude::*;
 
-use super::with_code;
 use crate::run::components::event_link::EventLink;
 use crate::run::test_case::StepLine;
 use crate::ui::badge::Badge;
 use crate::ui::icons::Icon;
+use crate::ui::with_code;
 
 /// The maximum number of changes listed for one step. A step can insert thousands of rows.
 const MAX_CHANGES: usize = 4;
