@@ -1,11 +1,16 @@
-//! Checks the Rust examples in `CONTRIBUTING.md` against the sources, so that a rename cannot silently break a recipe.
+//! Checks the Rust examples in `docs/extending` against the sources, so that a rename cannot silently break a recipe.
 //! The examples are fragments and cannot be compiled, so only their names are checked.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
 
-const GUIDE: &str = include_str!("../../CONTRIBUTING.md");
+const GUIDE: &str = concat!(
+    include_str!("../../docs/extending/strategy.md"),
+    include_str!("../../docs/extending/fault.md"),
+    include_str!("../../docs/extending/lesson-step.md"),
+    include_str!("../../docs/extending/exercise.md")
+);
 
 /// The words in the source code of each module. Modules with the same name share an entry.
 type Modules = BTreeMap<String, BTreeSet<String>>;
@@ -27,7 +32,11 @@ fn read_modules(folder: &Path, modules: &mut Modules) {
         if path.is_dir() {
             read_modules(&path, modules);
         } else if path.extension().is_some_and(|extension| extension == "rs") {
-            let name = if path.ends_with("mod.rs") { folder.file_name() } else { path.file_stem() };
+            let name = match path.file_name().unwrap().to_str() {
+                Some("lib.rs") => folder.parent().unwrap().file_name(),
+                Some("mod.rs") => folder.file_name(),
+                _ => path.file_stem(),
+            };
             let code = code_only(&fs::read_to_string(&path).unwrap());
             let module = modules.entry(name.unwrap().to_str().unwrap().to_owned()).or_default();
             module.extend(words(&code).map(str::to_owned));
@@ -37,7 +46,7 @@ fn read_modules(folder: &Path, modules: &mut Modules) {
 
 fn modules() -> Modules {
     let mut modules = Modules::new();
-    for folder in ["../locks/src", "src"] {
+    for folder in ["../crates", "src"] {
         read_modules(&Path::new(env!("CARGO_MANIFEST_DIR")).join(folder), &mut modules);
     }
     modules
@@ -55,8 +64,8 @@ fn defined(code: &str) -> BTreeSet<&str> {
     let words: Vec<&str> = words(code).collect();
     let definitions =
         words.windows(2).filter(|pair| ["const", "fn", "let", "mod", "struct", "type"].contains(&pair[0]));
-    // Add `Restart` by hand: it is an enum variant, so no keyword precedes its definition.
-    definitions.map(|pair| pair[1]).chain(["Restart"]).collect()
+    // No keyword precedes the definition of an enum variant or a file.
+    definitions.map(|pair| pair[1]).chain(["Restart", "redis_basic"]).collect()
 }
 
 #[test]
@@ -65,7 +74,7 @@ fn examples_use_only_names_that_exist() {
     let defined = defined(&code);
     let exists = |word: &str| defined.contains(word) || modules.values().any(|module| module.contains(word));
     let unknown: BTreeSet<&str> = words(&code).filter(|word| !exists(word)).collect();
-    assert!(unknown.is_empty(), "CONTRIBUTING.md uses names that the code does not have: {unknown:?}");
+    assert!(unknown.is_empty(), "docs/extending uses names that the code does not have: {unknown:?}");
 }
 
 #[test]
@@ -74,11 +83,11 @@ fn examples_import_names_from_the_right_modules() {
     let imports = code.lines().filter_map(|line| line.strip_prefix("use ")?.rsplit_once("::"));
     for (path, names) in imports {
         let module = path.rsplit("::").next().unwrap();
-        // What `super` refers to depends on the example's folder, and a glob import has no names to check.
-        if module != "super" && names != "*;" {
-            let content = modules.get(module).unwrap_or_else(|| panic!("CONTRIBUTING.md: there is no module {path}"));
+        // What `super` and `crate` refer to depends on the example's folder, and a glob import has no names to check.
+        if !["super", "crate", "redis_basic"].contains(&module) && names != "*;" {
+            let content = modules.get(module).unwrap_or_else(|| panic!("docs/extending: there is no module {path}"));
             let missing: Vec<&str> = words(names).filter(|name| !content.contains(*name)).collect();
-            assert!(missing.is_empty(), "CONTRIBUTING.md: the module {path} does not have {missing:?}");
+            assert!(missing.is_empty(), "docs/extending: the module {path} does not have {missing:?}");
         }
     }
 }
