@@ -24,6 +24,21 @@ impl Value {
 }
 
 pub(super) fn value(tree: &Tree, variables: &dyn Fn(&str) -> Option<Value>) -> Result<Value, Mistake> {
+    // A chain such as `1 + 1 + …` is as deep as it is long, so recursion on first operands could overflow the stack.
+    let chain: Vec<&Tree> = std::iter::successors(Some(tree), |tree| first_operand(tree)).collect();
+    chain.iter().rev().try_fold(Value::Number(0), |first, tree| apply(tree, first, variables))
+}
+
+fn first_operand(tree: &Tree) -> Option<&Tree> {
+    match &tree.node {
+        Node::Negative(of) | Node::Not(of) | Node::Scaled(of, ..) => Some(of),
+        Node::Binary(_, of) => Some(&of[0]),
+        Node::Number(_) | Node::Bool(_) | Node::Variable(_) | Node::Fraction(..) => None,
+    }
+}
+
+/// The value of `tree`, given the value of its first operand if it has one.
+fn apply(tree: &Tree, first: Value, variables: &dyn Fn(&str) -> Option<Value>) -> Result<Value, Mistake> {
     let too_large = || tree.place.mistake("the result of this operation is too large");
     Ok(match &tree.node {
         Node::Number(n) => Value::Number(*n),
@@ -31,26 +46,24 @@ pub(super) fn value(tree: &Tree, variables: &dyn Fn(&str) -> Option<Value>) -> R
         Node::Variable(name) => {
             variables(name).ok_or_else(|| tree.place.mistake(format!("`{name}` has no value here")))?
         }
-        Node::Negative(of) => Value::Number(value(of, variables)?.number().checked_neg().ok_or_else(too_large)?),
-        Node::Not(of) => Value::Bool(!value(of, variables)?.bool()),
+        Node::Negative(_) => Value::Number(first.number().checked_neg().ok_or_else(too_large)?),
+        Node::Not(_) => Value::Bool(!first.bool()),
         Node::Fraction(..) => {
             return Err(tree.place.mistake("a decimal fraction can only be used to multiply or divide"));
         }
         Node::Scaled(_, _, 0) => return Err(tree.place.mistake("a division by zero")),
-        Node::Scaled(of, numerator, denominator) => {
-            let scaled = i128::from(value(of, variables)?.number()) * i128::from(*numerator);
+        Node::Scaled(_, numerator, denominator) => {
+            let scaled = i128::from(first.number()) * i128::from(*numerator);
             Value::Number(scaled.div_euclid(i128::from(*denominator)).try_into().map_err(|_| too_large())?)
         }
         Node::Binary(operator, of) => {
-            let [left, right] = &**of;
-            let left = value(left, variables)?;
             // `and` and `or` short-circuit.
-            match (operator, left) {
-                (Operator::And, Value::Bool(false)) | (Operator::Or, Value::Bool(true)) => return Ok(left),
+            match (operator, first) {
+                (Operator::And, Value::Bool(false)) | (Operator::Or, Value::Bool(true)) => return Ok(first),
                 _ => {}
             }
-            let right = value(right, variables)?;
-            let (a, b) = (left.number(), right.number());
+            let right = value(&of[1], variables)?;
+            let (a, b) = (first.number(), right.number());
             let number = |n: Option<i64>| n.map(Value::Number).ok_or_else(too_large);
             match operator {
                 Operator::Add => number(a.checked_add(b))?,
