@@ -3,11 +3,11 @@
 /// Targets that users may write, each with the further module that it covers.
 const ALIASES: [(&str, &str); 6] = [
     ("server", "engine"),
-    ("crate::grader", "crate::grader"),
-    ("crate::tutor", "crate::tutor"),
-    ("engine::run", "crate::live"),
-    ("crate::live", "crate::live"),
-    ("crate::control::archive", "crate::control::archive"),
+    ("server::homework", "server::grader"),
+    ("server::lesson", "server::tutor"),
+    ("server::run", "server::live"),
+    ("server::run::live", "server::live"),
+    ("server::run::store", "server::control::archive"),
 ];
 
 /// Repeats each directive for the further modules that its target covers. The user's own directives come last, so they
@@ -31,7 +31,7 @@ mod tests {
     fn debugs(levels: &str) -> (bool, bool) {
         let subscriber = tracing_subscriber::registry().with(EnvFilter::new(super::for_all_crates(levels)));
         tracing::subscriber::with_default(subscriber, || {
-            (enabled!(target: "engine::link", Level::DEBUG), enabled!(target: "crate::grader", Level::DEBUG))
+            (enabled!(target: "engine::link", Level::DEBUG), enabled!(target: "server::grader", Level::DEBUG))
         })
     }
 
@@ -39,8 +39,8 @@ mod tests {
     fn server_covers_the_engine_and_renamed_modules() {
         assert_eq!(debugs("warn,server=debug"), (true, true));
         assert_eq!(debugs("warn,server=info"), (false, false));
-        assert_eq!(debugs("engine::link=debug"), (true, false));
-        assert_eq!(debugs("crate::grader=debug"), (false, true));
+        assert_eq!(debugs("server::link=debug"), (true, false));
+        assert_eq!(debugs("server::homework=debug"), (false, true));
         assert_eq!(debugs("engine=warn,server=debug"), (false, true));
     }
 }
