@@ -86,7 +86,7 @@ fn build(root: &Path, target_dir: &Path, page: &Path) -> Result<(), Box<dyn Erro
     // Server and frontend must agree on Leptos' `erase_components`, or hydration fails. `cargo install` ignores the
     // repository's cargo configuration, so copy the setting from the server's build.
     let flags = if env::var_os("CARGO_CFG_ERASE_COMPONENTS").is_some() { "--cfg\u{1f}erase_components" } else { "" };
-    // A server without optimisation gets a page that is quick to build.
+    // An unoptimised server gets a page that is quick to build.
     let (profile, config): (_, &[_]) = match variable("OPT_LEVEL")? == "0" {
         true => ("quick", &["--config", ".cargo/quick-wasm.toml"]),
         false => ("wasm-release", &[]),
