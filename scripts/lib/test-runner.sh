@@ -54,6 +54,9 @@ if [ "$program" != integration ] && [ "$program" != browser ]; then
 fi
 
 tests=$("$@" --list --format terse | sed -n 's/: test$//p')
+# The longest tests start first, so that they do not run alone at the end.
+longest='^walk::steps_6_and_8::|^homework::.*::rest$'
+tests=$(grep -E "$longest" <<<"$tests" || true; grep -Ev "$longest" <<<"$tests" || true)
 RESULTS=$(mktemp -d)
 trap 'rm -rf "$RESULTS"' EXIT
 export RESULTS

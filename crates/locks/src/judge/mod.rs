@@ -5,8 +5,8 @@
 //! events open. The cost of a verdict grows with the number of attempts, not of events.
 //!
 //! ```
-//! use crate::event::{EndReason, Event, Kind, Source};
-//! use crate::judge::Judge;
+//! use locks::event::{EndReason, Event, Kind, Source};
+//! use locks::judge::Judge;
 //!
 //! let mut judge = Judge::default();
 //! assert!(judge.verdict().provisional);
