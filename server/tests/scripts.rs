@@ -31,10 +31,15 @@ impl System {
     }
 
     /// Run a script of the project, which must fail, and return its error output.
-    fn error_of(&self, script: &str) -> String {
+    fn error_of(&self, command_line: &str) -> String {
+        let (script, option) = command_line.split_once(' ').unwrap_or((command_line, ""));
         let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../scripts").join(script);
-        let run =
-            Command::new(path).env_clear().envs([("PATH", self.0.path()), ("HOME", self.0.path())]).output().unwrap();
+        let run = Command::new(path)
+            .args(option.split_whitespace())
+            .env_clear()
+            .envs([("PATH", self.0.path()), ("HOME", self.0.path())])
+            .output()
+            .unwrap();
         assert!(!run.status.success());
         String::from_utf8(run.stderr).unwrap()
     }
@@ -85,4 +90,11 @@ fn redis_62_is_accepted() {
     // that is up to date, the server.
     let has_begun = errors.contains("compiler for wasm32") || errors.contains("cargo was called");
     assert!(has_begun && !errors.contains("Redis"), "{errors}");
+}
+
+#[test]
+fn etcd_and_zookeeper_are_installed_only_on_request() {
+    let system = System::with(&[CARGO, POSTGRES, ("initdb", ""), ("cc", "")]);
+    assert!(system.error_of("run").contains("packages: redis-server\n"));
+    assert!(system.error_of("run --all-stores").contains("packages: redis-server etcd-server zookeeper\n"));
 }
