@@ -9,11 +9,11 @@ use crate::common::served::Served;
 use crate::device::InputDevice;
 use crate::learner::Learner;
 
-/// Total size of everything that the page has loaded, in compressed bytes.
+/// The bytes that the page has loaded, apart from the wasm. `scripts/bench` measures that in a release build.
 const TRANSFERRED: &str = "const all = [...performance.getEntriesByType('navigation'), ...performance.getEntriesByType('resource')];
-    return all.filter(entry => !entry.name.includes('/events')).map(entry => entry.transferSize).reduce((a, b) => a + b, 0)";
+    return all.filter(entry => !/[/]events|[.]wasm/.test(entry.name)).map(entry => entry.transferSize).reduce((a, b) => a + b, 0)";
 /// The maximum number of bytes that a lesson page may download.
-const MAX_BYTES: u64 = 1_000_000;
+const MAX_BYTES: u64 = 250_000;
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the page and a browser: scripts/test --all runs it"]
