@@ -7,7 +7,7 @@ use super::hue;
 /// Markup under construction. [`Html::close`] closes the element that was opened last.
 ///
 /// ```
-/// # use super::html::Html;
+/// # use app::ui::html::Html;
 /// let mut html = Html::new();
 /// html.open("td").attr("class", "num").text("1 < 2").close();
 /// assert_eq!(html.finish(), r#"<td class="num">1 &lt; 2</td>"#);
