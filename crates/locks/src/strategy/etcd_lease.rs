@@ -2,7 +2,7 @@
 //! the lock's prefix. The key with the lowest revision holds the lock, and that revision is the epoch.
 
 use super::recipe::transitions;
-use super::{Epochs, Info, LockAt, LockScope, Variant, epochs};
+use super::{Anchor, Epochs, Info, LockAt, LockScope, Variant, epochs};
 use crate::ids::Endpoint;
 
 pub const OWN_KEY_UNCHECKED: &str = "own-key-unchecked";
@@ -72,4 +72,16 @@ pub const INFO: Info = Info {
         ("rollback", REVOKE),
         ("publish", epochs::PUBLISH),
     ],
+    short_commands: &[],
+    listings: &[(
+        None,
+        &[
+            (Anchor::Acquire, "var lock = etcd.lock(JOB);"),
+            (Anchor::Skip, "if (lock == null) return;"),
+            (Anchor::Work, "var total = sumInvoices();"),
+            (Anchor::Check, "if (lease.valid())"),
+            (Anchor::Pay, "  bank.pay(total);"),
+            (Anchor::Release, "lease.revoke();"),
+        ],
+    )],
 };

@@ -1,5 +1,6 @@
 //! Static facts about a strategy, which the web UI, the scenario parser and the lock observer need without running it.
 
+use super::listing::{self, Listing};
 use crate::event::Binding;
 use crate::ids::{Endpoint, LockName, Slot};
 use crate::setup::Setup;
@@ -23,6 +24,10 @@ pub struct Info {
     /// The state machine's transitions, as (source state, event, target state).
     pub transitions: &'static [(&'static str, &'static str, &'static str)],
     pub commands: Commands,
+    /// How the stage shortens a long command. Each text only leaves out parts of the real one, marked with `…`.
+    pub short_commands: Commands,
+    /// The listing of the strategy itself (`None`), and those of the variants that the lesson shows.
+    pub listings: &'static [(Option<&'static str>, Listing)],
 }
 
 /// Names of commands, each with the exact text that is sent.
@@ -132,6 +137,10 @@ pub enum Epochs {
 impl Info {
     pub fn variant(&self, name: &str) -> Option<&'static Variant> {
         self.variants.iter().find(|variant| variant.name == name)
+    }
+
+    pub fn listing(&self, variant: Option<&str>) -> Listing {
+        self.listings.iter().find(|(of, _)| *of == variant).map_or(listing::GENERAL, |(_, lines)| lines)
     }
 
     /// Whether grants carry an epoch under this set-up.

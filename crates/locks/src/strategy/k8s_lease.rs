@@ -5,7 +5,7 @@
 //! leader keeps the Lease between slots, and stops working if its last write is older than two thirds of that duration.
 
 use super::recipe::transitions;
-use super::{Epochs, Info, LockAt, LockScope, Variant, epochs};
+use super::{Anchor, Epochs, Info, LockAt, LockScope, Variant, epochs};
 use crate::ids::Endpoint;
 
 pub const TRUSTS_TIMES: &str = "trusts-times";
@@ -73,4 +73,16 @@ pub const INFO: Info = Info {
         ("leaving", "left before the sink answered", "settling")
     ),
     commands: &[("look", LOOK), ("acquire", WRITE), ("renew", WRITE), ("release", WRITE), ("publish", epochs::PUBLISH)],
+    short_commands: &[],
+    listings: &[(
+        None,
+        &[
+            (Anchor::Look, "var lease = leases.get(NAME);"),
+            (Anchor::Acquire, "if (!lead(lease)) return;"),
+            (Anchor::Work, "var total = sumInvoices();"),
+            (Anchor::Check, "if (isLeader())"),
+            (Anchor::Pay, "  bank.pay(total);"),
+            (Anchor::Release, "// and keeps renewing the lease"),
+        ],
+    )],
 };

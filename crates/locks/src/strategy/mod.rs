@@ -1,16 +1,18 @@
 //! Describes the lock strategies, the ways in which replicas can agree on who runs a job. Each has an [`Info`] here: its
-//! name, variants, transition table and commands. That is all that the pages and the judge need. The state machines are
-//! in the crate `strategies`.
+//! name, variants, transition table, commands and listing. That is all that the pages and the judge need. The state
+//! machines are in the crate `strategies`.
 
 use crate::setup::StrategyName;
 
 pub mod epochs;
 mod info;
 mod lease;
+pub mod listing;
 mod recipe;
 pub mod redis_keys;
 
 pub use info::{Commands, Epochs, Info, LockAt, LockScope, SYNC_STANDBY, Variant};
+pub use listing::{Anchor, Listing};
 pub use redlock::restart_delay_ms;
 
 pub mod etcd_lease;

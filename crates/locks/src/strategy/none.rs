@@ -1,7 +1,7 @@
 //! The strategy `none` uses no lock, so every replica runs every slot that it receives. It is the baseline for the
 //! other strategies.
 
-use super::{Epochs, Info, LockAt, LockScope};
+use super::{Anchor, Epochs, Info, LockAt, LockScope};
 
 pub const INFO: Info = Info {
     name: "none",
@@ -29,4 +29,13 @@ pub const INFO: Info = Info {
         ("settling", "effect answered", "idle"),
     ],
     commands: &[],
+    short_commands: &[],
+    listings: &[(
+        None,
+        &[
+            (Anchor::Work, "var total = sumInvoices();"),
+            (Anchor::Pay, "bank.pay(total);"),
+            (Anchor::Audit, "audit.record(EXECUTED);"),
+        ],
+    )],
 };

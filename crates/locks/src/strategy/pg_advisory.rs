@@ -2,7 +2,7 @@
 //! closes. Postgres closes the holder's connection if it is idle for three times `lease_ms`.
 
 use super::recipe::transitions;
-use super::{Epochs, Info, LockAt, LockScope, Variant, epochs};
+use super::{Anchor, Epochs, Info, LockAt, LockScope, Variant, epochs};
 use crate::ids::Endpoint;
 
 pub const POOLED: &str = "pooled";
@@ -82,4 +82,16 @@ pub const INFO: Info = Info {
         ("mint", epochs::MINT),
         ("publish", epochs::PUBLISH),
     ],
+    short_commands: &[("acquire", "SELECT … pg_try_\nadvisory_lock …"), ("release", "SELECT … pg_\nadvisory_unlock …")],
+    listings: &[(
+        None,
+        &[
+            (Anchor::Acquire, "var session = db.advisory(JOB);"),
+            (Anchor::Skip, "if (session == null) return;"),
+            (Anchor::Work, "var total = sumInvoices();"),
+            (Anchor::Check, "if (session.isAlive())"),
+            (Anchor::Pay, "  bank.pay(total);"),
+            (Anchor::Release, "session.unlock(JOB);"),
+        ],
+    )],
 };

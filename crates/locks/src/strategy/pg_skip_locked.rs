@@ -3,7 +3,7 @@
 //! during the work. The commit marks the row as `done`. The transaction has the same idle limit as under `pg-row-lock`.
 
 use super::recipe::transitions;
-use super::{Epochs, Info, LockAt, LockScope, Variant, epochs};
+use super::{Anchor, Epochs, Info, LockAt, LockScope, Variant, epochs};
 use crate::ids::Endpoint;
 
 pub const LIMIT_IN_SUBQUERY: &str = "limit-in-subquery";
@@ -78,4 +78,16 @@ pub const INFO: Info = Info {
         ("mint", epochs::MINT),
         ("publish", epochs::PUBLISH),
     ],
+    short_commands: &[("acquire", "UPDATE …\nSKIP LOCKED …")],
+    listings: &[(
+        None,
+        &[
+            (Anchor::Acquire, "var tx = jobs.lockNextDue();"),
+            (Anchor::Skip, "if (tx == null) return;"),
+            (Anchor::Work, "var total = sumInvoices();"),
+            (Anchor::Check, "if (tx.isAlive())"),
+            (Anchor::Pay, "  bank.pay(total);"),
+            (Anchor::Release, "tx.commit();"),
+        ],
+    )],
 };

@@ -3,7 +3,7 @@
 //! another worker moves the slot back to the queue.
 
 use super::recipe::transitions;
-use super::{Epochs, Info, LockAt, LockScope, Variant, epochs};
+use super::{Anchor, Epochs, Info, LockAt, LockScope, Variant, epochs};
 use crate::ids::Endpoint;
 
 pub const LATEST_ONLY: &str = "latest-only";
@@ -147,4 +147,16 @@ pub const INFO: Info = Info {
         ("mint", epochs::MINT),
         ("publish", epochs::PUBLISH),
     ],
+    short_commands: &[("acquire", "LMOVE …"), ("complete", "…\n'DEL' …")],
+    listings: &[(
+        None,
+        &[
+            (Anchor::Acquire, "var job = queue.moveToMine();"),
+            (Anchor::Skip, "if (job == null) return;"),
+            (Anchor::Work, "var total = sumInvoices();"),
+            (Anchor::Check, "if (worker.isAlive())"),
+            (Anchor::Pay, "  bank.pay(total);"),
+            (Anchor::Release, "queue.acknowledge(job);"),
+        ],
+    )],
 };

@@ -3,7 +3,7 @@
 //!
 //! A failover, a restart or a clock jump of the node can lose the key, and the lock with it.
 
-use super::{Commands, Epochs, Info, LockAt, LockScope, Variant, epochs, redis_keys};
+use super::{Anchor, Commands, Epochs, Info, LockAt, LockScope, Variant, epochs, redis_keys};
 use crate::ids::Endpoint;
 
 pub const WAIT_1: &str = "wait-1";
@@ -115,4 +115,50 @@ pub const INFO: Info = Info {
     uses: &[Endpoint::Redis(1)],
     transitions: super::lease::MINTING_TRANSITIONS,
     commands: COMMANDS,
+    short_commands: &[("release", "…\n'DEL' …")],
+    listings: &[
+        (
+            None,
+            &[
+                (Anchor::Acquire, "var lock = redis.setNx(JOB);"),
+                (Anchor::Skip, "if (lock == null) return;"),
+                (Anchor::Work, "var total = sumInvoices();"),
+                (Anchor::Check, "if (lock.valid())"),
+                (Anchor::Pay, "  bank.pay(total);"),
+                (Anchor::Release, "deleteIfMine(JOB, myToken);"),
+            ],
+        ),
+        (
+            Some(LOOK_THEN_TAKE),
+            &[
+                (Anchor::Look, "var holder = redis.get(JOB);"),
+                (Anchor::Skip, "if (holder != null) return;"),
+                (Anchor::Acquire, "redis.set(JOB, myToken);"),
+                (Anchor::Work, "var total = sumInvoices();"),
+                (Anchor::Pay, "bank.pay(total);"),
+                (Anchor::Release, "deleteIfMine(JOB, myToken);"),
+            ],
+        ),
+        (
+            Some(PLAIN_DEL),
+            &[
+                (Anchor::Acquire, "var lock = redis.setNx(JOB);"),
+                (Anchor::Skip, "if (lock == null) return;"),
+                (Anchor::Work, "var total = sumInvoices();"),
+                (Anchor::Check, "if (lock.valid())"),
+                (Anchor::Pay, "  bank.pay(total);"),
+                (Anchor::Release, "redis.del(JOB);"),
+            ],
+        ),
+        (
+            Some(LEADS_ON),
+            &[
+                (Anchor::Acquire, "var lock = redis.setNx(JOB);"),
+                (Anchor::Skip, "if (lock == null) return;"),
+                (Anchor::Work, "var total = sumInvoices();"),
+                (Anchor::Pay, "bank.pay(total);"),
+                (Anchor::Release, "deleteIfMine(JOB, myToken);"),
+            ],
+        ),
+    ],
 };

@@ -2,7 +2,7 @@
 //! timeout. It holds the lock if three nodes granted it and the lease has time left, after subtracting the duration of
 //! the requests and the possible drift of the nodes' clocks. Otherwise it releases the key on every node.
 
-use super::{Commands, Epochs, Info, LockAt, LockScope, Variant, epochs, redis_keys};
+use super::{Anchor, Commands, Epochs, Info, LockAt, LockScope, Variant, epochs, redis_keys};
 use crate::ids::Endpoint;
 use crate::setup::{Setup, StrategyName};
 
@@ -70,6 +70,18 @@ pub const INFO: Info = Info {
     uses: &NODES,
     transitions: super::lease::MINTING_TRANSITIONS,
     commands: COMMANDS,
+    short_commands: &[("acquire", "SET … NX")],
+    listings: &[(
+        None,
+        &[
+            (Anchor::Acquire, "var lock = redlock.lock(JOB);"),
+            (Anchor::Skip, "if (lock == null) return;"),
+            (Anchor::Work, "var total = sumInvoices();"),
+            (Anchor::Check, "if (lock.valid())"),
+            (Anchor::Pay, "  bank.pay(total);"),
+            (Anchor::Release, "lock.release();"),
+        ],
+    )],
 };
 
 /// Returns how long a restarted Redis node must stay offline, in milliseconds. Under `redlock/delayed-restart`, this is

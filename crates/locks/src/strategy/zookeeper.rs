@@ -6,7 +6,7 @@
 //! lock.
 
 use super::recipe::transitions;
-use super::{Epochs, Info, LockAt, LockScope, Variant, epochs};
+use super::{Anchor, Epochs, Info, LockAt, LockScope, Variant, epochs};
 use crate::ids::Endpoint;
 
 pub const CREATES_AGAIN: &str = "creates-again";
@@ -73,4 +73,16 @@ pub const INFO: Info = Info {
         ("rollback", CLOSE),
         ("publish", epochs::PUBLISH),
     ],
+    short_commands: &[],
+    listings: &[(
+        None,
+        &[
+            (Anchor::Acquire, "var node = zk.lowestNode(JOB);"),
+            (Anchor::Skip, "if (node == null) return;"),
+            (Anchor::Work, "var total = sumInvoices();"),
+            (Anchor::Check, "if (session.isAlive())"),
+            (Anchor::Pay, "  bank.pay(total);"),
+            (Anchor::Release, "session.close();"),
+        ],
+    )],
 };

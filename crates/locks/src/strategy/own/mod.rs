@@ -101,4 +101,6 @@ pub const INFO: Info = Info {
         ("release", protocol::RELEASE),
         ("publish", epochs::PUBLISH),
     ],
+    short_commands: &[],
+    listings: &[],
 };

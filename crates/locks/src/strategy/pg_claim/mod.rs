@@ -9,7 +9,7 @@
 //! dies, the effect may have arrived, so the slot ends as `doubtful` and never runs again. Each claim and rescue
 //! increments the row's version, which is also the epoch. The holder's later updates all check that version.
 
-use super::{Commands, Epochs, Info, LockAt, LockScope, Variant};
+use super::{Anchor, Commands, Epochs, Info, LockAt, LockScope, Variant};
 use crate::ids::Endpoint;
 
 pub mod sql;
@@ -106,4 +106,23 @@ pub const INFO: Info = Info {
         ("releasing", "released, taken over by another replica, or lease expired", "idle"),
     ],
     commands: COMMANDS,
+    short_commands: &[
+        ("look", "SELECT state,\nversion …"),
+        ("acquire", "UPDATE … WHERE\n… version = $5"),
+        ("rescue", "UPDATE … WHERE\n… version = $5"),
+        ("key", "UPDATE … SET\nstate = 'sending'"),
+        ("complete", "UPDATE … SET\nstate = $2"),
+        ("release", "UPDATE … SET\nstate = 'due'"),
+    ],
+    listings: &[(
+        None,
+        &[
+            (Anchor::Look, "var row = claims.read(tick);"),
+            (Anchor::Acquire, "if (!claims.take(row)) return;"),
+            (Anchor::Work, "var total = sumInvoices();"),
+            (Anchor::Check, "if (claims.markSending(row))"),
+            (Anchor::Pay, "  bank.pay(total);"),
+            (Anchor::Release, "claims.markDone(row);"),
+        ],
+    )],
 };

@@ -1,7 +1,7 @@
 //! `pg-lease`: a lease in a Postgres row. A single statement takes a free or expired lock and increments its epoch. The
 //! database's clock measures the lease.
 
-use super::{Commands, Epochs, Info, LockAt, LockScope, Variant};
+use super::{Anchor, Commands, Epochs, Info, LockAt, LockScope, Variant};
 use crate::ids::Endpoint;
 
 pub mod sql;
@@ -78,4 +78,29 @@ pub const INFO: Info = Info {
     uses: &[Endpoint::Postgres],
     transitions: super::lease::TRANSITIONS,
     commands: COMMANDS,
+    short_commands: &[("acquire", "INSERT …\nON CONFLICT …"), ("release", "UPDATE locks\nSET token = null")],
+    listings: &[
+        (
+            None,
+            &[
+                (Anchor::Acquire, "var lease = db.tryLock(JOB);"),
+                (Anchor::Skip, "if (lease == null) return;"),
+                (Anchor::Work, "var total = sumInvoices();"),
+                (Anchor::Check, "if (lease.valid())"),
+                (Anchor::Pay, "  bank.pay(total);"),
+                (Anchor::Release, "lease.release();"),
+            ],
+        ),
+        (
+            Some(NO_OWNER_CHECK),
+            &[
+                (Anchor::Acquire, "var lease = db.tryLock(JOB);"),
+                (Anchor::Skip, "if (lease == null) return;"),
+                (Anchor::Work, "var total = sumInvoices();"),
+                (Anchor::Check, "if (lease.valid())"),
+                (Anchor::Pay, "  bank.pay(total);"),
+                (Anchor::Release, "db.unlockAnyOwner(JOB);"),
+            ],
+        ),
+    ],
 };

@@ -5,7 +5,7 @@
 //! transaction that is idle for [`IDLE_LIMIT_LEASES`] times `lease_ms`. The replica stops trusting its lock by then. A
 //! holder that is paused for longer loses the lock, just as it would lose a lease.
 
-use super::{Commands, Epochs, Info, LockAt, LockScope, Variant};
+use super::{Anchor, Commands, Epochs, Info, LockAt, LockScope, Variant};
 use crate::ids::Endpoint;
 
 pub mod sql;
@@ -124,4 +124,29 @@ pub const INFO: Info = Info {
         ("releasing", "lock released before the sink answered", "settling"),
     ],
     commands: COMMANDS,
+    short_commands: &[("acquire", "SELECT …\nFOR UPDATE …")],
+    listings: &[
+        (
+            None,
+            &[
+                (Anchor::Acquire, "var tx = db.forUpdate(JOB);"),
+                (Anchor::Skip, "if (tx == null) return;"),
+                (Anchor::Work, "var total = sumInvoices();"),
+                (Anchor::Check, "if (tx.isAlive())"),
+                (Anchor::Pay, "  bank.pay(total);"),
+                (Anchor::Release, "tx.commit();"),
+            ],
+        ),
+        (
+            Some(NO_BOUND),
+            &[
+                (Anchor::Acquire, "var tx = db.forUpdate(JOB);"),
+                (Anchor::Skip, "if (tx == null) return;"),
+                (Anchor::Work, "var total = sumInvoices();"),
+                (Anchor::Check, "if (tx.isAlive())"),
+                (Anchor::Pay, "  bank.pay(total);"),
+                (Anchor::Release, "tx.commit();"),
+            ],
+        ),
+    ],
 };
