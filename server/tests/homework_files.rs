@@ -61,7 +61,7 @@ async fn a_changed_file_cannot_run_other_statements() {
         (
             "sql = \"insert into lock (",
             "sql = \"copy lock to program 'id'; insert into lock (",
-            "exercise's built-in schedules",
+            "exercise's built-in test cases",
         ),
         ("replica = \"B\"", "replica = \"Z\"", "Z"),
         ("2, 1202", "2, \"1202\"", "parameters"),
@@ -70,7 +70,7 @@ async fn a_changed_file_cannot_run_other_statements() {
         (
             "[[step]]\nsession",
             "[[step]]\nredis = { command = \"FLUSHALL\", node = \"redis-1\" }\n\n[[step]]\nsession",
-            "exercise's built-in schedules",
+            "exercise's built-in test cases",
         ),
     ] {
         let text = printed.replacen(from, to, 1);

@@ -1,7 +1,8 @@
-//! The parsed texts of the exercises: Markdown with three embeds. The first line is `# Title`, followed by a question
+//! The parsed texts of the exercises: Markdown with embeds. The first line is `# Title`, followed by a question
 //! as a quote (`>`). Embeds are:
+//! - `:::rules`: Markdown with the rules for edge cases. The page folds it.
 //! - `:::contract`: lines `name | meaning` with the parameters, results and permissions of a submission.
-//! - `:::schedules`: lines `key | title` with everything that is checked, in order.
+//! - `:::cases`: lines `key | title` with everything that is checked, in order.
 //! - `:::discussion`: Markdown that is shown to learners who passed.
 //!
 //! Tests check that every text parses. If parsing fails anyway, the page shows an error instead of partial content.
@@ -21,6 +22,8 @@ pub struct Text {
     pub plain: String,
     /// The description of what the learner must do, as HTML.
     pub task: String,
+    /// The rules for edge cases, as HTML. May be empty.
+    pub rules: String,
     /// The interface that a submission must follow: the name and HTML description of each parameter, return value and
     /// permission.
     pub contract: Vec<(String, String)>,
@@ -75,14 +78,16 @@ pub(super) fn read(slug: &str, source: &str) -> (Text, Vec<String>) {
         };
         let body: Vec<&str> = rest.by_ref().take_while(|line| **line != ":::").copied().collect();
         match head {
+            "rules" => text.rules = markup(&body.join("\n"), &mut problems),
             "contract" => text.contract = pairs(&body, &mut problems, line),
-            "schedules" | "schedules together" => {
+            "cases" | "cases together" => {
                 text.together = head.ends_with("together");
                 text.schedules = pairs(&body, &mut problems, |words, _| words.to_owned());
             }
             "discussion" => text.discussion = markup(&body.join("\n"), &mut problems),
-            other => problems
-                .push(format!("unknown embed {other:?} in the exercise's text; use contract, schedules or discussion")),
+            other => problems.push(format!(
+                "unknown embed {other:?} in the exercise's text; use rules, contract, cases or discussion"
+            )),
         }
     }
     text.task = markup(&task.join("\n"), &mut problems);
@@ -90,7 +95,7 @@ pub(super) fn read(slug: &str, source: &str) -> (Text, Vec<String>) {
         ("question", text.question.is_empty()),
         ("task", text.task.is_empty()),
         ("contract", text.contract.is_empty()),
-        ("list of schedules", text.schedules.is_empty()),
+        ("list of test cases", text.schedules.is_empty()),
         ("discussion", text.discussion.is_empty()),
     ] {
         if missing {

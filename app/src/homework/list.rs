@@ -19,8 +19,8 @@ pub(crate) fn main(progress: &HomeworkProgress) -> AnyView {
             <h1>"Homework"</h1>
             <p class="ink2">
                 "Write a lock and have it tested. The tests force races on real Postgres and Redis, explore every \
-                 interleaving of a model, and inject faults. The result is either “no violation in N schedules”, or \
-                 the schedule (the order of events) that broke your lock."
+                 interleaving of a model, and inject faults. The result is either “no violation in N test cases”, or \
+                 the test case (the order of events) that broke your lock."
             </p>
             <p class="row">
                 {next}

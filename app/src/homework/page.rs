@@ -92,11 +92,15 @@ fn task(exercise: &Exercise, text: &Text) -> Task {
 fn description(exercise: &Exercise, text: &Text) -> AnyView {
     let position = format!("Exercise {} of {}, {}", exercise.number, EXERCISES.len(), written_in(exercise.language));
     let contract = text.contract.iter().cloned().map(|(name, html)| view! { <dt>{name}</dt><dd inner_html=html></dd> });
+    let rules = (!text.rules.is_empty()).then(|| {
+        view! { <details class="rules"><summary>"Rules for edge cases"</summary><div class="prose" inner_html=text.rules.clone()></div></details> }
+    });
     view! {
         <header class="hw-h"><p class="eyebrow">{position}</p><h1>{exercise.title}</h1></header>
         <p class="question" inner_html=text.question.clone()></p>
         <div class="prose" inner_html=text.task.clone()></div>
         <dl class="contract">{contract.collect_view()}</dl>
+        {rules}
     }
     .into_any()
 }

@@ -63,7 +63,7 @@ fn schedule_title(failure: &Failure) -> String {
     let (name, title) = (&failure.schedule, failure.title.trim_end_matches('.'));
     let is_numbered = name.trim_start_matches("seed-").starts_with(|c: char| c.is_ascii_digit()) && !name.contains(' ');
     if is_numbered {
-        format!("Schedule {name}: {title}.")
+        format!("Test case {name}: {title}.")
     } else if title == failure.why.trim_end_matches('.') {
         String::new()
     } else {
@@ -90,7 +90,7 @@ fn run_links(failure: &Failure) -> Vec<(String, String)> {
     }];
     // Offer a download only if `steps` is a scenario file, not a model checker's trace.
     if failure.steps.contains("[[step]]") {
-        links.push((format!("/api/runs/{run}/scenario"), "The schedule as a file".to_owned()));
+        links.push((format!("/api/runs/{run}/scenario"), "The test case as a file".to_owned()));
     }
     links
 }
@@ -115,8 +115,8 @@ pub(crate) fn passed_summary_line(schedules: u32, score: Option<u32>) -> String 
 
 fn no_violation(schedules: u32) -> String {
     match schedules {
-        1 => "No violation in 1 schedule.".to_owned(),
-        n => format!("No violation in {} schedules.", words::grouped(u64::from(n))),
+        1 => "No violation in 1 test case.".to_owned(),
+        n => format!("No violation in {} test cases.", words::grouped(u64::from(n))),
     }
 }
 
@@ -129,7 +129,7 @@ fn place(mistake: &Mistake) -> String {
 }
 
 fn during(mistake: &Mistake) -> String {
-    let schedule = mistake.schedule.as_ref().map(|schedule| format!("In schedule {schedule}."));
+    let schedule = mistake.schedule.as_ref().map(|schedule| format!("In test case {schedule}."));
     let running = mistake.still_running.as_ref().map(|what| format!("Still running: {what}."));
     schedule.into_iter().chain(running).collect::<Vec<_>>().join(" ")
 }

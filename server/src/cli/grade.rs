@@ -155,10 +155,10 @@ fn text(exercise: &Exercise, graded: &Graded) -> String {
         Graded::Passed { schedules, score, details } => {
             let score = score.map_or(String::new(), |score| format!(", in {score} moves"));
             let details = details.as_ref().map_or(String::new(), |details| format!("\n{details}"));
-            format!("passed: {title}: no violation in {schedules} schedules{score}{details}")
+            format!("passed: {title}: no violation in {schedules} test cases{score}{details}")
         }
         Graded::Failed(failure) => {
-            let place = format!("schedule {}: {}", failure.schedule, failure.title);
+            let place = format!("test case {}: {}", failure.schedule, failure.title);
             let seen = format!("expected: {}\nobserved: {}", failure.expected, failure.observed);
             let summary = format!("failed: {title}: {}\n{}\n{place}\n{seen}", failure.reason, failure.why);
             match failure.steps.contains("[[step]]") {
@@ -173,7 +173,7 @@ fn text(exercise: &Exercise, graded: &Graded) -> String {
                 _ => String::new(),
             };
             let code = mistake.code.as_ref().map_or(String::new(), |code| format!(" ({code})"));
-            let schedule = mistake.schedule.as_ref().map_or(String::new(), |name| format!("\nin schedule {name}"));
+            let schedule = mistake.schedule.as_ref().map_or(String::new(), |name| format!("\nin test case {name}"));
             let running = mistake.still_running.as_ref();
             let running = running.map_or(String::new(), |what| format!("\nstill running: {what}"));
             format!("error in your code{place}: {}{code}{schedule}{running}", mistake.message)

@@ -73,7 +73,7 @@ impl ExerciseSteps<'_> {
     }
 
     fn step(&self, action: &Action, waiting: &BTreeSet<Session>) -> Result<CaseStep, String> {
-        let not_known = "the statement must be copied from one of the exercise's built-in schedules";
+        let not_known = "the statement must be copied from one of the exercise's built-in test cases";
         let step = match action {
             Action::Session(fields) => self.session(fields.iter().map(|(k, v)| (k.clone(), v.clone())).collect())?,
             Action::Wait(Wait::Ms(ms)) => CaseStep::Wait(*ms),
@@ -97,7 +97,7 @@ impl ExerciseSteps<'_> {
         match self.all().any(|known| discriminant(known) == discriminant(&step)) {
             true => Ok(step),
             false => {
-                Err("this kind of step is not allowed, because the exercise's built-in schedules do not use it"
+                Err("this kind of step is not allowed, because the exercise's built-in test cases do not use it"
                     .to_owned())
             }
         }
@@ -136,7 +136,7 @@ impl ExerciseSteps<'_> {
                 let is =
                     |step: &&CaseStep| matches!(step, CaseStep::SendOwn(by, known) if *by == replica && known == sql);
                 self.all().find(is).cloned().ok_or_else(|| {
-                    "with `own = true`, only statements of the exercise's schedules may be used".to_owned()
+                    "with `own = true`, only statements of the exercise's test cases may be used".to_owned()
                 })
             }
             _ => Ok(CaseStep::Send(replica, self.args(fields.get("with"))?, self.gate(text("until"))?)),
@@ -152,7 +152,7 @@ impl ExerciseSteps<'_> {
             _ => None,
         });
         let known = known.ok_or_else(|| {
-            format!("the setting {name} is not allowed, because the exercise's built-in schedules do not change it")
+            format!("the setting {name} is not allowed, because the exercise's built-in test cases do not change it")
         })?;
         Ok(CaseStep::Set(by, known, value.as_str().unwrap_or_default().to_owned()))
     }

@@ -12,13 +12,13 @@ use tokio::time::timeout;
 use super::evidence::Evidence;
 use super::stop::Stop;
 
-/// The time limit for grading one submission across all test schedules. The reference solution needs a few seconds.
+/// The time limit for grading one submission across all test cases. The reference solution needs a few seconds.
 const TOTAL_LIMIT: Duration = Duration::from_secs(90);
 /// A grading timeout is blamed on the learner's code if that code ran for at least this percentage of [`TOTAL_LIMIT`].
 /// Otherwise it is blamed on a busy machine.
 const SLOW_PERCENT: u64 = 70;
 
-/// A stopwatch for the total running time of the learner's code across all test schedules, in microseconds.
+/// A stopwatch for the total running time of the learner's code across all test cases, in microseconds.
 #[derive(Clone, Debug, Default)]
 pub struct Stopwatch(Arc<AtomicU64>);
 
@@ -82,8 +82,8 @@ fn timed_out(ran_us: u64) -> Graded {
         return Graded::LabFailed { why };
     }
     Graded::YourError(Mistake {
-        message: format!("your code is too slow: all test schedules together took more than {limit} s"),
-        still_running: Some("your code, which had not finished all test schedules".to_owned()),
+        message: format!("your code is too slow: all test cases together took more than {limit} s"),
+        still_running: Some("your code, which had not finished all test cases".to_owned()),
         ..Mistake::default()
     })
 }

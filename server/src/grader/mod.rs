@@ -238,7 +238,7 @@ mod tests {
         let check = |slug: &str, count: usize| {
             let text = Text::of(slug).unwrap();
             let (_, last) = text.schedules.last().unwrap();
-            assert!(last.contains(&format!(" {count} schedules")), "{slug} has {count}, and the text says {last:?}");
+            assert!(last.contains(&format!(" {count} test cases")), "{slug} has {count}, and the text says {last:?}");
         };
         for task in SQL_EXERCISES {
             check(task.exercise.slug, (task.schedules)().len());

@@ -186,7 +186,7 @@ async fn exercise_on_a_real_store_fails_then_passes() {
     let passed = "return document.querySelector('#h-result .chip-solid')?.textContent === 'Passed'";
     chrome.until_within(GRADING_LIMIT, "the answer passed", passed).await;
     let listed = release::EXERCISE.text.split(":::").find_map(|part| {
-        let rows = part.strip_prefix("schedules\n")?;
+        let rows = part.strip_prefix("cases\n")?;
         Some(rows.lines().count())
     });
     let all = format!("return document.querySelectorAll('.sched .r').length === {}", listed.unwrap());

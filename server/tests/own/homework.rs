@@ -12,7 +12,7 @@ use crate::common::served::Served;
 fn model_answer_passes() {
     let folder = Folder::new();
     fs::write(folder.0.path().join("model.py"), EXERCISE.model).unwrap();
-    assert!(folder.run(0, "grade own-lock -- python3 -u model.py").contains("no violation in 8 schedules"));
+    assert!(folder.run(0, "grade own-lock -- python3 -u model.py").contains("no violation in 8 test cases"));
 }
 
 #[test]
@@ -20,7 +20,7 @@ fn example_fails_with_a_run_that_opens() {
     let folder = Folder::new();
     fs::write(folder.0.path().join("mine.py"), folder.run(0, "lock example")).unwrap();
     let text = folder.run(1, "grade own-lock -- python3 mine.py");
-    assert!(text.contains("schedule 3: Pause while acquiring"), "{text}");
+    assert!(text.contains("test case 3: Pause while acquiring"), "{text}");
     let path = text.split("http://localhost:3000").nth(1).unwrap().trim();
     let lab = Served::spawn(&mut folder.command("serve --port 0"), folder.0);
     assert!(Learner::new(&lab).page(lab.get(path).header("location").unwrap()).contains("own/mine"));

@@ -55,7 +55,7 @@ fn ExerciseBar(session: Session) -> impl IntoView {
             <li>
                 <a href=format!("/homework/{slug}") aria-current=current title=tooltip>
                     {number_mark(number, is_passed)}
-                    <span class=if current.is_some() { "st" } else { "sr" }>{title}</span>
+                    <span class=if current.is_some() { "step-name" } else { "sr" }>{title}</span>
                 </a>
             </li>
         }

@@ -52,7 +52,7 @@ fn progress(Grading { running, done, total, is_reducing }: Grading) -> AnyView {
                 <p>{activity}<span class="without-scripts">" (reload this page to see the result)"</span></p>
                 <span class="num nw">{remaining}</span>
             </header>
-            <progress aria-label="Schedules done" max=total.max(1) value=done></progress>
+            <progress aria-label="Test cases done" max=total.max(1) value=done></progress>
         </section>
     }
     .into_any()
@@ -88,7 +88,9 @@ fn failure(Counterexample { expected, observed, evidence, .. }: Counterexample) 
         Evidence::Steps(steps) => view! { <StepTable steps links_events=false /> }.into_any(),
         Evidence::Trace(html) => view! { <div inner_html=html></div> }.into_any(),
         Evidence::Text(text) if text.is_empty() => ().into_any(),
-        Evidence::Text(text) => view! { <h3>"The schedule"</h3>{code_block("The schedule", "toml", &text)} }.into_any(),
+        Evidence::Text(text) => {
+            view! { <h3>"The test case"</h3>{code_block("The test case", "toml", &text)} }.into_any()
+        }
     };
     view! {
         <div class="res-b">
